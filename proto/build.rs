@@ -52,7 +52,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     Ok(())
 }
 
-/// Whether a file declares a call with `json: true`. Its messages are then also those of the web API.
+/// Whether a file declares a call with `json: true`. Its messages are then also those of the web
+/// API.
 fn has_json_call(file: &FileDescriptor) -> bool {
     let Some(call) = file.parent_pool().get_extension_by_name("jam.call") else { return false };
     let mut methods = file.services().flat_map(|service| Vec::from_iter(service.methods()));

@@ -1,9 +1,12 @@
-//! Checks the imports in the folders that it is given. `scripts/check` compiles and runs it, so it depends on nothing.
+//! Checks the imports in the folders that it is given. `scripts/check` compiles and runs it, so it
+//! depends on nothing.
 //!
-//! Modules that lie beside each other must not import each other in a circle, except for two files that belong together. A
-//! module counts as one with its folder, and what lies in the folder may use what the module defines.
+//! Modules that lie beside each other must not import each other in a circle, except for two files
+//! that belong together. A module counts as one with its folder, and what lies in the folder may
+//! use what the module defines.
 //!
-//! If `lib.rs` has a table of layers, every top-level module must be in it, and may import only from the rows below its own.
+//! If `lib.rs` has a table of layers, every top-level module must be in it, and may import only
+//! from the rows below its own.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -82,7 +85,8 @@ impl Crate {
             let name = path.file_stem().expect("a name").to_string_lossy().into_owned();
             let mut inner = module.clone();
             match name.as_str() {
-                // What tests import is no part of the structure, and a program is above its library.
+                // What tests import is no part of the structure, and a program is above its
+                // library.
                 "tests" | "main" | "bin" => continue,
                 "lib" | "mod" => {}
                 _ => inner.push(name),
@@ -114,7 +118,8 @@ impl Crate {
             } else if self.modules.contains_key(&inside(&at, name)) {
                 at.push(name.clone());
             } else {
-                // Handed on from elsewhere, or defined here; a bare name that is neither comes from another crate.
+                // Handed on from elsewhere, or defined here; a bare name that is neither comes from
+                // another crate.
                 let imports = self.modules.get(&at)?;
                 let import =
                     imports.iter().find(|(bound, path)| bound == name && path[..] != *rest);

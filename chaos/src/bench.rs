@@ -1,8 +1,9 @@
 //! Figures: what a cluster and its listeners can do on this machine.
 //!
-//! Every figure comes from real processes on loopback. Nothing is asserted: a figure is recorded with its
-//! spread, and the command that repeats it stands beside it in `docs/reference/benchmarks.md`. Load on a cluster, and other
-//! systems beside it, come from `jam-load` and `scripts/bench`; what they need from Jam is here.
+//! Every figure comes from real processes on loopback. Nothing is asserted: a figure is recorded
+//! with its spread, and the command that repeats it stands beside it in
+//! `docs/reference/benchmarks.md`. Load on a cluster, and other systems beside it, come from
+//! `jam-load` and `scripts/bench`; what they need from Jam is here.
 
 mod crowd;
 pub mod curves;
@@ -43,7 +44,8 @@ pub enum Bench {
         after_help = "Example:\n  jam-chaos bench stream --server 127.0.0.1:7701 --room 2345-6789-ABCD --prefix a-load-generator- --writers 64"
     )]
     Stream(stream::Stream),
-    /// Write as jam does until standard input ends, and print as JSON what was refused and how long the longest pause was
+    /// Write as jam does until standard input ends, and print as JSON what was refused and how long
+    /// the longest pause was
     #[command(
         after_help = "Example:\n  sleep 10 | jam-chaos bench writers --servers 127.0.0.1:7701"
     )]
@@ -91,7 +93,8 @@ pub(crate) enum AnyBench {
     /// Measure what thousands of listeners cost the nodes, and the skew of two real ones among them
     #[command(after_help = "Example:\n  jam-chaos bench listeners --listeners 500 1000 --edges 2")]
     Listeners(crowd::Crowd),
-    /// Measure commands, a handover and a failover between distant nodes, and what a listener hears of them
+    /// Measure commands, a handover and a failover between distant nodes, and what a listener hears
+    /// of them
     #[command(
         after_help = "Example:\n  jam-chaos bench distant --rtt-ms 80,120,150 --jitter-ms 20 --tls"
     )]

@@ -82,7 +82,8 @@ enum Command {
     Bench(AnyBench),
 }
 
-/// The `jam-chaos` command: reads the command line, does what it says, and returns the exit code. `commit`: what it was built from.
+/// The `jam-chaos` command: reads the command line, does what it says, and returns the exit code.
+/// `commit`: what it was built from.
 pub fn run(commit: Option<&'static str>) -> ExitCode {
     let program = Program {
         name: "jam-chaos",

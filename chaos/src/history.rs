@@ -1,11 +1,14 @@
-//! What happened in a run, as it is written down: by the simulation and by the runner of real clusters alike.
+//! What happened in a run, as it is written down: by the simulation and by the runner of real
+//! clusters alike.
 //!
-//! A history is a list of records in the order in which things happened, one JSON object a line on disk. Whoever records keeps to this:
+//! A history is a list of records in the order in which things happened, one JSON object a line on
+//! disk. Whoever records keeps to this:
 //!
-//! - A client's request is recorded before it is sent, its answer after it came. Nothing that changes a
-//!   room or opens a session goes unrecorded.
+//! - A client's request is recorded before it is sent, its answer after it came. Nothing that
+//!   changes a room or opens a session goes unrecorded.
 //! - Session ids, room codes and commands stand as the log holds them.
-//! - What a node applies is recorded from its first entry (or snapshot) on. It may be added at the end, from the nodes' logs; then it is only less telling.
+//! - What a node applies is recorded from its first entry (or snapshot) on. It may be added at the
+//!   end, from the nodes' logs; then it is only less telling.
 //! - Times are true time, which no node's own clock has a part in.
 
 mod attempt;
@@ -187,7 +190,8 @@ pub enum What {
         /// What was done.
         what: String,
     },
-    /// A process that ran on a copy of a node's data folder, or on that of a node that was replaced.
+    /// A process that ran on a copy of a node's data folder, or on that of a node that was
+    /// replaced.
     Impostor {
         /// Which one, for people.
         what: String,
@@ -359,7 +363,8 @@ pub struct TimeSample {
     pub shared: i64,
     /// Its distance from the leader's time is at most this, ns; `i64::MAX`: nothing is known.
     pub bound_ns: i64,
-    /// The term of the leader that `bound_ns` is about: the last one that the node heard of; 0: none.
+    /// The term of the leader that `bound_ns` is about: the last one that the node heard of; 0:
+    /// none.
     pub bound_term: u64,
     /// True time when it was asked, ns. The record's own time if the clock was read directly.
     pub asked_ns: i64,

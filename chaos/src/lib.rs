@@ -2,7 +2,8 @@
 //!
 //! # Layers
 //!
-//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces that.
+//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces
+//! that.
 //!
 //! | Layer | Job |
 //! | --- | --- |

@@ -2,7 +2,8 @@
 //!
 //! From what listeners heard: see [`jam_ear`].
 //!
-//! From a [`crate::history::History`], whether it was simulated or recorded; [`mod@all`] asks them all:
+//! From a [`crate::history::History`], whether it was simulated or recorded; [`mod@all`] asks them
+//! all:
 //!
 //! | promise | file |
 //! | --- | --- |

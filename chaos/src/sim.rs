@@ -1,11 +1,11 @@
 //! Simulated machines: clocks, disks and a network that are made up from a seed.
 //!
-//! The nodes and clients of a simulation are the real code, over a [`jam_world::World`] that comes from a [`Machine`]. A
-//! machine outlives its processes: each [`Machine::world`] begins a *life*, and what an earlier life still holds fails
-//! from then on.
+//! The nodes and clients of a simulation are the real code, over a [`jam_world::World`] that comes
+//! from a [`Machine`]. A machine outlives its processes: each [`Machine::world`] begins a *life*,
+//! and what an earlier life still holds fails from then on.
 //!
-//! A [`SimHosts`] wires machines by turmoil's network, runs a process on each, all in one thread, and breaks what its
-//! director wants broken, between two steps:
+//! A [`SimHosts`] wires machines by turmoil's network, runs a process on each, all in one thread,
+//! and breaks what its director wants broken, between two steps:
 //!
 //! | what happens | |
 //! | --- | --- |
@@ -17,9 +17,9 @@
 //! | messages are lost or wait | [`SimHosts::cut`], [`SimHosts::hold`] |
 //! | a disk fails, is full, is slow | [`Machine::disk`] |
 //!
-//! Every draw comes from a [`Stream`](crate::history::seed::Stream) of its own purpose, so that one draw more in one place leaves all other places as they
-//! were. What the process draws from the operating system is taken over by [`entropy`], and time goes on by [`SimHosts::step`]
-//! only.
+//! Every draw comes from a [`Stream`](crate::history::seed::Stream) of its own purpose, so that one
+//! draw more in one place leaves all other places as they were. What the process draws from the
+//! operating system is taken over by [`entropy`], and time goes on by [`SimHosts::step`] only.
 
 mod backups;
 mod census;

@@ -1,5 +1,5 @@
-//! Everybody who uses a cluster in a run, simulated or real: clients who edit, watchers, hosts, listeners, an operator. They
-//! write down what they ask and what they are told.
+//! Everybody who uses a cluster in a run, simulated or real: clients who edit, watchers, hosts,
+//! listeners, an operator. They write down what they ask and what they are told.
 
 mod client;
 pub mod coded_listener;
@@ -49,7 +49,8 @@ const OPTIONS: Options = Options {
 /// What all clients of a run share.
 #[derive(Clone)]
 pub struct WorkloadContext {
-    /// The rooms: those that everybody edits all the time, and last the one where listeners are, which has a host.
+    /// The rooms: those that everybody edits all the time, and last the one where listeners are,
+    /// which has a host.
     pub rooms: Arc<[RoomCode]>,
     /// The songs that everybody queues.
     pub songs: Arc<[Song]>,
@@ -72,7 +73,8 @@ pub struct WorkloadContext {
 }
 
 impl WorkloadContext {
-    /// For a listener that is given only the addresses of the edges, if there are any besides so many voters.
+    /// For a listener that is given only the addresses of the edges, if there are any besides so
+    /// many voters.
     pub(crate) fn at_edges(&self, voters: u64) -> Self {
         match &self.addresses[voters as usize..] {
             [] => self.clone(),

@@ -13,11 +13,12 @@ use jam_chaos::promises::trace;
 use jam_chaos::sound::alignment::{Heard, Recording, Reference, listen, read_song};
 use serde_json::Value;
 
-/// Listeners are paced in real time: two of these tests at once would take the time from each other.
+/// Listeners are paced in real time: two of these tests at once would take the time from each
+/// other.
 static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
 
-/// Builds are not optimised and the machine is shared, so only what can be heard is held against the
-/// listeners here; the tighter figure is measured, not tested.
+/// Builds are not optimised and the machine is shared, so only what can be heard is held against
+/// the listeners here; the tighter figure is measured, not tested.
 const SKEW_MAX_NS: i64 = 1_000_000;
 
 struct Jam {
@@ -132,7 +133,8 @@ fn make_song(path: &Path, seed: u64, sample_rate: u32, secs: f64) {
     assert!(status.success());
 }
 
-/// How far the song is ahead of shared time, in nanoseconds: the same at every instant while it plays.
+/// How far the song is ahead of shared time, in nanoseconds: the same at every instant while it
+/// plays.
 fn phase_ns(line: &Value, shared: &str) -> i64 {
     let number = |name: &str| line[name].as_i64().expect("a number");
     (number("frame") as f64 * 1e9 / number("sample_rate") as f64) as i64 - number(shared)

@@ -1,6 +1,7 @@
 //! The same seed gives the same history, byte for byte, in two processes.
 //!
-//! Without arguments: runs seeds in processes of their own, twice each, and compares. `--one SEED`: runs one.
+//! Without arguments: runs seeds in processes of their own, twice each, and compares. `--one SEED`:
+//! runs one.
 
 use std::cell::RefCell;
 use std::hash::{BuildHasher, RandomState};

@@ -1,4 +1,5 @@
-//! The paths and types that released programs and log filters know. New code uses the internal crates.
+//! The paths and types that released programs and log filters know. New code uses the internal
+//! crates.
 
 pub mod cli;
 

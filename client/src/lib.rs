@@ -9,9 +9,10 @@
 //!        songs (the bytes) ─┘
 //! ```
 //!
-//! Everything but the terminal can be used without it. A [`ClusterConnection`](net::connection::ClusterConnection) is a connection to
-//! whichever node answers; a [`Session`](net::session::Session) has an edit applied once, whatever gets lost on the way; a
-//! [`Listener`](listener::Listener) plays a room.
+//! Everything but the terminal can be used without it. A
+//! [`ClusterConnection`](net::connection::ClusterConnection) is a connection to whichever node
+//! answers; a [`Session`](net::session::Session) has an edit applied once, whatever gets lost on
+//! the way; a [`Listener`](listener::Listener) plays a room.
 //!
 //! ```
 //! use std::time::Duration;
@@ -47,7 +48,8 @@
 //!
 //! # Layers
 //!
-//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces that.
+//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces
+//! that.
 //!
 //! | Layer | Job |
 //! | --- | --- |
@@ -80,7 +82,8 @@ use jam_listener::options::double_click;
 use jam_listener::print::log;
 use jam_listener::print::output::{self, Output};
 
-/// The `jam` command: reads the command line, does what it says, and returns the exit code. `commit`: what it was built from.
+/// The `jam` command: reads the command line, does what it says, and returns the exit code.
+/// `commit`: what it was built from.
 pub fn run(commit: Option<&'static str>) -> ExitCode {
     match double_click::has_happened() {
         true => double_click::offer(|| run_command(commit)),
@@ -119,7 +122,8 @@ fn run_command(commit: Option<&'static str>) -> ExitCode {
         match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
             Ok(runtime) => {
                 let ended = runtime.block_on(command_line::run_main(&options, command));
-                // A blocking read that hangs (a file on a dead network disk) must not keep the process.
+                // A blocking read that hangs (a file on a dead network disk) must not keep the
+                // process.
                 runtime.shutdown_background();
                 ended
             }

@@ -1,4 +1,5 @@
-//! Generates the table of calls and the JSON routes from the declarations in `proto/wire`. `calls.proto` explains them.
+//! Generates the table of calls and the JSON routes from the declarations in `proto/wire`.
+//! `calls.proto` explains them.
 #![allow(clippy::disallowed_methods, reason = "a build script has no `World`")]
 
 use std::error::Error;

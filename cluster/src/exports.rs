@@ -1,6 +1,7 @@
 //! The released items that the internal crates define, under their released paths.
 //!
-//! Items are listed by name, because the internal modules have further public items that only the node's other crates may use.
+//! Items are listed by name, because the internal modules have further public items that only the
+//! node's other crates may use.
 #![allow(missing_docs, reason = "each module has the name of the internal one that it mirrors")]
 
 pub mod api {

@@ -1,4 +1,5 @@
-//! A Jam node: it keeps rooms in a log that Raft replicates, songs on its disk, and a clock that the cluster shares.
+//! A Jam node: it keeps rooms in a log that Raft replicates, songs on its disk, and a clock that
+//! the cluster shares.
 //!
 //! ```text
 //!  clients ─▶ server ─▶ api ─▶ forward ─▶ shard ─▶ raft ─▶ the log of every node
@@ -9,8 +10,9 @@
 //!                        └─▶ segments ◀─ blobs ◀─ media        songs: stored, checked, cut into pieces
 //! ```
 //!
-//! [`node`] wires these parts together, and is the only module that knows all of them. What a command or an event
-//! *means* is not in here: `jam_proto` validates and applies them, on nodes and clients alike.
+//! [`node`] wires these parts together, and is the only module that knows all of them. What a
+//! command or an event *means* is not in here: `jam_proto` validates and applies them, on nodes and
+//! clients alike.
 //!
 //! The binary `jamd` reads its flags and calls [`node::run`], and so does a simulation, with a
 //! [`World`](jam_world::World) that it makes up:
@@ -36,7 +38,8 @@
 //!
 //! # Crates
 //!
-//! This crate has the wiring and the released paths. The parts are in internal crates, each of which depends only on those below it.
+//! This crate has the wiring and the released paths. The parts are in internal crates, each of
+//! which depends only on those below it.
 //!
 //! | Crate | Job |
 //! | --- | --- |

@@ -49,11 +49,11 @@ use crate::node::routing::Served;
 /// What is under way when the node stops gets this long to end.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(1500);
 
-/// Runs a node on a machine until `stop`, or until it can't go on: then the error says why. `lost_lines` counts what of its log
-/// could not be written.
+/// Runs a node on a machine until `stop`, or until it can't go on: then the error says why.
+/// `lost_lines` counts what of its log could not be written.
 ///
-/// Both futures are boxed, so that all that a node awaits (most of openraft and tonic) is compiled with this crate, and not again with
-/// each one that runs a node.
+/// Both futures are boxed, so that all that a node awaits (most of openraft and tonic) is compiled
+/// with this crate, and not again with each one that runs a node.
 pub fn run(
     config: Config,
     world: World,

@@ -25,11 +25,13 @@ const ANNOUNCER_ID: PersonId = PersonId(*b"jam-announcement");
 
 /// A reference to a person, which reads as the person's name. A clone shares the name.
 ///
-/// Whoever has logged in has an id, and the name is the one that [`People`](crate::people::People) has for it. An unverified person
-/// is known by the name alone. The default has neither: it is the cluster itself.
+/// Whoever has logged in has an id, and the name is the one that [`People`](crate::people::People)
+/// has for it. An unverified person is known by the name alone. The default has neither: it is the
+/// cluster itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Author {
-    /// The first half of the id, or 0. It orders two people as their ids do, so a search among members follows one pointer only.
+    /// The first half of the id, or 0. It orders two people as their ids do, so a search among
+    /// members follows one pointer only.
     prefix: u64,
     person: Arc<(Option<PersonId>, Box<str>)>,
 }
@@ -51,12 +53,14 @@ impl Author {
         Self::new(Some(STAND_IN_ID), &key.to_string())
     }
 
-    /// The author of announcements. To released listeners, their entries are songs that somebody has added.
+    /// The author of announcements. To released listeners, their entries are songs that somebody
+    /// has added.
     pub(crate) fn announcer() -> Self {
         Self::new(Some(ANNOUNCER_ID), "announcement")
     }
 
-    /// The name on what a weekly time does, which tells listeners that nobody has touched the controls.
+    /// The name on what a weekly time does, which tells listeners that nobody has touched the
+    /// controls.
     pub(crate) fn schedule() -> Self {
         Self::from("the schedule")
     }
@@ -97,7 +101,8 @@ impl Author {
         self.id().is_none() && self.name() == FORGOTTEN_NAME
     }
 
-    /// Whether it stands for a radio or for autoplay. For display only: somebody without a login can take these names.
+    /// Whether it stands for a radio or for autoplay. For display only: somebody without a login
+    /// can take these names.
     pub fn is_automatic(&self) -> bool {
         self.id().is_none() && [RADIO, AUTOPLAY].contains(&self.name())
     }

@@ -1,7 +1,8 @@
 //! How messages are written onto calls: as protobuf, with buffers that fit them.
 //!
-//! Tonic keeps 8 KiB ready for each call in each direction, as long as the call lasts. Nearly all messages are
-//! a few hundred bytes, and a node has a call open for every watcher. A larger message gets what it needs.
+//! Tonic keeps 8 KiB ready for each call in each direction, as long as the call lasts. Nearly all
+//! messages are a few hundred bytes, and a node has a call open for every watcher. A larger message
+//! gets what it needs.
 
 use std::marker::PhantomData;
 

@@ -22,7 +22,8 @@ pub enum Command {
         track: TrackId,
         /// Right after the current song, not at the end.
         next: bool,
-        /// What this queue calls it; empty: as its track. From [`crate::level::FeatureLevel::NAMED`] on.
+        /// What this queue calls it; empty: as its track. From
+        /// [`crate::level::FeatureLevel::NAMED`] on.
         title: String,
     },
     /// Takes an entry out. If it is the current one, the next one starts.
@@ -39,14 +40,16 @@ pub enum Command {
     },
     /// Takes every upcoming entry out; the current one plays on.
     Clear,
-    /// Starts the clock of the current song, or of the next one that is queued. Does nothing while it runs.
+    /// Starts the clock of the current song, or of the next one that is queued. Does nothing while
+    /// it runs.
     Play {
         /// The entry that the user heard or saw.
         entry: Option<EntryId>,
     },
     /// Stops it, whatever plays by then.
     Pause {
-        /// The entry that the user heard or saw. Below [`crate::level::FeatureLevel::HEARD`] it must still be current.
+        /// The entry that the user heard or saw. Below [`crate::level::FeatureLevel::HEARD`] it
+        /// must still be current.
         entry: Option<EntryId>,
     },
     /// Moves to a position in the current song.
@@ -114,8 +117,9 @@ pub enum Command {
 }
 
 impl Command {
-    /// Whether the other one is this one, sent again. A title may be there for the first time then: a node leaves it out while
-    /// the cluster's feature level does not know it. A vote is stamped anew each time.
+    /// Whether the other one is this one, sent again. A title may be there for the first time then:
+    /// a node leaves it out while the cluster's feature level does not know it. A vote is stamped
+    /// anew each time.
     pub(crate) fn is_repeated_by(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Enqueue { track, next, .. }, Self::Enqueue { track: again, next: too, .. }) => {
@@ -217,8 +221,8 @@ pub enum Rejection {
         /// The limit in bytes.
         limit: u64,
     },
-    /// The session is not known, or not any more. This attempt was not applied; what became of an earlier one is not
-    /// known.
+    /// The session is not known, or not any more. This attempt was not applied; what became of an
+    /// earlier one is not known.
     #[error(
         "this session is not open (any more), so this attempt was not applied; if the command was sent before, look at `jam queue` to see whether it was applied then"
     )]
@@ -275,9 +279,9 @@ impl Rejection {
         }
     }
 
-    /// Whether the session refused the command, so that the room never judged it. Such a rejection is about one attempt:
-    /// it says nothing of earlier attempts to send the same command. All others are kept for the command's number, and
-    /// every attempt gets the same one.
+    /// Whether the session refused the command, so that the room never judged it. Such a rejection
+    /// is about one attempt: it says nothing of earlier attempts to send the same command. All
+    /// others are kept for the command's number, and every attempt gets the same one.
     pub fn is_by_session(&self) -> bool {
         matches!(self, Self::SessionExpired | Self::Stale { .. } | Self::NumberReused(_))
     }

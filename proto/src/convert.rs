@@ -49,11 +49,12 @@ pub enum Malformed {
     },
 }
 
-/// No instant is further from the clock's origin, so that sums of instants and spans stay far from overflow: 103 years.
+/// No instant is further from the clock's origin, so that sums of instants and spans stay far from
+/// overflow: 103 years.
 pub(crate) const INSTANT_MAX: i64 = i64::MAX / 4;
 
-/// What is proposed lies within half of that: stamps are counted up from there, and songs end behind it, and all of
-/// it must be an instant that can be read again.
+/// What is proposed lies within half of that: stamps are counted up from there, and songs end
+/// behind it, and all of it must be an instant that can be read again.
 const PROPOSED_MAX: i64 = INSTANT_MAX / 2;
 
 /// The nearest instant that may be proposed.

@@ -1,8 +1,9 @@
 //! The stable codes of all errors: what a node, a client and a judge call the same thing by.
 //!
-//! A node's error travels as a gRPC status with its code in the metadata [`METADATA_KEY`]. What the log judged and turned
-//! down travels in an OK reply, as a [`Rejection`](crate::command::Rejection), with a code of this list too. `jam --json`
-//! prints these codes, and some of its own. `docs/reference/errors.md` lists them all.
+//! A node's error travels as a gRPC status with its code in the metadata [`METADATA_KEY`]. What the
+//! log judged and turned down travels in an OK reply, as a
+//! [`Rejection`](crate::command::Rejection), with a code of this list too. `jam --json` prints
+//! these codes, and some of its own. `docs/reference/errors.md` lists them all.
 
 /// The metadata of a gRPC status that holds the code.
 pub const METADATA_KEY: &str = "jam-error";
@@ -26,7 +27,8 @@ macro_rules! error_codes {
         #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum ErrorCode {
             $($(#[doc = $about])+ $name,)+
-            /// One of a newer node, which this version does not know. Nodes give new codes to refusals only.
+            /// One of a newer node, which this version does not know. Nodes give new codes to
+            /// refusals only.
             Other(Box<str>),
         }
 
@@ -47,7 +49,8 @@ macro_rules! error_codes {
                 }
             }
 
-            /// The gRPC code of a node's error. Codes that no node sends as an error have [`tonic::Code::Unknown`].
+            /// The gRPC code of a node's error. Codes that no node sends as an error have
+            /// [`tonic::Code::Unknown`].
             #[cfg(feature = "rpc")]
             pub fn grpc(&self) -> tonic::Code {
                 match self {
@@ -119,7 +122,8 @@ error_codes! {
     NodeReplaced = "node_replaced", Refused, FailedPrecondition;
     /// The feature level cannot be raised. The message says why.
     LevelHeld = "level_held", Refused, FailedPrecondition;
-    /// The cluster does not know the command yet. The message names the feature level that it needs.
+    /// The cluster does not know the command yet. The message names the feature level that it
+    /// needs.
     LevelNeeded = "level_needed", Refused, FailedPrecondition;
     /// The caller belongs to another cluster.
     OtherCluster = "other_cluster", Refused, FailedPrecondition;
@@ -158,9 +162,11 @@ error_codes! {
     LeaseExpired = "lease_expired", Refused;
     /// The library has nothing of this id that the caller may see.
     ItemUnknown = "item_unknown", Refused, NotFound;
-    /// The song has no copy on the nodes, and none could be made: its file is missing, or its source is offline.
+    /// The song has no copy on the nodes, and none could be made: its file is missing, or its
+    /// source is offline.
     NotCopied = "not_copied", Refused, FailedPrecondition;
-    /// The song is not available in the caller's or the room's region, or the room excludes explicit songs. The message says which.
+    /// The song is not available in the caller's or the room's region, or the room excludes
+    /// explicit songs. The message says which.
     Restricted = "restricted", Refused, PermissionDenied;
 
     /// There is no such room.
@@ -208,7 +214,8 @@ error_codes! {
     Timeout = "timeout", Retryable;
     /// `jam`: the upload was interrupted. Run the command again to resume.
     UploadBroken = "upload_broken", Retryable;
-    /// `jam`: an earlier attempt may have been applied, and its session was closed. A retry could apply it twice.
+    /// `jam`: an earlier attempt may have been applied, and its session was closed. A retry could
+    /// apply it twice.
     Forgotten = "unknown_session_expired", Unknown;
     /// `jam`: the node does not know the request.
     Unimplemented = "unimplemented", Refused;
@@ -218,13 +225,16 @@ error_codes! {
     SessionDamaged = "session_damaged", Refused;
     /// `jam`: too many commands of one user are under way on this machine.
     TooManySessions = "too_many_sessions", Refused;
-    /// A file, a playlist, a queue or the data of an export changed while it was read, or another import began. Try again.
+    /// A file, a playlist, a queue or the data of an export changed while it was read, or another
+    /// import began. Try again.
     Changed = "changed", Refused;
-    /// There are no songs to use: the folder, list or room has none, or an import found none in the library.
+    /// There are no songs to use: the folder, list or room has none, or an import found none in the
+    /// library.
     NoSongs = "no_songs", Refused;
     /// A feed, a station or another address is at a private host that was not allowed.
     PrivateHost = "private_host", Refused;
-    /// The server of a podcast, a station or another address did not answer, or answered with an error.
+    /// The server of a podcast, a station or another address did not answer, or answered with an
+    /// error.
     FetchFailed = "fetch_failed", Refused;
     /// `jam`: some of several files were not added.
     SomeFailed = "some_failed", Refused;

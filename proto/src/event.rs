@@ -12,7 +12,8 @@ use crate::rules::{MemberChange, Setting};
 use crate::time::{Flicks, SharedTime};
 use crate::wire::v1::Track;
 
-/// What a queue knows of a song. It comes from the song's track, and all entries of one track share it.
+/// What a queue knows of a song. It comes from the song's track, and all entries of one track share
+/// it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Song {
     /// The song's bytes.
@@ -29,9 +30,11 @@ pub struct Song {
     pub frames: u64,
     /// Frames per second, never 0.
     pub sample_rate: u32,
-    /// What brings the song to an even loudness, by itself or as part of the album that it was queued with; `None`: nobody knows.
+    /// What brings the song to an even loudness, by itself or as part of the album that it was
+    /// queued with; `None`: nobody knows.
     pub own_gain: Option<Gain>,
-    /// Its tags or its gain were given with an entry, and are not those of the track: only that entry has this song.
+    /// Its tags or its gain were given with an entry, and are not those of the track: only that
+    /// entry has this song.
     pub titled: bool,
 }
 
@@ -66,7 +69,8 @@ impl Song {
         Self { title: title.to_owned(), titled: true, ..self.clone() }
     }
 
-    /// What an entry with a title of its own holds, in bytes; 0 if it shares the song with its track.
+    /// What an entry with a title of its own holds, in bytes; 0 if it shares the song with its
+    /// track.
     pub(crate) fn own_bytes(&self) -> u64 {
         let texts = [&self.title, &self.artist, &self.album, &self.album_artist];
         let bytes = || SONG_BYTES + texts.iter().map(|text| text.len() as u64).sum::<u64>();
@@ -188,7 +192,8 @@ pub enum EventKind {
         /// The entry of the queue.
         entry: EntryId,
     },
-    /// Shared time could not be continued: what played at `floor` goes on from there at `effective_at`.
+    /// Shared time could not be continued: what played at `floor` goes on from there at
+    /// `effective_at`.
     EpochBumped {
         /// The new epoch.
         epoch: u64,
@@ -200,7 +205,8 @@ pub enum EventKind {
         /// Its new name.
         name: String,
     },
-    /// An upcoming entry was played out of turn. The current one went to the history, and the clock runs.
+    /// An upcoming entry was played out of turn. The current one went to the history, and the clock
+    /// runs.
     Jumped {
         /// The entry that is current afterwards.
         entry: EntryId,
@@ -240,7 +246,8 @@ pub enum EventKind {
     },
     /// A setting has another value.
     Configured(Setting),
-    /// A person's place in the room changed. By the person themselves: they came by an invite, or left.
+    /// A person's place in the room changed. By the person themselves: they came by an invite, or
+    /// left.
     MemberChanged {
         /// Whose.
         person: Author,
@@ -273,7 +280,8 @@ pub enum EventKind {
 }
 
 impl EventKind {
-    /// The feature level that a watcher has to state to be sent this. Watchers state none below [`FeatureLevel::LISTS`].
+    /// The feature level that a watcher has to state to be sent this. Watchers state none below
+    /// [`FeatureLevel::LISTS`].
     pub fn watcher_level(&self) -> FeatureLevel {
         match self {
             Self::OrderChanged | Self::VoteWithdrawn { .. } => FeatureLevel::LISTS,

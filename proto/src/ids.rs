@@ -19,7 +19,8 @@ pub struct EntryId(pub u64);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TrackId(pub [u8; 32]);
 
-/// BLAKE3 of some bytes that nodes keep, which names them: a song's original, or what was made of it.
+/// BLAKE3 of some bytes that nodes keep, which names them: a song's original, or what was made of
+/// it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ContentHash(pub [u8; 32]);
 
@@ -27,7 +28,8 @@ pub struct ContentHash(pub [u8; 32]);
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct SessionId(pub [u8; 16]);
 
-/// Where a client came from: a digest of its address, which nothing but equality can be learned from without the address.
+/// Where a client came from: a digest of its address, which nothing but equality can be learned
+/// from without the address.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Origin(pub [u8; 8]);
 
@@ -94,7 +96,8 @@ impl RoomCode {
         Self::in_groups(array::from_fn(|place| Self::ALPHABET[digit(place) as usize]))
     }
 
-    /// Parses a code as a person may type or paste it: any case, with or without the dashes, with blanks.
+    /// Parses a code as a person may type or paste it: any case, with or without the dashes, with
+    /// blanks.
     pub fn parse(text: &str) -> Result<Self, InvalidName> {
         let mut typed = text
             .chars()
@@ -136,14 +139,15 @@ pub fn check_text(what: &'static str, limit: usize, text: &str) -> Result<(), In
     Ok(())
 }
 
-/// Each node asks this of each name in the log. Most are plain ASCII, which the first pass sees many bytes at a time.
+/// Each node asks this of each name in the log. Most are plain ASCII, which the first pass sees
+/// many bytes at a time.
 fn has_control(text: &str) -> bool {
     let is_plain = text.bytes().fold(true, |is_plain, byte| is_plain & matches!(byte, b' '..=b'~'));
     !is_plain && text.chars().any(char::is_control)
 }
 
-/// An output device's name as a listener's report may have it: not empty, not too long, without control characters. People
-/// do not choose these names, so none is refused.
+/// An output device's name as a listener's report may have it: not empty, not too long, without
+/// control characters. People do not choose these names, so none is refused.
 pub fn device_label(name: &str) -> String {
     let printable = name.chars().map(|letter| if letter.is_control() { ' ' } else { letter });
     let mut label = String::new();
@@ -166,7 +170,8 @@ pub fn check_user_name(name: &str) -> Result<(), InvalidName> {
     check_text("a user's name", limits::USER_NAME_BYTES_MAX, name)
 }
 
-/// The order of the bytes, as one comparison of numbers. The derived one calls `memcmp`, dozens of times for each command.
+/// The order of the bytes, as one comparison of numbers. The derived one calls `memcmp`, dozens of
+/// times for each command.
 macro_rules! ordered_as_number {
     ($($name:ident),*) => {$(
         impl Ord for $name {

@@ -1,12 +1,14 @@
 //! Feature levels: what keeps builds of different age from making different rooms of one log.
 //!
-//! A level stands for a set of operations, fields and rules. Each log entry and each snapshot states the level that it
-//! needs. A node whose build is below that level stops with a sentence; it never drops what it does not know and goes
-//! on with another state. A field that is added to a known operation counts like a new operation.
+//! A level stands for a set of operations, fields and rules. Each log entry and each snapshot
+//! states the level that it needs. A node whose build is below that level stops with a sentence; it
+//! never drops what it does not know and goes on with another state. A field that is added to a
+//! known operation counts like a new operation.
 //!
-//! The cluster's level is part of the replicated state. It begins at [`FeatureLevel::FIRST`], and a logged entry raises
-//! it once every member runs a build that knows the new level. It never falls. Entries before that one are applied by
-//! the old rules for ever, on every build: a rule of `apply` that changes asks `level >= FeatureLevel::…` first.
+//! The cluster's level is part of the replicated state. It begins at [`FeatureLevel::FIRST`], and a
+//! logged entry raises it once every member runs a build that knows the new level. It never falls.
+//! Entries before that one are applied by the old rules for ever, on every build: a rule of `apply`
+//! that changes asks `level >= FeatureLevel::…` first.
 
 pub use crate::feature_level::FeatureLevel;
 pub use crate::shard::levels::needed;

@@ -6,9 +6,10 @@
 //!
 //! # A room
 //!
-//! A room is a function of its events. The leader *judges* a command: it allows it and says what happens, or it gives
-//! the reason why not. Everybody *folds* the event that comes of it. What sounds at an instant is arithmetic, so no
-//! message has to arrive at the moment when a song begins.
+//! A room is a function of its events. The leader *judges* a command: it allows it and says what
+//! happens, or it gives the reason why not. Everybody *folds* the event that comes of it. What
+//! sounds at an instant is arithmetic, so no message has to arrive at the moment when a song
+//! begins.
 //!
 //! ```
 //! use std::sync::Arc;
@@ -57,7 +58,8 @@
 //!
 //! # Modules
 //!
-//! - [`wire`]: the messages, as generated from `wire/*.proto`; [`convert`] parses them once, at the edge.
+//! - [`wire`]: the messages, as generated from `wire/*.proto`; [`convert`] parses them once, at the
+//!   edge.
 //! - [`room`]: a room, as above; [`command`] and [`event`] are what goes in and comes out.
 //! - [`rules`]: the roles and settings of a room; [`room::may`] judges by them.
 //! - [`shard`]: the rooms, sessions and tracks of one Raft group, as a function of its log.

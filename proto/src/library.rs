@@ -1,8 +1,9 @@
 //! The replicated catalog of songs.
 //!
-//! An *item* is a song in the catalog: a stable id, its tags, and where its file is. A *track* is verified bytes on a majority of
-//! the nodes. An item gets a track, its *copy*, when somebody wants to hear it. Albums, artists and genres are the sets of items that
-//! share a key. The proposer computes those keys, so applying the log needs no Unicode tables.
+//! An *item* is a song in the catalog: a stable id, its tags, and where its file is. A *track* is
+//! verified bytes on a majority of the nodes. An item gets a track, its *copy*, when somebody wants
+//! to hear it. Albums, artists and genres are the sets of items that share a key. The proposer
+//! computes those keys, so applying the log needs no Unicode tables.
 
 mod albums;
 mod cursor;
@@ -75,7 +76,8 @@ pub struct Library {
     unreachable: OrdSet<ItemId>,
     pub(crate) albums: albums::Albums,
     pub(crate) positions: Positions,
-    /// How often a person's playlists and likes name an item. Those rebuild it when a snapshot is read.
+    /// How often a person's playlists and likes name an item. Those rebuild it when a snapshot is
+    /// read.
     pub(crate) holds: OrdMap<(ItemId, Option<PersonId>), usize>,
 }
 
@@ -146,7 +148,8 @@ impl Library {
         self.items.len()
     }
 
-    /// The items that differ from those of an earlier clone, each as it was and as it is. What the two share is not visited.
+    /// The items that differ from those of an earlier clone, each as it was and as it is. What the
+    /// two share is not visited.
     pub fn changed_since<'a>(
         &'a self,
         earlier: &'a Self,
@@ -271,7 +274,8 @@ impl Library {
         }
     }
 
-    /// An album or an artist that loses its last item to another one was renamed, and its id leads there.
+    /// An album or an artist that loses its last item to another one was renamed, and its id leads
+    /// there.
     fn regroup(&mut self, id: ItemId, old: &ItemDetails, new: &ItemDetails) {
         let (was, is) = (old.groups(), new.groups());
         let joined = || is.iter().filter(|group| !was.contains(group));

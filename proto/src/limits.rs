@@ -12,18 +12,21 @@ pub const TAG_BYTES_MAX: usize = 300;
 pub const CODEC_BYTES_MAX: usize = 64;
 /// Entries in a queue, the current one included.
 pub const QUEUE_ENTRIES_MAX: usize = 10_000;
-/// Seconds that a song lasts at least in a queue that repeats. Each round of it is work for every node and listener.
+/// Seconds that a song lasts at least in a queue that repeats. Each round of it is work for every
+/// node and listener.
 pub const REPEATED_SECS_MIN: i64 = 1;
 /// Played entries that a room remembers.
 pub const HISTORY_ENTRIES_MAX: usize = 100;
-/// Bytes that all rooms and their entries may hold together, by the weights of [`crate::shard::weight`]: two million
-/// entries.
+/// Bytes that all rooms and their entries may hold together, by the weights of
+/// [`crate::shard::weight`]: two million entries.
 pub const ROOMS_BYTES_MAX: u64 = 512 << 20;
 /// Bytes of one room in a message: a full queue with the longest tags.
 pub const ROOM_MESSAGE_BYTES_MAX: usize = 16 << 20;
-/// Bytes of a snapshot of everything. With the default caps, all other limits together stay below it.
+/// Bytes of a snapshot of everything. With the default caps, all other limits together stay below
+/// it.
 pub const SNAPSHOT_BYTES_MAX: u64 = 5 << 30;
-/// Bytes of a snapshot that a node accepts. It allows for raised caps, which the node learns only from the snapshot.
+/// Bytes of a snapshot that a node accepts. It allows for raised caps, which the node learns only
+/// from the snapshot.
 pub const SNAPSHOT_BYTES_CEILING: u64 = 32 << 30;
 /// Rooms in a cluster.
 pub const ROOMS_MAX: usize = 100_000;
@@ -33,7 +36,8 @@ pub const SESSIONS_MAX: usize = 100_000;
 pub const SESSION_KEY_BYTES_MAX: usize = 64;
 /// Seconds of shared time after which an unused session expires.
 pub const SESSION_IDLE_SECS_MAX: i64 = 7 * 24 * 3600;
-/// Seconds of shared time for which a session that was used is not closed to make room for another one.
+/// Seconds of shared time for which a session that was used is not closed to make room for another
+/// one.
 pub const SESSION_PROTECTED_SECS: i64 = 10 * 60;
 /// Tracks in a cluster.
 pub const TRACKS_MAX: usize = 1_000_000;
@@ -47,7 +51,8 @@ pub const SONG_BYTES_MAX: u64 = 2 << 30;
 pub const SONG_SECS_MAX: u64 = 6 * 3600;
 /// Bytes of one request other than an upload.
 pub const REQUEST_BYTES_MAX: usize = 64 << 10;
-/// Bytes of one operation in the log: no request makes a larger one, and a track with all that is made of it has some 4 KiB.
+/// Bytes of one operation in the log: no request makes a larger one, and a track with all that is
+/// made of it has some 4 KiB.
 pub const OPERATION_BYTES_MAX: usize = REQUEST_BYTES_MAX;
 /// Bytes of one chunk of an upload or fetch.
 pub const CHUNK_BYTES_MAX: usize = 256 << 10;
@@ -86,7 +91,8 @@ pub const ACCOUNT_ROOMS_MAX: usize = 200;
 pub const MEMBERS_MAX: usize = 2_000;
 /// Invites to one room, above which only accounts make more.
 pub const ROOM_INVITES_MAX: usize = 50;
-/// Entries in a queue with fair turns or a limit of waiting songs. Each edit of such a queue looks at all of it.
+/// Entries in a queue with fair turns or a limit of waiting songs. Each edit of such a queue looks
+/// at all of it.
 pub const COUNTED_ENTRIES_MAX: usize = 1_000;
 /// Characters in a note.
 pub const NOTE_CHARS_MAX: usize = 140;

@@ -1,7 +1,9 @@
-//! Live sound: a pipe, a capture device or a radio station, which a room plays in place of its queue.
+//! Live sound: a pipe, a capture device or a radio station, which a room plays in place of its
+//! queue.
 //!
-//! It is no queue entry. While a room has it, the room's timeline is paused, so histories, recaps and older players never see it.
-//! Only its start, its end and its holds are events. The sound travels outside the log, in [chunks](chunk).
+//! It is no queue entry. While a room has it, the room's timeline is paused, so histories, recaps
+//! and older players never see it. Only its start, its end and its holds are events. The sound
+//! travels outside the log, in [chunks](chunk).
 
 pub mod chunk;
 
@@ -21,7 +23,8 @@ pub const DELAY_MS_MAX: u32 = 20_000;
 pub const NAME_BYTES_MAX: usize = 200;
 /// The longest URL of a station.
 pub const URL_BYTES_MAX: usize = 2048;
-/// How many streams may run in a cluster at once. Each takes up to 1.3 MB on every voter, and a station some of the leader's CPU.
+/// How many streams may run in a cluster at once. Each takes up to 1.3 MB on every voter, and a
+/// station some of the leader's CPU.
 pub const STREAMS_MAX: usize = 64;
 
 impl Role {
@@ -85,7 +88,8 @@ impl Live {
     }
 }
 
-/// Whether a listener's player is too old for live sound, so that it is silent meanwhile. A remote control plays nothing anyway.
+/// Whether a listener's player is too old for live sound, so that it is silent meanwhile. A remote
+/// control plays nothing anyway.
 pub fn must_upgrade(listener: &wire::Listener) -> bool {
     FeatureLevel(listener.level) < FeatureLevel::LIVE && listener.state != "remote"
 }

@@ -1,4 +1,5 @@
-//! The state of a room's live sound. It is apart from [`crate::live`], whose checks depend on the events that hold this state.
+//! The state of a room's live sound. It is apart from [`crate::live`], whose checks depend on the
+//! events that hold this state.
 
 use crate::author::Author;
 use crate::ids::EntryId;
@@ -115,8 +116,8 @@ impl Kind {
         [Self::Pipe, Self::Capture, Self::Station].into_iter().find(|kind| kind.as_str() == name)
     }
 
-    /// The delay to start with in a room with these listeners. Nobody notices a station's, and phones lose their network for
-    /// seconds at a time.
+    /// The delay to start with in a room with these listeners. Nobody notices a station's, and
+    /// phones lose their network for seconds at a time.
     pub fn default_delay_ms(self, listeners: &[wire::Listener]) -> u32 {
         match self {
             Self::Station => 8_000,

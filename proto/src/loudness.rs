@@ -1,4 +1,5 @@
-//! Songs at an even loudness, in whole hundredths of a decibel: replicated state holds no floating point.
+//! Songs at an even loudness, in whole hundredths of a decibel: replicated state holds no floating
+//! point.
 
 use crate::wire::v1::Loudness;
 
@@ -14,10 +15,12 @@ const RANGE: i32 = 3000;
 pub struct Gain(pub i32);
 
 impl Gain {
-    /// Stands for a song of an album that is not measured yet. It suits -12 LUFS, between loud and dynamic masters.
+    /// Stands for a song of an album that is not measured yet. It suits -12 LUFS, between loud and
+    /// dynamic masters.
     #[doc(hidden)]
     pub const ESTIMATE: Self = Self(-600);
-    /// Tags may be wrong, so they move an estimate only this far. The highest leaves space for the peaks of a loud, lossy file.
+    /// Tags may be wrong, so they move an estimate only this far. The highest leaves space for the
+    /// peaks of a loud, lossy file.
     pub(crate) const ESTIMATE_MAX: Self = Self(-300);
     const ESTIMATE_MIN: Self = Self(-1200);
 
@@ -32,7 +35,8 @@ impl Gain {
         Self(gain).clamp(Self::ESTIMATE_MIN, Self::ESTIMATE_MAX)
     }
 
-    /// This gain of an album, for one of its songs. It exceeds the song's own only as far as an estimate can, and never clips.
+    /// This gain of an album, for one of its songs. It exceeds the song's own only as far as an
+    /// estimate can, and never clips.
     pub(crate) fn limited_for(self, loudness: Option<&Loudness>) -> Self {
         let limit = |it: &Loudness| Self::of(it).0.max(headroom(it).min(Self::ESTIMATE_MAX.0));
         Self(self.0.min(loudness.map_or(RANGE, limit)).max(-RANGE))

@@ -1,4 +1,5 @@
-//! What the node's engine must know about a log operation without applying it, so that the engine needs no code for any feature.
+//! What the node's engine must know about a log operation without applying it, so that the engine
+//! needs no code for any feature.
 //!
 //! This module is public only for the node's crates. It is no interface for other programs.
 
@@ -41,7 +42,8 @@ pub fn name(op: &Op) -> &'static str {
     }
 }
 
-/// The message name of an operation that only the leader itself may propose. `None`: other nodes may forward it.
+/// The message name of an operation that only the leader itself may propose. `None`: other nodes
+/// may forward it.
 pub fn leader_only_name(op: &Op) -> Option<&'static str> {
     match op {
         Op::OpenSession(_)
@@ -73,7 +75,8 @@ pub fn leader_only_name(op: &Op) -> Option<&'static str> {
 
 /// Who asked for a change that is made without a session.
 ///
-/// The outer `None` means that the operation is no such change. The inner one means that a node made the change on its own.
+/// The outer `None` means that the operation is no such change. The inner one means that a node
+/// made the change on its own.
 pub fn sessionless_caller(op: &Op) -> Option<Option<&Caller>> {
     match op {
         Op::Library(change) => Some(change.caller.as_ref()),
@@ -84,7 +87,8 @@ pub fn sessionless_caller(op: &Op) -> Option<Option<&Caller>> {
     }
 }
 
-/// The nodes that, according to the operation, hold the songs which it makes available for queueing.
+/// The nodes that, according to the operation, hold the songs which it makes available for
+/// queueing.
 pub fn claimed_holders(op: &Op) -> Option<&[u64]> {
     match op {
         Op::RegisterTrack(register) => Some(&register.holders),
@@ -96,7 +100,8 @@ pub fn claimed_holders(op: &Op) -> Option<&[u64]> {
     }
 }
 
-/// The room in which an operation queues a song without a room command, and whether that song plays at once.
+/// The room in which an operation queues a song without a room command, and whether that song plays
+/// at once.
 pub fn queued_song(op: &Op) -> Option<(&str, bool)> {
     let Op::Library(change) = op else { return None };
     match change.kind.as_ref()? {
@@ -113,7 +118,8 @@ pub fn queued_song(op: &Op) -> Option<(&str, bool)> {
     }
 }
 
-/// Whether going back in a room reaches a song that has left its queue, and that listeners therefore have not fetched.
+/// Whether going back in a room reaches a song that has left its queue, and that listeners
+/// therefore have not fetched.
 pub fn goes_back_beyond_queue(state: &Shard, room: &RoomCode) -> bool {
     state.orders().stored_order(room).is_some_and(|order| !order.has_history())
 }

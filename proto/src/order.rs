@@ -1,7 +1,8 @@
 //! What a room plays, in order: people's requests, then its list, then automatic picks.
 //!
-//! An [`Order`] knows nothing of time or of copies. Its *rows* are songs that may have no copy yet. The room's queue, which is all
-//! that listeners see, is derived from it: the shard gives the first rows queue entries, and adjusts those after each change.
+//! An [`Order`] knows nothing of time or of copies. Its *rows* are songs that may have no copy yet.
+//! The room's queue, which is all that listeners see, is derived from it: the shard gives the first
+//! rows queue entries, and adjusts those after each change.
 
 mod earlier;
 mod list;
@@ -40,7 +41,8 @@ pub struct Order {
     pub(crate) list: Option<List>,
     /// Oldest first.
     pub(crate) history: VecDeque<Row>,
-    /// What *Previous* reaches after the history and the list's first song. Oldest first, and none is a row of the list.
+    /// What *Previous* reaches after the history and the list's first song. Oldest first, and none
+    /// is a row of the list.
     pub(crate) earlier: VecDeque<Row>,
     /// Who has had a song in this round of turns.
     pub(crate) had_turn: BTreeSet<Author>,
@@ -60,9 +62,11 @@ pub struct Order {
     pub(crate) station: Option<Station>,
     /// Marks the copy that undoes a list.
     pub(crate) is_replaced: bool,
-    /// Only in the copy that undoes a clear or a list, from feature level 16: the room's revision before that edit.
+    /// Only in the copy that undoes a clear or a list, from feature level 16: the room's revision
+    /// before that edit.
     pub(crate) kept_at: u64,
-    /// Whether it follows the rules of feature level 16. They begin with its next change, so that its queue stays in step.
+    /// Whether it follows the rules of feature level 16. They begin with its next change, so that
+    /// its queue stays in step.
     pub(crate) has_controls: bool,
 }
 
@@ -99,7 +103,8 @@ impl Order {
         }
     }
 
-    /// The songs that follow in `whole`, this order's list with all its songs. On repeat they go once around it.
+    /// The songs that follow in `whole`, this order's list with all its songs. On repeat they go
+    /// once around it.
     pub fn next_in(&self, whole: &List) -> Vec<Slot> {
         let played = whole.played().filter(|slot| !self.is_current(RowId::List(slot.key)));
         whole.remaining().chain(played.take_while(|_| self.repeats)).collect()
@@ -112,7 +117,8 @@ impl Order {
         Excerpt { version: self.version, ..whole.excerpt(&focus, recent) }
     }
 
-    /// Whether *Previous* leads to a song that was just played, rather than to an earlier one of the list.
+    /// Whether *Previous* leads to a song that was just played, rather than to an earlier one of
+    /// the list.
     pub fn has_history(&self) -> bool {
         !self.history.is_empty()
     }
@@ -185,8 +191,8 @@ impl Order {
         Ok(())
     }
 
-    /// Returns to the song that was played last, or else to the one before in the list, or else to one from before the list.
-    /// A refusal leaves the order unusable.
+    /// Returns to the song that was played last, or else to the one before in the list, or else to
+    /// one from before the list. A refusal leaves the order unusable.
     pub(crate) fn back(&mut self) -> Result<(), Rejection> {
         self.defer_current();
         let row = match (self.history.pop_back(), &mut self.list) {
@@ -276,7 +282,8 @@ impl Order {
             .ok_or_else(|| Rejection::other(ErrorCode::Invalid, message))
     }
 
-    /// Of the selected rows, only those with a queue entry stay. The list counts as one, by its first row.
+    /// Of the selected rows, only those with a queue entry stay. The list counts as one, by its
+    /// first row.
     pub(crate) fn stop(&mut self, is_selected: impl Fn(&Row) -> bool) {
         let queued: BTreeSet<RowId> = self.entries.values().copied().collect();
         self.requests.retain(|row| !is_selected(row) || queued.contains(&row.id));

@@ -1,7 +1,8 @@
 //! People: accounts and guests, their devices, and the invites that let them in.
 //!
-//! This is part of the replicated state, so it compares bytes and stamps and nothing else. The node that takes a request hashes
-//! passwords and secrets, and folds names. Every [`Change`] may come twice, and has the same effect then.
+//! This is part of the replicated state, so it compares bytes and stamps and nothing else. The node
+//! that takes a request hashes passwords and secrets, and folds names. Every [`Change`] may come
+//! twice, and has the same effect then.
 
 mod accounts;
 mod app_passwords;
@@ -82,7 +83,8 @@ pub(crate) struct Effects {
     pub reset: Option<PersonId>,
 }
 
-/// The rooms, whose rules judge invites. `None`: below [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES).
+/// The rooms, whose rules judge invites. `None`: below
+/// [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES).
 pub(crate) type RuledRooms<'a> = Option<&'a OrdMap<RoomCode, Arc<Room>>>;
 
 /// What a request is applied under.
@@ -159,7 +161,8 @@ impl People {
         self.guests
     }
 
-    /// The owner of each device, starting with the device that has gone longest without a new token.
+    /// The owner of each device, starting with the device that has gone longest without a new
+    /// token.
     pub(crate) fn least_recently_seen(&self) -> impl Iterator<Item = &Person> {
         self.by_last_seen.iter().filter_map(|(_, device)| self.of_device(*device))
     }

@@ -1,10 +1,12 @@
-//! A node has one name for people: its place, the `--id` of its jamd. Raft needs an id that was never used for each data
-//! folder, so a node that was added or replaced has another one there. The last two digits of that id are its place.
-//! The id also says whether the node is an edge, so that role can never change.
+//! A node has one name for people: its place, the `--id` of its jamd. Raft needs an id that was
+//! never used for each data folder, so a node that was added or replaced has another one there. The
+//! last two digits of that id are its place. The id also says whether the node is an edge, so that
+//! role can never change.
 
 use crate::limits::PLACE_MAX;
 
-/// Ids below this were given before [`crate::level::FeatureLevel::PLACED`], one after the other from 100 on.
+/// Ids below this were given before [`crate::level::FeatureLevel::PLACED`], one after the other
+/// from 100 on.
 const PLACED_IDS_MIN: u64 = 10_000;
 const PLACES: u64 = PLACE_MAX + 1;
 /// From here on, an odd hundreds digit marks an edge. A cluster gets here with its first edge.

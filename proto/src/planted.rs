@@ -1,5 +1,5 @@
-//! Bugs on purpose, for the judges to find. They take the feature `planted`, which no release has, and a process has one of
-//! them at most.
+//! Bugs on purpose, for the judges to find. They take the feature `planted`, which no release has,
+//! and a process has one of them at most.
 
 use std::fmt;
 use std::str::FromStr;

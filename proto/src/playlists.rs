@@ -1,7 +1,8 @@
 //! Playlists, likes and follows.
 //!
-//! A person's liked songs are a private playlist, so they are paged, played and kept like any other. Everything else that a person
-//! saves or follows is a [`Mark`]. One counter gives all revisions, so the highest revision of several things tells whether any changed.
+//! A person's liked songs are a private playlist, so they are paged, played and kept like any
+//! other. Everything else that a person saves or follows is a [`Mark`]. One counter gives all
+//! revisions, so the highest revision of several things tells whether any changed.
 
 mod entries;
 mod ids;
@@ -48,7 +49,8 @@ pub const NAME_BYTES_MAX: usize = 400;
 pub const DESCRIPTION_BYTES_MAX: usize = 2_000;
 /// Playlists in the cluster, and also people who have a collection.
 pub const PLAYLISTS_MAX: usize = 100_000;
-/// Entries, marks, editors, ratings, imported records, records of inboxes and songs of saved play queues in the cluster.
+/// Entries, marks, editors, ratings, imported records, records of inboxes and songs of saved play
+/// queues in the cluster.
 pub const RECORDS_MAX: usize = 5_000_000;
 
 /// Everybody's playlists, likes and follows. A clone shares all of it.
@@ -152,7 +154,8 @@ impl Playlists {
         from.take_while(move |(followed, _)| *followed == mark).map(|(_, user)| user)
     }
 
-    /// How many people have saved an album or follow an artist, under any of its ids. This looks at everybody's marks.
+    /// How many people have saved an album or follow an artist, under any of its ids. This looks at
+    /// everybody's marks.
     #[doc(hidden)]
     pub fn group_followers(&self, library: &Library, group: Group) -> usize {
         let group = library.resolve(group);

@@ -1,7 +1,8 @@
 //! Plays: what each person has heard in each room.
 //!
-//! Devices report stretches of shared time, and each instant counts once for a person and a room. That one rule makes retries
-//! harmless, counts two speakers as one, and adds up a song that moved from one device to another.
+//! Devices report stretches of shared time, and each instant counts once for a person and a room.
+//! That one rule makes retries harmless, counts two speakers as one, and adds up a song that moved
+//! from one device to another.
 
 mod history;
 mod month;
@@ -32,8 +33,8 @@ pub const BATCH_SPANS_MAX: usize = 100;
 
 const DEFAULT_PRIVACY: PrivacySettings = PrivacySettings { history: true, listening_now: false };
 
-/// All plays. A person's key is an id without the name, or the name of somebody without a login. The default key stands for all who
-/// were forgotten.
+/// All plays. A person's key is an id without the name, or the name of somebody without a login.
+/// The default key stands for all who were forgotten.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Plays {
     rooms: OrdMap<RoomCode, RoomPlays>,

@@ -1,7 +1,7 @@
 //! How often something may be done: a bucket of tokens in one number.
 //!
-//! This is the generic cell rate algorithm (ITU-T I.371): instead of tokens it keeps the instant at which the bucket is full
-//! again.
+//! This is the generic cell rate algorithm (ITU-T I.371): instead of tokens it keeps the instant at
+//! which the bucket is full again.
 
 /// A steady rate, with a burst above it.
 #[derive(Clone, Copy, Debug)]
@@ -13,7 +13,8 @@ pub struct Rate {
 }
 
 impl Rate {
-    /// Takes one at `now_ns`, from a bucket that is full again at `full_ns`. Returns when it is full again then.
+    /// Takes one at `now_ns`, from a bucket that is full again at `full_ns`. Returns when it is
+    /// full again then.
     ///
     /// # Errors
     /// None is left: nanoseconds until one is.

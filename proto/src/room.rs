@@ -1,12 +1,13 @@
 //! The state of a room, which is a pure function of its events and of time.
 //!
-//! A node validates a command against its copy of the room ([`Room::judge`]), turns an accepted command into an event, and
-//! applies that event ([`Room::fold`]). A client applies the same events with the same code, so both hold equal rooms, and both
-//! can compute what plays at any instant ([`Room::at`], [`Room::spans`]).
+//! A node validates a command against its copy of the room ([`Room::judge`]), turns an accepted
+//! command into an event, and applies that event ([`Room::fold`]). A client applies the same events
+//! with the same code, so both hold equal rooms, and both can compute what plays at any instant
+//! ([`Room::at`], [`Room::spans`]).
 //!
-//! Songs end without an event. The room catches up when the next event is applied: it first *advances* to the event's
-//! `effective_at`, which moves finished songs to the history, and then makes the event's change. The result is the same whether
-//! it advances in one step or in several.
+//! Songs end without an event. The room catches up when the next event is applied: it first
+//! *advances* to the event's `effective_at`, which moves finished songs to the history, and then
+//! makes the event's change. The result is the same whether it advances in one step or in several.
 //!
 //! Repeated songs are queued in the same way, without an event (see `rounds`).
 
@@ -94,11 +95,13 @@ pub struct Sounding {
     pub position: Flicks,
     /// Whether the room is playing rather than paused.
     pub playing: bool,
-    /// When this state is due to end, at the end of the song or at the next scheduled change. `None` if no end is scheduled.
+    /// When this state is due to end, at the end of the song or at the next scheduled change.
+    /// `None` if no end is scheduled.
     pub until: Option<SharedTime>,
 }
 
-/// The error for an event that does not carry the room's next revision, because an event was missed or duplicated.
+/// The error for an event that does not carry the room's next revision, because an event was missed
+/// or duplicated.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("event {got:?} does not follow revision {have:?}")]
 pub struct OutOfOrder {
@@ -135,8 +138,8 @@ impl Room {
 
     /// Applies one event: advances the room to its `effective_at`, and then makes its change.
     ///
-    /// An event that refers to something that does not exist still increments the revision, but makes no change of its own. Only
-    /// a faulty node could send one.
+    /// An event that refers to something that does not exist still increments the revision, but
+    /// makes no change of its own. Only a faulty node could send one.
     pub fn fold(&mut self, event: &Event) -> Result<(), OutOfOrder> {
         self.apply_with_turnover(event, &mut Turnover::default())
     }
@@ -175,8 +178,8 @@ impl Room {
     fn advance_to(&mut self, time: SharedTime, turnover: &mut Turnover) {
         let first = self.next_entry;
         let mut ended = 0;
-        // Without repeat, the loop ends because each iteration consumes an entry. With repeat, songs have a minimum length, and
-        // all but the last rounds are skipped in one step.
+        // Without repeat, the loop ends because each iteration consumes an entry. With repeat,
+        // songs have a minimum length, and all but the last rounds are skipped in one step.
         while let Some(end) = self.timeline.last().end().filter(|end| *end <= time) {
             match self.round.filter(|_| self.repeat == Repeat::One) {
                 Some(id) => self.restart_current(id, end),
@@ -187,7 +190,8 @@ impl Room {
         }
     }
 
-    /// Pauses a playing song from `floor` to `at`, the gap between two clock epochs, so that it resumes at the same position.
+    /// Pauses a playing song from `floor` to `at`, the gap between two clock epochs, so that it
+    /// resumes at the same position.
     fn resume(&mut self, floor: SharedTime, at: SharedTime, turnover: &mut Turnover) {
         self.advance_to(floor, turnover);
         let Piece { entry, playing, .. } = self.timeline.last().clone();

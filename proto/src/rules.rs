@@ -1,4 +1,5 @@
-//! The terms of a room's rules: roles, settings, and how many votes skip a song. [`crate::room::may`] judges by them.
+//! The terms of a room's rules: roles, settings, and how many votes skip a song.
+//! [`crate::room::may`] judges by them.
 
 mod settings;
 
@@ -80,8 +81,8 @@ impl MemberChange {
     }
 }
 
-/// How many votes skip a song while so many people listen: half of up to ten, and two more each time that the number doubles.
-/// Most people in a large room never vote.
+/// How many votes skip a song while so many people listen: half of up to ten, and two more each
+/// time that the number doubles. Most people in a large room never vote.
 ///
 /// ```
 /// let needed = [1, 2, 3, 10, 11, 20, 40, 160, 1000].map(jam_proto::rules::votes_needed);

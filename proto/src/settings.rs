@@ -113,7 +113,8 @@ impl Settings {
         self.caps[cap as usize].is_some()
     }
 
-    /// The supporting caps grow with those on people and rooms, so that a raised cap can be reached.
+    /// The supporting caps grow with those on people and rooms, so that a raised cap can be
+    /// reached.
     fn default_of(&self, cap: Cap) -> usize {
         let raised = |cap| self.cap(cap).saturating_sub(self.default_of(cap));
         let people = || raised(Cap::Accounts) + raised(Cap::Guests);
@@ -139,12 +140,14 @@ impl Settings {
         self.is_store_primary
     }
 
-    /// The marker of the store that songs depend on. It outlasts [`Self::is_store_primary`] until the songs are copied back.
+    /// The marker of the store that songs depend on. It outlasts [`Self::is_store_primary`] until
+    /// the songs are copied back.
     pub fn store_id(&self) -> Option<u64> {
         self.store_id
     }
 
-    /// Nodes append a store's id to the operator's value. `returned:ID` says that songs no longer depend on that store.
+    /// Nodes append a store's id to the operator's value. `returned:ID` says that songs no longer
+    /// depend on that store.
     fn with_home(self, value: &str) -> Option<Self> {
         let (home, store_id) = match value.split_once(':') {
             Some((home, id)) => (home, Some(id.parse::<u64>().ok()?)),

@@ -1,7 +1,8 @@
 //! A shard: the rooms, sessions and tracks of one Raft group, as a pure function of its log.
 //!
-//! The leader proposes a timestamp for each entry, and the time from which its effect may be heard. The order of the log
-//! overrides both: each entry gets a *stamp* above the previous one, and a room's `effective_at` never decreases.
+//! The leader proposes a timestamp for each entry, and the time from which its effect may be heard.
+//! The order of the log overrides both: each entry gets a *stamp* above the previous one, and a
+//! room's `effective_at` never decreases.
 
 mod answers;
 mod bans;
@@ -70,8 +71,8 @@ use sessions::Sessions;
 use stamps::Times;
 use uses::Uses;
 
-/// The replicated state machine. A clone shares all data and costs next to nothing, whatever the number of rooms, so that
-/// snapshots can be encoded and lists computed while entries are applied.
+/// The replicated state machine. A clone shares all data and costs next to nothing, whatever the
+/// number of rooms, so that snapshots can be encoded and lists computed while entries are applied.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Shard {
     core: Core,
@@ -100,7 +101,8 @@ pub struct Core {
     level: FeatureLevel,
     settings: Settings,
     last_stamp: SharedTime,
-    /// The sum of the jumps of stamps at the start of epochs that do not count towards expiry: see [`Shard::aged`].
+    /// The sum of the jumps of stamps at the start of epochs that do not count towards expiry: see
+    /// [`Shard::aged`].
     skipped: Flicks,
     rooms: OrdMap<RoomCode, Arc<Room>>,
     lifetimes: Lifetimes,
@@ -136,13 +138,15 @@ pub struct Applied {
 pub enum Outcome {
     /// The session is open.
     SessionOpened {
-        /// Whether it was already open, and so remembers its last command. `None` below [`FeatureLevel::GUARDED`], which did
-        /// not report this.
+        /// Whether it was already open, and so remembers its last command. `None` below
+        /// [`FeatureLevel::GUARDED`], which did not report this.
         existed: Option<bool>,
     },
-    /// The session was not opened, because this many are open, which is the limit, and none of them may be evicted.
+    /// The session was not opened, because this many are open, which is the limit, and none of them
+    /// may be evicted.
     SessionsFull(usize),
-    /// A room command was applied or refused. Changes without a session use this outcome too: see [`Answer`].
+    /// A room command was applied or refused. Changes without a session use this outcome too: see
+    /// [`Answer`].
     Command(Reply),
     /// The committed track: the first one registered under its id wins.
     Track(Track),
@@ -165,11 +169,12 @@ pub enum Outcome {
 }
 
 impl Shard {
-    /// Applies one log entry, which the leader of `term` proposed. The same entries in the same order give the same
-    /// shard on every node.
+    /// Applies one log entry, which the leader of `term` proposed. The same entries in the same
+    /// order give the same shard on every node.
     ///
-    /// An entry that is malformed at a known feature level (only a bug could have proposed it) does nothing, on every
-    /// node. The caller stops at an entry above the level of its build: see [`crate::level::check_entry`].
+    /// An entry that is malformed at a known feature level (only a bug could have proposed it) does
+    /// nothing, on every node. The caller stops at an entry above the level of its build: see
+    /// [`crate::level::check_entry`].
     pub fn apply(&mut self, term: u64, entry: &log::LogEntry) -> Applied {
         let times = self.stamp(term, entry);
         self.features.playlists.expire_trash(&mut CoreEditor(&mut self.core), times.aged);

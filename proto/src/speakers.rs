@@ -1,6 +1,7 @@
 //! Speakers: the running players of each account, and which of them sound.
 //!
-//! A hand-off concerns one account in one room. Whether a speaker is alive is not in the log: the leader removes the dead ones.
+//! A hand-off concerns one account in one room. Whether a speaker is alive is not in the log: the
+//! leader removes the dead ones.
 
 pub(crate) mod house;
 
@@ -149,7 +150,8 @@ impl AccountSpeakers {
         Err(Rejection::other(ErrorCode::Limit, message))
     }
 
-    /// Silences the speakers above the cap, those that have sounded longest first, and `spared` never.
+    /// Silences the speakers above the cap, those that have sounded longest first, and `spared`
+    /// never.
     pub(crate) fn enforce(&mut self, cap: u32, spared: &str, at_ms: i64) {
         if cap == 0 {
             return;

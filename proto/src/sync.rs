@@ -1,7 +1,8 @@
-//! Shared time: how nodes maintain one clock, and how listeners estimate it and synchronise playback to it.
+//! Shared time: how nodes maintain one clock, and how listeners estimate it and synchronise
+//! playback to it.
 //!
-//! This module only computes with readings that callers supply. A raw clock reading is the CLOCK_MONOTONIC_RAW of the machine
-//! that took it, in nanoseconds.
+//! This module only computes with readings that callers supply. A raw clock reading is the
+//! CLOCK_MONOTONIC_RAW of the machine that took it, in nanoseconds.
 
 pub mod clock_follower;
 pub(crate) mod envelope;

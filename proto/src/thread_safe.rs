@@ -1,10 +1,13 @@
-//! Tells the compiler that the replicated state is `Send` and `Sync`, so that it does not prove it again and again.
+//! Tells the compiler that the replicated state is `Send` and `Sync`, so that it does not prove it
+//! again and again.
 //!
-//! The proof visits every node type of some eighty persistent maps, and rustc repeats it for each future that can reach the
-//! state. That took longer than all other type checking of the node's crate.
+//! The proof visits every node type of some eighty persistent maps, and rustc repeats it for each
+//! future that can reach the state. That took longer than all other type checking of the node's
+//! crate.
 //!
-//! This is sound because the unit tests are compiled without the declarations, and there the compiler proves them once. A field
-//! that is not thread safe fails that build. So none of these types may have a field that depends on `cfg(test)`.
+//! This is sound because the unit tests are compiled without the declarations, and there the
+//! compiler proves them once. A field that is not thread safe fails that build. So none of these
+//! types may have a field that depends on `cfg(test)`.
 
 macro_rules! thread_safe {
     ($($state:ty),*) => {$(

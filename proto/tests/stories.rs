@@ -2,8 +2,8 @@
 //!
 //! A line that is not indented is a step (`#`: a comment); the indented lines under it are what it
 //! printed. `UPDATE_EXPECT=1 cargo test -p jam-proto --test stories` rewrites them: read the
-//! difference before you commit it. After every step a client that only folds events, and a node that
-//! comes from a snapshot, must equal the node of the story.
+//! difference before you commit it. After every step a client that only folds events, and a node
+//! that comes from a snapshot, must equal the node of the story.
 //!
 //! Steps, times being seconds of shared time:
 //!

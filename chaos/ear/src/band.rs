@@ -1,15 +1,16 @@
 //! What of a sound is compared, on both sides: what players agree on, and what tells places apart.
 //!
-//! Above 20 kHz each resampler leaves something else, most of it where a song begins or ends at full level: two good players
-//! differ there, and nobody hears it. So that is left out. And music has most of its power in the bass, where neighbouring places
-//! look alike: that is turned down, by y(n) = x(n) - 0.85 x(n-1).
+//! Above 20 kHz each resampler leaves something else, most of it where a song begins or ends at
+//! full level: two good players differ there, and nobody hears it. So that is left out. And music
+//! has most of its power in the bass, where neighbouring places look alike: that is turned down, by
+//! y(n) = x(n) - 0.85 x(n-1).
 
 use std::f64::consts::PI;
 
 const EMPHASIS: f64 = 0.85;
 
-/// Half the level passes here, in Hz or as a share of a slow device's rate. The filter is shut 2 kHz above, where resamplers of 44.1 kHz
-/// still pass all.
+/// Half the level passes here, in Hz or as a share of a slow device's rate. The filter is shut 2
+/// kHz above, where resamplers of 44.1 kHz still pass all.
 const TOP_HZ: f64 = 17_000.0;
 const TOP_SHARE: f64 = 0.38;
 /// The filter reaches so many frames to either side.
@@ -34,7 +35,8 @@ pub(super) fn compared(samples: &[f32], sample_rate: u32) -> Vec<f32> {
     out
 }
 
-/// A sinc in Blackman's window, emphasised. It is symmetric, so it needs no turning around; the emphasis comes first.
+/// A sinc in Blackman's window, emphasised. It is symmetric, so it needs no turning around; the
+/// emphasis comes first.
 fn taps(sample_rate: f64) -> Vec<f32> {
     let top = (TOP_HZ / sample_rate).min(TOP_SHARE);
     let low_pass = |k: i64| {

@@ -6,16 +6,18 @@ use super::walk::QUIET_RMS;
 
 /// Sound and song are compared in blocks of this length, in frames: half a millisecond at 48 kHz.
 pub(super) const BLOCK: usize = 24;
-/// What may be left of exact sound, as a share of the song's power in the block. Good resamplers leave less than a thirtieth of it.
+/// What may be left of exact sound, as a share of the song's power in the block. Good resamplers
+/// leave less than a thirtieth of it.
 const LEFT_MAX: f32 = 5e-4;
-/// Exact sound has no more than this of it where the song is loud, and what numbers are rounded by, as a mean square. The best encoders leave more.
+/// Exact sound has no more than this of it where the song is loud, and what numbers are rounded by,
+/// as a mean square. The best encoders leave more.
 const EXACT: f32 = 0.02;
 const ROUNDED: f32 = 0.6;
 /// A volume may be so much lower or higher than what is usual.
 const LEVEL_MIN: f32 = 0.8;
 const LEVEL_MAX: f32 = 1.25;
-/// A player that begins to steer is so many frames from where a straight line has it, at most. That is looked at together with so many frames
-/// on either side: a click is not to pass for it.
+/// A player that begins to steer is so many frames from where a straight line has it, at most. That
+/// is looked at together with so many frames on either side: a click is not to pass for it.
 const SHIFT_MAX: f32 = 0.2;
 const NEAR: usize = 2 * BLOCK;
 
@@ -46,8 +48,9 @@ pub(super) struct Block {
 }
 
 impl Block {
-    /// The `len` frames of `heard` and of `song` that have [`RINGS`] frames before and behind them, where the level is usually between `levels`. Of the
-    /// power around it, the share `ringing` is what filters may leave.
+    /// The `len` frames of `heard` and of `song` that have [`RINGS`] frames before and behind them,
+    /// where the level is usually between `levels`. Of the power around it, the share `ringing` is
+    /// what filters may leave.
     pub(super) fn of(
         heard: &[f32],
         song: &[f32],
@@ -96,7 +99,8 @@ impl Block {
     }
 }
 
-/// What is left of a sound when the song is taken away, at the level it has there or at the nearest one that is usual.
+/// What is left of a sound when the song is taken away, at the level it has there or at the nearest
+/// one that is usual.
 fn rest_of(heard: &[f32], song: &[f32], levels: (f32, f32)) -> Vec<f32> {
     let mut rest = heard.to_vec();
     let level = take_away(&mut rest, song, f32::MAX);
@@ -140,7 +144,8 @@ fn rising(song: &[f32]) -> Vec<f32> {
     song.iter().enumerate().map(|(n, sample)| (n as f32 - middle) * sample).collect()
 }
 
-/// Takes as much of `shape` out of a sound as is in it, `most` times at most; answers how much that was.
+/// Takes as much of `shape` out of a sound as is in it, `most` times at most; answers how much that
+/// was.
 fn take_away(sound: &mut [f32], shape: &[f32], most: f32) -> f32 {
     let power = power(shape);
     if power <= 0.0 {
@@ -169,7 +174,8 @@ pub(super) fn power(samples: &[f32]) -> f32 {
     dot(samples, samples)
 }
 
-/// The power of the lower part of a sound: encoders keep its shape, and of the upper part no more than how loud it is.
+/// The power of the lower part of a sound: encoders keep its shape, and of the upper part no more
+/// than how loud it is.
 fn low_power(samples: &[f32]) -> f32 {
     samples.windows(LOW).map(|some| (some.iter().sum::<f32>() / LOW as f32).powi(2)).sum()
 }

@@ -33,8 +33,8 @@ pub struct Sound {
     /// The songs that may be heard
     #[arg(long = "song", value_name = "FILE", num_args = 1.., required = true)]
     songs: Vec<PathBuf>,
-    /// A recording by `jam join --output wav:FILE`, which also writes FILE.idx. If there is a FILE.trace, it is compared with the
-    /// recording
+    /// A recording by `jam join --output wav:FILE`, which also writes FILE.idx. If there is a
+    /// FILE.trace, it is compared with the recording
     #[arg(long, value_name = "FILE", num_args = 1.., required = true)]
     heard: Vec<PathBuf>,
     /// When the leader was lost, in nanoseconds of CLOCK_MONOTONIC
@@ -43,14 +43,15 @@ pub struct Sound {
     /// Print one JSON object instead of text
     #[arg(long)]
     json: bool,
-    /// Check nothing, and print a line of JSON for each recording: pairs of a CLOCK_MONOTONIC nanosecond and the second of the
-    /// song that sounded then, every 25 ms
+    /// Check nothing, and print a line of JSON for each recording: pairs of a CLOCK_MONOTONIC
+    /// nanosecond and the second of the song that sounded then, every 25 ms
     #[arg(long)]
     positions: bool,
 }
 
 impl Sound {
-    /// Judges, and prints what was heard. The exit code: 0, 1 if a promise was broken, 2 if that can't be told.
+    /// Judges, and prints what was heard. The exit code: 0, 1 if a promise was broken, 2 if that
+    /// can't be told.
     ///
     /// # Errors
     /// If a song or a recording can't be read.

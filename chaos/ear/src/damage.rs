@@ -1,8 +1,9 @@
 //! Wrong sound: where a recording is not what the songs sound like.
 //!
-//! A player that has a song's own bytes plays it to the rounding, so that next to nothing is left when the song is taken away. There
-//! the smallest fault stands out. What was encoded anew, at a lower quality, is off by all that the encoder left out: only what is about as loud
-//! as the song is surely wrong then.
+//! A player that has a song's own bytes plays it to the rounding, so that next to nothing is left
+//! when the song is taken away. There the smallest fault stands out. What was encoded anew, at a
+//! lower quality, is off by all that the encoder left out: only what is about as loud as the song
+//! is surely wrong then.
 
 use std::collections::VecDeque;
 
@@ -12,14 +13,16 @@ use super::reference::{RINGS, Reference};
 use super::run::Run;
 use super::walk::CELL;
 
-/// Close to holes and jumps players fade, by intent: up to this length, in seconds, no fault of its own.
+/// Close to holes and jumps players fade, by intent: up to this length, in seconds, no fault of its
+/// own.
 const FADE_SECS: f64 = 0.02;
 /// Encoders smear an attack over so much time, in seconds.
 const SMEAR_SECS: f64 = 0.01;
 /// Cells that are quieter than this don't tell whether the sound is exact.
 const TELLS_RMS: f32 = 300.0;
-/// What filters leave of a song's power in different ways: where one song follows the other, in so many frames around the seam; in all of a song at a
-/// rate so low that half of it is compared; and elsewhere.
+/// What filters leave of a song's power in different ways: where one song follows the other, in so
+/// many frames around the seam; in all of a song at a rate so low that half of it is compared; and
+/// elsewhere.
 const RINGING_AT_SEAMS: f32 = 0.02;
 const SEAM: usize = 96;
 const RINGING_LOW: f32 = 3e-3;
@@ -163,7 +166,8 @@ impl Heard {
     }
 }
 
-/// Whether the sound is exact around each cell: before it as well as behind it, as far as there is sound that tells.
+/// Whether the sound is exact around each cell: before it as well as behind it, as far as there is
+/// sound that tells.
 fn exact_around(cells: &[Cell]) -> Vec<bool> {
     let mut behind = exact_before(cells.iter().rev());
     behind.reverse();

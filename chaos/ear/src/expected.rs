@@ -1,14 +1,14 @@
 //! What should be heard at a place, by all that is known of a recording.
 //!
-//! Where one song follows the other, both are heard: filters ring, before a begin at full level as well as behind an end. Their sum is what a
-//! player makes of the two on one tape.
+//! Where one song follows the other, both are heard: filters ring, before a begin at full level as
+//! well as behind an end. Their sum is what a player makes of the two on one tape.
 
 use super::heard::Heard;
 use super::reference::{RINGS, Reference};
 
 impl Heard {
-    /// Puts into `out` what should sound from `frame` on. Before the first run and behind the last one their songs are expected to go on: a
-    /// passage may be too quiet to be placed.
+    /// Puts into `out` what should sound from `frame` on. Before the first run and behind the last
+    /// one their songs are expected to go on: a passage may be too quiet to be placed.
     pub(super) fn expect(&self, reference: &Reference, frame: usize, out: &mut [f32]) {
         out.fill(0.0);
         let end = frame + out.len();

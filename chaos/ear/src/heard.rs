@@ -9,8 +9,8 @@ use super::walk::{SEAM_SECS, STEP_SECS, rms, walk};
 
 /// Silence from this length on is looked at, in seconds. A hole is heard from about 2 ms.
 const HOLE_SECS: f64 = 500e-6;
-/// What the song must miss in such a silence for it to be a hole, in seconds and in steps of 16-bit sound:
-/// the ringing at the edge of a song's own silence is less.
+/// What the song must miss in such a silence for it to be a hole, in seconds and in steps of 16-bit
+/// sound: the ringing at the edge of a song's own silence is less.
 const MISSED_SECS: f64 = 2e-3;
 const MISSED_RMS: f32 = 20.0;
 /// What a silence should have been is looked at in blocks of this length, in frames.
@@ -84,7 +84,8 @@ pub struct Heard {
     sample_rate: u32,
     pub(super) song_frames: Vec<f64>,
     pub(super) runs: Vec<Run>,
-    /// Where the gaps and the jumps are: spans of output frames, in order and apart from each other.
+    /// Where the gaps and the jumps are: spans of output frames, in order and apart from each
+    /// other.
     breaks: Vec<(usize, usize)>,
     /// Plain silence, and the recording's length, in output frames.
     holes: Vec<(usize, usize)>,
@@ -139,8 +140,9 @@ impl Heard {
         self.sample_rate
     }
 
-    /// The position that sounds at a CLOCK_MONOTONIC nanosecond, with its fraction: song, seconds. None where it is no
-    /// song's, and close to a gap or a jump, where one place fades into another.
+    /// The position that sounds at a CLOCK_MONOTONIC nanosecond, with its fraction: song, seconds.
+    /// None where it is no song's, and close to a gap or a jump, where one place fades into
+    /// another.
     pub fn position_at(&self, instant_ns: i64) -> Option<(usize, f64)> {
         let frame = self.index.frame_at(instant_ns as f64);
         let edge = EDGE_SECS * f64::from(self.sample_rate);
@@ -217,8 +219,9 @@ impl Heard {
         Place { song: run.track, position_ns: self.nanos(run.position(frame as f64)) }
     }
 
-    /// Makes neighbouring runs meet where the sound changes from one to the other, and notes the steps. Where there is none, a search has found the
-    /// place again at which the song went on: they become one.
+    /// Makes neighbouring runs meet where the sound changes from one to the other, and notes the
+    /// steps. Where there is none, a search has found the place again at which the song went on:
+    /// they become one.
     fn join_runs(&mut self, reference: &Reference, sound: &[f32]) {
         let mut joined: Vec<Run> = Vec::new();
         for mut b in std::mem::take(&mut self.runs) {
@@ -302,8 +305,9 @@ impl Heard {
     }
 }
 
-/// Where run `b` goes on with a song that begins as the one of run `a`, of `frames` frames, ends. The sound would not always tell: between a
-/// fade-out and a fade-in there may be seconds of nearly nothing.
+/// Where run `b` goes on with a song that begins as the one of run `a`, of `frames` frames, ends.
+/// The sound would not always tell: between a fade-out and a fade-in there may be seconds of nearly
+/// nothing.
 fn seam(a: &Run, b: &Run, frames: f64, sample_rate: u32) -> Option<usize> {
     let (ends, begins) = (a.ends_at(frames), b.begins_at());
     let unheard = (ends - a.to as f64).max(0.0) + (b.from as f64 - begins).max(0.0);

@@ -1,8 +1,8 @@
 //! An ear, and what is judged from what it hears.
 //!
-//! The ear hears which song, and which part of it, sounds at which instant of a recording ([`listen`]). It knows the songs and
-//! has the sound; it asks neither player nor cluster. From what it heard is judged, each in a file of its own, and put
-//! together by [`mod@report`]:
+//! The ear hears which song, and which part of it, sounds at which instant of a recording
+//! ([`listen`]). It knows the songs and has the sound; it asks neither player nor cluster. From
+//! what it heard is judged, each in a file of its own, and put together by [`mod@report`]:
 //!
 //! | promise | file |
 //! | --- | --- |
@@ -11,7 +11,8 @@
 //! | … through a change of the leader too | [`mod@phase`] |
 //! | a trace says what was heard | [`mod@trace`] |
 //!
-//! It is a crate of its own so that `scripts/demo` can judge what was heard without the rest of `jam-chaos`.
+//! It is a crate of its own so that `scripts/demo` can judge what was heard without the rest of
+//! `jam-chaos`.
 
 mod band;
 mod block;

@@ -4,8 +4,8 @@ use serde::Serialize;
 
 use crate::Heard;
 
-/// Looked at before an instant, to know where the phase was going: the clock of this machine and the
-/// cluster's shared time may differ in rate by some ppm.
+/// Looked at before an instant, to know where the phase was going: the clock of this machine and
+/// the cluster's shared time may differ in rate by some ppm.
 const BEFORE_NS: i64 = 4_000_000_000;
 /// Looked at behind it.
 const AFTER_NS: i64 = 5_000_000_000;
@@ -22,7 +22,8 @@ pub struct PhaseChange {
     pub last_ns: i64,
 }
 
-/// The change of a listener's phase after `at_ns`; none if it did not play one song before and after.
+/// The change of a listener's phase after `at_ns`; none if it did not play one song before and
+/// after.
 pub fn phase_change(heard: &Heard, at_ns: i64) -> Option<PhaseChange> {
     let before = phases(heard, at_ns - BEFORE_NS, at_ns);
     let after = phases(heard, at_ns, at_ns + AFTER_NS);

@@ -79,7 +79,8 @@ impl Recording {
         self.index.frame_at(instant_ns)
     }
 
-    /// The CLOCK_MONOTONIC nanosecond at which the first frame that is not silent sounded, if any is.
+    /// The CLOCK_MONOTONIC nanosecond at which the first frame that is not silent sounded, if any
+    /// is.
     pub fn first_sound_ns(&self) -> Option<i64> {
         let first = self.samples.iter().position(|sample| *sample != 0.0)?;
         Some(self.index.instant_ns(first as f64) as i64)

@@ -22,7 +22,8 @@ pub struct Song {
     pub samples: Vec<f32>,
 }
 
-/// Frames before a song's begin and behind its end in which its sound still rings: see [`resample()`].
+/// Frames before a song's begin and behind its end in which its sound still rings: see
+/// [`resample()`].
 pub(super) const RINGS: usize = 256;
 
 /// Lengths of the transforms that search whole songs, and of the sound they look for.
@@ -32,7 +33,8 @@ const SEARCH_BLOCK: usize = 1 << 16;
 const SEARCH_LEN: usize = 8192;
 /// Frames on either side that a likeness between two frames is made of.
 const BETWEEN: usize = 16;
-/// Much music repeats itself. So this many of the places that a search finds to the frame are looked at between the frames, and so many of those closely.
+/// Much music repeats itself. So this many of the places that a search finds to the frame are
+/// looked at between the frames, and so many of those closely.
 const PEAKS: usize = 64;
 const STEPS: usize = 16;
 const PLACES: usize = 16;
@@ -42,8 +44,9 @@ const PART: usize = 2048;
 const RATE_OFF_MAX: f64 = 1e-3;
 /// A match that is further than this from a likeness of 1 may have the wrong rate.
 const STEERED_REST: f32 = 0.005;
-/// Two places are the same sound if one leaves no more than this of what the other leaves, and of what numbers are rounded by. Such
-/// places are the song's own copies of a part; two bars that were played leave far more of each other.
+/// Two places are the same sound if one leaves no more than this of what the other leaves, and of
+/// what numbers are rounded by. Such places are the song's own copies of a part; two bars that were
+/// played leave far more of each other.
 const SAME: f32 = 1.02;
 const SAME_FLOOR: f32 = 1e-6;
 
@@ -131,9 +134,9 @@ impl Reference {
         self.sinc.read(&self.tracks[track].samples, position + RINGS as f64, rate, out);
     }
 
-    /// Compares `sound` with song `track` near `position`, and follows it to the exact place if that
-    /// is less than about a frame away (Gauss and Newton: the best level and the best shift, again
-    /// and again).
+    /// Compares `sound` with song `track` near `position`, and follows it to the exact place if
+    /// that is less than about a frame away (Gauss and Newton: the best level and the best shift,
+    /// again and again).
     pub(super) fn fit(&self, sound: &[f32], track: usize, position: f64, rate: f64) -> Fit {
         const EDGE: usize = Sinc::SLOPE_REACH;
         let mut expected = vec![0.0; sound.len() + 2 * EDGE];
@@ -171,7 +174,8 @@ impl Reference {
         fit
     }
 
-    /// Finds `sound`, played at `rate`, in song `track` within `reach` frames of `position`; of places that are the same sound, the nearest.
+    /// Finds `sound`, played at `rate`, in song `track` within `reach` frames of `position`; of
+    /// places that are the same sound, the nearest.
     pub(super) fn search_near(
         &self,
         sound: &[f32],
@@ -190,7 +194,8 @@ impl Reference {
         Some(self.closest(sound, &places, rate)?.1)
     }
 
-    /// Finds `sound` in any song; of places that are the same sound, the first, so that all listeners are taken to hear one.
+    /// Finds `sound` in any song; of places that are the same sound, the first, so that all
+    /// listeners are taken to hear one.
     pub(super) fn search(&self, sound: &[f32]) -> Option<(usize, Fit)> {
         let sound = &sound[..sound.len().min(SEARCH_LEN)];
         let wanted = self.spectrum(sound);
@@ -223,8 +228,8 @@ impl Reference {
         Some(found)
     }
 
-    /// Fits the start of `sound` from a player that is catching up. Its ends are then several frames from `place`, which is
-    /// too far for [`Self::fit`], so each end is searched.
+    /// Fits the start of `sound` from a player that is catching up. Its ends are then several
+    /// frames from `place`, which is too far for [`Self::fit`], so each end is searched.
     fn fit_steered(&self, sound: &[f32], place: &Place) -> Option<Fit> {
         let apart = sound.len().checked_sub(PART).filter(|apart| *apart > PART)?;
         let reach = (SEARCH_LEN as f64 * RATE_OFF_MAX).ceil() as usize;
@@ -240,7 +245,8 @@ impl Reference {
             .then(|| self.fit(&sound[..PART], place.track, start, rate))
     }
 
-    /// How fast `sound` is played at a place: song frames per recorded one. A clock that is off blurs what differs between two places.
+    /// How fast `sound` is played at a place: song frames per recorded one. A clock that is off
+    /// blurs what differs between two places.
     fn rate(&self, sound: &[f32], place: &Place) -> f64 {
         let apart = sound.len().saturating_sub(PART);
         let fit = |from: usize| {
@@ -272,8 +278,9 @@ impl Reference {
         spectrum
     }
 
-    /// The places of `sound` in a block of the song that begins at frame `first`: where it is more alike than right before and behind.
-    /// The outermost [`BETWEEN`] of the `lags` are there for the others only.
+    /// The places of `sound` in a block of the song that begins at frame `first`: where it is more
+    /// alike than right before and behind. The outermost [`BETWEEN`] of the `lags` are there for
+    /// the others only.
     fn places(
         &self,
         wanted: &[Complex<f32>],

@@ -80,7 +80,8 @@ pub struct PairReport {
     pub change: Option<Skew>,
 }
 
-/// Judges `listeners`; `change_ns` is the CLOCK_MONOTONIC nanosecond at which the leader was lost, if it was.
+/// Judges `listeners`; `change_ns` is the CLOCK_MONOTONIC nanosecond at which the leader was lost,
+/// if it was.
 pub fn report(listeners: &[Listener], change_ns: Option<i64>) -> Report {
     let mut report = Report { listeners: vec![], skews: vec![], broken: vec![], open: vec![] };
     let since_ns = listeners.iter().filter_map(|l| Some(l.heard.span_ns()?.0)).min().unwrap_or(0);

@@ -3,8 +3,8 @@
 //! The judge has all the samples at hand, so it needs no filter design: it takes the spectrum
 //! of the song, cuts or extends it to the other rate's, and goes back. Frame 0 stays at time 0.
 //!
-//! A filter rings: a song that begins or ends at full level is heard a little before and behind itself. That is sound that
-//! players make, so it is kept.
+//! A filter rings: a song that begins or ends at full level is heard a little before and behind
+//! itself. That is sound that players make, so it is kept.
 
 use std::f32::consts::PI;
 
@@ -14,8 +14,8 @@ use jam_fft::Complex;
 /// the song's end to its beginning.
 const MARGIN_SECS: f64 = 0.1;
 
-/// Players' resamplers pass half the level at half the lower rate and close over this share of the rate, to either side. What lies
-/// above is the mirror image of what lies below.
+/// Players' resamplers pass half the level at half the lower rate and close over this share of the
+/// rate, to either side. What lies above is the mirror image of what lies below.
 const CLOSING: f32 = 0.031;
 
 /// `samples` at rate `from`, brought to rate `to`, with `around` frames before and behind them.

@@ -90,7 +90,8 @@ impl Run {
         }
     }
 
-    /// The song position at an output frame, and song frames per output frame in the `len` frames from there on.
+    /// The song position at an output frame, and song frames per output frame in the `len` frames
+    /// from there on.
     pub fn course(&self, from: usize, len: usize) -> (f64, f64) {
         let position = self.position(from as f64);
         (position, (self.position((from + len) as f64) - position) / len as f64)
@@ -109,11 +110,12 @@ impl Run {
         }
     }
 
-    /// The lowest and the highest level that may be heard around an output frame: a volume goes from one level to another, and only a
-    /// fault goes away and comes back.
+    /// The lowest and the highest level that may be heard around an output frame: a volume goes
+    /// from one level to another, and only a fault goes away and comes back.
     pub fn levels(&self, frame: f64) -> (f32, f32) {
         let at = self.points.partition_point(|point| point.frame <= frame);
-        // The two points around the frame may be of a fault themselves; at the ends of a run there is no other.
+        // The two points around the frame may be of a fault themselves; at the ends of a run there
+        // is no other.
         let before = &self.points[at.saturating_sub(LEVELS + 1)..at.saturating_sub(1).max(1)];
         let last = self.points.len() - 1;
         let after = &self.points[(at + 1).min(last)..(at + 1 + LEVELS).min(last + 1)];

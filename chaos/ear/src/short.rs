@@ -1,5 +1,6 @@
-//! Songs that can't be found by searching: too short to be placed, or silent. They are known by where they lie: the song before
-//! them ends and the next one begins as far apart as they are long, and nothing else sounds there.
+//! Songs that can't be found by searching: too short to be placed, or silent. They are known by
+//! where they lie: the song before them ends and the next one begins as far apart as they are long,
+//! and nothing else sounds there.
 
 use super::reference::{RINGS, Reference};
 use super::run::{Point, Run};
@@ -31,7 +32,8 @@ pub(super) fn insert_short_songs(reference: &Reference, sound: &[f32], runs: &mu
     }
 }
 
-/// The short song that fills the sound from `ends` to `begins`; without `begins`, one that follows the last song.
+/// The short song that fills the sound from `ends` to `begins`; without `begins`, one that follows
+/// the last song.
 fn short_song(
     reference: &Reference,
     sound: &[f32],

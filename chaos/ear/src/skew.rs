@@ -32,7 +32,8 @@ pub struct Skew {
     pub max_at_ns: i64,
 }
 
-/// Skew of `a` against `b` between two CLOCK_MONOTONIC nanoseconds; none if they never played together.
+/// Skew of `a` against `b` between two CLOCK_MONOTONIC nanoseconds; none if they never played
+/// together.
 pub fn skew(a: &Heard, b: &Heard, from_ns: i64, to_ns: i64) -> Option<Skew> {
     skew_where(a, b, from_ns, to_ns, |_| true)
 }

@@ -10,7 +10,8 @@ use crate::Heard;
 const RENDERED_NS: i64 = 500_000_000;
 /// How far a line may be from the sound.
 pub const OFF_MAX_NS: i64 = 100_000;
-/// So near to a change of songs it can't be told which one is heard: one fades into the other. A line may name either.
+/// So near to a change of songs it can't be told which one is heard: one fades into the other. A
+/// line may name either.
 const SEAM_NS: i64 = 20_000_000;
 
 /// What of a trace's line can be heard.
@@ -139,7 +140,8 @@ pub fn agreement(heard: &Heard, trace: &str) -> Result<Agreement, TraceError> {
     Ok(found)
 }
 
-/// The songs that are heard at an instant, and shortly after and before it, with their positions at that instant in seconds.
+/// The songs that are heard at an instant, and shortly after and before it, with their positions at
+/// that instant in seconds.
 fn sounding_near(heard: &Heard, instant_ns: i64) -> Vec<(usize, f64)> {
     let position = |off_ns: i64| {
         let (song, position) = heard.position_at(instant_ns + off_ns)?;

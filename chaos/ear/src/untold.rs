@@ -1,4 +1,5 @@
-//! A trace tells every silence: where the recording falls silent and the room plays, `silent_ns` grows by as much.
+//! A trace tells every silence: where the recording falls silent and the room plays, `silent_ns`
+//! grows by as much.
 
 use serde::Deserialize;
 

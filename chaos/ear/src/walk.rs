@@ -1,14 +1,15 @@
 //! Following a recording through the songs: which song position sounds at which output frame.
 //!
-//! The recording is cut into cells of about 43 ms. Each is expected where the last ones lead to, and
-//! compared with the song there; one comparison is enough as long as the music simply goes on. Where
-//! it doesn't fit, the neighbourhood is searched, then every song. What was found is a list of runs: spans
-//! in which the position moves on without a step.
+//! The recording is cut into cells of about 43 ms. Each is expected where the last ones lead to,
+//! and compared with the song there; one comparison is enough as long as the music simply goes on.
+//! Where it doesn't fit, the neighbourhood is searched, then every song. What was found is a list
+//! of runs: spans in which the position moves on without a step.
 
 use super::reference::{Fit, Reference};
 use super::run::{Point, Run};
 
-/// Frames compared at once: long enough to know a place in real music, short enough to see steering.
+/// Frames compared at once: long enough to know a place in real music, short enough to see
+/// steering.
 pub(super) const CELL: usize = 2048;
 /// The shortest piece of sound that is looked at by itself.
 const CELL_MIN: usize = 128;
@@ -17,8 +18,8 @@ const CELL_MIN: usize = 128;
 const LIKENESS_MIN: f32 = 0.95;
 /// A likeness this far below what the run had so far calls for a look around.
 const LIKENESS_DROP: f32 = 0.02;
-/// So does a rest that is so many times larger than usual, and more than rounding leaves (as a mean square): much music repeats itself, and only the
-/// rest tells one bar from the next.
+/// So does a rest that is so many times larger than usual, and more than rounding leaves (as a mean
+/// square): much music repeats itself, and only the rest tells one bar from the next.
 const REST_RISE: f32 = 20.0;
 const REST_FLOOR: f32 = 1e-4;
 const ROUNDING: f32 = 0.3;
@@ -26,7 +27,8 @@ const ROUNDING: f32 = 0.3;
 const REST_SHARE: f32 = 0.25;
 /// A place that leaves no more than so many times the rest accounts for a sound as well.
 const AS_GOOD: f32 = 1.5;
-/// Cells of a run that are compared with another place at most: 11 s, or as many spread over all of it.
+/// Cells of a run that are compared with another place at most: 11 s, or as many spread over all of
+/// it.
 const LOOKS: usize = 256;
 /// Cells quieter than this, in steps of 16-bit sound, can't be placed.
 pub(super) const QUIET_RMS: f32 = 3.0;
@@ -39,7 +41,8 @@ pub(super) const SEAM_SECS: f64 = 2.0;
 /// The longest pause between two searches of all the songs, in cells.
 const SEARCH_PAUSE_MAX: usize = 96;
 
-/// Follows `sound`, as it is compared, through the songs. `stretches` are the spans that are not plain silence.
+/// Follows `sound`, as it is compared, through the songs. `stretches` are the spans that are not
+/// plain silence.
 pub(super) fn walk(reference: &Reference, sound: &[f32], stretches: &[(usize, usize)]) -> Vec<Run> {
     let mut walker = Walker {
         reference,
@@ -69,7 +72,8 @@ struct Walker<'a> {
     /// Cells from one fruitless search of all the songs to the next, and the frame of the next.
     search_pause: usize,
     search_again: usize,
-    /// The frame from which on a place that fits well, but less well than usual, may be doubted again.
+    /// The frame from which on a place that fits well, but less well than usual, may be doubted
+    /// again.
     doubt_again: usize,
 }
 
@@ -167,8 +171,8 @@ impl Walker<'_> {
         true
     }
 
-    /// Music that repeats itself has places that fit well, but for a small rest: is there one that fits much better? The longer a run is, the more
-    /// seldom that is asked.
+    /// Music that repeats itself has places that fit well, but for a small rest: is there one that
+    /// fits much better? The longer a run is, the more seldom that is asked.
     fn doubt(&mut self, at: usize, end: usize, rest: f32) -> Option<(usize, Fit)> {
         let begin = self.runs.last().map_or(at, |run| run.from);
         // A short sound is like many places.
@@ -222,8 +226,9 @@ impl Walker<'_> {
         }
     }
 
-    /// A run that was found by searching may have begun before: goes back as long as it fits. If it accounts for all of the run before
-    /// it as well as that does itself, there was no step: the song repeats itself, and that run was taken for another place in it.
+    /// A run that was found by searching may have begun before: goes back as long as it fits. If it
+    /// accounts for all of the run before it as well as that does itself, there was no step: the
+    /// song repeats itself, and that run was taken for another place in it.
     fn reach_back(&mut self) {
         let Some(mut run) = self.runs.pop() else { return };
         while let Some(mut before) = self.runs.pop() {
@@ -268,8 +273,9 @@ impl Walker<'_> {
         run.points.splice(0..0, points.into_iter().rev());
     }
 
-    /// How far ahead of `before` song `run` would be during that run's sound, if it is its own as well. So many cells are looked at, however long
-    /// it is: a difference between two of them is found as wrong sound.
+    /// How far ahead of `before` song `run` would be during that run's sound, if it is its own as
+    /// well. So many cells are looked at, however long it is: a difference between two of them is
+    /// found as wrong sound.
     fn covers(&self, run: &Run, before: &Run) -> Option<f64> {
         let begins = (before.from..before.to).step_by(CELL);
         let pause = begins.len().div_ceil(LOOKS).max(1);
@@ -290,7 +296,8 @@ impl Walker<'_> {
         ahead
     }
 
-    /// How the `len` frames from `from` on compare with a song, if they sound as it does from a position on, at a rate.
+    /// How the `len` frames from `from` on compare with a song, if they sound as it does from a
+    /// position on, at a rate.
     fn fits(
         &self,
         track: usize,

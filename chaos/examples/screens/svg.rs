@@ -1,4 +1,5 @@
-//! A terminal's screens as an SVG: a still picture of one, or a loop of several that plays without a script.
+//! A terminal's screens as an SVG: a still picture of one, or a loop of several that plays without
+//! a script.
 
 use std::time::Duration;
 
@@ -58,7 +59,8 @@ struct Paint {
     paper: String,
     is_bold: bool,
     is_dim: bool,
-    /// The eighths of its height from which and up to which a block fills it. Fonts leave gaps between blocks.
+    /// The eighths of its height from which and up to which a block fills it. Fonts leave gaps
+    /// between blocks.
     block: Option<(u32, u32)>,
 }
 

@@ -10,7 +10,8 @@ pub struct Sound {
     pub rate: f32,
 }
 
-/// One note: when (seconds), how long, how high (MIDI number), how strong, and where (-1 left, 1 right).
+/// One note: when (seconds), how long, how high (MIDI number), how strong, and where (-1 left, 1
+/// right).
 #[derive(Clone, Copy)]
 pub struct Note {
     pub at: f32,
@@ -58,7 +59,8 @@ impl Sound {
         });
     }
 
-    /// A plucked string (Karplus and Strong 1983): noise going round in a loop that takes off its edge.
+    /// A plucked string (Karplus and Strong 1983): noise going round in a loop that takes off its
+    /// edge.
     pub fn string(&mut self, note: Note, noise: &mut Noise) {
         let period = self.rate / note.hertz() - 0.5;
         let len = period.floor() as usize;

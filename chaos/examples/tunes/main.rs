@@ -1,13 +1,14 @@
 //! Makes the tunes that Jam brings along, from nothing but arithmetic.
 //!
-//! They are this project's own work. The files in `docs/tunes` are what this makes and ffmpeg packs:
+//! They are this project's own work. The files in `docs/tunes` are what this makes and ffmpeg
+//! packs:
 //!
 //! ```sh
 //! cargo run -p jam-chaos --example tunes -- docs/tunes
 //! ```
 //!
-//! Two formats and two sample rates, so that whoever plays them one after the other has gone through
-//! most of what a player must get right.
+//! Two formats and two sample rates, so that whoever plays them one after the other has gone
+//! through most of what a player must get right.
 
 mod instruments;
 mod room;

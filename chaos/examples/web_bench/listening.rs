@@ -28,7 +28,8 @@ const PRESSES: usize = 12;
 /// After the browser's own start, which takes both cores.
 const QUIET: Duration = Duration::from_secs(4);
 const CPU_SPAN: Duration = Duration::from_secs(10);
-/// A page stays hidden for long. Chromium collects all garbage in its first seconds, and a song ends within this time.
+/// A page stays hidden for long. Chromium collects all garbage in its first seconds, and a song
+/// ends within this time.
 const LONG_CPU_SPAN: Duration = Duration::from_secs(60);
 const LOOP_AT_A_TAP: &str = "addEventListener('click', () => {
     const context = new AudioContext({ latencyHint: 'balanced' });
@@ -51,8 +52,9 @@ fn party(dir: &Path, entries: usize) -> Result<Party> {
     Ok(party)
 }
 
-/// Two pages at two followers, on cards that are `ppm` fast and slow, and a `jam join`. Half-way, the first page's node is killed.
-/// Where the cards drift, the second page is hidden: it probes less then.
+/// Two pages at two followers, on cards that are `ppm` fast and slow, and a `jam join`. Half-way,
+/// the first page's node is killed. Where the cards drift, the second page is hidden: it probes
+/// less then.
 pub fn together(library: &Path, ppm: i32, figures: &mut Figures) -> Result<()> {
     let (dir, card) = (tempfile::tempdir()?, |ppm| Card::Alsa { library: library.to_owned(), ppm });
     let mut party = party(dir.path(), 2)?;
@@ -161,7 +163,8 @@ pub fn keys(library: &Path, figures: &mut Figures) -> Result<()> {
     Ok(())
 }
 
-/// What Chromium takes for any sound: a hidden page that only loops one buffer, with the same output.
+/// What Chromium takes for any sound: a hidden page that only loops one buffer, with the same
+/// output.
 pub fn bare_page(library: &Path, figures: &mut Figures) -> Result<()> {
     let (dir, card) = (tempfile::tempdir()?, Card::Alsa { library: library.to_owned(), ppm: 0 });
     let party = Party::start(dir.path())?;
@@ -190,7 +193,8 @@ fn sorted(figures: impl Iterator<Item = f64>) -> Vec<f64> {
     figures
 }
 
-/// Of all processes of the browser, and of those that run pages. All `spans` begin together, and the shortest comes first.
+/// Of all processes of the browser, and of those that run pages. All `spans` begin together, and
+/// the shortest comes first.
 fn measure_cpu(
     page: &Chromium,
     state: &str,

@@ -1,6 +1,7 @@
 //! The figures of the web page, as a Markdown table. `scripts/bench web` runs this.
 //!
-//! It is an example, and no part of `jam-chaos`, since it drives Chromium by a library that only tests need.
+//! It is an example, and no part of `jam-chaos`, since it drives Chromium by a library that only
+//! tests need.
 
 #[path = "../../tests/browser/chromium.rs"]
 mod chromium;

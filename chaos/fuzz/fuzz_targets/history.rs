@@ -1,4 +1,5 @@
-//! A run's history of any text: what is read is written as it was, shown, and judged without a panic.
+//! A run's history of any text: what is read is written as it was, shown, and judged without a
+//! panic.
 #![no_main]
 
 use jam_chaos::history::History;

@@ -1,4 +1,5 @@
-//! Changes of people in any order, by anybody, among few ids: invites, logins, rotations, deletions.
+//! Changes of people in any order, by anybody, among few ids: invites, logins, rotations,
+//! deletions.
 #![no_main]
 
 use jam_proto::people::Kind;

@@ -1,4 +1,5 @@
-//! A journal that was written and then damaged: what is read is what was written, up to its end, or an error.
+//! A journal that was written and then damaged: what is read is what was written, up to its end, or
+//! an error.
 #![no_main]
 
 use std::path::Path;

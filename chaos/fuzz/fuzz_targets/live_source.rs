@@ -1,4 +1,5 @@
-//! What a pipe or a radio station sends: WAV headers, ICY titles, MP3 and ADTS frames, and chains of Ogg streams.
+//! What a pipe or a radio station sends: WAV headers, ICY titles, MP3 and ADTS frames, and chains
+//! of Ogg streams.
 #![no_main]
 
 use std::io::{Cursor, Read};

@@ -1,4 +1,5 @@
-//! A story in the log: events fold to the same rooms everywhere, retries change nothing, snapshots are whole.
+//! A story in the log: events fold to the same rooms everywhere, retries change nothing, snapshots
+//! are whole.
 #![no_main]
 
 use std::collections::BTreeMap;

@@ -2,8 +2,8 @@
 #![no_main]
 
 use jam_client::cli::SeekTo;
-use jam_cluster::config::{ElectionMs, Peers};
 use jam_cluster::api::http::{Range, parse_range, parse_track};
+use jam_cluster::config::{ElectionMs, Peers};
 use jam_proto::ids::{RoomCode, check_room_name, check_user_name};
 use jam_proto::time::Flicks;
 use libfuzzer_sys::fuzz_target;

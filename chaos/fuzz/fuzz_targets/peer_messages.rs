@@ -1,4 +1,5 @@
-//! What other nodes send: Raft's messages, who calls whom, a snapshot's head, answers to what was passed on.
+//! What other nodes send: Raft's messages, who calls whom, a snapshot's head, answers to what was
+//! passed on.
 #![no_main]
 
 use jam_cluster::group::forward::answer;

@@ -1,5 +1,5 @@
-//! Bytes as a manifest: refused, or encoded as they were. Bytes as a segment, under a manifest that calls it right: refused,
-//! or as long as the manifest says.
+//! Bytes as a manifest: refused, or encoded as they were. Bytes as a segment, under a manifest that
+//! calls it right: refused, or as long as the manifest says.
 #![no_main]
 
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! A playlist, iTunes export or cue sheet of any bytes: refused, or with printable titles and tracks that leave no gap.
+//! A playlist, iTunes export or cue sheet of any bytes: refused, or with printable titles and
+//! tracks that leave no gap.
 #![no_main]
 
 use jam_files::lists::{self, Format, itunes};

@@ -1,4 +1,5 @@
-//! A Subsonic request of any bytes: reading it never panics, and none of its text becomes markup in an answer.
+//! A Subsonic request of any bytes: reading it never panics, and none of its text becomes markup in
+//! an answer.
 #![no_main]
 
 use jam_subsonic::{Element, Format, Parameters};

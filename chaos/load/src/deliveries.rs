@@ -1,4 +1,5 @@
-//! When each event was sent, and when its last subscriber had it. All times are taken in this process.
+//! When each event was sent, and when its last subscriber had it. All times are taken in this
+//! process.
 
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};

@@ -92,7 +92,8 @@ impl Ranges {
     }
 }
 
-/// Discards the body, and returns its length. A full HTTP client would take CPU time from the server.
+/// Discards the body, and returns its length. A full HTTP client would take CPU time from the
+/// server.
 async fn read_response(socket: &mut TcpStream, buffer: &mut [u8]) -> Result<usize> {
     let mut received = 0;
     let head_bytes = loop {

@@ -25,8 +25,9 @@ pub(crate) struct Call {
     /// The method
     #[arg(long)]
     pub path: PathAndQuery,
-    /// A field of the request. The path 1.2 is field 2 of the message in field 1. Types: s text, u number, x hex, r so many
-    /// random letters. In s and u, {c} is the client's number and {n} counts its requests
+    /// A field of the request. The path 1.2 is field 2 of the message in field 1. Types: s text, u
+    /// number, x hex, r so many random letters. In s and u, {c} is the client's number and {n}
+    /// counts its requests
     #[arg(long = "field", value_name = "PATH=TYPE:VALUE")]
     pub fields: Vec<Field>,
 }

@@ -1,7 +1,7 @@
 //! The load generator of `scripts/bench`. Each load prints its figures as one line of JSON.
 //!
-//! It uses none of Jam's code. Requests are described on the command line, so the same client drives Jam and the systems
-//! that it is compared with.
+//! It uses none of Jam's code. Requests are described on the command line, so the same client
+//! drives Jam and the systems that it is compared with.
 
 mod chunk_server;
 mod deliveries;

@@ -1,7 +1,9 @@
-//! The rules of `docs/reference/rules.md` as a player that holds whole lists, and random controls for it.
+//! The rules of `docs/reference/rules.md` as a player that holds whole lists, and random controls
+//! for it.
 //!
-//! It knows nothing of copies, queue entries or excerpts, and shares no code with Jam. The tests of `jam-proto` and the simulator
-//! send the same [`Control`]s to a [`Player`] and to a room, and compare the two.
+//! It knows nothing of copies, queue entries or excerpts, and shares no code with Jam. The tests of
+//! `jam-proto` and the simulator send the same [`Control`]s to a [`Player`] and to a room, and
+//! compare the two.
 
 mod list;
 mod player;
@@ -99,7 +101,8 @@ pub enum Control {
     Limit(Option<u16>),
 }
 
-/// SplitMix64 (Steele, Lea and Flood, 2014): output number `index` of the sequence that starts at `seed`.
+/// SplitMix64 (Steele, Lea and Flood, 2014): output number `index` of the sequence that starts at
+/// `seed`.
 fn split_mix(seed: u64, index: u64) -> u64 {
     let mut bits = seed.wrapping_add(index.wrapping_mul(0x9e37_79b9_7f4a_7c15));
     for (shift, factor) in [(30, 0xbf58_476d_1ce4_e5b9), (27, 0x94d0_49bb_1331_11eb), (31, 1)] {

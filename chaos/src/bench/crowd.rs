@@ -1,4 +1,5 @@
-//! What thousands of settled listeners cost the nodes, and how far two real ones among them are apart.
+//! What thousands of settled listeners cost the nodes, and how far two real ones among them are
+//! apart.
 
 mod simulated;
 
@@ -106,7 +107,8 @@ impl Crowd {
 
     fn cluster(&self, dir: &std::path::Path) -> anyhow::Result<LocalCluster> {
         let most = self.listeners.last().copied().unwrap_or(0);
-        // The leader has one connection of each listener, and two more of a third of them. An edge may have them all.
+        // The leader has one connection of each listener, and two more of a third of them. An edge
+        // may have them all.
         let connections = 200 + if self.edges > 0 { 4 * most } else { most * 5 / 3 };
         let connections = format!("--max-connections={connections}");
         // Nodes and generators share the cores, which must not cause elections.

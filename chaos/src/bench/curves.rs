@@ -1,8 +1,9 @@
 //! How cost grows: with rooms, queues, watchers and time, on clusters of its own.
 //!
-//! Clients speak the public API themselves, one connection and one session each, opened before anything is
-//! timed, so that what is measured is the nodes and not the loader's start. Nothing is asserted: every figure
-//! is printed, as a Markdown table and as one line of JSON, and the curves are drawn.
+//! Clients speak the public API themselves, one connection and one session each, opened before
+//! anything is timed, so that what is measured is the nodes and not the loader's start. Nothing is
+//! asserted: every figure is printed, as a Markdown table and as one line of JSON, and the curves
+//! are drawn.
 
 mod audience;
 pub(super) mod edges;
@@ -26,13 +27,16 @@ use crate::history::output::Output;
 /// What to measure.
 #[derive(clap::Subcommand)]
 pub enum Curve {
-    /// Measure commands per second, memory and latency with many rooms, long queues and many watchers; draw the curves
+    /// Measure commands per second, memory and latency with many rooms, long queues and many
+    /// watchers; draw the curves
     #[command(after_help = "Example:\n  jam-chaos bench growth --rooms 1 100 --trials 1")]
     Growth(growth::Growth),
-    /// Measure memory, disk and pauses over many commands, while snapshots are built, sent and installed; draw the curves
+    /// Measure memory, disk and pauses over many commands, while snapshots are built, sent and
+    /// installed; draw the curves
     #[command(after_help = "Example:\n  jam-chaos bench long --commands 100000")]
     Long(long::Long),
-    /// Measure what TLS costs: commands, watchers, songs, failovers, idle nodes, and a flood of connections
+    /// Measure what TLS costs: commands, watchers, songs, failovers, idle nodes, and a flood of
+    /// connections
     #[command(after_help = "Example:\n  jam-chaos bench tls --trials 1")]
     Tls(tls::Tls),
     /// Measure what logins cost: commands, watchers, and a writer beside a flood of wrong passwords

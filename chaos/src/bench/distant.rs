@@ -1,4 +1,5 @@
-//! Three nodes with default timings behind delaying proxies: commands, a handover and a failover while somebody listens.
+//! Three nodes with default timings behind delaying proxies: commands, a handover and a failover
+//! while somebody listens.
 
 use std::path::Path;
 use std::time::Instant;

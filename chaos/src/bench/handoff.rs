@@ -35,7 +35,8 @@ pub struct Handoff {
     pub lowest_level: f64,
 }
 
-/// Moves the sound to and fro. For each hand-off, `kills` has after how many ms of it the leader is killed, if at all.
+/// Moves the sound to and fro. For each hand-off, `kills` has after how many ms of it the leader is
+/// killed, if at all.
 pub fn record(flags: &[&str], kills: &[Option<u64>]) -> Result<Vec<Handoff>> {
     let mut home = Household::start(3, flags, &MACHINES)?;
     let (song, path) =

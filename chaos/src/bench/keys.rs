@@ -1,4 +1,5 @@
-//! From a key to the sound of it: pressed at the terminal of a `jam join`, and heard in what two listeners' sound cards were given.
+//! From a key to the sound of it: pressed at the terminal of a `jam join`, and heard in what two
+//! listeners' sound cards were given.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -141,7 +142,8 @@ fn make_songs(dir: &Path) -> anyhow::Result<Vec<PathBuf>> {
     (1..=SONGS).map(make).collect()
 }
 
-/// Has a user fetch the songs from nearby. From far away a new WAV for each skip would take longer than the keys are apart.
+/// Has a user fetch the songs from nearby. From far away a new WAV for each skip would take longer
+/// than the keys are apart.
 fn fill_cache(cluster: &LocalCluster, room: &str, user: &str) -> anyhow::Result<()> {
     let join = ["join", room, "--headless", "--output=virtual", "--for=3"];
     let ended = cluster.command(user).args(join).output()?;

@@ -10,7 +10,8 @@ use jam_world::World;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-/// A node that does not answer within this has no say. Nodes ask each other first, for half a second at most.
+/// A node that does not answer within this has no say. Nodes ask each other first, for half a
+/// second at most.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Which nodes to ask.
@@ -25,7 +26,8 @@ impl Leader {
     /// The place in the list of the node that leads, counted from 0.
     ///
     /// # Errors
-    /// If no node leads by the newest term that anybody knows of, or if that node does not answer itself.
+    /// If no node leads by the newest term that anybody knows of, or if that node does not answer
+    /// itself.
     pub async fn find(&self) -> anyhow::Result<usize> {
         let mut asked = JoinSet::new();
         for (index, address) in self.nodes.iter().cloned().enumerate() {

@@ -1,10 +1,10 @@
-//! What a listener hears and takes: how soon and how exactly it comes in, how far two are apart, what a
-//! lost leader does to it, and what it costs.
+//! What a listener hears and takes: how soon and how exactly it comes in, how far two are apart,
+//! what a lost leader does to it, and what it costs.
 //!
-//! All of it is heard by the ear in recordings of real players, on sound cards in software. One listener
-//! who has settled, on a card that is not off, is what the others are compared with. What all of them
-//! have in common is not seen here: how far the cluster's clock is from anybody else's, and the
-//! delay behind a real card's own stamps.
+//! All of it is heard by the ear in recordings of real players, on sound cards in software. One
+//! listener who has settled, on a card that is not off, is what the others are compared with. What
+//! all of them have in common is not seen here: how far the cluster's clock is from anybody else's,
+//! and the delay behind a real card's own stamps.
 
 mod cost;
 mod joining;

@@ -45,7 +45,8 @@ pub struct Prepare {
 }
 
 impl Prepare {
-    /// Makes the room and opens the sessions. What is there already stays; during an election it tries again.
+    /// Makes the room and opens the sessions. What is there already stays; during an election it
+    /// tries again.
     ///
     /// # Errors
     /// If a node refuses for good, or nobody acknowledges for [`TIMEOUT`].
@@ -118,7 +119,8 @@ impl Nodes {
         }
     }
 
-    /// Asks one node after another until one does it: sessions make it harmless that it may be done already.
+    /// Asks one node after another until one does it: sessions make it harmless that it may be done
+    /// already.
     async fn surely<T, F: Future<Output = Result<T, Status>>>(
         &self,
         attempt: impl Fn(RoomsClient<Channel>) -> F,

@@ -1,4 +1,5 @@
-//! Writers that find nodes and repeat commands as `jam` does, for as long as an operator works on their cluster.
+//! Writers that find nodes and repeat commands as `jam` does, for as long as an operator works on
+//! their cluster.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
@@ -35,7 +36,8 @@ pub struct Writers {
 }
 
 impl Writers {
-    /// Makes the rooms and prints a line. Then renames rooms until standard input ends, and prints the figures as JSON.
+    /// Makes the rooms and prints a line. Then renames rooms until standard input ends, and prints
+    /// the figures as JSON.
     ///
     /// # Errors
     /// If the rooms can't be made.

@@ -1,6 +1,8 @@
-//! One client that attacks: what `jam-chaos run hostile` lets loose on a cluster, in a process of its own.
+//! One client that attacks: what `jam-chaos run hostile` lets loose on a cluster, in a process of
+//! its own.
 //!
-//! Each attack is bounded in connections and requests in flight, and ends when its time is over or it is killed.
+//! Each attack is bounded in connections and requests in flight, and ends when its time is over or
+//! it is killed.
 
 mod calls;
 mod raw;
@@ -14,7 +16,8 @@ use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout_at};
 
-/// How the sessions of attackers begin, so that no judge takes them for somebody's whose commands were made up.
+/// How the sessions of attackers begin, so that no judge takes them for somebody's whose commands
+/// were made up.
 pub const SESSION_MARK: &[u8] = b"attacker";
 /// Where attackers connect from: they have a line of their own, as they would in a network.
 pub const FROM: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 66);
@@ -148,7 +151,8 @@ async fn burn(cores: f64) {
     let spin = || {
         tokio::task::spawn_blocking(move || {
             loop {
-                // Of the whole process, so that one thread makes good what the other one did not get.
+                // Of the whole process, so that one thread makes good what the other one did not
+                // get.
                 if used_secs() < began.elapsed().as_secs_f64() * cores {
                     for spin in 0..SPINS {
                         std::hint::black_box(spin);

@@ -68,7 +68,8 @@ impl Certificates {
         Ok(Self { authority, stranger, made, ca: kept.certificate })
     }
 
-    /// One for the node at a place, which is reached at 127.0.0.1 or by a node's name; `now`: by that node's clock.
+    /// One for the node at a place, which is reached at 127.0.0.1 or by a node's name; `now`: by
+    /// that node's clock.
     ///
     /// # Errors
     /// The library refuses.

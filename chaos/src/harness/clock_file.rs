@@ -16,7 +16,8 @@ pub enum Harm {
     Lost,
     /// A bit flips.
     Flipped,
-    /// Its time is off by up to 40 days, of another boot, and its checksum is right: as if a node had written it so.
+    /// Its time is off by up to 40 days, of another boot, and its checksum is right: as if a node
+    /// had written it so.
     Wrong,
 }
 

@@ -1,4 +1,5 @@
-//! A real cluster and real listeners: processes of their own, on 127.0.0.1, in one temporary folder.
+//! A real cluster and real listeners: processes of their own, on 127.0.0.1, in one temporary
+//! folder.
 //!
 //! Everything is done the way people do it, through `jamd` and `jam`. What is still running when a
 //! cluster is dropped is killed.
@@ -22,8 +23,8 @@ pub use jam_testkit::program;
 pub use join_process::{JoinProcess, at_terminal};
 pub use terminal::Terminal;
 
-/// How long anything may take before it counts as never going to happen. Far longer than it ever takes:
-/// machines that run tests are busy.
+/// How long anything may take before it counts as never going to happen. Far longer than it ever
+/// takes: machines that run tests are busy.
 pub const TIMEOUT: Duration = Duration::from_secs(90);
 
 /// The exit code of `jam` if the outcome is not known.
@@ -59,7 +60,8 @@ impl LocalCluster {
         Self::start_with(dir, count, &[])
     }
 
-    /// The same, with more flags for each `jamd`. In them, `{origins}` stands for the URLs of all nodes.
+    /// The same, with more flags for each `jamd`. In them, `{origins}` stands for the URLs of all
+    /// nodes.
     pub fn start_with(dir: &Path, count: usize, flags: &[&str]) -> anyhow::Result<Self> {
         Self::start_on(Wires::OnePort, dir, count, flags)
     }
@@ -76,7 +78,8 @@ impl LocalCluster {
         Ok(cluster)
     }
 
-    /// As [`Self::start_with`], without the wait: nodes that require logins tell nobody who leads until `host` has one.
+    /// As [`Self::start_with`], without the wait: nodes that require logins tell nobody who leads
+    /// until `host` has one.
     pub fn spawn(dir: &Path, count: usize, flags: &[&str]) -> anyhow::Result<Self> {
         Self::spawn_on(Wires::OnePort, dir, count, flags)
     }
@@ -138,7 +141,8 @@ impl LocalCluster {
         self.nodes.start(node, &mut jamd).context("can't start jamd")
     }
 
-    /// Adds an edge with these further flags to a cluster without TLS, and waits until it is ready. Returns its `--id`.
+    /// Adds an edge with these further flags to a cluster without TLS, and waits until it is ready.
+    /// Returns its `--id`.
     pub fn add_edge(&mut self, flags: &[&str]) -> anyhow::Result<usize> {
         let edge = self.nodes.add()?;
         if !self.peer_ports.is_empty() {
@@ -166,7 +170,8 @@ impl LocalCluster {
         Ok(kill_process(Pid::from_child(child), signal)?)
     }
 
-    /// Stops a node for less than any timeout, and lets it run for a moment. In a loop, this makes a slow node.
+    /// Stops a node for less than any timeout, and lets it run for a moment. In a loop, this makes
+    /// a slow node.
     pub fn stutter(&self, node: usize) -> anyhow::Result<()> {
         for (signal, ms) in [(Signal::STOP, 700), (Signal::CONT, 60)] {
             self.signal(node, signal)?;
@@ -245,8 +250,9 @@ impl LocalCluster {
         })
     }
 
-    /// Runs `jam` as user `host`; answers the last JSON line it printed. Repeats it as people would: while
-    /// there is no majority nothing was changed, and what is unknown is applied at most once.
+    /// Runs `jam` as user `host`; answers the last JSON line it printed. Repeats it as people
+    /// would: while there is no majority nothing was changed, and what is unknown is applied at
+    /// most once.
     pub fn jam(&self, args: &[&str]) -> anyhow::Result<Value> {
         wait_until(&format!("jam {args:?} to be acknowledged"), || {
             let output =

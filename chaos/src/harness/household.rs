@@ -55,7 +55,8 @@ impl Household {
         Ok(text.lines().map(serde_json::from_str::<Value>).collect::<Result<_, _>>()?)
     }
 
-    /// Starts `jam listen`, `jam here` or `jam join` on a virtual device whose clock is `drift_ppm` off.
+    /// Starts `jam listen`, `jam here` or `jam join` on a virtual device whose clock is `drift_ppm`
+    /// off.
     pub fn player(&self, machine: &str, words: &[&str], drift_ppm: i32) -> Result<JoinProcess> {
         let (dir, mut command) = (self.dir.path(), self.cluster.command(machine));
         let output = format!("virtual:drift={drift_ppm},wav={}/{machine}.wav", dir.display());

@@ -1,4 +1,5 @@
-//! Notes when a virtual machine stops a processor for less than a stall, but for longer than a sound card's buffer.
+//! Notes when a virtual machine stops a processor for less than a stall, but for longer than a
+//! sound card's buffer.
 //!
 //! Each processor has a real-time thread, which ordinary work can't delay.
 

@@ -1,8 +1,8 @@
-//! Was the machine itself too busy to play music? A thread that needs a little time, often, as a player
-//! does, and notes when it did not get it.
+//! Was the machine itself too busy to play music? A thread that needs a little time, often, as a
+//! player does, and notes when it did not get it.
 //!
-//! A recording made on a machine that runs other work may have gaps that no player could have prevented. The
-//! detector tells these from the player's own.
+//! A recording made on a machine that runs other work may have gaps that no player could have
+//! prevented. The detector tells these from the player's own.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,10 +16,11 @@ use crate::harness::pause_detector::PauseDetector;
 const WORK_NS: i64 = 1_000_000;
 /// … this often.
 const NAP: Duration = Duration::from_millis(20);
-/// Players hold 160 ms of sound. Whoever waits this long for a twentieth of a processor is not alone.
+/// Players hold 160 ms of sound. Whoever waits this long for a twentieth of a processor is not
+/// alone.
 const STALL_NS: i64 = 80_000_000;
-/// What a stall upsets may be heard this much later, when the sound that was ready has run out, or until it has been
-/// caught up with.
+/// What a stall upsets may be heard this much later, when the sound that was ready has run out, or
+/// until it has been caught up with.
 const AFTERMATH_NS: i64 = 500_000_000;
 /// Until a player whose card ran dry in a short pause is in step again.
 const PAUSE_AFTERMATH_NS: i64 = 300_000_000;
@@ -81,8 +82,8 @@ impl Stalls {
         Self { spans, pauses: Vec::new(), watched_ns }
     }
 
-    /// Whether what happened at this instant may be the machine's doing. Stalls that cover most of a run excuse nothing,
-    /// because any player would pass.
+    /// Whether what happened at this instant may be the machine's doing. Stalls that cover most of
+    /// a run excuse nothing, because any player would pass.
     pub fn explain(&self, at_ns: i64) -> bool {
         (self.overlap(at_ns, at_ns) && !self.are_too_many()) || self.pauses_explain(at_ns)
     }

@@ -19,7 +19,8 @@ impl WebSocket {
     pub async fn open(world: &World, address: &str, path: &str) -> anyhow::Result<Self> {
         let stream = jam_link::open(world.net.clone(), address.to_owned()).await?;
         let config = WebSocketConfig::default().read_buffer_size(READ_BUFFER_BYTES);
-        // A node answers only to names that it knows, and a simulated one does not know its machine's.
+        // A node answers only to names that it knows, and a simulated one does not know its
+        // machine's.
         let url = format!("ws://localhost{path}");
         Ok(Self(client_async_with_config(url, stream, Some(config)).await?.0))
     }

@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use super::Hex;
 
-/// A stretch of what left a listener's device, all of one kind. Stretches of a listener follow each other without
-/// holes for as long as the device runs.
+/// A stretch of what left a listener's device, all of one kind. Stretches of a listener follow each
+/// other without holes for as long as the device runs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Stretch {
     /// The listener.
@@ -60,11 +60,13 @@ pub struct ListenerSample {
     pub shared: Option<i64>,
     /// Its distance from the leader's time is at most this, ns.
     pub bound_ns: i64,
-    /// How long before that its clock heard a leader last, ns; `None`: it does not tell, or heard none yet.
+    /// How long before that its clock heard a leader last, ns; `None`: it does not tell, or heard
+    /// none yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unheard_ns: Option<i64>,
     /// What it does, as in a trace.
     pub state: String,
-    /// The current song is on its disk; in a simulation also the one that is due at the next sample.
+    /// The current song is on its disk; in a simulation also the one that is due at the next
+    /// sample.
     pub song_here: bool,
 }

@@ -10,7 +10,8 @@ pub(crate) const PLAYS: &str = "plays";
 pub(crate) enum SpeakersNote {
     /// The running speakers that have the sound from now on.
     Sounding(Vec<String>),
-    /// Those that the cluster lists as sounding, once all is quiet, and whether it still lists one that is long dead.
+    /// Those that the cluster lists as sounding, once all is quiet, and whether it still lists one
+    /// that is long dead.
     Listed { sounding: Vec<String>, has_dead: bool },
 }
 

@@ -1,6 +1,7 @@
 //! Records that only one workload and its checker need to understand.
 //!
-//! [`What`] is public and can't grow, so a note is a [`What::Sometimes`] whose name is `@TOPIC JSON`. Notes are not counted.
+//! [`What`] is public and can't grow, so a note is a [`What::Sometimes`] whose name is
+//! `@TOPIC JSON`. Notes are not counted.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

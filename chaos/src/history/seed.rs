@@ -2,13 +2,13 @@
 
 use std::ops::RangeInclusive;
 
-/// SplitMix64's increment, 2^64 over the golden ratio (Steele, Lea, Flood: "Fast splittable pseudorandom number
-/// generators", 2014).
+/// SplitMix64's increment, 2^64 over the golden ratio (Steele, Lea, Flood: "Fast splittable
+/// pseudorandom number generators", 2014).
 const GAMMA: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// A stream of draws for one purpose. It depends on the seed and the name of the purpose only: a draw more elsewhere
-/// changes nothing here. Its numbers will never change, since a seed must mean the same history for ever; that is why
-/// it is no generator of a library.
+/// A stream of draws for one purpose. It depends on the seed and the name of the purpose only: a
+/// draw more elsewhere changes nothing here. Its numbers will never change, since a seed must mean
+/// the same history for ever; that is why it is no generator of a library.
 #[derive(Clone, Debug)]
 pub struct Stream {
     state: u64,

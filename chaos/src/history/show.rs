@@ -14,8 +14,8 @@ use super::{
 };
 
 impl History {
-    /// The records at `places` and `around` more before and after each, a line a record; those that were
-    /// named are marked.
+    /// The records at `places` and `around` more before and after each, a line a record; those that
+    /// were named are marked.
     pub fn excerpt(&self, places: &[usize], around: usize) -> String {
         let named: BTreeSet<usize> = places.iter().copied().collect();
         let end = self.records.len();

@@ -61,7 +61,8 @@ pub(crate) struct Voting {
 }
 
 impl Voting {
-    /// Reads openraft's words for a membership: `{voters:[{1:PeerNode { …, place: 1, … },…}], learners:[…]}`.
+    /// Reads openraft's words for a membership: `{voters:[{1:PeerNode { …, place: 1, … },…}],
+    /// learners:[…]}`.
     pub fn read(text: &str) -> Option<Self> {
         let (voters, _) = text.strip_prefix("{voters:[")?.split_once("], learners:[")?;
         let digits =

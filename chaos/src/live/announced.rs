@@ -10,8 +10,8 @@ use prost::Message;
 use super::between_stalls::stalls_of;
 use crate::history::{Entry, History, What};
 
-/// Of the commands for a room that were applied in a stretch of true time, the one that was announced furthest ahead, ms.
-/// `None`: there were none outside stalls of the machine.
+/// Of the commands for a room that were applied in a stretch of true time, the one that was
+/// announced furthest ahead, ms. `None`: there were none outside stalls of the machine.
 pub fn furthest_ms(history: &History, room: &str, within: &Range<i64>) -> Option<f64> {
     let stalls = stalls_of(history);
     let counts = |at_ns| within.contains(&at_ns) && !stalls.overlap(at_ns, at_ns);

@@ -1,4 +1,5 @@
-//! Processes that attack the nodes while a fault lasts, and how much memory and processor time the nodes take meanwhile.
+//! Processes that attack the nodes while a fault lasts, and how much memory and processor time the
+//! nodes take meanwhile.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -111,7 +112,8 @@ impl Attackers {
         Ok(())
     }
 
-    /// How much of a core the control burns: what the attacks since the last control took on average, or all that there is.
+    /// How much of a core the control burns: what the attacks since the last control took on
+    /// average, or all that there is.
     fn burn_percent(&self) -> u32 {
         let attacks = self.over.iter().rev().take_while(|one| one.attack != Attack::Burn);
         let (used, lasted) = attacks.fold((0.0, 0.0), |(used, lasted), one| {
@@ -180,7 +182,8 @@ fn used_secs(pid: u32) -> Option<f64> {
     processor_secs(&fs::read_to_string(format!("/proc/{pid}/stat")).ok()?)
 }
 
-/// User and system time are the 14th and 15th field; the second one is a name in parentheses, which may hold anything.
+/// User and system time are the 14th and 15th field; the second one is a name in parentheses, which
+/// may hold anything.
 fn processor_secs(stat: &str) -> Option<f64> {
     let (_, rest) = stat.rsplit_once(')')?;
     let ticks: Vec<f64> =

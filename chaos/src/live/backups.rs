@@ -1,4 +1,5 @@
-//! Takes backups all through a run, founds a new cluster on each, and writes down what that cluster has.
+//! Takes backups all through a run, founds a new cluster on each, and writes down what that cluster
+//! has.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -37,7 +38,8 @@ pub struct Backups {
 }
 
 impl Backups {
-    /// Goes on until the clients rest. A file, a folder and a store take turns, and so do the nodes.
+    /// Goes on until the clients rest. A file, a folder and a store take turns, and so do the
+    /// nodes.
     ///
     /// # Errors
     /// If a process can't be started.

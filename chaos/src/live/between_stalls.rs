@@ -8,7 +8,8 @@ use serde::Deserialize;
 use crate::harness::stall_detector::Stalls;
 use crate::history::{History, What};
 
-/// Cuts a history off where its run ended, and appends the stalls. All arguments are in CLOCK_MONOTONIC.
+/// Cuts a history off where its run ended, and appends the stalls. All arguments are in
+/// CLOCK_MONOTONIC.
 pub(super) fn close(history: &mut History, stalls: &Stalls, begun_ns: i64, ended_ns: i64) {
     let end_ns = ended_ns - begun_ns;
     history.records.retain(|record| record.at_ns <= end_ns);

@@ -32,7 +32,8 @@ pub struct Run {
     /// How long faults happen, such as 300 or 5m [default: as the scenario says]
     #[arg(long = "for", value_name = "TIME", value_parser = time_span)]
     lasts: Option<Duration>,
-    /// Inject only these of the scenario's faults or attacks, such as kill or enqueues [default: all]
+    /// Inject only these of the scenario's faults or attacks, such as kill or enqueues [default:
+    /// all]
     #[arg(long, value_delimiter = ',', value_name = "FAULT,…")]
     only: Vec<String>,
     /// The number of nodes [default: as the scenario says]

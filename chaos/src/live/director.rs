@@ -68,7 +68,8 @@ pub struct Director {
     pub orders: Orders,
     /// What must be undone.
     pub journal: Arc<Journal>,
-    /// The place whose disk was damaged or lost: there is one at most, or what a majority has could be gone.
+    /// The place whose disk was damaged or lost: there is one at most, or what a majority has could
+    /// be gone.
     pub spoilt: Option<u64>,
     /// The places that are to be removed, by fault.
     pub leaving: BTreeMap<usize, u64>,
@@ -264,7 +265,8 @@ impl Director {
                     if is_ours && let Some((tracer, _)) = managed.tracer.take() {
                         tracer.detach()?;
                     }
-                    // A file system that was shut down is mounted again only once no process uses it.
+                    // A file system that was shut down is mounted again only once no process uses
+                    // it.
                     if matches!(fault.what, FaultKind::DiskError { .. }) && managed.is_dark {
                         managed.kill(Stop::Crash)?;
                     }
@@ -301,7 +303,8 @@ impl Director {
         Ok(())
     }
 
-    /// Looks after processes that ended by themselves, as a supervisor and an operator do; says what happened.
+    /// Looks after processes that ended by themselves, as a supervisor and an operator do; says
+    /// what happened.
     pub fn look(&mut self) -> anyhow::Result<Vec<String>> {
         let mut said = Vec::new();
         self.attackers.look(self.managed_nodes.values());
@@ -348,7 +351,8 @@ impl Director {
             if managed.down.is_empty() {
                 managed.start()?;
             }
-            // No fault is healed during this wait, so a node that a fault or a removal keeps out is not waited for.
+            // No fault is healed during this wait, so a node that a fault or a removal keeps out is
+            // not waited for.
             if !was_there || !managed.down.is_empty() {
                 continue;
             }

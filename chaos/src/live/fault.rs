@@ -117,7 +117,8 @@ pub enum FaultKind {
         /// Whom.
         who: Who,
     },
-    /// No power: what was not synced is lost. Started again when it heals. Takes disks of the nodes' own.
+    /// No power: what was not synced is lost. Started again when it heals. Takes disks of the
+    /// nodes' own.
     Power {
         /// Whose.
         who: Who,
@@ -133,7 +134,8 @@ pub enum FaultKind {
     },
     /// Two nodes don't reach each other; others reach both.
     Bridge,
-    /// Each node reaches its neighbours in a ring only: of five each sees a majority, and no two see the same one.
+    /// Each node reaches its neighbours in a ring only: of five each sees a majority, and no two
+    /// see the same one.
     Ring,
     /// All links of a node are so, both ways.
     Links {
@@ -169,8 +171,8 @@ pub enum FaultKind {
         /// By so much, ms.
         by_ms: u64,
     },
-    /// A node is killed, and a file of it is damaged before it is started again. One that says that its disk lost data is
-    /// replaced, as its operator would.
+    /// A node is killed, and a file of it is damaged before it is started again. One that says that
+    /// its disk lost data is replaced, as its operator would.
     Rot {
         /// Whose.
         who: Who,
@@ -226,7 +228,8 @@ pub enum FaultKind {
         /// Whose.
         who: Who,
     },
-    /// An operator removes a node, unless fewer than three voters would stay. When it heals, the node is added again.
+    /// An operator removes a node, unless fewer than three voters would stay. When it heals, the
+    /// node is added again.
     Leave {
         /// Which.
         who: Who,

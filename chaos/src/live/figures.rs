@@ -9,7 +9,8 @@ use crate::report::Figure;
 /// The name of the first figure.
 pub(super) const ACKNOWLEDGED: &str = "requests acknowledged";
 
-/// All that there is to tell. The budgets hold however many `stalls` there were: a run leaves their instants out of `heard`.
+/// All that there is to tell. The budgets hold however many `stalls` there were: a run leaves their
+/// instants out of `heard`.
 pub fn figures(
     history: &History,
     heard: Option<&Report>,

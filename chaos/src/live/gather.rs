@@ -1,4 +1,5 @@
-//! One history of all that was written down in a run: by the runner, by the nodes, by those who listened.
+//! One history of all that was written down in a run: by the runner, by the nodes, by those who
+//! listened.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -24,7 +25,8 @@ const REACHED: [(&str, &str); 2] = [
     ("a certificate has expired", sometimes::CERTIFICATE_EXPIRED),
 ];
 
-/// What a node's processes wrote down; `begun_ns` is the run's begin, `until_ns` its end, both CLOCK_MONOTONIC.
+/// What a node's processes wrote down; `begun_ns` is the run's begin, `until_ns` its end, both
+/// CLOCK_MONOTONIC.
 ///
 /// # Errors
 /// If a record can't be read.
@@ -64,7 +66,8 @@ pub fn node(managed: &ManagedNode, begun_ns: i64, until_ns: i64) -> anyhow::Resu
         }
     }
     for end in managed.ends().iter().filter(|end| end.mono_ns <= until_ns) {
-        // One that never belonged to a cluster was no node; a disk that is gone was that of the node before it.
+        // One that never belonged to a cluster was no node; a disk that is gone was that of the
+        // node before it.
         let before = ids.range(..end.life).next_back().filter(|_| end.how == Stop::Wiped);
         if let Some((_, &node)) = ids.get_key_value(&end.life).or(before) {
             let what = What::Stopped { node, life: end.life, how: end.how.clone() };
@@ -135,8 +138,8 @@ struct TraceLine {
     buffer_ms: u32,
 }
 
-/// What somebody heard in one life and said of it, and the same for the judges of recordings. `None`: it ended before it
-/// heard anything.
+/// What somebody heard in one life and said of it, and the same for the judges of recordings.
+/// `None`: it ended before it heard anything.
 ///
 /// # Errors
 /// If what it left can't be read.
@@ -234,7 +237,8 @@ pub fn write(history: &History, path: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Only what follows on the begin of the run, and nothing that goes back: what is to be one history.
+/// Only what follows on the begin of the run, and nothing that goes back: what is to be one
+/// history.
 pub fn tidy(mut history: History) -> History {
     history.records.retain(|Record { at_ns, .. }| *at_ns >= 0);
     history

@@ -1,7 +1,7 @@
 //! A party: hundreds of phones behind one address, which use a node as the web page does.
 //!
-//! They fetch sound but play none. A phone is in step if its clock offset agrees with that of a control phone, which has its own
-//! address and no login. All of them read the same machine clock.
+//! They fetch sound but play none. A phone is in step if its clock offset agrees with that of a
+//! control phone, which has its own address and no login. All of them read the same machine clock.
 
 mod http;
 mod phone;

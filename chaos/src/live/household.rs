@@ -1,7 +1,8 @@
-//! `jam-chaos run household`: ordinary events in random order, for real `jam host` processes on a private LAN.
+//! `jam-chaos run household`: ordinary events in random order, for real `jam host` processes on a
+//! private LAN.
 //!
-//! It uses only the command line, as the people of a home would. Ann hosts, and Bob and Cat bring their machines.
-//! Dan hosts in a second home, and the machines of the two homes visit each other.
+//! It uses only the command line, as the people of a home would. Ann hosts, and Bob and Cat bring
+//! their machines. Dan hosts in a second home, and the machines of the two homes visit each other.
 
 mod backups;
 mod checks;

@@ -1,5 +1,5 @@
-//! Processes that run as a node without a right to: on a copy of its data folder, or on the old folder of one that was
-//! replaced. Each must end by itself.
+//! Processes that run as a node without a right to: on a copy of its data folder, or on the old
+//! folder of one that was replaced. Each must end by itself.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -33,7 +33,8 @@ struct Impostor {
 }
 
 impl Impostors {
-    /// Copies a node's folder while it runs, and starts a process on the copy; `hidden`: one that doesn't reach the node.
+    /// Copies a node's folder while it runs, and starts a process on the copy; `hidden`: one that
+    /// doesn't reach the node.
     pub fn copy(&mut self, managed: &ManagedNode, hidden: bool) -> anyhow::Result<()> {
         self.set_aside(managed, "a copied folder", hidden)?;
         self.start(managed)

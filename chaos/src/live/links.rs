@@ -1,5 +1,5 @@
-//! The links of a real cluster: each pair of a dialler (a node, a client) and a target (a node) has a TCP proxy of its
-//! own, which breaks each of the two directions by itself. It needs no root.
+//! The links of a real cluster: each pair of a dialler (a node, a client) and a target (a node) has
+//! a TCP proxy of its own, which breaks each of the two directions by itself. It needs no root.
 //!
 //! ```no_run
 //! # use jam_chaos::live::links::{End, Link, LinkCondition};
@@ -13,13 +13,14 @@
 //! # Ok(()) }
 //! ```
 //!
-//! A healthy link is as good as none: it hands on bytes, FIN and RST as they come. Where a broken one differs from a
-//! broken network:
+//! A healthy link is as good as none: it hands on bytes, FIN and RST as they come. Where a broken
+//! one differs from a broken network:
 //!
-//! - The dialler's kernel finds the link's listener, always: a connection is made at once, and then refused, silent or
-//!   served. The target's kernel is asked once both directions pass.
-//! - A blackhole swallows bytes that a network would lose and TCP repeat. A connection that lost some (or its end) is
-//!   dead until both directions are no blackholes, and is then reset. One that has lost none goes on.
+//! - The dialler's kernel finds the link's listener, always: a connection is made at once, and then
+//!   refused, silent or served. The target's kernel is asked once both directions pass.
+//! - A blackhole swallows bytes that a network would lose and TCP repeat. A connection that lost
+//!   some (or its end) is dead until both directions are no blackholes, and is then reset. One that
+//!   has lost none goes on.
 //! - Acknowledgements are no bytes: one direction works for ever while the other is a blackhole.
 //! - RST passes in the direction of bytes, late, held and swallowed like them.
 
@@ -96,8 +97,8 @@ pub struct Link {
 }
 
 impl Link {
-    /// A healthy link to a target, which may be down. Its port is a free one of 127.0.0.1. What is drawn depends on the
-    /// seed and the name; when, on the machine.
+    /// A healthy link to a target, which may be down. Its port is a free one of 127.0.0.1. What is
+    /// drawn depends on the seed and the name; when, on the machine.
     pub async fn open(name: &str, to: SocketAddr, seed: u64) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let address = listener.local_addr()?;
@@ -154,8 +155,9 @@ impl Link {
         self.order(|orders| orders.resets += 1);
     }
 
-    /// One end of all connections vanishes: its socket sees a reset. The other is not told, and what it sends is
-    /// swallowed, until [`Link::heal`] or [`Link::reset`] resets it, too. New connections are fine.
+    /// One end of all connections vanishes: its socket sees a reset. The other is not told, and
+    /// what it sends is swallowed, until [`Link::heal`] or [`Link::reset`] resets it, too. New
+    /// connections are fine.
     pub fn half_open(&self, gone: End) {
         self.order(|orders| {
             orders.gone = Some(gone);

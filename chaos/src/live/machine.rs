@@ -10,10 +10,10 @@
 //! | bits that flip, files that end too soon | [`rot`] | |
 //! | a saved clock that is lost, damaged or wrong | [`clock_file`] | |
 //!
-//! Each is set up, injected, waited for until it is in effect, healed, waited for until that is in effect, and
-//! cleaned up. All calls block. What would be left behind on the machine is written into a [`journal`]
-//! before it is done, so that [`tidy`] can undo it after the runner has ended in whatever way. [`doctor`] tries out
-//! what a machine allows.
+//! Each is set up, injected, waited for until it is in effect, healed, waited for until that is in
+//! effect, and cleaned up. All calls block. What would be left behind on the machine is written
+//! into a [`journal`] before it is done, so that [`tidy`] can undo it after the runner has ended in
+//! whatever way. [`doctor`] tries out what a machine allows.
 
 pub mod clock_file;
 pub mod doctor;

@@ -187,8 +187,8 @@ impl ManagedNode {
         Ok(())
     }
 
-    /// Starts a process of this node on another data folder, which listens where nobody looks for it; `hidden`: and
-    /// which doesn't reach this node's address.
+    /// Starts a process of this node on another data folder, which listens where nobody looks for
+    /// it; `hidden`: and which doesn't reach this node's address.
     pub fn start_elsewhere(&self, data: &Path, log: File, hidden: bool) -> anyhow::Result<Child> {
         let mut flags = self.command.clone();
         let place = |flags: &[String], name: &str| flags.iter().position(|flag| flag == name);
@@ -263,7 +263,8 @@ impl ManagedNode {
         }
     }
 
-    /// Tells the process to end, and waits until it has, or kills it. One that ended by itself before is noted as such.
+    /// Tells the process to end, and waits until it has, or kills it. One that ended by itself
+    /// before is noted as such.
     pub fn stop(&mut self) -> anyhow::Result<()> {
         if self.look()?.is_some() {
             return Ok(());

@@ -43,7 +43,8 @@ fn local(port: u16) -> SocketAddr {
 }
 
 impl ProxyMesh {
-    /// None yet, to nodes that listen on these ports of 127.0.0.1. `peer_ports`: for each other, if not on the same ones.
+    /// None yet, to nodes that listen on these ports of 127.0.0.1. `peer_ports`: for each other, if
+    /// not on the same ones.
     pub fn new(seed: u64, ports: Vec<u16>, peer_ports: Option<Vec<u16>>) -> Self {
         let peer_ports = peer_ports.unwrap_or_else(|| ports.clone());
         Self { seed, ports, peer_ports, links: BTreeMap::new(), connector: None }

@@ -41,8 +41,8 @@ pub struct Ran {
     pub stalls: usize,
 }
 
-/// Runs a schedule in a folder, which holds all that it leaves; says how it goes with `tell`. Stops early, with what it has,
-/// when `stop` is true.
+/// Runs a schedule in a folder, which holds all that it leaves; says how it goes with `tell`. Stops
+/// early, with what it has, when `stop` is true.
 ///
 /// # Errors
 /// If the runner itself fails: something can't be started, a fault can't be made.

@@ -1,4 +1,5 @@
-//! Scenarios: a cluster, a load, what breaks, and what is demanded. TOML files in `chaos/scenarios`, and those of others.
+//! Scenarios: a cluster, a load, what breaks, and what is demanded. TOML files in
+//! `chaos/scenarios`, and those of others.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -68,7 +69,8 @@ pub struct Scenario {
     /// What is demanded.
     #[serde(default)]
     pub budget: Budget,
-    /// What a run must reach, or it can't be told: names of "sometimes" counters, or `party of 500`, which adds those guests.
+    /// What a run must reach, or it can't be told: names of "sometimes" counters, or
+    /// `party of 500`, which adds those guests.
     #[serde(default)]
     pub wants: Vec<String>,
 }
@@ -172,11 +174,12 @@ pub struct Budget {
     pub acknowledged_ms: u64,
     /// Until everybody has everything once all is healed, ms.
     pub together_ms: u64,
-    /// Between two listeners at p99, over the whole run, µs. Machines that run chaos are busy, and links are broken; the promise
-    /// for a LAN where nothing is broken is tighter, and is measured elsewhere.
+    /// Between two listeners at p99, over the whole run, µs. Machines that run chaos are busy, and
+    /// links are broken; the promise for a LAN where nothing is broken is tighter, and is measured
+    /// elsewhere.
     pub skew_p99_us: i64,
-    /// Where a new clock epoch begins while a song plays: how far shared time may go back, ms, and ahead of where it would
-    /// be if it had run on.
+    /// Where a new clock epoch begins while a song plays: how far shared time may go back, ms, and
+    /// ahead of where it would be if it had run on.
     pub time_back_ms: u64,
     /// See above.
     pub time_ahead_ms: u64,
@@ -184,7 +187,8 @@ pub struct Budget {
     pub bumps_max: Option<u64>,
     /// Memory of a node while it is attacked, MiB.
     pub node_mib: u64,
-    /// How far ahead a command may be announced while somebody attacks, ms. All who listen are near.
+    /// How far ahead a command may be announced while somebody attacks, ms. All who listen are
+    /// near.
     pub ahead_ms: u64,
 }
 
@@ -224,8 +228,8 @@ impl Scenario {
         )
     }
 
-    /// The same with those faults alone that are called so. What has a stated time comes sooner, by as long as those before it
-    /// would have taken.
+    /// The same with those faults alone that are called so. What has a stated time comes sooner, by
+    /// as long as those before it would have taken.
     ///
     /// # Errors
     /// If no fault has one of these names.
@@ -302,7 +306,8 @@ impl Scenario {
         Ok(())
     }
 
-    /// The number of voters and edges. A scenario that wants `edge started` has two edges after its voters.
+    /// The number of voters and edges. A scenario that wants `edge started` has two edges after its
+    /// voters.
     pub(crate) fn members(&self) -> u64 {
         let has_edges = self.wants.iter().any(|wanted| wanted == EDGE_STARTED);
         self.cluster.nodes + if has_edges { 2 } else { 0 }

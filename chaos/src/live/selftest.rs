@@ -1,5 +1,5 @@
-//! `jam-chaos selftest`: do the judges find bugs in real processes? Plants one after the other and runs scenarios until one
-//! breaks a promise.
+//! `jam-chaos selftest`: do the judges find bugs in real processes? Plants one after the other and
+//! runs scenarios until one breaks a promise.
 
 use std::path::PathBuf;
 
@@ -10,7 +10,8 @@ use crate::history::output::Output;
 /// What is planted, the scenario that it shows in, and the judge who has to find it.
 #[cfg(feature = "planted")]
 const PLANTED: &[(&str, &str, &str)] = &[
-    // The vote file tells that the journal was lost: the node gives its disk up, which no power cut may cost it.
+    // The vote file tells that the journal was lost: the node gives its disk up, which no power cut
+    // may cost it.
     ("skipped-sync", "power", "standing"),
     ("stale-read", "network", "order"),
     ("no-deduplication", "leader-loss", "acknowledged"),
@@ -18,7 +19,8 @@ const PLANTED: &[(&str, &str, &str)] = &[
     // The judges replay the log by the right rule, and come to other rooms than the nodes.
     ("backward-stamp", "ci", "agreement"),
     ("wall-clock-time", "leader-loss", "shared_time"),
-    // A restarted node has entries of a later term than its own. The others refuse such messages, so it is never elected.
+    // A restarted node has entries of a later term than its own. The others refuse such messages,
+    // so it is never elected.
     ("forgotten-vote", "power", "progress"),
     ("wrong-phase", "ci", "hearing"),
     ("bad-song", "ci", "songs"),

@@ -40,7 +40,8 @@ use crate::workload::{
 const REST_NS: i64 = 3_500_000_000;
 const SMALL_RATE: u32 = 8000;
 const RATE: u32 = 48_000;
-/// Of the gallery's songs and devices. Its listeners share this machine with the nodes, and a hundred at [`RATE`] fill two cores.
+/// Of the gallery's songs and devices. Its listeners share this machine with the nodes, and a
+/// hundred at [`RATE`] fill two cores.
 const GALLERY_RATE: u32 = 16_000;
 /// Lengths of the songs that listeners hear, s.
 const CONCERT_SECS: [f64; 4] = [7.0, 9.5, 12.0, 15.5];
@@ -301,7 +302,8 @@ fn node_flags(schedule: &Schedule, place: u64, mesh: &ProxyMesh, detours: String
         ("--id", place.to_string()),
         ("--listen", mesh.address(place)),
         ("--peers", peers.join(",")),
-        // The judge of sound knows the originals to the frame: what a listener falls back to on a poor line it would not.
+        // The judge of sound knows the originals to the frame: what a listener falls back to on a
+        // poor line it would not.
         ("--renditions", "none".to_owned()),
         ("--connect-to", detours),
         ("--snapshot-every", cluster.snapshot_every.to_string()),
@@ -316,7 +318,8 @@ fn node_flags(schedule: &Schedule, place: u64, mesh: &ProxyMesh, detours: String
     .collect()
 }
 
-/// The context of the listeners in processes of their own, that of those within this one, and the files of the former's songs.
+/// The context of the listeners in processes of their own, that of those within this one, and the
+/// files of the former's songs.
 fn scenes(
     schedule: &Schedule,
     dir: &Path,

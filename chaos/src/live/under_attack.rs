@@ -1,8 +1,8 @@
-//! How the well-behaved fared while somebody attacked: each attack against the next stretch in which a process only burned
-//! processor time.
+//! How the well-behaved fared while somebody attacked: each attack against the next stretch in
+//! which a process only burned processor time.
 //!
-//! Every request counts, whatever came of it: one that was given up after its time limit hurts its client most.
-//! Only those that overlap a stall of the machine are left out of the times.
+//! Every request counts, whatever came of it: one that was given up after its time limit hurts its
+//! client most. Only those that overlap a stall of the machine are left out of the times.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! `jam-chaos run wifi`: three `jam host` processes share a slow, jittery channel while a library is copied. The founder's lid
-//! closes and opens.
+//! `jam-chaos run wifi`: three `jam host` processes share a slow, jittery channel while a library
+//! is copied. The founder's lid closes and opens.
 
 mod channel;
 mod tun;

@@ -1,9 +1,10 @@
-//! Acknowledged means kept: what a client was told is done is in the log, has its effect once, and is what
-//! the client was told. What was refused never is. Nothing is there that nobody sent.
+//! Acknowledged means kept: what a client was told is done is in the log, has its effect once, and
+//! is what the client was told. What was refused never is. Nothing is there that nobody sent.
 //!
-//! What had an unknown outcome is looked up in the log: it is there or it is not, and both are fine. That
-//! the rooms are what the log makes of them is judged where their digests are: in [`super::agreement`] for
-//! nodes, in [`super::order`] for reads, in [`super::streams`] for watchers.
+//! What had an unknown outcome is looked up in the log: it is there or it is not, and both are
+//! fine. That the rooms are what the log makes of them is judged where their digests are: in
+//! [`super::agreement`] for nodes, in [`super::order`] for reads, in [`super::streams`] for
+//! watchers.
 
 use std::collections::BTreeMap;
 
@@ -176,7 +177,8 @@ fn enqueued(replay: &Replay<'_>, step: &Step, name: &str, found: &mut Findings) 
         .and_then(|command| Some((&command.room, command.command.as_ref()?.kind.as_ref()?)));
     let Some((room, Kind::Enqueue(Enqueue { track, .. }))) = command else { return };
     let Some(reply) = step.reply().filter(|reply| reply.rejection.is_none()) else { return };
-    // The reply names the command's last event. In a room with a play order, that may be a move which follows the addition.
+    // The reply names the command's last event. In a room with a play order, that may be a move
+    // which follows the addition.
     let revisions = step.events.iter().filter(|(code, _)| code == room).map(|(_, it)| *it);
     let first = revisions.min().unwrap_or(reply.revision);
     let events = (first..=reply.revision).filter_map(|it| replay.room(room)?.events.get(&it));

@@ -1,5 +1,5 @@
-//! All nodes agree: on each entry of the log, on what it makes of the rooms, and on who led when. What
-//! one of them applied is never lost and never changes.
+//! All nodes agree: on each entry of the log, on what it makes of the rooms, and on who led when.
+//! What one of them applied is never lost and never changes.
 
 use std::collections::BTreeMap;
 

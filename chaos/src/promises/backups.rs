@@ -1,6 +1,8 @@
-//! A backup has all that was acknowledged before it, and a cluster that is restored from it has the rooms of one place in the log.
+//! A backup has all that was acknowledged before it, and a cluster that is restored from it has the
+//! rooms of one place in the log.
 //!
-//! The rooms are folded here from the events of the old log. So neither a backup's encoding nor a restore vouches for itself.
+//! The rooms are folded here from the events of the old log. So neither a backup's encoding nor a
+//! restore vouches for itself.
 
 use jam_proto::event::{Event, EventKind};
 use jam_proto::room::Room;

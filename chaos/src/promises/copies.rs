@@ -1,5 +1,5 @@
-//! A song is on a majority of the voters before it is queued, and stays so when the voters change. Only a simulation can look at all
-//! disks in one instant.
+//! A song is on a majority of the voters before it is queued, and stays so when the voters change.
+//! Only a simulation can look at all disks in one instant.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,9 +1,9 @@
-//! A listener with live time is never far behind: what was committed when the leader told it the time, it knows soon after, if
-//! need be from another node than the one that it followed.
+//! A listener with live time is never far behind: what was committed when the leader told it the
+//! time, it knows soon after, if need be from another node than the one that it followed.
 //!
-//! Time is live while the leader answers. So that leader can be reached, and whoever is behind all the same follows a node that is
-//! cut off or late, and should have left it. Nothing is asked of a listener whose time is not live, that stood still, or that
-//! does not know its room yet.
+//! Time is live while the leader answers. So that leader can be reached, and whoever is behind all
+//! the same follows a node that is cut off or late, and should have left it. Nothing is asked of a
+//! listener whose time is not live, that stood still, or that does not know its room yet.
 
 use std::collections::BTreeMap;
 
@@ -17,15 +17,17 @@ use crate::history::{History, ListenerSample, What};
 pub struct Bounds {
     /// How long ago the leader may have been heard for time to be live, ns. As on the live line.
     pub live_ns: i64,
-    /// From when the leader answered after a commit, until the listener knows what was committed, ns.
+    /// From when the leader answered after a commit, until the listener knows what was committed,
+    /// ns.
     pub behind_ns: i64,
 }
 
 impl Default for Bounds {
     fn default() -> Self {
-        // Until a node counts as late 2 s; until the next look 0.5 s; jitter 1 s; nodes that do not answer before the one that does
-        // 1.5 s; an answer that came before the leader knew of the commit 1 s; a leader that may be gone while its time is live still 3 s.
-        // The rest is margin: round trips, and another leader in the middle of it.
+        // Until a node counts as late 2 s; until the next look 0.5 s; jitter 1 s; nodes that do not
+        // answer before the one that does 1.5 s; an answer that came before the leader knew of the
+        // commit 1 s; a leader that may be gone while its time is live still 3 s. The rest is
+        // margin: round trips, and another leader in the middle of it.
         Self { live_ns: 3_000_000_000, behind_ns: 12_000_000_000 }
     }
 }

@@ -1,9 +1,11 @@
-//! What listeners hear is what their room plays: without a gap, an overlap or a repeat, each at the very place where
-//! the committed events and shared time put it; and what they say of their clocks is true.
+//! What listeners hear is what their room plays: without a gap, an overlap or a repeat, each at the
+//! very place where the committed events and shared time put it; and what they say of their clocks
+//! is true.
 //!
-//! A listener is held to what it knows: the room at its revision, and its own shared time. What it can't know yet is no
-//! fault of its own, and what had to move its sound gives it a moment to come back: see [`listener::Listener::upsets`].
-//! Once all is healed it has to get what it needs: see [`waits`].
+//! A listener is held to what it knows: the room at its revision, and its own shared time. What it
+//! can't know yet is no fault of its own, and what had to move its sound gives it a moment to come
+//! back: see [`listener::Listener::upsets`]. Once all is healed it has to get what it needs: see
+//! [`waits`].
 
 mod clocks;
 mod due;
@@ -68,7 +70,8 @@ pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds) -> Verdict
     found.verdict("nobody listened")
 }
 
-/// How many leader changes listeners heard nothing of: they played on, and nothing had upset them otherwise.
+/// How many leader changes listeners heard nothing of: they played on, and nothing had upset them
+/// otherwise.
 pub fn played_through(history: &History, replay: &Replay<'_>) -> u64 {
     let leaders = clocks::Leaders::of(history, replay);
     let mut rooms = Rooms::new(replay);

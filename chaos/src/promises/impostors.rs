@@ -1,5 +1,5 @@
-//! A process on a copy of a data folder, or on the old folder of a node that was replaced, ends by itself and says why. No
-//! other process ends for such a reason.
+//! A process on a copy of a data folder, or on the old folder of a node that was replaced, ends by
+//! itself and says why. No other process ends for such a reason.
 
 use super::verdict::{Findings, Verdict};
 use crate::history::{History, Stop, What};

@@ -1,6 +1,8 @@
-//! No item is lost and no refill is doubled: a song keeps its id through moves and outages, and each shuffle queues it exactly once.
+//! No item is lost and no refill is doubled: a song keeps its id through moves and outages, and
+//! each shuffle queues it exactly once.
 //!
-//! The queue may withdraw a waiting entry and add its song again later, but a song never has two entries.
+//! The queue may withdraw a waiting entry and add its song again later, but a song never has two
+//! entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,7 +47,8 @@ pub(crate) fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
     check(history.notes(TOPIC), queued_in)
 }
 
-/// The title of each entry that a room ever had, except those that were withdrawn unplayed as their song's only one.
+/// The title of each entry that a room ever had, except those that were withdrawn unplayed as their
+/// song's only one.
 fn queued_titles(mut events: impl Iterator<Item = Event>) -> Vec<String> {
     let Some(mut room) = events.next().as_ref().and_then(Room::begin) else { return Vec::new() };
     let mut titles = Vec::new();

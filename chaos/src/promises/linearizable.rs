@@ -1,19 +1,21 @@
 //! Each room is linearizable, asked once more of a search that knows nothing of the log's order.
 //!
-//! [`super::order`] holds the answers against the order of the log. Here porcupine (Wing and Gong's search with
-//! Lowe's cache, <https://arxiv.org/abs/1504.00204>) looks for any order at all in which a room could have given
-//! these answers, so a mistake in what we believe of our log can't hide itself. The room is the real
+//! [`super::order`] holds the answers against the order of the log. Here porcupine (Wing and Gong's
+//! search with Lowe's cache, <https://arxiv.org/abs/1504.00204>) looks for any order at all in
+//! which a room could have given these answers, so a mistake in what we believe of our log can't
+//! hide itself. The room is the real
 //! [`jam_proto::room::Room`]: it judges each command at the instant that the client was told, and must come
 //! to the very reply; what a read told is the room at that place.
 //!
-//! Of the log is taken only what no client is told: the stamp of a command, which song a track id meant, what
-//! the cluster did by itself, and what became of commands whose outcome nobody knows. Of these, what is not in
-//! the log never was; the others came to their logged reply at the end of time. All tries of one command
-//! are one operation, from the first request to the first reply. Whose process it was doesn't matter to the
-//! search: overlaps are told by times alone, so a client that gave up may go on under its name.
+//! Of the log is taken only what no client is told: the stamp of a command, which song a track id
+//! meant, what the cluster did by itself, and what became of commands whose outcome nobody knows.
+//! Of these, what is not in the log never was; the others came to their logged reply at the end of
+//! time. All tries of one command are one operation, from the first request to the first reply.
+//! Whose process it was doesn't matter to the search: overlaps are told by times alone, so a client
+//! that gave up may go on under its name.
 //!
-//! A search that takes too many steps has no result, which is no pass. Steps are counted, not seconds: the
-//! same history has the same verdict on any machine.
+//! A search that takes too many steps has no result, which is no pass. Steps are counted, not
+//! seconds: the same history has the same verdict on any machine.
 
 mod gather;
 mod model;
@@ -31,8 +33,9 @@ use crate::history::History;
 use gather::{Gathered, gather};
 use model::{Budget, RoomModel, Step};
 
-/// Steps of one room's search that needed the room. A good history needs about one for each operation; three
-/// thousand operations in flight ten at a time stay far below, and what the search keeps below 100 MB.
+/// Steps of one room's search that needed the room. A good history needs about one for each
+/// operation; three thousand operations in flight ten at a time stay far below, and what the search
+/// keeps below 100 MB.
 const STEPS_MAX: u64 = 200_000;
 
 /// Judges a history; `replay` is of the same one.

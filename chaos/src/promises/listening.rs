@@ -1,5 +1,5 @@
-//! Through all hand-offs some speaker sounds, and in the end exactly those that the cluster lists. No acknowledged second of a play
-//! is lost, and none counts twice.
+//! Through all hand-offs some speaker sounds, and in the end exactly those that the cluster lists.
+//! No acknowledged second of a play is lost, and none counts twice.
 
 use std::collections::BTreeMap;
 

@@ -1,10 +1,12 @@
-//! No failure but the sender's is heard in live sound, and afterwards the queue goes on where it was.
+//! No failure but the sender's is heard in live sound, and afterwards the queue goes on where it
+//! was.
 
 use std::ops::RangeInclusive;
 
 use anyhow::{Result, ensure};
 
-/// A sender may be gone for 15 s. Its last push was a moment earlier, and the leader looks twice a second.
+/// A sender may be gone for 15 s. Its last push was a moment earlier, and the leader looks twice a
+/// second.
 const RETURN_SECS: RangeInclusive<f64> = 14.0..=18.0;
 /// Listeners are sampled ten times a second, and commands take effect a moment after they are sent.
 const SHIFT_SECS_MAX: f64 = 2.0;

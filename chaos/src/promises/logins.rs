@@ -1,5 +1,5 @@
-//! A login lasts until somebody ends it, whatever gets lost while its token rotates. From then on none of its tokens counts. What is
-//! forged never counts.
+//! A login lasts until somebody ends it, whatever gets lost while its token rotates. From then on
+//! none of its tokens counts. What is forged never counts.
 
 use std::collections::{BTreeMap, BTreeSet};
 

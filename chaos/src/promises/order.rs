@@ -1,10 +1,11 @@
-//! Each room is linearizable: as if every command and every read had happened at one instant between its
-//! request and its answer.
+//! Each room is linearizable: as if every command and every read had happened at one instant
+//! between its request and its answer.
 //!
 //! The log says in which order, so nothing has to be searched. It is an order that explains the
 //! answers ([`super::acknowledged`] holds them against it one by one), so what is left to judge is
-//! that it respects real time: what was answered before another request was sent comes before it. A read
-//! stands behind the event of the revision that it tells, and must tell all that this revision was.
+//! that it respects real time: what was answered before another request was sent comes before it. A
+//! read stands behind the event of the revision that it tells, and must tell all that this revision
+//! was.
 
 #[cfg(test)]
 mod against_search;
@@ -50,8 +51,8 @@ struct Room {
     reads: Vec<Read>,
 }
 
-/// A command that is in the log. All its tries count as one: it was sent by the first and known to be done by
-/// the first answer.
+/// A command that is in the log. All its tries count as one: it was sent by the first and known to
+/// be done by the first answer.
 struct Placed {
     name: String,
     step: usize,
@@ -170,10 +171,11 @@ impl Room {
         }
     }
 
-    /// A read tells all that was known when it was sent; and a command that was sent after a read was
-    /// answered stands behind what the read told.
+    /// A read tells all that was known when it was sent; and a command that was sent after a read
+    /// was answered stands behind what the read told.
     fn reads_are_current(&self, code: &str, found: &mut Findings) {
-        // Who knew of which revision when: (record, revision, who). Then the most that was known so far.
+        // Who knew of which revision when: (record, revision, who). Then the most that was known so
+        // far.
         let mut known: Vec<(usize, u64, String)> = Vec::new();
         known.extend(
             self.commands

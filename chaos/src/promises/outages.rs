@@ -1,4 +1,5 @@
-//! After an outage, a room has played nothing to nobody, and has not set back a listener that played on.
+//! After an outage, a room has played nothing to nobody, and has not set back a listener that
+//! played on.
 
 use anyhow::{Result, ensure};
 

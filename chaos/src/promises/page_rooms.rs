@@ -1,5 +1,6 @@
-//! A web page is sent what its room is at the revision that the message names: the same sound at the same instants, and the same
-//! queue. [`super::streams`] holds a page to the rules of every watcher, and asks here about each message.
+//! A web page is sent what its room is at the revision that the message names: the same sound at
+//! the same instants, and the same queue. [`super::streams`] holds a page to the rules of every
+//! watcher, and asks here about each message.
 
 use jam_proto::event::Event;
 use jam_proto::room::Room;

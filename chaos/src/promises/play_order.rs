@@ -1,8 +1,10 @@
-//! After each control, a room has the same current song and the same songs ahead as the reference player.
+//! After each control, a room has the same current song and the same songs ahead as the reference
+//! player.
 //!
-//! Songs without a copy are passed over while their source is offline or does not answer. The reference knows no copies, so a
-//! difference is excused if the log shows such an outage during that control. It knows no time either, so a room is no longer compared
-//! once a wrong clock file has moved shared time far enough to end its song.
+//! Songs without a copy are passed over while their source is offline or does not answer. The
+//! reference knows no copies, so a difference is excused if the log shows such an outage during
+//! that control. It knows no time either, so a room is no longer compared once a wrong clock file
+//! has moved shared time far enough to end its song.
 
 use std::ops::Range;
 
@@ -58,7 +60,8 @@ pub(crate) fn judge(history: &History, replay: &Replay<'_>) -> Verdict {
     check(steps, |room, records| had_outage(replay, room, records))
 }
 
-/// Leaves out what follows a leap of shared time, until the DJs go to another room. `leaps` are records, in order.
+/// Leaves out what follows a leap of shared time, until the DJs go to another room. `leaps` are
+/// records, in order.
 fn without_leaps(
     steps: impl Iterator<Item = (usize, Step)>,
     leaps: impl Iterator<Item = usize>,

@@ -1,6 +1,8 @@
-//! Each acknowledged edit of a playlist is applied exactly once, whoever else edits it and whichever node fails.
+//! Each acknowledged edit of a playlist is applied exactly once, whoever else edits it and
+//! whichever node fails.
 //!
-//! The checker replays the acknowledged edits on a plain vector, in the order of their revisions. Every read must show that vector.
+//! The checker replays the acknowledged edits on a plain vector, in the order of their revisions.
+//! Every read must show that vector.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +13,8 @@ use crate::history::History;
 
 pub(crate) const TOPIC: &str = "playlists";
 
-/// What an editor records. Each has one edit under way at a time, and repeats it until it is answered.
+/// What an editor records. Each has one edit under way at a time, and repeats it until it is
+/// answered.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Step {
     Asked {

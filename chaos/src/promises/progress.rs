@@ -1,5 +1,5 @@
-//! Things go on: with a healthy majority commands are acknowledged, however broken the rest is; and once
-//! nothing is broken any more, all nodes and all watchers come to the same.
+//! Things go on: with a healthy majority commands are acknowledged, however broken the rest is; and
+//! once nothing is broken any more, all nodes and all watchers come to the same.
 
 mod together;
 
@@ -21,8 +21,8 @@ pub struct Bounds {
 
 impl Default for Bounds {
     fn default() -> Self {
-        // A client that lost its node finds the next one within some seconds; a node that was away takes a
-        // snapshot.
+        // A client that lost its node finds the next one within some seconds; a node that was away
+        // takes a snapshot.
         Self { acknowledged_ns: 10_000_000_000, together_ns: 20_000_000_000 }
     }
 }
@@ -74,8 +74,8 @@ fn acknowledged(
     let mut since = begin;
     let mut judged = false;
     for next in done.iter().copied().map(Some).chain([None]) {
-        // What waits: what was asked for since. Clients ask again and again, so whatever waited before is
-        // asked for again too.
+        // What waits: what was asked for since. Clients ask again and again, so whatever waited
+        // before is asked for again too.
         let from = asked[asked.partition_point(|&one| one < since)..].first();
         let until_ns = next.map_or(end_ns, at_ns);
         if let Some(&from) = from.filter(|&&from| next.is_none_or(|next| from < next)) {

@@ -2,8 +2,8 @@
 //! clients are held against.
 //!
 //! The log is what the nodes applied, put together from all of them. It is replayed by the same
-//! [`Shard`] that the nodes run. So a rule that the shard itself could break (nothing twice, stamps that
-//! rise) is judged by its own means, never by what the shard says of itself.
+//! [`Shard`] that the nodes run. So a rule that the shard itself could break (nothing twice, stamps
+//! that rise) is judged by its own means, never by what the shard says of itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -112,8 +112,8 @@ impl<'a> Replay<'a> {
         replay
     }
 
-    /// A later entry at the same index is what the log came to: it takes the place of the one before and of
-    /// all behind it.
+    /// A later entry at the same index is what the log came to: it takes the place of the one
+    /// before and of all behind it.
     fn commit(&mut self, index: u64, committed: Committed<'a>) {
         match self.log.get(&index) {
             Some(known) if (known.term, known.entry) == (committed.term, committed.entry) => return,
@@ -275,7 +275,8 @@ impl Step {
         }
     }
 
-    /// The room judged the command. False: the session kept it from that, so nothing can have changed.
+    /// The room judged the command. False: the session kept it from that, so nothing can have
+    /// changed.
     pub fn reached_the_room(&self) -> bool {
         self.reply().is_some_and(|reply| reached_the_room(&reply))
     }

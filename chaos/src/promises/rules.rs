@@ -1,5 +1,6 @@
-//! A role, a setting, a kick or a room's end counts at every node from the moment that it is acknowledged. A person's vote counts
-//! once, and a leader that does not know who listens lets no vote skip a song.
+//! A role, a setting, a kick or a room's end counts at every node from the moment that it is
+//! acknowledged. A person's vote counts once, and a leader that does not know who listens lets no
+//! vote skip a song.
 //!
 //! This judge has a small table of rights of its own, and shares no code with the nodes' table.
 

@@ -40,7 +40,8 @@ impl Occurrence {
             return Ok(());
         };
         ensure!(fired >= -TOLERANCE_SECS, "it fired early: {self:?}");
-        // An entry that was written in time may be applied only after a fault that struck before its commit.
+        // An entry that was written in time may be applied only after a fault that struck before
+        // its commit.
         let was_in_flight = (0.0..TOLERANCE_SECS).contains(&self.fault.start);
         ensure!(
             fired <= LATE_SECS_MAX + TOLERANCE_SECS || was_in_flight,

@@ -1,9 +1,9 @@
-//! Shared time is one clock: stamps rise along the log, and within an epoch what leaders say of time runs on
-//! at the rate of real time, whoever leads. One node at a time is the reference, and what the others say of
-//! their distance from it is true.
+//! Shared time is one clock: stamps rise along the log, and within an epoch what leaders say of
+//! time runs on at the rate of real time, whoever leads. One node at a time is the reference, and
+//! what the others say of their distance from it is true.
 //!
-//! A sample is true somewhen between its question and its record, so spans of true time between two of
-//! them have a shortest and a longest length. Distances are counted from the nearer one.
+//! A sample is true somewhen between its question and its record, so spans of true time between two
+//! of them have a shortest and a longest length. Distances are counted from the nearer one.
 
 mod floors;
 mod reference;
@@ -34,8 +34,9 @@ pub struct Bounds {
 
 impl Default for Bounds {
     fn default() -> Self {
-        // A phase of 10 ms: nodes bump the epoch rather than go on with more. Back by 15 s: where all clock files are lost,
-        // the log has the time of each 10 s, and a mark may need some seconds to be committed.
+        // A phase of 10 ms: nodes bump the epoch rather than go on with more. Back by 15 s: where
+        // all clock files are lost, the log has the time of each 10 s, and a mark may need some
+        // seconds to be committed.
         let back_ns = 15_000_000_000;
         // Ahead by what a floor is cut to, two hours, and a second.
         let ahead_ns = 7_201_000_000_000;
@@ -199,7 +200,8 @@ mod tests {
         verdict(&story).assert_broken("node 1 still leads in term 1, after node 2 led in term 2");
     }
 
-    /// A song plays, the cluster is at level 1, and node 2 opens an epoch so far from what node 1 said last.
+    /// A song plays, the cluster is at level 1, and node 2 opens an epoch so far from what node 1
+    /// said last.
     fn story_of_an_epoch(at_ms: i64) -> Story {
         let mut story = Story::begin();
         story.commit(vec![Op::RaiseLevel(log::RaiseLevel { level: 1 })]);

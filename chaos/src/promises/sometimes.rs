@@ -1,5 +1,5 @@
-//! What a batch of runs must reach now and then. A batch that never lost a leader in mid-song proves nothing
-//! about losing one.
+//! What a batch of runs must reach now and then. A batch that never lost a leader in mid-song
+//! proves nothing about losing one.
 
 use std::collections::BTreeMap;
 
@@ -88,8 +88,8 @@ fn repaired(history: &History) -> usize {
     damaged.iter().filter(is_whole).count()
 }
 
-/// How often each thing happened, in one run or in many. What the history tells by itself is counted
-/// from that; the rest is what [`What::Sometimes`] says.
+/// How often each thing happened, in one run or in many. What the history tells by itself is
+/// counted from that; the rest is what [`What::Sometimes`] says.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Counters(BTreeMap<String, u64>);
 

@@ -1,4 +1,5 @@
-//! What was acknowledged can be played: in the end, every song that is kept can be fetched whole from every node.
+//! What was acknowledged can be played: in the end, every song that is kept can be fetched whole
+//! from every node.
 
 use std::collections::BTreeMap;
 

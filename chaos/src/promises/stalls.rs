@@ -2,7 +2,8 @@
 
 use crate::history::{History, What};
 
-/// What each stall may cost beyond its own length: an election, and clients that look for another node.
+/// What each stall may cost beyond its own length: an election, and clients that look for another
+/// node.
 const RECOVERY_NS: i64 = 2_000_000_000;
 
 /// The stalls of a run.

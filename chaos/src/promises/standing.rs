@@ -1,6 +1,6 @@
-//! Nodes come back: no crash and no power cut costs a node its disk, none panics, and when nothing is broken any more each
-//! one runs. A node whose files were damaged may give its disk up, which is then replaced. A node outlasts a disk that is full
-//! or fails under its log.
+//! Nodes come back: no crash and no power cut costs a node its disk, none panics, and when nothing
+//! is broken any more each one runs. A node whose files were damaged may give its disk up, which is
+//! then replaced. A node outlasts a disk that is full or fails under its log.
 
 use std::collections::BTreeMap;
 

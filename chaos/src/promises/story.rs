@@ -1,5 +1,5 @@
-//! Small histories for the judges' tests: a cluster of three that does everything right, by really running
-//! the shard. A test spoils what it made.
+//! Small histories for the judges' tests: a cluster of three that does everything right, by really
+//! running the shard. A test spoils what it made.
 
 use std::collections::{BTreeMap, BTreeSet};
 

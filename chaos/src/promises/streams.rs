@@ -1,6 +1,6 @@
-//! A watcher gets each event of its room once and in order, all of an entry in one message, and nothing
-//! else, over all its streams. A snapshot is the room as it was at its revision, and the next event is the
-//! one after it. Nobody is taken back to what they had left behind.
+//! A watcher gets each event of its room once and in order, all of an entry in one message, and
+//! nothing else, over all its streams. A snapshot is the room as it was at its revision, and the
+//! next event is the one after it. Nobody is taken back to what they had left behind.
 
 use std::collections::BTreeMap;
 

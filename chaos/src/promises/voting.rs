@@ -1,6 +1,7 @@
-//! Every place votes again: once nothing is broken any more, each place that the cluster began with has a voter that runs, and
-//! no change of the members is left half done. A node that lost its disk, and lost the next one before its successor voted,
-//! must not leave the cluster with a majority that can't lose anybody.
+//! Every place votes again: once nothing is broken any more, each place that the cluster began with
+//! has a voter that runs, and no change of the members is left half done. A node that lost its
+//! disk, and lost the next one before its successor voted, must not leave the cluster with a
+//! majority that can't lose anybody.
 
 use std::collections::BTreeSet;
 
@@ -64,7 +65,8 @@ struct Membership<'a> {
     record: usize,
 }
 
-/// The first and the last one in the log. Of two at one index the later record counts: that is what the log came to.
+/// The first and the last one in the log. Of two at one index the later record counts: that is what
+/// the log came to.
 fn memberships(history: &History) -> Option<(Membership<'_>, Membership<'_>)> {
     let mut ends: Option<(Membership<'_>, Membership<'_>)> = None;
     for (record, one) in history.records.iter().enumerate() {

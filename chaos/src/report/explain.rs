@@ -11,7 +11,8 @@ use crate::promises::verdict::{Finding, Verdict};
 
 /// Records shown before and after each one that a finding names.
 const AROUND: usize = 4;
-/// Lines of an excerpt are cut here: songs' and sessions' ids make long ones, and the history has them whole.
+/// Lines of an excerpt are cut here: songs' and sessions' ids make long ones, and the history has
+/// them whole.
 pub(super) const CUT_CHARS: usize = 260;
 /// A finding may name more records than anybody reads.
 const SHOWN_MAX: usize = 12;

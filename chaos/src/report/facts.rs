@@ -56,7 +56,8 @@ pub struct Figure {
     pub unit: String,
     /// How much is allowed, for people. None: no budget.
     pub budget: Option<String>,
-    /// Whether that was kept. A budget that was not kept breaks the run as a promise would. None: not judged.
+    /// Whether that was kept. A budget that was not kept breaks the run as a promise would. None:
+    /// not judged.
     pub held: Option<bool>,
 }
 

@@ -14,8 +14,9 @@ use crate::promises::verdict::Verdict;
 
 /// A JUnit report: one suite, in it a test case for each promise and for each figure with a budget.
 ///
-/// What is broken is a failure. What can't be told is an error: CI systems show errors red and apart from failures,
-/// but take a skipped test for a pass and hide why it was skipped, and unknown is never a pass.
+/// What is broken is a failure. What can't be told is an error: CI systems show errors red and
+/// apart from failures, but take a skipped test for a pass and hide why it was skipped, and unknown
+/// is never a pass.
 ///
 /// # Errors
 /// If it can't be written as XML.

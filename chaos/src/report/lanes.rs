@@ -1,7 +1,8 @@
 //! All that happened along one time axis, as one SVG picture.
 //!
-//! Each row is a nested `<svg>` of its own whose horizontal unit is the millisecond: to zoom, the page's script sets
-//! their view boxes and moves the labels, nothing else. Without the script the whole run is shown.
+//! Each row is a nested `<svg>` of its own whose horizontal unit is the millisecond: to zoom, the
+//! page's script sets their view boxes and moves the labels, nothing else. Without the script the
+//! whole run is shown.
 
 mod behind;
 mod clocks;

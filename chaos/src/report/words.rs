@@ -1,7 +1,7 @@
 //! The promises in plain words.
 
-/// What a promise is called on the page, and what it means, a sentence. A promise that has no words here is shown by
-/// its name.
+/// What a promise is called on the page, and what it means, a sentence. A promise that has no words
+/// here is shown by its name.
 pub(super) fn promise(name: &str) -> (String, &'static str) {
     let (title, means) = match name {
         "agreement" => (

@@ -1,7 +1,9 @@
-//! Takes a backup of the simulated cluster, founds a new cluster on it, and writes down what that cluster has.
+//! Takes a backup of the simulated cluster, founds a new cluster on it, and writes down what that
+//! cluster has.
 //!
-//! All three new nodes run in one process on a spare machine, which nobody breaks. The backup is written by the code that `jam` uses.
-//! That works on real files, so they are copied to the simulated disk afterwards.
+//! All three new nodes run in one process on a spare machine, which nobody breaks. The backup is
+//! written by the code that `jam` uses. That works on real files, so they are copied to the
+//! simulated disk afterwards.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -51,7 +53,8 @@ impl Backups {
         Self { machine, context, timing, rounds: 0 }
     }
 
-    /// Begins the next round on an empty disk, if the last one is over and the clients don't rest yet. The nodes take turns.
+    /// Begins the next round on an empty disk, if the last one is over and the clients don't rest
+    /// yet. The nodes take turns.
     ///
     /// # Errors
     /// If the process can't be started.

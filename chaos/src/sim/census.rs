@@ -1,8 +1,10 @@
-//! Looks at the voters' disks at the instant when a log entry is first applied, which is before it is acknowledged.
+//! Looks at the voters' disks at the instant when a log entry is first applied, which is before it
+//! is acknowledged.
 //!
-//! The song of a new queue entry must be on a majority of each set of voters. When the voters change, that must also hold for all
-//! queued songs, and for all that can't be copied again. Once an object store has become the home of songs, an intact object counts
-//! instead, and because voters then evict songs, all are checked regularly.
+//! The song of a new queue entry must be on a majority of each set of voters. When the voters
+//! change, that must also hold for all queued songs, and for all that can't be copied again. Once
+//! an object store has become the home of songs, an intact object counts instead, and because
+//! voters then evict songs, all are checked regularly.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;

@@ -1,8 +1,9 @@
 //! The clocks of one machine.
 //!
-//! All are arithmetic on true time. A machine's crystal is off by a constant of up to ±100 ppm, and its raw clock with it;
-//! the monotonic clock and the time of day are steered by NTP to within 1 ppm on every other machine, and follow the
-//! crystal on the rest. A suspend stops the raw and the monotonic clock; a boot begins them anew and gives them another id.
+//! All are arithmetic on true time. A machine's crystal is off by a constant of up to ±100 ppm, and
+//! its raw clock with it; the monotonic clock and the time of day are steered by NTP to within 1
+//! ppm on every other machine, and follow the crystal on the rest. A suspend stops the raw and the
+//! monotonic clock; a boot begins them anew and gives them another id.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
@@ -21,8 +22,8 @@ const EPOCH: Duration = Duration::from_secs(1_893_456_000);
 /// How far into a step readings may be. Less than a step at any rate, so that clocks never go back.
 const PHASE_NS_MAX: i64 = 900_000;
 
-/// A machine's clocks. Each reading takes a few microseconds of a seeded length, so that two are never the same and what
-/// is measured is not a whole number of milliseconds.
+/// A machine's clocks. Each reading takes a few microseconds of a seeded length, so that two are
+/// never the same and what is measured is not a whole number of milliseconds.
 #[derive(Debug)]
 pub struct Clocks {
     time: Arc<Time>,
@@ -123,12 +124,14 @@ impl Clocks {
         self.hands().raw_ppb
     }
 
-    /// What the raw clock shows at a true time since the last boot and the last suspend; for judges.
+    /// What the raw clock shows at a true time since the last boot and the last suspend; for
+    /// judges.
     pub fn raw_at(&self, true_ns: i64) -> i64 {
         self.hands().raw_at(true_ns)
     }
 
-    /// What the monotonic clock shows at a true time since the last boot and the last suspend; for judges.
+    /// What the monotonic clock shows at a true time since the last boot and the last suspend; for
+    /// judges.
     pub fn mono_at(&self, true_ns: i64) -> i64 {
         self.hands().mono_at(true_ns)
     }
@@ -184,7 +187,8 @@ impl jam_world::Clock for Clocks {
 }
 
 impl Hands {
-    /// The true time of a reading in the step that began at `step_ns`: later than that of any other one.
+    /// The true time of a reading in the step that began at `step_ns`: later than that of any other
+    /// one.
     fn look(&mut self, step_ns: i64) -> i64 {
         if step_ns > self.step_ns {
             self.step_ns = step_ns;

@@ -50,22 +50,27 @@ pub struct Sim {
     /// Keep the songs in an object store, and break the paths to it too
     #[arg(long, conflicts_with_all = ["plan", "change", "departures", "growth"])]
     store: bool,
-    /// Instead, cut the power at each write while machines hand back their votes; 15 seeds cover all cases
+    /// Instead, cut the power at each write while machines hand back their votes; 15 seeds cover
+    /// all cases
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "twice", "shrink", "planted"])]
     departures: bool,
     /// Instead, queue songs while two machines join a founder that has copied its library
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "twice", "shrink", "planted", "departures"])]
     growth: bool,
-    /// Instead, stop the cluster for minutes to days, with and without a listener that plays on; 10 seeds cover all cases
+    /// Instead, stop the cluster for minutes to days, with and without a listener that plays on; 10
+    /// seeds cover all cases
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth"])]
     outages: bool,
-    /// Instead, fail each node, a listener and the sender during live sound; 4 seeds cover all cases
+    /// Instead, fail each node, a listener and the sender during live sound; 4 seeds cover all
+    /// cases
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth", "outages"])]
     live: bool,
-    /// Instead, have a weekly time fall due around a failure, or with loans and absent speakers; 24 seeds cover all causes
+    /// Instead, have a weekly time fall due around a failure, or with loans and absent speakers; 24
+    /// seeds cover all causes
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth", "outages", "live"])]
     schedules: bool,
-    /// Instead, fail the leader just before a song ends, and check that two listeners hear no gap and stay together; 4 seeds cover all cases
+    /// Instead, fail the leader just before a song ends, and check that two listeners hear no gap
+    /// and stay together; 4 seeds cover all cases
     #[arg(long, conflicts_with_all = ["plan", "change", "edges", "store", "twice", "shrink", "departures", "growth", "outages", "live", "schedules"])]
     failovers: bool,
     /// How many seeds run at the same time
@@ -80,7 +85,8 @@ pub struct Sim {
     /// Run this plan only; --keep writes plans
     #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
     plan: Option<PathBuf>,
-    /// The folder for the plan, the history and the report of each seed that breaks a promise; with --plan, of any
+    /// The folder for the plan, the history and the report of each seed that breaks a promise; with
+    /// --plan, of any
     #[arg(long, value_name = "FOLDER", default_value = "target/sim")]
     keep: PathBuf,
     /// Inject a bug that the checkers must find; this needs a build with the feature `planted`

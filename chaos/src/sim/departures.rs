@@ -1,7 +1,8 @@
-//! `jam-chaos sim --departures`: machines leave and return, and one of them loses power at each of its writes in turn.
+//! `jam-chaos sim --departures`: machines leave and return, and one of them loses power at each of
+//! its writes in turn.
 //!
-//! After a departure that was reported as done, the founder must hold every acknowledged song, and work alone. After any other, the
-//! three must vote again once they all run.
+//! After a departure that was reported as done, the founder must hold every acknowledged song, and
+//! work alone. After any other, the three must vote again once they all run.
 
 mod party;
 

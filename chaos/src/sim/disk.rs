@@ -1,7 +1,8 @@
 //! The disk of a simulated machine: what it holds, what it loses, and how it fails.
 //!
-//! A process writes into a cache. A killed process loses nothing of it; a power cut loses what was not synced, each file,
-//! folder and database by draws of its own. What each of them may lose is at the top of `content`, `names` and `database`.
+//! A process writes into a cache. A killed process loses nothing of it; a power cut loses what was
+//! not synced, each file, folder and database by draws of its own. What each of them may lose is at
+//! the top of `content`, `names` and `database`.
 
 mod calls;
 mod content;
@@ -41,7 +42,8 @@ impl Disk {
         Self { state: Mutex::new(State::new(seed, machine)), clocks }
     }
 
-    /// Makes a folder that a power cut doesn't take, as an operator would before anything is started.
+    /// Makes a folder that a power cut doesn't take, as an operator would before anything is
+    /// started.
     pub fn install_folder(&self, path: &Path) {
         let mut state = self.state();
         state.names.make_folders(path);
@@ -71,8 +73,9 @@ impl Disk {
         state.names.sync(path.parent().unwrap_or(path));
     }
 
-    /// The power goes at the `k`th change or sync from now, counted from 1: that one is left half done, and all that
-    /// follow fail. The cut itself is [`Machine::cut_power`](super::Machine::cut_power), once the step is over.
+    /// The power goes at the `k`th change or sync from now, counted from 1: that one is left half
+    /// done, and all that follow fail. The cut itself is
+    /// [`Machine::cut_power`](super::Machine::cut_power), once the step is over.
     pub fn light_fuse(&self, k: u64) {
         self.state().faults.fuse_in = Some(k.max(1));
     }
@@ -97,7 +100,8 @@ impl Disk {
         self.state().faults.pace = pace;
     }
 
-    /// Ends I/O errors, and puts out a fuse that has not burnt down. Pace and capacity stay: they are properties.
+    /// Ends I/O errors, and puts out a fuse that has not burnt down. Pace and capacity stay: they
+    /// are properties.
     pub fn heal(&self) {
         self.state().faults.heal();
     }
@@ -137,8 +141,8 @@ impl Disk {
         files.map(|(path, _)| path.to_owned()).filter(|path| path.starts_with(&folder)).collect()
     }
 
-    /// Takes back as many durable batches of every database, as one does that finds damage in its middle. How many it
-    /// took back. No process may be running.
+    /// Takes back as many durable batches of every database, as one does that finds damage in its
+    /// middle. How many it took back. No process may be running.
     pub fn set_back_databases(&self, batches: u64) -> u64 {
         let mut state = self.state();
         assert!(!state.has_process(), "a database goes back between two processes");

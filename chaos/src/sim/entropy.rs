@@ -1,12 +1,14 @@
-//! What the process draws from the operating system, and the time it reads there, replaced at libc's symbols.
+//! What the process draws from the operating system, and the time it reads there, replaced at
+//! libc's symbols.
 //!
-//! Through `getrandom` come std's `RandomState` (and from it the seeds of tokio's scheduler and of `select!`) and all of the
-//! `rand` crates; through `clock_gettime` std's `Instant` and `SystemTime`, which hyper puts into headers. Both are libc's own
-//! until [`begin`] was called. rustix and C code that makes system calls by itself are not caught: clocks are asked of the
+//! Through `getrandom` come std's `RandomState` (and from it the seeds of tokio's scheduler and of
+//! `select!`) and all of the `rand` crates; through `clock_gettime` std's `Instant` and
+//! `SystemTime`, which hyper puts into headers. Both are libc's own until [`begin`] was called.
+//! rustix and C code that makes system calls by itself are not caught: clocks are asked of the
 //! [`jam_world::World`].
 //!
-//! A simulation takes a fresh process: tokio and others keep counters in statics. It takes one thread: two would draw
-//! in an order that depends on the machine.
+//! A simulation takes a fresh process: tokio and others keep counters in statics. It takes one
+//! thread: two would draw in an order that depends on the machine.
 //!
 //! Works on Linux with a libc that is linked dynamically.
 #![allow(unsafe_code)]
@@ -44,10 +46,10 @@ pub struct Asked {
     pub readings: u64,
 }
 
-/// Begins a simulation in this process, run by this thread: from now on randomness comes from the seed, and the time
-/// is the simulation's. From then on a draw by any other thread ends the process. So does a draw that was made before:
-/// the keys of a thread's hash maps are drawn once, and tokio's seeds come from them. So this comes first in a process,
-/// before a log is set up, say.
+/// Begins a simulation in this process, run by this thread: from now on randomness comes from the
+/// seed, and the time is the simulation's. From then on a draw by any other thread ends the
+/// process. So does a draw that was made before: the keys of a thread's hash maps are drawn once,
+/// and tokio's seeds come from them. So this comes first in a process, before a log is set up, say.
 pub fn begin(seed: u64) {
     if EARLY_DRAWS.load(Relaxed) > 0 {
         trip(b"jam-chaos: something drew randomness before the simulation began, which would not be repeatable. \
@@ -61,8 +63,8 @@ pub fn begin(seed: u64) {
 /// Names the seed to a process that is to run a simulation.
 pub const SEED_VARIABLE: &str = "JAM_SIM_SEED";
 
-/// Begins a simulation if the environment names a seed. The first thing that `main` does: whatever is random once
-/// in a process must be drawn afterwards.
+/// Begins a simulation if the environment names a seed. The first thing that `main` does: whatever
+/// is random once in a process must be drawn afterwards.
 pub fn begin_as_told() {
     if let Some(seed) = std::env::var(SEED_VARIABLE).ok().and_then(|seed| seed.parse().ok()) {
         begin(seed);

@@ -46,7 +46,8 @@ impl Place {
 }
 
 impl SimHosts {
-    /// One whose messages take between `latency_ms.0` and `latency_ms.1`, most of them far less than that.
+    /// One whose messages take between `latency_ms.0` and `latency_ms.1`, most of them far less
+    /// than that.
     pub fn new(seed: u64, latency_ms: (u64, u64), time: &Arc<Time>) -> Self {
         let sim = turmoil::Builder::new()
             .rng_seed(seed)
@@ -119,8 +120,8 @@ impl SimHosts {
         self.end(machine);
     }
 
-    /// The machine has no power any more, and its disk is dark until [`Machine::power_up`]. Nobody is told: the fault
-    /// is to be healed once it has power again.
+    /// The machine has no power any more, and its disk is dark until [`Machine::power_up`]. Nobody
+    /// is told: the fault is to be healed once it has power again.
     pub fn cut_power(&mut self, fault: u64, machine: &str) {
         self.isolate(fault, machine);
         self.place(machine).machine.cut_power();
@@ -142,7 +143,8 @@ impl SimHosts {
         }
     }
 
-    /// The machine sleeps: it stands still with all its clocks but two, and what is sent to it waits.
+    /// The machine sleeps: it stands still with all its clocks but two, and what is sent to it
+    /// waits.
     pub fn suspend(&mut self, fault: u64, machine: &str) {
         self.links.hold_all(&self.sim, fault, machine);
         let place = self.place(machine);
@@ -160,7 +162,8 @@ impl SimHosts {
         self.links.hold(&self.sim, fault, one, other);
     }
 
-    /// A fault has no hold on anything any more: machines wake, stopped processes go on as after SIGCONT, links are whole.
+    /// A fault has no hold on anything any more: machines wake, stopped processes go on as after
+    /// SIGCONT, links are whole.
     pub fn heal(&mut self, fault: u64) {
         let now_ns = self.time.now_ns();
         self.links.heal(&self.sim, fault);

@@ -12,7 +12,8 @@ use super::network_card::NetworkCard;
 use super::time::Time;
 use super::work::Inline;
 
-/// A computer: its clocks, its disk and its network card. Its processes come and go; there is one at a time.
+/// A computer: its clocks, its disk and its network card. Its processes come and go; there is one
+/// at a time.
 #[derive(Clone)]
 pub struct Machine {
     name: Arc<str>,
@@ -22,7 +23,8 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// One that is switched on, with an empty disk. What the seed gives it depends on its name and nothing else.
+    /// One that is switched on, with an empty disk. What the seed gives it depends on its name and
+    /// nothing else.
     pub fn new(seed: u64, name: &str, time: &Arc<Time>) -> Self {
         let clocks = Arc::new(Clocks::new(seed, name, time.clone()));
         let disk = Arc::new(Disk::new(seed, name, clocks.clone()));
@@ -51,8 +53,8 @@ impl Machine {
         self.disk.end_life();
     }
 
-    /// Ends the life of its process, and loses what was not synced, or some of it. The disk is dark until
-    /// [`Machine::power_up`].
+    /// Ends the life of its process, and loses what was not synced, or some of it. The disk is dark
+    /// until [`Machine::power_up`].
     pub(super) fn cut_power(&self) {
         self.disk.end_life();
         self.disk.cut_power();

@@ -10,7 +10,8 @@ use crate::workload::collector::Mount;
 
 const PATH: &str = "/music";
 
-/// Whether the nodes of a plan have it. With logins it has the collector's songs, and otherwise those of the DJs.
+/// Whether the nodes of a plan have it. With logins it has the collector's songs, and otherwise
+/// those of the DJs.
 pub(super) fn is_wanted(plan: &Plan) -> bool {
     plan.level.is_none() && (plan.people || !plan.backups)
 }

@@ -12,7 +12,8 @@ use tokio::sync::{Mutex, mpsc};
 use super::disk::{Disk, Life};
 use super::network_card::{Accepted, NetworkCard};
 
-/// What one life of a process connects with. Names of machines are resolved, and addresses are taken as they are.
+/// What one life of a process connects with. Names of machines are resolved, and addresses are
+/// taken as they are.
 #[derive(Debug)]
 pub(super) struct Net {
     pub(super) card: Arc<NetworkCard>,

@@ -1,8 +1,9 @@
 //! A machine's network card: what goes on for a process whether it runs or not.
 //!
-//! It is a host of turmoil's. Processes run on runtimes of their own ([`super::process`]), so they reach their connections
-//! through pipes. A process that is stopped is to its peers as a real one: connections are taken, bytes are received and
-//! acknowledged until the buffers are full, and nobody answers.
+//! It is a host of turmoil's. Processes run on runtimes of their own ([`super::process`]), so they
+//! reach their connections through pipes. A process that is stopped is to its peers as a real one:
+//! connections are taken, bytes are received and acknowledged until the buffers are full, and
+//! nobody answers.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -125,6 +126,7 @@ async fn listen(at: SocketAddr, give: oneshot::Sender<io::Result<mpsc::Receiver<
 
 /// Carries bytes both ways until one side is gone.
 async fn carry(mut wire: TcpStream, mut process: DuplexStream) {
-    // However it ends, both ends are closed now, which is all that either side learns of a real one.
+    // However it ends, both ends are closed now, which is all that either side learns of a real
+    // one.
     let _ = copy_bidirectional(&mut wire, &mut process).await;
 }

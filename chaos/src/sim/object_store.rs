@@ -1,7 +1,9 @@
-//! The object store of a simulation, as the home of songs. It loses no object, but the path to it fails.
+//! The object store of a simulation, as the home of songs. It loses no object, but the path to it
+//! fails.
 //!
-//! Plans name it as the host [`STORE`]. A cut refuses requests, or loses only their responses. While it is stopped or its messages
-//! are held, requests wait, and a write takes effect later even if its sender has given up or died.
+//! Plans name it as the host [`STORE`]. A cut refuses requests, or loses only their responses.
+//! While it is stopped or its messages are held, requests wait, and a write takes effect later even
+//! if its sender has given up or died.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

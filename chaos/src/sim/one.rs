@@ -185,7 +185,8 @@ impl Outcome {
     }
 }
 
-/// What a run that crashed said of it: the panic and the innermost calls, or else the end of its log.
+/// What a run that crashed said of it: the panic and the innermost calls, or else the end of its
+/// log.
 fn last_words(log: &str) -> Vec<&str> {
     let lines: Vec<&str> = log.lines().collect();
     let panic = lines.iter().position(|line| line.starts_with(PANIC));
@@ -193,12 +194,13 @@ fn last_words(log: &str) -> Vec<&str> {
     lines.into_iter().skip(begin).take(LAST_LINES).collect()
 }
 
-/// What the judges need to know of a simulation: messages arrive at whole milliseconds, and clocks are read up
-/// to one late.
+/// What the judges need to know of a simulation: messages arrive at whole milliseconds, and clocks
+/// are read up to one late.
 fn bounds(plan: &Plan) -> Bounds {
     let mut bounds = Bounds::default();
     bounds.shared_time.slack_ns = 1_000_000;
-    // A new leader can't measure the asymmetry of its path, and half of it remains in its time (decision 6).
+    // A new leader can't measure the asymmetry of its path, and half of it remains in its time
+    // (decision 6).
     let asymmetry_ms = plan.latency_ms_max.saturating_sub(plan.latency_ms_min);
     bounds.shared_time.phase_ns += asymmetry_ms as i64 * 500_000;
     bounds.hearing.slack_ns = 1_000_000;

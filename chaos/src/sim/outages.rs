@@ -1,6 +1,8 @@
-//! `jam-chaos sim --outages`: a room plays, the cluster has no leader for minutes to days, and then the room resumes.
+//! `jam-chaos sim --outages`: a room plays, the cluster has no leader for minutes to days, and then
+//! the room resumes.
 //!
-//! The checker sees only what listeners hear: one that was there before, and one that joins afterwards.
+//! The checker sees only what listeners hear: one that was there before, and one that joins
+//! afterwards.
 
 mod audience;
 mod failovers;
@@ -51,7 +53,8 @@ struct Case {
     cause: Cause,
     has_listener: bool,
     nodes: u64,
-    /// The part of the outage that is simulated step by step, in which a listener plays on and may run out of songs.
+    /// The part of the outage that is simulated step by step, in which a listener plays on and may
+    /// run out of songs.
     stepped: Duration,
     leap: Duration,
 }

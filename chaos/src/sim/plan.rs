@@ -1,5 +1,5 @@
-//! What is going to happen in a run, drawn from its seed before it begins, so that it can be printed, kept, and made
-//! smaller.
+//! What is going to happen in a run, drawn from its seed before it begins, so that it can be
+//! printed, kept, and made smaller.
 
 mod added;
 mod certificates;
@@ -25,7 +25,8 @@ use crate::history::seed::Stream;
 
 /// Nodes of the cluster, unless its members change.
 const NODES: u64 = 3;
-/// No machine is suspended and woken in less, ms. Clocks are too far apart to tell a sleep of a few.
+/// No machine is suspended and woken in less, ms. Clocks are too far apart to tell a sleep of a
+/// few.
 const SLEEP_MS_MIN: u64 = 50;
 /// Before the first fault: the cluster forms.
 const QUIET_MS: u64 = 4_000;
@@ -318,7 +319,8 @@ impl Plan {
             let kind = FaultKind::draw(profile, nodes, &mut draws);
             let until_ms = (at_ms + lasts_ms).min(plan.liveness_ms);
             let can_be = match kind {
-                // Who loses a second disk before the first one's node is replaced has lost what only those two had.
+                // Who loses a second disk before the first one's node is replaced has lost what
+                // only those two had.
                 FaultKind::Wipe { .. } => plan.wiped().is_none(),
                 FaultKind::Sleep { .. } => until_ms - at_ms >= SLEEP_MS_MIN,
                 _ => true,

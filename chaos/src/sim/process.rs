@@ -38,11 +38,13 @@ impl Process {
         }
     }
 
-    /// Its clocks have gone on while it stood still: all timers of that time are due at once. By whole milliseconds, since
-    /// tokio rounds timers up to those: a step would take two of them from then on.
+    /// Its clocks have gone on while it stood still: all timers of that time are due at once. By
+    /// whole milliseconds, since tokio rounds timers up to those: a step would take two of them
+    /// from then on.
     pub(super) fn leap(&mut self, by: Duration) {
         let by = Duration::from_millis(by.as_millis() as u64);
-        // Polled once: it has leapt then. Waiting for it to yield would let time go on to the next timer, too.
+        // Polled once: it has leapt then. Waiting for it to yield would let time go on to the next
+        // timer, too.
         self.runtime.block_on(async {
             let _ = tokio::time::advance(by).now_or_never();
         });

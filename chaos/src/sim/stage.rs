@@ -83,7 +83,8 @@ pub fn run(plan: &Plan, time: &Arc<Time>) -> anyhow::Result<History> {
             backups.go_on(&mut sim_hosts)?;
         }
     }
-    // Nodes commit entries of their own, such as a song's analysis. States can be compared only once all have applied the last one.
+    // Nodes commit entries of their own, such as a song's analysis. States can be compared only
+    // once all have applied the last one.
     for _ in 0..SETTLE_MS_MAX {
         if director.are_level() {
             break;

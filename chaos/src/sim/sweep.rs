@@ -1,4 +1,5 @@
-//! Runs the seeds of a simulation that has no plan. Each gets a process of its own, in which [`SEED_VARIABLE`] names the seed.
+//! Runs the seeds of a simulation that has no plan. Each gets a process of its own, in which
+//! [`SEED_VARIABLE`] names the seed.
 
 use std::collections::VecDeque;
 use std::process::{Child, Command, Stdio};
@@ -20,7 +21,8 @@ pub(super) struct Verdict {
 }
 
 impl Sweep<'_> {
-    /// Runs `jam-chaos sim` with these flags, and reports in the order of the seeds. Returns the exit code.
+    /// Runs `jam-chaos sim` with these flags, and reports in the order of the seeds. Returns the
+    /// exit code.
     pub fn run(&self, flags: &[&str], mut report: impl FnMut(Verdict)) -> Result<u8> {
         let mut waiting = self.seeds.iter().copied();
         let mut running = VecDeque::new();

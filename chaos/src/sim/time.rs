@@ -7,11 +7,12 @@ use std::time::Duration;
 use super::entropy;
 use crate::history::recorder::TrueTime;
 
-/// A step of the simulation. tokio's timers count whole milliseconds, and messages arrive between steps only, so a shorter
-/// one would not tell more.
+/// A step of the simulation. tokio's timers count whole milliseconds, and messages arrive between
+/// steps only, so a shorter one would not tell more.
 pub const STEP: Duration = Duration::from_millis(1);
 
-/// True time: ns since the simulation began, the same for all machines. It stands still within a step, as tokio's does.
+/// True time: ns since the simulation began, the same for all machines. It stands still within a
+/// step, as tokio's does.
 #[derive(Debug, Default)]
 pub struct Time {
     now_ns: AtomicI64,

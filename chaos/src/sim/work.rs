@@ -57,7 +57,8 @@ impl jam_world::Work for Inline {
                     return;
                 }
                 let Some(wait) = turn() else { return };
-                // No time passes within a step: whoever waits for less than one would wait for ever.
+                // No time passes within a step: whoever waits for less than one would wait for
+                // ever.
                 let _ = timeout(wait.max(STEP), woken.notified()).await;
             }
         });

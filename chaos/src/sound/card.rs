@@ -13,8 +13,8 @@ use crate::sound::alignment::Recording;
 pub enum Card {
     /// The virtual device of `jam`.
     Virtual,
-    /// An ALSA plugin of the type `rig`. It writes mono sound to `FILE.s16`, and a line `start NS RATE FRAME` to `FILE.idx`
-    /// each time that it starts to play.
+    /// An ALSA plugin of the type `rig`. It writes mono sound to `FILE.s16`, and a line
+    /// `start NS RATE FRAME` to `FILE.idx` each time that it starts to play.
     Alsa {
         /// The plugin.
         library: PathBuf,
@@ -35,7 +35,8 @@ pub struct Steps {
 }
 
 impl Card {
-    /// Has a `jam join`, or by ALSA any program, play on it, and record to files that are named after `wav`.
+    /// Has a `jam join`, or by ALSA any program, play on it, and record to files that are named
+    /// after `wav`.
     pub fn plug_into(&self, join: &mut Command, wav: &Path) -> anyhow::Result<()> {
         match self {
             Self::Virtual => join.arg(format!("--output=virtual:wav={}", wav.display())),

@@ -1,8 +1,9 @@
 //! Songs of which every single frame tells which song it is and where in it.
 //!
-//! The right channel is constant, the left one rises, and their ratio tells: whatever the volume, and through a fade. They
-//! make cheap what [`crate::coded_noise`] needs correlation for, and can be heard out of nothing else: lossy codecs and
-//! real devices would spoil them, so they are for simulations.
+//! The right channel is constant, the left one rises, and their ratio tells: whatever the volume,
+//! and through a fade. They make cheap what [`crate::coded_noise`] needs correlation for, and can
+//! be heard out of nothing else: lossy codecs and real devices would spoil them, so they are for
+//! simulations.
 
 /// So many different ones can be told apart.
 pub const SONGS: usize = 4;

@@ -3,7 +3,8 @@
 use crate::history::{Hex, Sound, Stretch};
 use crate::sound::coded_pcm::{Told, read};
 
-/// Two frames belong to one stretch if the song is as far on as time is, to this: less than one frame.
+/// Two frames belong to one stretch if the song is as far on as time is, to this: less than one
+/// frame.
 const EVEN_NS: f64 = 12_000.0;
 /// A song that goes on for less than this was none: a seam, a fade.
 const SONG_NS_MIN: i64 = 2_000_000;
@@ -52,7 +53,8 @@ impl CodedListener {
         Self { listener: listener.to_owned(), life, songs, run: None, heard: Vec::new() }
     }
 
-    /// Hears interleaved stereo, the first frame of which begins at `at_ns` of true time and lasts `frame_ns`.
+    /// Hears interleaved stereo, the first frame of which begins at `at_ns` of true time and lasts
+    /// `frame_ns`.
     pub fn hear(&mut self, at_ns: f64, frame_ns: f64, sound: &[f32]) {
         for (number, frame) in sound.chunks_exact(2).enumerate() {
             let at_ns = at_ns + number as f64 * frame_ns;

@@ -1,4 +1,5 @@
-//! Somebody adds and moves songs in a music folder that is sometimes unmounted, while several rooms shuffle the whole library.
+//! Somebody adds and moves songs in a music folder that is sometimes unmounted, while several rooms
+//! shuffle the whole library.
 
 use std::time::Duration;
 
@@ -87,7 +88,8 @@ impl Collector {
         self.files[moved].name = format!("{moved} moved {round}.wav");
     }
 
-    /// One round at the next node. Answers whether every room has every song; `None` if a call failed.
+    /// One round at the next node. Answers whether every room has every song; `None` if a call
+    /// failed.
     async fn look(&mut self) -> Option<bool> {
         self.nodes.go_on();
         let status =

@@ -1,4 +1,5 @@
-//! Five people send random controls to one room and to the reference player, one at a time, and record what each shows.
+//! Five people send random controls to one room and to the reference player, one at a time, and
+//! record what each shows.
 
 mod calls;
 
@@ -84,7 +85,8 @@ impl Djs {
                 Some(control) => (OWNER, control),
                 None => self.random.control(&player, &albums),
             };
-            // Nodes choose picks and count listeners. A refusal is not remembered, so a late copy of the call could still apply.
+            // Nodes choose picks and count listeners. A refusal is not remembered, so a late copy
+            // of the call could still apply.
             if matches!(control, Control::Radio(..) | Control::Scan(_) | Control::Vote(_))
                 || player.after(by, &control).is_none()
             {

@@ -176,8 +176,8 @@ impl Editor {
         }
     }
 
-    /// Repeats a request at one node after the other until it is answered or refused. Some attempts are abandoned early, as by a client
-    /// whose connection breaks.
+    /// Repeats a request at one node after the other until it is answered or refused. Some attempts
+    /// are abandoned early, as by a client whose connection breaks.
     async fn settle<Asked: Clone, T, Call>(
         &mut self,
         asked: Asked,

@@ -1,4 +1,5 @@
-//! Invites, and coming in by one. Whoever invites is unverified: the clusters of runs are open on their own machines.
+//! Invites, and coming in by one. Whoever invites is unverified: the clusters of runs are open on
+//! their own machines.
 
 use std::path::Path;
 use std::time::Duration;
@@ -38,7 +39,8 @@ pub fn invitation(
     (InviteRequest { secret, purpose, lifetime_secs, uses: 1 }, credentials)
 }
 
-/// How a guest of a room reaches nodes. The login is kept in `home`, and a later life of the guest takes it up.
+/// How a guest of a room reaches nodes. The login is kept in `home`, and a later life of the guest
+/// takes it up.
 pub async fn dialer(
     cluster: &ClusterConnection,
     name: &str,

@@ -1,8 +1,10 @@
-//! The host of the room where listeners are: keeps its queue filled, and does something with it now and then.
+//! The host of the room where listeners are: keeps its queue filled, and does something with it now
+//! and then.
 //!
-//! It edits as `jam` does, by the real client's session: numbered, written down before it is sent, and taken up again after
-//! an unknown outcome by another claim of the same intent, as if the command line had been typed once more. Now and then
-//! it is killed in mid-command, and its next process takes up what is written down.
+//! It edits as `jam` does, by the real client's session: numbered, written down before it is sent,
+//! and taken up again after an unknown outcome by another claim of the same intent, as if the
+//! command line had been typed once more. Now and then it is killed in mid-command, and its next
+//! process takes up what is written down.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -30,8 +32,8 @@ const QUEUED_MIN: usize = 4;
 /// What a command line may take.
 const TIMEOUT: Duration = Duration::from_secs(4);
 const AGAIN_AFTER: Duration = Duration::from_millis(300);
-/// One in so many runs of a command line is killed, within the time below: most have asked something by then, and few
-/// have ended.
+/// One in so many runs of a command line is killed, within the time below: most have asked
+/// something by then, and few have ended.
 const KILLED_ONE_IN: u64 = 8;
 const KILLED_WITHIN_MS: u64 = 60;
 
@@ -135,7 +137,8 @@ impl Host {
         };
         let mut asked = std::mem::take(&mut *lock(&asked));
         let last = asked.pop();
-        // The cluster had closed the sessions of those before, and the command went into another one.
+        // The cluster had closed the sessions of those before, and the command went into another
+        // one.
         for earlier in asked {
             self.context.recorder.answered(earlier, Answer::Unknown);
         }
@@ -154,7 +157,8 @@ impl Host {
                 Err(unknown)
             }
             Err(failure) => {
-                // Refused by a node, or judged by the room: both are final, and which one it was is not told.
+                // Refused by a node, or judged by the room: both are final, and which one it was is
+                // not told.
                 answer(Answer::Unknown);
                 session.finish()?;
                 match failure {
@@ -165,7 +169,8 @@ impl Host {
         }
     }
 
-    /// Has all that the session asks written down before it is sent. The numbers of its commands' requests, in order.
+    /// Has all that the session asks written down before it is sent. The numbers of its commands'
+    /// requests, in order.
     fn writes_down(
         &self,
         session: &mut Session,

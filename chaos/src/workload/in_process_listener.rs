@@ -187,7 +187,8 @@ impl InProcessListener {
 
 /// The entry that is to sound at the next look, and its frame then.
 ///
-/// The player updates its status only every 80 ms. So the status can miss a shorter wait for the next song.
+/// The player updates its status only every 80 ms. So the status can miss a shorter wait for the
+/// next song.
 fn due_next(room: &Room, now: SharedTime) -> Option<(Entry, u64)> {
     let sounding = room.at(now + Flicks::from_millis(POLL_INTERVAL.as_millis() as i64));
     let entry = sounding.entry.filter(|_| sounding.playing)?;

@@ -1,4 +1,5 @@
-//! An account that listens to one room: its speakers pass the sound around, and it reports each second twice.
+//! An account that listens to one room: its speakers pass the sound around, and it reports each
+//! second twice.
 
 mod speakers;
 

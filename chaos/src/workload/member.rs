@@ -1,4 +1,5 @@
-//! Somebody with an account, who logs in, rotates the token, forges it, and ends the login in one of three ways, again and again.
+//! Somebody with an account, who logs in, rotates the token, forges it, and ends the login in one
+//! of three ways, again and again.
 
 use std::time::Duration;
 
@@ -137,7 +138,8 @@ impl Member {
         }
     }
 
-    /// A command that names nothing is `invalid`, unless its token has expired: so this learns what the node thinks of the token.
+    /// A command that names nothing is `invalid`, unless its token has expired: so this learns what
+    /// the node thinks of the token.
     async fn read_without_quorum(&self) {
         let mut node = RoomsClient::new(signed(self.nodes.current(), &self.access));
         let written = within(node.submit(jam_proto::wire::v1::SubmitRequest::default())).await;
@@ -148,7 +150,8 @@ impl Member {
         }
     }
 
-    /// Changes one character anywhere in the access token: in its algorithm, one of its claims or its signature.
+    /// Changes one character anywhere in the access token: in its algorithm, one of its claims or
+    /// its signature.
     async fn forge(&mut self) {
         let (mut token, at) =
             (self.access.clone(), self.draws.below(self.access.len() as u64) as usize);

@@ -1,5 +1,5 @@
-//! Whoever runs the cluster: replaces nodes whose disks were lost, removes nodes, and adds them again. Each place has an operator of
-//! its own, and they don't talk to each other.
+//! Whoever runs the cluster: replaces nodes whose disks were lost, removes nodes, and adds them
+//! again. Each place has an operator of its own, and they don't talk to each other.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -56,14 +56,15 @@ impl Orders {
         self.with(place, |wanted| wanted.mend = Some(Order::Replace));
     }
 
-    /// The node at this place is to be removed, or is wanted again. It is added once it has ended and said that it was removed.
+    /// The node at this place is to be removed, or is wanted again. It is added once it has ended
+    /// and said that it was removed.
     pub fn want_out(&self, place: u64, is_out: bool) {
         self.with(place, |wanted| (wanted.is_out, wanted.is_removed) = (is_out, false));
     }
 
-    /// A node ended, and this is the last that it said: an operator reads it, and does what it says. It may be said of a
-    /// node that was replaced a moment ago: the disk of its successor is lost too. Whether the next start is to find an empty
-    /// data folder.
+    /// A node ended, and this is the last that it said: an operator reads it, and does what it
+    /// says. It may be said of a node that was replaced a moment ago: the disk of its successor is
+    /// lost too. Whether the next start is to find an empty data folder.
     #[must_use]
     pub fn read(&self, place: u64, said: &str) -> bool {
         if said.contains(&format!("cluster replace {place}`")) {

@@ -1,4 +1,5 @@
-//! An owner and three guests who try everything in a room with rules, one after the other, each time at another node.
+//! An owner and three guests who try everything in a room with rules, one after the other, each
+//! time at another node.
 
 use std::time::Duration;
 

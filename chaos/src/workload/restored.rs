@@ -22,7 +22,8 @@ use crate::history::{Hex, Restored, RestoredRoom, What};
 const TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Reads all rooms of the nodes at `addresses`, whose founder comes first, and fetches `songs` from each.
+/// Reads all rooms of the nodes at `addresses`, whose founder comes first, and fetches `songs` from
+/// each.
 ///
 /// # Errors
 /// If the nodes don't form a cluster that answers.
@@ -73,7 +74,8 @@ async fn rooms(world: &World, addresses: &[String]) -> anyhow::Result<Vec<Restor
             }
         }
         ensure!(snapshots.len() == nodes.len(), "a node sends no snapshot of room {code}");
-        // The founder keeps the events that it has applied itself, and sends a snapshot for all before.
+        // The founder keeps the events that it has applied itself, and sends a snapshot for all
+        // before.
         while let Kind::Events(batch) = first_after(&mut nodes[0], &code, revision - 1).await? {
             events.splice(..0, batch.events.iter().map(|event| Hex(event.encode_to_vec())));
             revision -= 1;

@@ -1,4 +1,5 @@
-//! An operator who makes the object store the home of songs. For one seed in three, they later move the songs back to the nodes.
+//! An operator who makes the object store the home of songs. For one seed in three, they later move
+//! the songs back to the nodes.
 
 use std::time::Duration;
 

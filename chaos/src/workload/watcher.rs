@@ -68,7 +68,8 @@ impl Watcher {
         }
     }
 
-    /// Whether it still stays with its node. Some leave a healthy one, too, but not in the end: by then all must have everything.
+    /// Whether it still stays with its node. Some leave a healthy one, too, but not in the end: by
+    /// then all must have everything.
     fn stay(&mut self) -> impl Fn() -> bool + use<> {
         let (context, wait_ms) = (self.context.clone(), self.draws.below(20_000) + 2_000);
         let until_ns = context.recorder.now_ns() + wait_ms as i64 * 1_000_000;

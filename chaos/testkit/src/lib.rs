@@ -1,6 +1,7 @@
 //! The process harness: `jamd` processes on loopback, with their ports, folders and logs.
 //!
-//! The node's tests talk to these processes by gRPC, and `jam-chaos` through `jam`. This crate depends on neither.
+//! The node's tests talk to these processes by gRPC, and `jam-chaos` through `jam`. This crate
+//! depends on neither.
 
 pub mod collection;
 mod nodes;
@@ -14,10 +15,12 @@ use std::time::Duration;
 
 pub use nodes::Nodes;
 
-/// Ports of 127.0.0.1 that Linux gives to nobody else for a minute, unless it is asked for them by number.
+/// Ports of 127.0.0.1 that Linux gives to nobody else for a minute, unless it is asked for them by
+/// number.
 ///
-/// A port that is merely closed may be the next one that another test gets. So each is left in TCP's state TIME-WAIT.
-/// A node asks by number for its default peer port, 100 to 149 above its own, so no two of these ports are that far apart.
+/// A port that is merely closed may be the next one that another test gets. So each is left in
+/// TCP's state TIME-WAIT. A node asks by number for its default peer port, 100 to 149 above its
+/// own, so no two of these ports are that far apart.
 pub fn free_ports(count: usize) -> io::Result<Vec<u16>> {
     let reserve = |_| loop {
         let listener = TcpListener::bind("127.0.0.1:0")?;
@@ -32,16 +35,18 @@ pub fn free_ports(count: usize) -> io::Result<Vec<u16>> {
     (0..count).map(reserve).collect()
 }
 
-/// How long to pause before the next check of a condition, after `waited` in all, if the last check took `checked`.
+/// How long to pause before the next check of a condition, after `waited` in all, if the last check
+/// took `checked`.
 ///
-/// Many checks start a process. Repeated at once, they would take the CPU from what they wait for. So a long wait spends about a
-/// tenth of its time on checks, and is extended by a quarter at most.
+/// Many checks start a process. Repeated at once, they would take the CPU from what they wait for.
+/// So a long wait spends about a tenth of its time on checks, and is extended by a quarter at most.
 #[doc(hidden)]
 pub fn poll_pause(waited: Duration, checked: Duration) -> Duration {
     (checked * 10).min(waited / 4).clamp(Duration::from_millis(10), Duration::from_millis(500))
 }
 
-/// One of Jam's programs, without the `JAM_` variables of this process, which it would read as flags. Only `JAM_LOG` is kept.
+/// One of Jam's programs, without the `JAM_` variables of this process, which it would read as
+/// flags. Only `JAM_LOG` is kept.
 pub fn program(path: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(path);
     for (name, _) in std::env::vars_os() {
@@ -52,7 +57,8 @@ pub fn program(path: impl AsRef<OsStr>) -> Command {
     command
 }
 
-/// Reports that this machine cannot run a test. `scripts/test` collects these reports in the file that `NOT_RUN_LOG` names.
+/// Reports that this machine cannot run a test. `scripts/test` collects these reports in the file
+/// that `NOT_RUN_LOG` names.
 ///
 /// # Panics
 ///
@@ -70,7 +76,8 @@ pub fn not_run(test: &str, needs: &str) {
     writeln!(io::stderr(), "not run here: \"{test}\" needs {needs}").expect("stderr is open");
 }
 
-/// Whether this user may mount in a user namespace, which some distributions forbid. If not, it calls [`not_run`].
+/// Whether this user may mount in a user namespace, which some distributions forbid. If not, it
+/// calls [`not_run`].
 pub fn has_user_namespaces() -> bool {
     let tried =
         Command::new("unshare").args(["--map-root-user", "--net", "--mount", "true"]).output();

@@ -65,7 +65,8 @@ impl Chromium {
             .stdout(Stdio::null())
             .stderr(File::create(wav.with_extension("log"))?);
         card.plug_into(&mut command, &wav)?;
-        // Chromium feeds ALSA from an ordinary thread, which a busy machine delays for longer than the card's buffer lasts.
+        // Chromium feeds ALSA from an ordinary thread, which a busy machine delays for longer than
+        // the card's buffer lasts.
         command.env("CARD_REAL_TIME", "1");
         let process = Group(command.process_group(0).spawn().context("can't start chromium")?);
         let url = wait_until("Chromium's port", || {
@@ -89,7 +90,8 @@ impl Chromium {
         Ok(tapped_ns)
     }
 
-    /// Clicks an element as a person does. Returns the instant that the browser has stamped on the click.
+    /// Clicks an element as a person does. Returns the instant that the browser has stamped on the
+    /// click.
     pub fn tap(&self, id: &str) -> Result<i64> {
         self.run("addEventListener('click', (event) => (window.tappedMs = event.timeStamp), { once: true })")?;
         self.driver.call("click", &[id])?;

@@ -23,9 +23,11 @@ use jam_ear::skew::{common_span, skew_where};
 use self::chromium::{Chromium, INSECURE_HOST};
 use self::party::Party;
 
-/// Builds are not optimised and the machine is shared, so this is what can't be heard. `scripts/bench web` has the figures.
+/// Builds are not optimised and the machine is shared, so this is what can't be heard.
+/// `scripts/bench web` has the figures.
 const SKEW_P50_MAX_NS: i64 = 1_000_000;
-/// A break of the page is a command's if `jam join` has one so near. On a busy machine a page hears a command late.
+/// A break of the page is a command's if `jam join` has one so near. On a busy machine a page hears
+/// a command late.
 const SAME_BREAK_NS: i64 = 500_000_000;
 /// From before a card runs dry until the page is in step again.
 const AROUND_UNDERRUN_NS: i64 = 700_000_000;
@@ -134,8 +136,9 @@ fn a_song_plays_to_its_end_without_any_node() -> Result<()> {
     Ok(())
 }
 
-/// A page changes its speed by up to 1,000 ppm from one buffer to the next. Its sound stays continuous, but the ear fits one speed to
-/// a tenth of a second, and takes the bend for wrong sound or a tiny jump. The tests in `web_core` look for clicks.
+/// A page changes its speed by up to 1,000 ppm from one buffer to the next. Its sound stays
+/// continuous, but the ear fits one speed to a tenth of a second, and takes the bend for wrong
+/// sound or a tiny jump. The tests in `web_core` look for clicks.
 fn without_bends(mut heard: Heard) -> Heard {
     heard.damage.retain(|wrong| wrong.frames > BEND_FRAMES);
     heard.jumps.retain(|jump| jump.size_ns.is_none_or(|ns| ns.abs() > BEND_NS));

@@ -9,7 +9,8 @@ use super::build_card;
 use super::chromium::Chromium;
 use super::party::Party;
 
-/// Runs `test` with a room that plays, and a phone that shows a DJ's invite. `setup` adjusts `phone.js`.
+/// Runs `test` with a room that plays, and a phone that shows a DJ's invite. `setup` adjusts
+/// `phone.js`.
 fn with_phone(setup: &str, test: impl FnOnce(&mut Party, &Chromium) -> Result<()>) -> Result<()> {
     let dir = tempfile::tempdir()?;
     let (library, mut party) = (build_card(dir.path())?, Party::start(dir.path())?);

@@ -1,5 +1,6 @@
-//! Thousands of keys, pressed up to every few milliseconds: what leaves the virtual device is what the room plays, from the first
-//! frame of each change on. Player and device run in made-up time, one turn after the other.
+//! Thousands of keys, pressed up to every few milliseconds: what leaves the virtual device is what
+//! the room plays, from the first frame of each change on. Player and device run in made-up time,
+//! one turn after the other.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
@@ -29,10 +30,12 @@ const FRAMES: u64 = 6 * VIRTUAL_RATE as u64;
 const EDGE: usize = 240;
 /// A fade takes 5 ms, and the ear takes what goes on for less than 2 ms for no song.
 const FADE_NS: i64 = 7_500_000;
-/// A change is heard so long after it is known at the latest: two thirds of it are a period of the device.
+/// A change is heard so long after it is known at the latest: two thirds of it are a period of the
+/// device.
 const REACH_NS: i64 = 26 * MS;
-/// From one frame to the next, a fade changes a sample by 1/240 at most, and so does the soft edge of a song. Three fades and two
-/// edges may meet. Sound that breaks off makes steps as large as the samples themselves.
+/// From one frame to the next, a fade changes a sample by 1/240 at most, and so does the soft edge
+/// of a song. Three fades and two edges may meet. Sound that breaks off makes steps as large as the
+/// samples themselves.
 const STEP_MAX: f32 = 5.1 / EDGE as f32;
 
 /// The songs, each of which says in every frame which one it is, and where.
@@ -258,7 +261,8 @@ impl Jam {
                 Heard::Silence => !due.playing || due.entry.is_none(),
                 Heard::Song { track, from_ns, until_ns } => {
                     due.entry.as_ref().is_some_and(|entry| {
-                        // Where it begins or ends in a fade, what fades with it blurs its position there.
+                        // Where it begins or ends in a fade, what fades with it blurs its position
+                        // there.
                         let places =
                             [from_ns + at_ns - heard.from_ns, until_ns + at_ns - heard.until_ns];
                         let is_there =

@@ -1,4 +1,5 @@
-//! A node is cut off from its peers, not from its listeners: they follow another one, and hear of every edit.
+//! A node is cut off from its peers, not from its listeners: they follow another one, and hear of
+//! every edit.
 
 use std::path::Path;
 use std::process::Command;

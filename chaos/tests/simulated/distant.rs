@@ -1,4 +1,5 @@
-//! Round trips of 80 to 150 ms with the default timings, while each node in turn is cut off or killed.
+//! Round trips of 80 to 150 ms with the default timings, while each node in turn is cut off or
+//! killed.
 
 use std::path::Path;
 use std::process::Command;

@@ -1,4 +1,5 @@
-//! A history that an earlier `jam-chaos` saved (`tests/fixtures`) is read and judged as it was then.
+//! A history that an earlier `jam-chaos` saved (`tests/fixtures`) is read and judged as it was
+//! then.
 
 use std::path::Path;
 use std::process::Command;
@@ -7,7 +8,8 @@ use expect_test::expect_file;
 use jam_chaos::history::History;
 use jam_chaos::promises::all::{Bounds, judge};
 
-/// A judge that sees more than before may say more. Then this changes with it, and the commit says why.
+/// A judge that sees more than before may say more. Then this changes with it, and the commit says
+/// why.
 #[test]
 fn an_earlier_history_is_judged_as_it_was() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/history.jsonl.gz");

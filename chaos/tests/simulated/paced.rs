@@ -1,4 +1,5 @@
-//! A machine on which only those things happen that take turns, each at its instant of a made-up time.
+//! A machine on which only those things happen that take turns, each at its instant of a made-up
+//! time.
 
 use std::fmt::{self, Debug, Formatter};
 use std::io;

@@ -1,4 +1,5 @@
-//! The page's pure modules, run by Node.js with time injected, against what the Rust code says of the same input.
+//! The page's pure modules, run by Node.js with time injected, against what the Rust code says of
+//! the same input.
 
 mod clocks;
 mod rooms;

@@ -11,7 +11,8 @@ use jam_chaos::sound::card::{Card, Steps};
 
 use crate::stage::{Stage, expect_unbroken, worst_skew};
 
-/// A wrong reading of the timestamps shifts a card by a good part of its step. Tighter figures are measured, not tested.
+/// A wrong reading of the timestamps shifts a card by a good part of its step. Tighter figures are
+/// measured, not tested.
 const SKEW_MAX_NS: i64 = 1_000_000;
 /// A card may restart this often outside stalls, as when it changes to a larger buffer. That must
 /// not be heard. A buffer that is too small restarts far more often.

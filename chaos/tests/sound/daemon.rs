@@ -1,4 +1,5 @@
-//! A private PipeWire or PulseAudio with one null sink. It has no access to sound cards or to the desktop's bus.
+//! A private PipeWire or PulseAudio with one null sink. It has no access to sound cards or to the
+//! desktop's bus.
 
 use std::env;
 use std::fs::{self, File};
@@ -12,7 +13,8 @@ use jam_chaos::sound::alignment::Recording;
 
 use crate::stage::{Process, RATE};
 
-/// What WirePlumber's policy needs to choose a default sink. Its full configuration would open the machine's cards.
+/// What WirePlumber's policy needs to choose a default sink. Its full configuration would open the
+/// machine's cards.
 const COMPONENTS: &str = "
 wireplumber.components = [
   { name = libwireplumber-module-metadata, type = module }
@@ -103,7 +105,8 @@ impl Daemon {
             .env_remove("PULSE_SINK")
     }
 
-    /// Waits for two streams, and pans one to each channel, so that one recording has both on the same clock.
+    /// Waits for two streams, and pans one to each channel, so that one recording has both on the
+    /// same clock.
     pub fn separate_streams(&self) -> Result<()> {
         let streams = wait_until("two streams", || {
             let listed = self.pactl(&["list", "short", "sink-inputs"])?;
@@ -157,7 +160,8 @@ impl Daemon {
     }
 }
 
-/// The `usr` folder of a program on the PATH. scripts/test unpacks servers, which must then be told where their files are.
+/// The `usr` folder of a program on the PATH. scripts/test unpacks servers, which must then be told
+/// where their files are.
 fn prefix(name: &str) -> Result<PathBuf> {
     let path = env::var_os("PATH").unwrap_or_default();
     let bin = env::split_paths(&path).find(|bin| bin.join(name).exists());

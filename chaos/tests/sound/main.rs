@@ -1,4 +1,5 @@
-//! `jam join` on imperfect sound cards and through real sound servers, checked from the recorded sound.
+//! `jam join` on imperfect sound cards and through real sound servers, checked from the recorded
+//! sound.
 
 mod cards;
 mod daemon;

@@ -1,4 +1,5 @@
-//! Measures skew beside Snapcast, which plays the same noise at the same time. `--nocapture` shows the figures.
+//! Measures skew beside Snapcast, which plays the same noise at the same time. `--nocapture` shows
+//! the figures.
 
 use std::fs;
 use std::net::{TcpListener, TcpStream};

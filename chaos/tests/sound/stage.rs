@@ -94,7 +94,8 @@ impl Stage {
     }
 }
 
-/// Fails on less than `secs` of music, and on any gap, jump or wrong sound at an instant that is not `excused`.
+/// Fails on less than `secs` of music, and on any gap, jump or wrong sound at an instant that is
+/// not `excused`.
 pub fn expect_unbroken(
     name: &str,
     heard: &Heard,
@@ -132,7 +133,8 @@ impl Process {
         child.map(Self).with_context(|| format!("can't start {name}; is it installed?"))
     }
 
-    /// Gives all its threads real-time priority, as RealtimeKit does for sound on a desktop, if this user may.
+    /// Gives all its threads real-time priority, as RealtimeKit does for sound on a desktop, if
+    /// this user may.
     pub fn raise_priority(&self) -> Result<()> {
         let pid = self.0.id().to_string();
         Command::new("chrt").args(["--all-tasks", "--rr", "--pid", "2", &pid]).output()?;

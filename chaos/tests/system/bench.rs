@@ -1,4 +1,5 @@
-//! What a load generator that only fills numbers into a fixed request needs: a room, sessions, and whom to kill.
+//! What a load generator that only fills numbers into a fixed request needs: a room, sessions, and
+//! whom to kill.
 #![allow(clippy::unwrap_used)] // a test may panic
 
 use std::process::{Command, Output};

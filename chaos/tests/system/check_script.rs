@@ -8,7 +8,8 @@ use std::process::Command;
 const BEFORE: u64 = 1_700_000_000;
 const SINCE: u64 = 1_800_000_000;
 
-/// A repository that has the scripts and these commits, by date and title. Answers what is said of them, if they are wrong.
+/// A repository that has the scripts and these commits, by date and title. Answers what is said of
+/// them, if they are wrong.
 fn complaint(commits: &[(u64, &str)]) -> Option<String> {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let top = Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("it is in the workspace");

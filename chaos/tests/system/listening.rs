@@ -1,4 +1,5 @@
-//! One account on several machines: hand-offs, the personal room, plays and reports, with real players.
+//! One account on several machines: hand-offs, the personal room, plays and reports, with real
+//! players.
 
 use std::fs;
 use std::path::Path;

@@ -1,4 +1,5 @@
-//! Whole sessions of `jam join` on its full screen: real nodes, a real terminal, and what a person sees there.
+//! Whole sessions of `jam join` on its full screen: real nodes, a real terminal, and what a person
+//! sees there.
 
 mod desktop;
 mod order;

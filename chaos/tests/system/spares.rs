@@ -46,7 +46,8 @@ fn connections(cluster: &LocalCluster, listener: &JoinProcess) -> Result<BTreeMa
     Ok(counts)
 }
 
-/// Waits until the listener plays by fresh time, with at most four connections to two nodes, which are as `wanted`.
+/// Waits until the listener plays by fresh time, with at most four connections to two nodes, which
+/// are as `wanted`.
 fn settle(
     cluster: &LocalCluster,
     listener: &mut JoinProcess,

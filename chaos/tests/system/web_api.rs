@@ -1,4 +1,5 @@
-//! The web API of real nodes, without a browser: what a page does, and what somebody else might try.
+//! The web API of real nodes, without a browser: what a page does, and what somebody else might
+//! try.
 
 mod app;
 mod doors;

@@ -18,7 +18,8 @@ const NO_DEVICE_ERRORS: [Errno; 6] = [
     Errno::HOSTUNREACH,
 ];
 
-/// Runs `work`, and logs what ALSA would meanwhile print to standard error on this thread. Calls must not be nested.
+/// Runs `work`, and logs what ALSA would meanwhile print to standard error on this thread. Calls
+/// must not be nested.
 pub(crate) fn capture_messages<T>(work: impl FnOnce() -> T) -> T {
     let printed = Output::local_error_handler();
     let done = work();
@@ -28,7 +29,8 @@ pub(crate) fn capture_messages<T>(work: impl FnOnce() -> T) -> T {
     done
 }
 
-/// Whether the named output can never be heard, because it discards its input or has no device behind it.
+/// Whether the named output can never be heard, because it discards its input or has no device
+/// behind it.
 pub(super) fn is_silent(pcm: &str) -> bool {
     // These outputs exist for as long as their card does, and some can't be opened twice.
     if pcm.contains("CARD=") {
@@ -50,8 +52,8 @@ fn discards(open: &PCM) -> bool {
     described.is_ok_and(|text| text.contains("Null PCM") && !text.contains("File PCM"))
 }
 
-/// Runs `work` with standard error redirected to `/dev/null`, to silence C libraries. Other Rust threads wait for the lock on
-/// standard error, so their output is not lost.
+/// Runs `work` with standard error redirected to `/dev/null`, to silence C libraries. Other Rust
+/// threads wait for the lock on standard error, so their output is not lost.
 fn without_stderr<T>(work: impl FnOnce() -> T) -> T {
     let stderr = std::io::stderr().lock();
     let null = File::options().write(true).open("/dev/null");

@@ -1,4 +1,5 @@
-//! Capture devices: a sound card's input, or a sound server's source, such as the monitor of an output.
+//! Capture devices: a sound card's input, or a sound server's source, such as the monitor of an
+//! output.
 
 use std::sync::Arc;
 use std::thread::sleep;
@@ -45,8 +46,9 @@ pub fn list_inputs() -> Vec<OutputInfo> {
 }
 
 impl Capture {
-    /// Starts the input that `wanted` names by its id, by a part of its name, or as `default`. `on_sound` gets the sample rate and
-    /// the first two channels, interleaved. `on_lost` is called if the device is gone.
+    /// Starts the input that `wanted` names by its id, by a part of its name, or as `default`.
+    /// `on_sound` gets the sample rate and the first two channels, interleaved. `on_lost` is called
+    /// if the device is gone.
     ///
     /// # Errors
     /// If there is no such input, or it can't be opened.
@@ -74,7 +76,8 @@ impl Capture {
     }
 }
 
-/// The sound server's come first, because it holds the cards that it serves. Most systems lack one of the two hosts.
+/// The sound server's come first, because it holds the cards that it serves. Most systems lack one
+/// of the two hosts.
 fn inputs() -> Vec<(OutputInfo, cpal::Device)> {
     let hosts: Vec<Arc<cpal::Host>> =
         [Some("pulseaudio"), None].iter().filter_map(|name| open_host(*name, None).ok()).collect();

@@ -1,4 +1,5 @@
-//! Which part of the stereo sound a player plays. Two players that take one side each make a stereo pair.
+//! Which part of the stereo sound a player plays. Two players that take one side each make a stereo
+//! pair.
 
 use serde::{Deserialize, Serialize};
 

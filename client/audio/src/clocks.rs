@@ -1,11 +1,12 @@
 //! Converts between the clocks of one machine.
 //!
-//! Devices take timestamps from CLOCK_MONOTONIC, which NTP slews, or from a clock of their own. Shared time is mapped from
-//! CLOCK_MONOTONIC_RAW, which nothing adjusts.
+//! Devices take timestamps from CLOCK_MONOTONIC, which NTP slews, or from a clock of their own.
+//! Shared time is mapped from CLOCK_MONOTONIC_RAW, which nothing adjusts.
 
 use jam_world::Clock;
 
-/// How long this machine has slept since it started, ns. NTP slews CLOCK_BOOTTIME and CLOCK_MONOTONIC alike.
+/// How long this machine has slept since it started, ns. NTP slews CLOCK_BOOTTIME and
+/// CLOCK_MONOTONIC alike.
 pub fn slept_ns(machine: &dyn Clock) -> i64 {
     let (_, ahead_ns) = bracket(machine, || machine.boottime_ns());
     ahead_ns

@@ -42,10 +42,11 @@ pub struct OutputInfo {
     pub default: bool,
 }
 
-/// The device holds two such buffers: 43 ms at up to 48 kHz, and the same time at higher rates. Half this size underruns on a
-/// loaded machine.
+/// The device holds two such buffers: 43 ms at up to 48 kHz, and the same time at higher rates.
+/// Half this size underruns on a loaded machine.
 const BUFFER_FRAMES: u32 = 1024;
-/// The size for a card whose pointer moves in long steps, and for a sound server, which keeps part of the buffer for its sink.
+/// The size for a card whose pointer moves in long steps, and for a sound server, which keeps part
+/// of the buffer for its sink.
 const LONG_BUFFER_FRAMES: u32 = 2 * BUFFER_FRAMES;
 const BUFFER_RATE: u32 = 48_000;
 pub(super) const RATES: [u32; 2] = [48_000, 44_100];
@@ -88,11 +89,13 @@ impl CpalDevice {
         host: Option<&str>,
         gain: f32,
     ) -> Result<(Self, RingWriter), AudioError> {
-        // The sound passes through threads of a server's client library, which must not wait for the processor either.
+        // The sound passes through threads of a server's client library, which must not wait for
+        // the processor either.
         priority::run_raised(|| {
             let open = |host| Self::open_in(machine.clone(), wanted, host, gain);
             alsa::capture_messages(|| match open(host) {
-                // ALSA's default leads to a running sound server only where a package has set that up.
+                // ALSA's default leads to a running sound server only where a package has set that
+                // up.
                 Err(error) if wanted.is_none() && host.is_none() => {
                     open(Some("pulseaudio")).map_err(|_| error)
                 }
@@ -165,8 +168,8 @@ fn start_cpal(
     start(LONG_BUFFER_FRAMES).or_else(|_| start(BUFFER_FRAMES))
 }
 
-/// The sample rates to ask for, best first. On macOS, cpal switches the device to the stream's rate for all programs and
-/// leaves it there, so the rate that it has comes first.
+/// The sample rates to ask for, best first. On macOS, cpal switches the device to the stream's rate
+/// for all programs and leaves it there, so the rate that it has comes first.
 fn preferred_rates(device: &cpal::Device) -> Vec<u32> {
     let current =
         if cfg!(target_os = "macos") { device.default_output_config().ok() } else { None };
@@ -224,10 +227,12 @@ fn find_in(host: &cpal::Host, wanted: Option<&str>) -> Result<cpal::Device, Audi
 /// The supported sample formats, best first.
 const FORMATS: [SampleFormat; 4] =
     [SampleFormat::F32, SampleFormat::I32, SampleFormat::I24, SampleFormat::I16];
-/// The highest sample that fits into `I24`. Above it the conversion from floats wraps around, whereas the other formats saturate.
+/// The highest sample that fits into `I24`. Above it the conversion from floats wraps around,
+/// whereas the other formats saturate.
 pub(super) const I24_MAX: f32 = 1.0 - 1.0 / (1 << 23) as f32;
 
-/// Chooses the best configuration that the device offers. It prefers `rates` in their order, then stereo, then floats.
+/// Chooses the best configuration that the device offers. It prefers `rates` in their order, then
+/// stereo, then floats.
 pub(super) fn choose(
     offered: impl Iterator<Item = SupportedStreamConfigRange>,
     rates: &[u32],
@@ -249,7 +254,8 @@ pub(super) fn choose(
     let (_, sample_rate, range) = best.ok_or_else(|| AudioError::NoFormat(name.to_owned()))?;
     let wanted = buffer_frames * sample_rate.div_ceil(BUFFER_RATE);
     let frames = match range.buffer_size() {
-        // WASAPI reports its period as the only size, but accepts more. The size is that of both buffers together.
+        // WASAPI reports its period as the only size, but accepts more. The size is that of both
+        // buffers together.
         SupportedBufferSize::Range { min, .. } if cfg!(windows) => (2 * wanted).max(*min),
         SupportedBufferSize::Range { min, max } => wanted.clamp(*min, (*max).max(*min)),
         SupportedBufferSize::Unknown => wanted,
@@ -262,8 +268,8 @@ pub(super) fn choose(
     Ok((config, range.sample_format()))
 }
 
-/// Maps stereo to the device's channels. Mono gets the mean, and channels beyond the second get silence. Samples are clamped to
-/// ±`top`.
+/// Maps stereo to the device's channels. Mono gets the mean, and channels beyond the second get
+/// silence. Samples are clamped to ±`top`.
 pub(super) fn spread<T: FromSample<f32> + Copy>(
     stereo: &[f32],
     out: &mut [T],

@@ -15,12 +15,14 @@ use super::pulse::{OutlierFilter, Plugin, SlewLimiter};
 use super::ring::{BLOCK_FRAMES, CHANNELS, RingReader, RingWriter, ring};
 use super::{priority, stream_clock};
 
-/// When an ALSA device has not woken its thread for so long, cpal checks its state. Some devices do not report every underrun.
+/// When an ALSA device has not woken its thread for so long, cpal checks its state. Some devices do
+/// not report every underrun.
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
-/// cpal repeats a failed ALSA call at once, which at real-time priority would take a whole processor.
+/// cpal repeats a failed ALSA call at once, which at real-time priority would take a whole
+/// processor.
 const ERROR_PAUSE: Duration = Duration::from_millis(2);
-/// A card asks for audio up to one step late, which shortens the 21 ms that a callback has. A busy machine needs all of that
-/// time.
+/// A card asks for audio up to one step late, which shortens the 21 ms that a callback has. A busy
+/// machine needs all of that time.
 const LONG_STEP_NS: i64 = 2_500_000;
 /// How often, and how many times at most, a new stream is checked for having started.
 const START_POLL_INTERVAL: Duration = Duration::from_millis(1);
@@ -66,10 +68,12 @@ impl CpalStream {
         self.rate
     }
 
-    /// Whether an ALSA card's pointer moves in steps so long that it needs a larger buffer. Blocks for a few steps.
+    /// Whether an ALSA card's pointer moves in steps so long that it needs a larger buffer. Blocks
+    /// for a few steps.
     pub fn has_long_steps(&self, ring: &RingWriter) -> bool {
         let Some(stream) = &self.stream else { return false };
-        // The card starts just after its second callback. Until then its timestamps are always fresh.
+        // The card starts just after its second callback. Until then its timestamps are always
+        // fresh.
         let filled = 2 * u64::from(stream.buffer_size().unwrap_or(0));
         for _ in 0..START_POLLS_MAX {
             let is_filled = ring.claimed() >= filled;

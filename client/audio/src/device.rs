@@ -31,8 +31,8 @@ enum DeviceKind {
 }
 
 impl Device {
-    /// Opens and starts the device that `config` names, at volume `gain`. From then on `config` has its id, because a part of
-    /// its name could match other speakers while it is away.
+    /// Opens and starts the device that `config` names, at volume `gain`. From then on `config` has
+    /// its id, because a part of its name could match other speakers while it is away.
     pub fn open(
         world: &World,
         config: &mut PlayerConfig,
@@ -95,7 +95,8 @@ impl Device {
         }
     }
 
-    /// Whether it is a sound card or a sound server. Only those can hang, or keep an amplifier awake.
+    /// Whether it is a sound card or a sound server. Only those can hang, or keep an amplifier
+    /// awake.
     pub fn is_real(&self) -> bool {
         matches!(self.kind, DeviceKind::Cpal(_))
     }

@@ -1,4 +1,5 @@
-//! What the room schedules at an instant. The renderer compares this by song and origin, not by position.
+//! What the room schedules at an instant. The renderer compares this by song and origin, not by
+//! position.
 
 use jam_proto::event::Entry;
 use jam_proto::ids::{EntryId, TrackId};
@@ -18,8 +19,8 @@ pub struct Due {
     pub state: PlayerState,
     /// The current song.
     pub song: Option<Song>,
-    /// While playing, this is when the song's first frame was due. It stays the same, to the flick, during uninterrupted
-    /// playback. In other states it is time 0 minus the current position.
+    /// While playing, this is when the song's first frame was due. It stays the same, to the flick,
+    /// during uninterrupted playback. In other states it is time 0 minus the current position.
     pub origin: SharedTime,
 }
 
@@ -57,7 +58,8 @@ impl Due {
         (Self { state, song, origin: reference - sounding.position }, until)
     }
 
-    /// It begins a chunk early. So the decoder gets its preroll, and the sound is faded in like the middle of a song.
+    /// It begins a chunk early. So the decoder gets its preroll, and the sound is faded in like the
+    /// middle of a song.
     fn of_live(live: &Live) -> Self {
         let first = chunk::number_at(live.from) - 1;
         let song = Song {

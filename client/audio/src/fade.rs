@@ -31,12 +31,13 @@ impl Fade {
         self.tail.len()
     }
 
-    /// Fades out the current audio, from the level that its fade-in had reached. `render` supplies how that audio would have
-    /// continued.
+    /// Fades out the current audio, from the level that its fade-in had reached. `render` supplies
+    /// how that audio would have continued.
     pub fn fade_out(&mut self, render: impl FnOnce(&mut [f32])) {
         let level = self.fade_in_at as f32 / self.frames as f32;
         let mut rest = std::mem::take(&mut self.tail);
-        // The rest of an earlier fade-out is added to the new tail, so it needs no state of its own.
+        // The rest of an earlier fade-out is added to the new tail, so it needs no state of its
+        // own.
         let fading = self.frames - self.tail_at;
         rest.copy_within(self.tail_at * CHANNELS.., 0);
         let (old, _) = rest.split_at(fading * CHANNELS);

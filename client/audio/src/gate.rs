@@ -1,6 +1,8 @@
-//! The gate lets a player's sound out only for a stretch of shared time. Two gates that share an instant make a cross-fade.
+//! The gate lets a player's sound out only for a stretch of shared time. Two gates that share an
+//! instant make a cross-fade.
 //!
-//! It works in the device's callback, after rendering. So a silent player stays in phase, and a change needs no new rendering.
+//! It works in the device's callback, after rendering. So a silent player stays in phase, and a
+//! change needs no new rendering.
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -59,7 +61,8 @@ impl OpenFrames {
         Self { from: AtomicU64::new(0), until: AtomicU64::new(u64::MAX) }
     }
 
-    /// In this order, a reader never pairs a new end with an old start, which would open the gate early.
+    /// In this order, a reader never pairs a new end with an old start, which would open the gate
+    /// early.
     pub fn store(&self, frames: Range<u64>) {
         self.from.store(frames.start, Ordering::Relaxed);
         self.until.store(frames.end, Ordering::Release);
@@ -71,7 +74,8 @@ impl OpenFrames {
     }
 }
 
-/// The gain that follows a window. If the gate learns of an edge late, the whole fade is delayed, so there is no click.
+/// The gain that follows a window. If the gate learns of an edge late, the whole fade is delayed,
+/// so there is no click.
 pub(super) struct Gate {
     /// `None` until the first sound, which needs no fade.
     level: Option<f32>,

@@ -1,14 +1,16 @@
 //! Audio playout: turns a room, a clock and the songs on disk into sound at the right instant.
 //!
-//! A [`Player`] renders ahead into a lock-free ring, periodically and on a thread of its own. A device reads from the ring:
-//! a real one through cpal, a sound server, or the virtual one, which is a sound card in software. The device's callback copies
-//! the frames, applies the volume and publishes a *stamp*, which says when they sound. It never locks, allocates, logs or decodes.
+//! A [`Player`] renders ahead into a lock-free ring, periodically and on a thread of its own. A
+//! device reads from the ring: a real one through cpal, a sound server, or the virtual one, which
+//! is a sound card in software. The device's callback copies the frames, applies the volume and
+//! publishes a *stamp*, which says when they sound. It never locks, allocates, logs or decodes.
 //!
-//! Clocks, song files and periodic scheduling come from the [`World`](jam_world::World). Only real devices, the optional recording
-//! and the optional trace use threads and files outside it.
+//! Clocks, song files and periodic scheduling come from the [`World`](jam_world::World). Only real
+//! devices, the optional recording and the optional trace use threads and files outside it.
 //!
-//! The player renders from [`PlayerInputs`], which its owner keeps up to date. Updates may stop at any time. The player then
-//! continues with the last room and clock that it saw, across songs, for as long as it has their files.
+//! The player renders from [`PlayerInputs`], which its owner keeps up to date. Updates may stop at
+//! any time. The player then continues with the last room and clock that it saw, across songs, for
+//! as long as it has their files.
 //!
 //! ```text
 //!  room ──┐                      ┌─ stamps: frame n sounds at … ─┐
@@ -87,7 +89,8 @@ pub use stream_clock::fresh_ns as stream_time_ns;
 pub use trims::{TRIM_MS_MAX, Trims};
 pub use virtual_device::{Sink, VIRTUAL_RATE};
 
-/// The inputs of a player. The owner stores newer values as they arrive, and the player only reads them.
+/// The inputs of a player. The owner stores newer values as they arrive, and the player only reads
+/// them.
 #[derive(Clone)]
 pub struct PlayerInputs {
     /// The room, with all events applied that have arrived so far.
@@ -109,7 +112,8 @@ pub struct ClockView {
     pub leader: u64,
     /// The leader's term, for the trace.
     pub term: u64,
-    /// The clock epoch. A new epoch means a discontinuity in shared time, so the player realigns at once.
+    /// The clock epoch. A new epoch means a discontinuity in shared time, so the player realigns at
+    /// once.
     pub epoch: u64,
     /// [`clocks::slept_ns`] when this was published.
     pub slept_ns: i64,
@@ -124,15 +128,16 @@ pub struct ClockStanding {
     pub heard_raw_ns: i64,
     /// One standard deviation of the offset, as the filter estimates it, ns.
     pub sigma_ns: i64,
-    /// The smallest recent round trip to the leader, ns. An asymmetric path can hide an error of up to half of it.
+    /// The smallest recent round trip to the leader, ns. An asymmetric path can hide an error of up
+    /// to half of it.
     pub rtt_ns: i64,
     /// The part of the last correction that has not been slewed in yet, ns.
     pub left_ns: i64,
 }
 
 impl ClockView {
-    /// Whether the view is still valid, which it is unless the machine has been suspended since. The raw clock stops during a
-    /// suspend, so the map would be wrong by its length.
+    /// Whether the view is still valid, which it is unless the machine has been suspended since.
+    /// The raw clock stops during a suspend, so the map would be wrong by its length.
     pub fn holds(&self, machine: &dyn Clock) -> bool {
         !clocks::differ(clocks::slept_ns(machine), self.slept_ns)
     }
@@ -140,12 +145,14 @@ impl ClockView {
 
 /// Provides the songs. All methods are called often, so they must be fast.
 pub trait SongSource: Send + Sync {
-    /// Opens a song. Returns `None` if it is not known on this machine yet, and an error that gives the reason if it can't be
-    /// played.
+    /// Opens a song. Returns `None` if it is not known on this machine yet, and an error that gives
+    /// the reason if it can't be played.
     fn open(&self, entry: &Entry) -> Option<Result<Box<dyn SampleSource>, String>>;
-    /// Whether all frames from `from` to `to` are available, or those up to the song's end if that comes first.
+    /// Whether all frames from `from` to `to` are available, or those up to the song's end if that
+    /// comes first.
     fn has(&self, track: &TrackId, from: u64, to: u64) -> bool;
-    /// The end of the available frames that follow `frame` without a gap. Returns `frame` if there are none.
+    /// The end of the available frames that follow `frame` without a gap. Returns `frame` if there
+    /// are none.
     fn here_until(&self, track: &TrackId, frame: u64) -> u64;
 }
 
@@ -153,8 +160,8 @@ pub trait SongSource: Send + Sync {
 pub trait SampleSource: Send {
     /// Seeks to a frame.
     fn seek(&mut self, frame: u64);
-    /// Fills `out` with the next frames as interleaved stereo, and returns their number. Only the end of the song causes a short
-    /// read.
+    /// Fills `out` with the next frames as interleaved stereo, and returns their number. Only the
+    /// end of the song causes a short read.
     fn read(&mut self, out: &mut [f32]) -> usize;
     /// The failure that caused a part of the song to be replaced by silence, if there was one.
     fn failure(&self) -> Option<&str>;
@@ -162,7 +169,8 @@ pub trait SampleSource: Send {
     fn missing(&self) -> u64 {
         0
     }
-    /// The quality that is being read: an approximate bitrate in kbit/s, or 0 for the original. `None` if it is unknown.
+    /// The quality that is being read: an approximate bitrate in kbit/s, or 0 for the original.
+    /// `None` if it is unknown.
     fn quality(&self) -> Option<Quality> {
         None
     }
@@ -172,14 +180,15 @@ pub trait SampleSource: Send {
 pub struct PlayerConfig {
     /// The output to play to.
     pub output: OutputSpec,
-    /// The name of cpal's backend (`alsa`, `jack`, …). `None` selects ALSA where it exists, and otherwise the system's default.
+    /// The name of cpal's backend (`alsa`, `jack`, …). `None` selects ALSA where it exists, and
+    /// otherwise the system's default.
     pub host: Option<String>,
     /// The volume, from 0.0 to 1.0.
     pub volume: f32,
     /// Whether songs are brought to an even loudness.
     pub normalizes: bool,
-    /// How much later the device sounds than it reports, ns, as with Bluetooth. It is negative if the device is early. `None`
-    /// uses the device's entry in `trims`.
+    /// How much later the device sounds than it reports, ns, as with Bluetooth. It is negative if
+    /// the device is early. `None` uses the device's entry in `trims`.
     pub trim_ns: Option<i64>,
     /// The saved latency corrections of devices.
     pub trims: Trims,
@@ -187,7 +196,8 @@ pub struct PlayerConfig {
     pub trace: Option<PathBuf>,
     /// An additional consumer of the output, if that is a virtual device.
     pub sink: Option<Box<dyn Sink>>,
-    /// Whether the audio threads ask for a raised priority. This is only for real threads, not for a simulation.
+    /// Whether the audio threads ask for a raised priority. This is only for real threads, not for
+    /// a simulation.
     pub urgent: bool,
 }
 
@@ -232,18 +242,20 @@ pub struct PlayerStatus {
     pub frame: u64,
     /// The song's sample rate, or 0 without a song.
     pub sample_rate: u32,
-    /// The song's quality: an approximate bitrate in kbit/s, or 0 for the original. `None` if nothing is playing.
+    /// The song's quality: an approximate bitrate in kbit/s, or 0 for the original. `None` if
+    /// nothing is playing.
     pub quality: Option<Quality>,
     /// How late the output is against the schedule, by this listener's clock, ns.
     pub error_ns: i64,
     /// The rate correction: how much faster than nominal the song is played, ppm.
     pub rate_ppm: f64,
-    /// The device's drift: how much faster than the raw clock it runs, according to its stamps, ppm.
+    /// The device's drift: how much faster than the raw clock it runs, according to its stamps,
+    /// ppm.
     pub device_ppm: f64,
     /// The typical deviation of the device's stamps from the line fitted to them, ns.
     pub stamp_sigma_ns: i64,
-    /// Whether the device's stamps move in steps of milliseconds. The time at which a frame sounds is then known only to a
-    /// fraction of a step.
+    /// Whether the device's stamps move in steps of milliseconds. The time at which a frame sounds
+    /// is then known only to a fraction of a step.
     pub coarse_stamps: bool,
     /// The playable audio ahead without a gap, across songs.
     pub buffer_ms: u32,

@@ -40,7 +40,8 @@ pub struct Library {
 
 /// The current song, the next, and the one before.
 const OPEN_MAX: usize = 3;
-/// A song is played only if 1/20 s of it is available. These 50 ms are longer than a rendered block, and longer than a fade.
+/// A song is played only if 1/20 s of it is available. These 50 ms are longer than a rendered
+/// block, and longer than a fade.
 const MOMENTS_PER_SECOND: u32 = 20;
 /// The wait before another attempt to open a song.
 const RETRY_NS: i64 = 1_000_000_000;
@@ -69,7 +70,8 @@ impl Library {
         self.audible
     }
 
-    /// Whether a song can be played from `frame` on: at least 50 ms are available, and it has not just failed to open.
+    /// Whether a song can be played from `frame` on: at least 50 ms are available, and it has not
+    /// just failed to open.
     pub fn has(&self, song: &Song, frame: u64, now_ns: i64) -> bool {
         let moment = u64::from(song.rate / MOMENTS_PER_SECOND);
         if song.first_chunk.is_some() {
@@ -105,7 +107,8 @@ impl Library {
         !self.not_before.iter().any(|(failed, again_at)| failed == track && *again_at > now_ns)
     }
 
-    /// Returns the song's decoder, at an arbitrary position. The caller owns it until [`Self::give_back`].
+    /// Returns the song's decoder, at an arbitrary position. The caller owns it until
+    /// [`Self::give_back`].
     pub fn take(&mut self, entry: &Entry, now_ns: i64) -> Option<Box<dyn SampleSource>> {
         match self.open.iter().position(|(id, _)| *id == entry.id) {
             Some(index) => Some(self.open.remove(index).1),

@@ -1,7 +1,7 @@
 //! Live sound for the player: the chunks that have arrived, and their samples.
 //!
-//! The renderer plays a stream like a song whose frames lie on the grid of chunks. So it has the timing, the drift correction and
-//! the fades of songs, and a chunk that is missing moves no other.
+//! The renderer plays a stream like a song whose frames lie on the grid of chunks. So it has the
+//! timing, the drift correction and the fades of songs, and a chunk that is missing moves no other.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -54,7 +54,8 @@ impl LiveChunks {
         self.held().range((key, i64::MIN)..=(key, number)).next_back().map(|(_, it)| it.clone())
     }
 
-    /// The end of the frames that follow `frame` without a gap. Frames count from the start of the chunk `first`.
+    /// The end of the frames that follow `frame` without a gap. Frames count from the start of the
+    /// chunk `first`.
     pub(crate) fn here_until(&self, key: StreamKey, first: i64, frame: u64) -> u64 {
         let held = self.held();
         let mut index = frame / FRAMES as u64;

@@ -1,5 +1,5 @@
-//! The mixer: the open songs, the one source that plays them, and the fades between songs that do not follow each other
-//! without a break.
+//! The mixer: the open songs, the one source that plays them, and the fades between songs that do
+//! not follow each other without a break.
 
 use jam_proto::event::Entry;
 use jam_proto::quality::Quality;
@@ -111,8 +111,9 @@ impl Mixer {
         true
     }
 
-    /// Renders what is due at the playhead, at `step` flicks for each device frame, or else silence, and applies the fades.
-    /// Returns whether all frames that the source needed were available.
+    /// Renders what is due at the playhead, at `step` flicks for each device frame, or else
+    /// silence, and applies the fades. Returns whether all frames that the source needed were
+    /// available.
     pub fn render(&mut self, out: &mut [f32], due: &Due, playhead: Playhead, step: f64) -> bool {
         let mut is_whole = true;
         match (&mut self.source, due.sounding()) {
@@ -141,7 +142,8 @@ impl Mixer {
         self.end_source();
     }
 
-    /// Returns how the audio would continue, for the length of a fade. The source can't be used afterwards.
+    /// Returns how the audio would continue, for the length of a fade. The source can't be used
+    /// afterwards.
     pub fn continuation(&mut self) -> Vec<f32> {
         let mut sound = vec![0.0; self.fade.samples()];
         if let Some(source) = &mut self.source {
@@ -155,7 +157,8 @@ impl Mixer {
     /// Ends the source, and fades out the audio that is being replaced. `tail` supplies that audio.
     pub fn replace(&mut self, tail: impl FnOnce(&mut [f32])) {
         self.end_source();
-        // The running fades belong to the source's position, and the replaced audio already contains its own fades.
+        // The running fades belong to the source's position, and the replaced audio already
+        // contains its own fades.
         self.fade.clear();
         self.fade.fade_out(tail);
     }
@@ -166,7 +169,8 @@ impl Mixer {
         self.fade.clear();
     }
 
-    /// Opens the current song and those that one key press can bring, the next and the previous, because opening may be slow.
+    /// Opens the current song and those that one key press can bring, the next and the previous,
+    /// because opening may be slow.
     pub fn prepare(&mut self, room: &Room, playhead: Playhead, now_ns: i64) {
         let current = room.at(playhead.time()).entry;
         let following = room.next_after(playhead.time(), 1).into_iter().map(|(_, entry)| entry);
@@ -199,7 +203,8 @@ impl Mixer {
         is_next || source.is_some_and(is_on)
     }
 
-    /// Appends the next song to the source's input. If its sample rate differs, the source gets only its first frames.
+    /// Appends the next song to the source's input. If its sample rate differs, the source gets
+    /// only its first frames.
     fn splice(&mut self, room: &Room, now_ns: i64) {
         let Some(source) = self.source.as_mut().filter(|source| source.wants_next()) else {
             return;

@@ -1,4 +1,5 @@
-//! Replaces `alsa.rs` on systems without ALSA, where nothing prints and no output has an ALSA definition.
+//! Replaces `alsa.rs` on systems without ALSA, where nothing prints and no output has an ALSA
+//! definition.
 
 use std::collections::BTreeMap;
 

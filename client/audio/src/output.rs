@@ -1,7 +1,8 @@
 //! Keeps a player's device open while it is needed and there.
 //!
-//! A device that is missing is tried again until it is back. A sound card that has had nothing to play for a while is released,
-//! so that an amplifier can go to standby, and is opened again when a song is due.
+//! A device that is missing is tried again until it is back. A sound card that has had nothing to
+//! play for a while is released, so that an amplifier can go to standby, and is opened again when a
+//! song is due.
 
 use jam_world::World;
 
@@ -11,11 +12,13 @@ use super::render::{Absence, Renderer};
 use super::ring::RingWriter;
 use super::{AudioError, PlayerConfig};
 
-/// Longer than the pauses of a conversation, after which an amplifier would need seconds to wake up.
+/// Longer than the pauses of a conversation, after which an amplifier would need seconds to wake
+/// up.
 const RELEASE_AFTER_NS: i64 = 30_000_000_000;
 /// About how long it takes to open a device and to learn its timing.
 const WAKE_NS: i64 = 80_000_000;
-/// A device that returns during a long pause stays open this long, so that its delay is known at the next Play.
+/// A device that returns during a long pause stays open this long, so that its delay is known at
+/// the next Play.
 const MEASURE_NS: i64 = 1_000_000_000;
 /// A device that has not asked for audio for this long counts as hung.
 const HANGS_AFTER_NS: i64 = 2_000_000_000;
@@ -23,8 +26,8 @@ const HANGS_AFTER_NS: i64 = 2_000_000_000;
 const STARTS_WITHIN_NS: i64 = 5_000_000_000;
 const RETRY_NS_MIN: i64 = 1_000_000_000;
 const RETRY_NS_MAX: i64 = 5_000_000_000;
-/// A machine without a sound card tries forever, and each attempt opens all of ALSA's plugins. So the pause is this many times
-/// as long as the attempt.
+/// A machine without a sound card tries forever, and each attempt opens all of ALSA's plugins. So
+/// the pause is this many times as long as the attempt.
 const RETRY_FACTOR: i64 = 50;
 
 pub(super) struct Output {
@@ -44,7 +47,8 @@ enum State {
 }
 
 impl Output {
-    /// Opens the device, and returns its ring. If it `waits`, a device that may still come is no error, and there is no ring.
+    /// Opens the device, and returns its ring. If it `waits`, a device that may still come is no
+    /// error, and there is no ring.
     pub fn open(
         world: World,
         mut config: PlayerConfig,
@@ -111,7 +115,8 @@ impl Output {
         }
     }
 
-    /// Releases or opens the device, according to the renderer's room. `reach_ns` is how soon a change can be heard now.
+    /// Releases or opens the device, according to the renderer's room. `reach_ns` is how soon a
+    /// change can be heard now.
     pub fn follow(&mut self, renderer: &mut Renderer, gain: f32, reach_ns: i64) {
         let now = self.world.clock.mono_ns();
         // A virtual device feeds a recording or a bridge, which must have no gaps.
@@ -153,7 +158,8 @@ impl Output {
     }
 }
 
-/// Whether the error can end without a change of the settings, when a device or a sound server appears.
+/// Whether the error can end without a change of the settings, when a device or a sound server
+/// appears.
 fn may_pass(error: &AudioError) -> bool {
     match error {
         AudioError::NoDevice

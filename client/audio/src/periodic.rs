@@ -7,8 +7,9 @@ use jam_world::{Pacer, World};
 
 use super::{AudioError, priority};
 
-/// Calls `turn` repeatedly until the pacer is dropped. Each call returns how long to wait before the next one. If it panics, the
-/// loop ends and `on_panic` is called. If `urgent` is set, the thread asks for a raised priority.
+/// Calls `turn` repeatedly until the pacer is dropped. Each call returns how long to wait before
+/// the next one. If it panics, the loop ends and `on_panic` is called. If `urgent` is set, the
+/// thread asks for a raised priority.
 pub fn begin(
     world: &World,
     name: &str,

@@ -1,23 +1,27 @@
 //! When a callback's first frame sounds, by the raw clock.
 //!
-//! A device reports a timestamp and a delay. Linux renews the timestamp only when the card's pointer moves, so it may be a
-//! whole step old, and drivers differ in the instant that the delay refers to:
+//! A device reports a timestamp and a delay. Linux renews the timestamp only when the card's
+//! pointer moves, so it may be a whole step old, and drivers differ in the instant that the delay
+//! refers to:
 //!
 //! | the delay | the frame sounds at |
 //! | --- | --- |
 //! | moves in steps, with the timestamp | timestamp + delay |
 //! | runs on between steps | now + delay |
 //!
-//! Both are `now + delay - weight * age of the timestamp`. The weight is found by regression: it is the share of a change in
-//! age that shows up in `now + delay`. This runs in the audio callback, so it does not allocate or lock.
+//! Both are `now + delay - weight * age of the timestamp`. The weight is found by regression: it is
+//! the share of a change in age that shows up in `now + delay`. This runs in the audio callback, so
+//! it does not allocate or lock.
 
-/// The freshest timestamp of this many callbacks counts as having no age: 1.4 s, too short for clock drift to matter.
+/// The freshest timestamp of this many callbacks counts as having no age: 1.4 s, too short for
+/// clock drift to matter.
 const WINDOW: usize = 64;
 /// Larger changes are clipped, so that one underrun or preemption does not decide the weight.
 const CHANGE_NS_MAX: f64 = 1e6;
 /// The regression remembers about 256 callbacks.
 const DECAY: f64 = 1.0 - 1.0 / 256.0;
-/// How much earlier than by the promptest recent callback a frame may sound: room for drift and wakeup latency.
+/// How much earlier than by the promptest recent callback a frame may sound: room for drift and
+/// wakeup latency.
 const EARLIER_NS_MAX: i64 = 200_000;
 
 /// The clock readings and the device's report at the start of a callback.
@@ -65,7 +69,8 @@ impl PlaybackTime {
     /// When the first frame of this callback sounds.
     pub fn raw_ns(&mut self, now: Callback) -> i64 {
         let stale_ns = (self.weight(now) * self.age_ns(now) as f64) as i64;
-        // A timestamp that steps at other instants than the pointer can seem almost a step older than the delay is.
+        // A timestamp that steps at other instants than the pointer can seem almost a step older
+        // than the delay is.
         let stale_ns = stale_ns.min(self.lateness_ns(now) + EARLIER_NS_MAX);
         self.next = (self.next + 1) % WINDOW;
         now.raw_ns + now.delay_ns - stale_ns
@@ -90,8 +95,9 @@ impl PlaybackTime {
         (self.covariance / self.variance.max(1.0)).clamp(0.0, 1.0)
     }
 
-    /// cpal does not say which clock a device stamps by, and NTP slews one against the other. The smaller age errs towards a
-    /// late result, which `DeviceClock` tolerates better than an early one.
+    /// cpal does not say which clock a device stamps by, and NTP slews one against the other. The
+    /// smaller age errs towards a late result, which `DeviceClock` tolerates better than an early
+    /// one.
     fn age_ns(&mut self, now: Callback) -> i64 {
         let mut age_ns = i64::MAX;
         for (recent, clock_ns) in self.offsets_ns.iter_mut().zip([now.raw_ns, now.mono_ns]) {
@@ -125,7 +131,8 @@ mod tests {
         phase_ns: f64,
     }
 
-    /// The worst error of the device clock from 10 s to 60 s. Fails if the clock restarts, which is a silence.
+    /// The worst error of the device clock from 10 s to 60 s. Fails if the clock restarts, which is
+    /// a silence.
     fn worst_error_ns(card: Card) -> f64 {
         let mut random = StdRng::seed_from_u64(card.step_ms.into());
         let mut time = PlaybackTime::new();

@@ -33,12 +33,14 @@ pub struct Player {
     turns: Box<dyn Pacer>,
 }
 
-/// The time between two turns of the player's loop. A turn costs as much as decoding a tenth of this time, so turns are rare. The
-/// interval is still well within what is rendered ahead, and within the delay that the trace allows.
+/// The time between two turns of the player's loop. A turn costs as much as decoding a tenth of
+/// this time, so turns are rare. The interval is still well within what is rendered ahead, and
+/// within the delay that the trace allows.
 const TURN_EVERY: Duration = Duration::from_millis(80);
 /// The time between two turns while the player is joining or starved.
 const EAGER_TURN_EVERY: Duration = Duration::from_millis(10);
-/// After a change of the room, a tenth of a second is rendered at once, and the rest after this delay.
+/// After a change of the room, a tenth of a second is rendered at once, and the rest after this
+/// delay.
 const REST_AFTER: Duration = Duration::from_millis(20);
 /// The trace promises a line every 100 ms. This interval leaves a margin for a busy machine.
 const TRACE_EVERY_NS: i64 = 70_000_000;
@@ -58,7 +60,8 @@ impl Player {
         Self::begin(world, config, inputs, false)
     }
 
-    /// Like [`Player::start`], but an output that is not there yet is only [`PlayerStatus::trouble`], and plays once it is.
+    /// Like [`Player::start`], but an output that is not there yet is only
+    /// [`PlayerStatus::trouble`], and plays once it is.
     #[doc(hidden)]
     pub fn start_or_wait(
         world: &World,
@@ -115,7 +118,8 @@ impl Player {
         &self.shared.live
     }
 
-    /// The id of the device that was open last, as `jam outputs` lists it. It is empty before that, and for a virtual device.
+    /// The id of the device that was open last, as `jam outputs` lists it. It is empty before that,
+    /// and for a virtual device.
     #[doc(hidden)]
     pub fn output_id(&self) -> String {
         self.shared.output_id().clone()
@@ -170,13 +174,14 @@ impl Player {
         self.wake();
     }
 
-    /// Makes the player read its inputs now instead of at its next turn. Call this after they have changed.
+    /// Makes the player read its inputs now instead of at its next turn. Call this after they have
+    /// changed.
     pub fn wake(&self) {
         self.turns.wake();
     }
 
-    /// Like [`Player::wake`], after an event with this timestamp changed the room. The player also measures how soon the change
-    /// can be heard.
+    /// Like [`Player::wake`], after an event with this timestamp changed the room. The player also
+    /// measures how soon the change can be heard.
     pub fn changed(&self, stamp: SharedTime) {
         self.shared.changes().push(stamp);
         self.wake();

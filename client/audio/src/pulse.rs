@@ -1,7 +1,7 @@
 //! PulseAudio and PipeWire as cpal and ALSA present them.
 //!
-//! Their outputs are found and listed through these libraries. Playback goes through `server.rs` wherever that can reach the
-//! server, under the same ids.
+//! Their outputs are found and listed through these libraries. Playback goes through `server.rs`
+//! wherever that can reach the server, under the same ids.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,7 +13,8 @@ use super::alsa;
 /// A chain of ALSA definitions that is longer than this is a loop.
 const CHAIN_MAX: usize = 8;
 
-/// The client library keeps the thread and socket of a dropped connection, and servers limit connections.
+/// The client library keeps the thread and socket of a dropped connection, and servers limit
+/// connections.
 static CONNECTION: Mutex<Option<Arc<cpal::Host>>> = Mutex::new(None);
 
 /// Compares by name, because cpal's enum has only the hosts of the target system.
@@ -28,7 +29,8 @@ pub(super) fn host(id: cpal::HostId) -> Result<Arc<cpal::Host>, cpal::Error> {
         return Ok(host.clone());
     }
     let host = cpal::host_from_id(id).map_err(|error| {
-        // Unlike libpulse, the client library neither creates a cookie nor looks in XDG_CONFIG_HOME.
+        // Unlike libpulse, the client library neither creates a cookie nor looks in
+        // XDG_CONFIG_HOME.
         let advice = "check that `pactl info` works, and set PULSE_COOKIE if the cookie is not ~/.config/pulse/cookie";
         cpal::Error::with_message(error.kind(), format!("{error}; {advice}"))
     })?;
@@ -76,7 +78,8 @@ impl Plugin {
                 Some("pulse") => {
                     return Some(Self { server: given("server"), sink: given("device") });
                 }
-                // A number is no sink's name: -1 means the default, and others are ids of PipeWire's own protocol.
+                // A number is no sink's name: -1 means the default, and others are ids of
+                // PipeWire's own protocol.
                 Some("pipewire") if given("server").is_none() && setting("channels").is_none() => {
                     let sink = given("playback_node").filter(|it| it.parse::<i64>().is_err())?;
                     return Some(Self { server: None, sink: Some(sink) });
@@ -93,8 +96,9 @@ impl Plugin {
     }
 }
 
-/// Removes outliers from the playback times of a mixer that is asked for its latency, as WASAPI is. A time is late after a slow
-/// answer. Late times are common and early ones rare, so the lower octile of recent times counts.
+/// Removes outliers from the playback times of a mixer that is asked for its latency, as WASAPI is.
+/// A time is late after a slow answer. Late times are common and early ones rare, so the lower
+/// octile of recent times counts.
 #[derive(Default)]
 pub(super) struct OutlierFilter {
     /// When the stream's first frame sounded, according to each recent callback.
@@ -103,7 +107,8 @@ pub(super) struct OutlierFilter {
     played_ns: i64,
 }
 
-/// The window is 1.4 s long. That outlasts a burst of load, and a real shift is still followed soon.
+/// The window is 1.4 s long. That outlasts a burst of load, and a real shift is still followed
+/// soon.
 const WINDOW: usize = 32;
 /// The times of these first callbacks are far too early, and stay out of the window.
 const FILLING_CALLBACKS: usize = 3;
@@ -118,14 +123,16 @@ impl OutlierFilter {
         self.callbacks = self.callbacks.saturating_add(1);
         let count = self.callbacks.saturating_sub(FILLING_CALLBACKS).clamp(1, WINDOW);
         let mut recent = self.origins_ns;
-        // With three or more samples, skip at least the lowest, so that one early time never decides.
+        // With three or more samples, skip at least the lowest, so that one early time never
+        // decides.
         let rank = (count / 8).max(usize::from(count >= 3));
         *recent[..count].select_nth_unstable(rank).1 + played_ns
     }
 }
 
-/// Limits how fast the plugin's playback times may shift. After one slow answer from the server, libpulse moves its estimate by
-/// a few milliseconds within a second or two. Followed at that speed, it would restart the device clock, which is a silence.
+/// Limits how fast the plugin's playback times may shift. After one slow answer from the server,
+/// libpulse moves its estimate by a few milliseconds within a second or two. Followed at that
+/// speed, it would restart the device clock, which is a silence.
 #[derive(Default)]
 pub(super) struct SlewLimiter {
     /// When the next callback's first frame sounds, if nothing shifts.

@@ -1,12 +1,15 @@
-//! Renders device frames from the room and the clock. This is the core of the player, and has no threads or devices.
+//! Renders device frames from the room and the clock. This is the core of the player, and has no
+//! threads or devices.
 //!
-//! The renderer keeps a *playhead*: the position on the room's timeline (shared time) of the next device frame to render. It
-//! renders what the room schedules at the playhead, so every change happens at its exact frame. Each device frame advances the
-//! playhead by one *step*, which the controller steers so that the playhead meets the shared time at which the frame sounds.
-//! Clock corrections therefore only adjust the step. Only the room, a gap or a jump makes the audio discontinuous.
+//! The renderer keeps a *playhead*: the position on the room's timeline (shared time) of the next
+//! device frame to render. It renders what the room schedules at the playhead, so every change
+//! happens at its exact frame. Each device frame advances the playhead by one *step*, which the
+//! controller steers so that the playhead meets the shared time at which the frame sounds. Clock
+//! corrections therefore only adjust the step. Only the room, a gap or a jump makes the audio
+//! discontinuous.
 //!
-//! Audio is rendered [`LEAD_MS`] ahead of the device. When a change of the room affects audio that was already rendered, that
-//! part is discarded and rendered again ([`revise`]).
+//! Audio is rendered [`LEAD_MS`] ahead of the device. When a change of the room affects audio that
+//! was already rendered, that part is discarded and rendered again ([`revise`]).
 
 mod absence;
 mod piece;
@@ -29,9 +32,11 @@ use super::silence::{Silence, SilenceMeter};
 use super::{ClockView, PlayerState};
 pub use absence::Absence;
 
-/// How far ahead of the device audio is rendered. Less one turn of the player, this is the longest stall that causes no underrun.
+/// How far ahead of the device audio is rendered. Less one turn of the player, this is the longest
+/// stall that causes no underrun.
 const LEAD_MS: u64 = 320;
-/// The safety margin between the frames that the device may be fetching now and the first frame to render.
+/// The safety margin between the frames that the device may be fetching now and the first frame to
+/// render.
 const GUARD_MS: u64 = 3;
 /// Rendered blocks are kept for this long, by when they have surely sounded.
 const REMEMBER_MS: u64 = 600;
@@ -61,7 +66,8 @@ pub struct Renderer {
     /// The next device frame to render.
     written: u64,
     playhead: Playhead,
-    /// Whether the playhead continues from the last block. Otherwise it is set to the time at which the next frame sounds.
+    /// Whether the playhead continues from the last block. Otherwise it is set to the time at which
+    /// the next frame sounds.
     aligned: bool,
     last_dt_s: f64,
     last_ppm: f64,
@@ -94,7 +100,8 @@ pub struct Renderer {
 }
 
 impl Renderer {
-    /// Creates a renderer for the device behind `ring`, which runs at `rate` and whose first `settle` stamps are wrong.
+    /// Creates a renderer for the device behind `ring`, which runs at `rate` and whose first
+    /// `settle` stamps are wrong.
     pub fn new(ring: RingWriter, rate: u32, settle: u32, library: Library, trim_ns: i64) -> Self {
         Self {
             rate,
@@ -172,7 +179,8 @@ impl Renderer {
         self.ring.set_channel(channel);
     }
 
-    /// Sets how much later the device sounds than it reports. A new value realigns the playhead at once.
+    /// Sets how much later the device sounds than it reports. A new value realigns the playhead at
+    /// once.
     pub fn set_trim(&mut self, trim_ns: i64) {
         self.new_epoch |= self.trim_ns != trim_ns;
         self.trim_ns = trim_ns;
@@ -203,8 +211,9 @@ impl Renderer {
         }
     }
 
-    /// Renders up to `LEAD_MS` ahead of the device, or nothing without a `view`. `now_ns` and `raw_ns` are CLOCK_MONOTONIC and
-    /// the raw clock. Returns whether it should be called again soon, because after a change it renders only the beginning.
+    /// Renders up to `LEAD_MS` ahead of the device, or nothing without a `view`. `now_ns` and
+    /// `raw_ns` are CLOCK_MONOTONIC and the raw clock. Returns whether it should be called again
+    /// soon, because after a change it renders only the beginning.
     pub fn advance(
         &mut self,
         room: Option<Arc<Room>>,
@@ -248,7 +257,8 @@ impl Renderer {
         has_more
     }
 
-    /// The earliest shared time at which a change that arrives now can be heard. `None` while nothing is rendered.
+    /// The earliest shared time at which a change that arrives now can be heard. `None` while
+    /// nothing is rendered.
     pub fn reach(&self) -> Option<SharedTime> {
         let view = self.view.as_ref().filter(|_| self.started)?;
         Some(self.shared_at(view, self.reachable()))
@@ -259,7 +269,8 @@ impl Renderer {
         view.map.at(self.clock.raw_at(frame) + self.trim_ns)
     }
 
-    /// The device frame that sounds at an instant. Drift is ignored, so only near instants are exact.
+    /// The device frame that sounds at an instant. Drift is ignored, so only near instants are
+    /// exact.
     fn frame_at(&self, view: &ClockView, time: SharedTime) -> u64 {
         if time == Window::ALWAYS.until {
             return u64::MAX;
@@ -273,7 +284,8 @@ impl Renderer {
         FLICKS_PER_SECOND as f64 / f64::from(self.rate)
     }
 
-    /// The state while the audio for `due` is missing. Live sound begins a delay after its start, which is no dropout.
+    /// The state while the audio for `due` is missing. Live sound begins a delay after its start,
+    /// which is no dropout.
     pub(super) fn lacking(&self, due: &Due) -> PlayerState {
         let has_begun = self.sounded && (!due.is_live() || self.last_sounded == Some(*due));
         if has_begun { PlayerState::Starved } else { PlayerState::Joining }
@@ -324,7 +336,8 @@ impl Renderer {
         self.silence.observe(stamp, raw_ns, self.rate, &self.history, is_due);
     }
 
-    /// Stops the output because its timing is lost. It stays silent until frames can be scheduled again.
+    /// Stops the output because its timing is lost. It stays silent until frames can be scheduled
+    /// again.
     fn stop(&mut self) {
         if self.started {
             self.ring.set_feeding(false);
@@ -333,7 +346,8 @@ impl Renderer {
         self.started = false;
     }
 
-    /// Restarts rendering a little ahead of the device, at the start and whenever the device has overtaken the renderer.
+    /// Restarts rendering a little ahead of the device, at the start and whenever the device has
+    /// overtaken the renderer.
     fn start_or_catch_up(&mut self) {
         if self.started && self.written >= self.taken() {
             return;

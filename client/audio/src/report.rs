@@ -31,7 +31,8 @@ pub struct Report {
     pub error_ns: i64,
     /// The quality of what sounds: kbit/s, or 0: the original.
     pub quality: Option<Quality>,
-    /// The song's origin on the timeline. Like a new `state` or `song`, a new origin counts as a change.
+    /// The song's origin on the timeline. Like a new `state` or `song`, a new origin counts as a
+    /// change.
     pub origin: Option<i64>,
 }
 

@@ -1,10 +1,11 @@
 //! A resampler that tracks the exact input position of each output frame.
 //!
-//! Every song goes through it, even at the device's own rate, because it compensates for the device's drift. It can start at any
-//! position and change its step from block to block, which fixed-ratio resamplers can't.
+//! Every song goes through it, even at the device's own rate, because it compensates for the
+//! device's drift. It can start at any position and change its step from block to block, which
+//! fixed-ratio resamplers can't.
 //!
-//! Measured from 44.1 kHz to 48 kHz, the level is within 0.0001 dB up to 20 kHz, and noise and distortion are at least 110 dB
-//! below the tone.
+//! Measured from 44.1 kHz to 48 kHz, the level is within 0.0001 dB up to 20 kHz, and noise and
+//! distortion are at least 110 dB below the tone.
 
 use jam_media::Filter;
 
@@ -24,7 +25,8 @@ pub struct Resampler {
     fed: Vec<f32>,
 }
 
-/// The input of a resampler. It supplies interleaved stereo frames in order, and always fills the whole buffer.
+/// The input of a resampler. It supplies interleaved stereo frames in order, and always fills the
+/// whole buffer.
 pub trait Input {
     /// Fills `out` with the next frames.
     fn feed(&mut self, out: &mut [f32]);
@@ -54,8 +56,9 @@ impl Resampler {
         self.filter.taps() as u64 / 2
     }
 
-    /// Restarts so that the next output frame lies exactly at `at`, if it is rendered with `step`. Positions count from the
-    /// input's first frame, which is [`Resampler::preroll`] frames before the whole part of `at`.
+    /// Restarts so that the next output frame lies exactly at `at`, if it is rendered with `step`.
+    /// Positions count from the input's first frame, which is [`Resampler::preroll`] frames before
+    /// the whole part of `at`.
     pub fn begin(&mut self, at: f64, step: f64) {
         self.last = at - step;
         self.from = 0;
@@ -88,7 +91,8 @@ impl Resampler {
         at as i64 - (self.filter.taps() as i64 / 2 - 1)
     }
 
-    /// Drops and reads input, so that the buffers hold exactly what the output frames between two positions need.
+    /// Drops and reads input, so that the buffers hold exactly what the output frames between two
+    /// positions need.
     fn buffer_input(&mut self, at: f64, until: f64, input: &mut dyn Input) {
         let past = (self.first_input_frame(at) - self.from).clamp(0, self.left.len() as i64);
         self.left.drain(..past as usize);

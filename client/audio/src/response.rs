@@ -1,23 +1,26 @@
-//! Measures how soon a change of the room can be heard here. Listeners report this, and the leader schedules changes that far
-//! ahead.
+//! Measures how soon a change of the room can be heard here. Listeners report this, and the leader
+//! schedules changes that far ahead.
 
 use jam_proto::time::SharedTime;
 
 /// How quickly the player has responded to changes of the room.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Response {
-    /// The longest time in the last seconds from a change's timestamp until it could be heard here, ns. `None` if nothing has
-    /// changed for a while.
+    /// The longest time in the last seconds from a change's timestamp until it could be heard here,
+    /// ns. `None` if nothing has changed for a while.
     pub need_ns: Option<i64>,
-    /// The local part of that time: from the arrival of a change until it can be heard, ns. `None` if nothing is playing yet.
+    /// The local part of that time: from the arrival of a change until it can be heard, ns. `None`
+    /// if nothing is playing yet.
     pub reach_ns: Option<i64>,
     /// The number of changes that were measured.
     pub changes: u64,
 }
 
-/// A measurement is kept for this long, which is enough because listeners report about once a second.
+/// A measurement is kept for this long, which is enough because listeners report about once a
+/// second.
 const REPORTED_WITHIN_NS: i64 = 2_000_000_000;
-/// A change that took longer was delayed by a lost connection, which says nothing about the next change.
+/// A change that took longer was delayed by a lost connection, which says nothing about the next
+/// change.
 const HELD_UP_NS: i64 = 1_000_000_000;
 
 /// Measures the [`Response`].
@@ -34,11 +37,13 @@ impl ResponseMeter {
         self.response
     }
 
-    /// Updates the output delay. A change that arrives now can be heard from `reach` on, which is `None` if nothing is playing.
-    /// `now` is in shared time, and `now_ns` is the same instant on the caller's clock.
+    /// Updates the output delay. A change that arrives now can be heard from `reach` on, which is
+    /// `None` if nothing is playing. `now` is in shared time, and `now_ns` is the same instant on
+    /// the caller's clock.
     pub fn update_reach(&mut self, reach: Option<SharedTime>, now: SharedTime, now_ns: i64) {
         let reach_ns = reach.map(|reach| reach.since(now).as_nanos());
-        // The delay depends on how far the device is through its last buffer. A peak counts at once and decays slowly.
+        // The delay depends on how far the device is through its last buffer. A peak counts at once
+        // and decays slowly.
         let faded = self.response.reach_ns.map(|before| before - before / 64);
         self.response.reach_ns = reach_ns.map(|ns| ns.max(faded.unwrap_or(0)));
         if now_ns - self.at_ns > REPORTED_WITHIN_NS {

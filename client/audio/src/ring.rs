@@ -1,14 +1,17 @@
-//! The ring buffer between the renderer and the device's callback. It is lock-free, and addressed by device frame.
+//! The ring buffer between the renderer and the device's callback. It is lock-free, and addressed
+//! by device frame.
 //!
-//! Each device frame has its own slot in a bank. So a late frame is simply lost, missing frames leave a gap of exactly their
-//! length, and the audio after them stays on time.
+//! Each device frame has its own slot in a bank. So a late frame is simply lost, missing frames
+//! leave a gap of exactly their length, and the audio after them stays on time.
 //!
-//! There are two banks, and the device plays one of them. The renderer can replace its contents as often as it wants
-//! ([`RingWriter::replace`]): it copies the old audio that is still to be played to the other bank, appends the new audio, and
-//! swaps the banks. The device *claims* its frames, and learns the bank, with one atomic addition. So each frame is either old or
-//! new audio, and the renderer knows where the new audio begins.
+//! There are two banks, and the device plays one of them. The renderer can replace its contents as
+//! often as it wants ([`RingWriter::replace`]): it copies the old audio that is still to be played
+//! to the other bank, appends the new audio, and swaps the banks. The device *claims* its frames,
+//! and learns the bank, with one atomic addition. So each frame is either old or new audio, and the
+//! renderer knows where the new audio begins.
 //!
-//! [`RingReader`] is what runs in the callback: no lock, no allocation, no logging, and bounded work.
+//! [`RingReader`] is what runs in the callback: no lock, no allocation, no logging, and bounded
+//! work.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -66,17 +69,21 @@ pub struct Stamp {
     pub frames: u32,
     /// When the first one sounds, by the device's clock.
     pub at_ns: i64,
-    /// The number of device underruns so far. After each, the device's frames sound later than before.
+    /// The number of device underruns so far. After each, the device's frames sound later than
+    /// before.
     pub xruns: u64,
-    /// The number of frames so far that were played without rendered audio, because none was ready or the device skipped them.
+    /// The number of frames so far that were played without rendered audio, because none was ready
+    /// or the device skipped them.
     pub empty: u64,
-    /// How often the stream has moved to another output so far. A move starts a new series of stamps, but is not an underrun.
+    /// How often the stream has moved to another output so far. A move starts a new series of
+    /// stamps, but is not an underrun.
     pub moves: u64,
 }
 
 struct Shared {
     banks: [Bank; 2],
-    /// Bit 0 is the bank that the device plays. The other bits are the first frame that it has not claimed yet.
+    /// Bit 0 is the bank that the device plays. The other bits are the first frame that it has not
+    /// claimed yet.
     claimed: AtomicU64,
     /// The number of requested frames that were missing while `feeding` was set.
     missing: AtomicU64,
@@ -92,8 +99,8 @@ struct Shared {
 
 /// A circular buffer with one slot for each device frame.
 struct Bank {
-    /// Frame `n` lies at `n` modulo the length, a power of two: the bits of its left and of its right sample, or
-    /// [`NOTHING`].
+    /// Frame `n` lies at `n` modulo the length, a power of two: the bits of its left and of its
+    /// right sample, or [`NOTHING`].
     frames: Box<[AtomicU64]>,
     /// One past the last frame that was written.
     until: AtomicU64,
@@ -199,9 +206,9 @@ impl RingWriter {
         bank.until.store(block.end(), Ordering::Release);
     }
 
-    /// Replaces everything from the first block's start on with these consecutive blocks. Returns `false`, and changes nothing,
-    /// if the device has already claimed the first frame. With `even_late` it succeeds anyway, and the device plays the rest of
-    /// the blocks.
+    /// Replaces everything from the first block's start on with these consecutive blocks. Returns
+    /// `false`, and changes nothing, if the device has already claimed the first frame. With
+    /// `even_late` it succeeds anyway, and the device plays the rest of the blocks.
     pub fn replace<'a>(
         &mut self,
         blocks: impl Iterator<Item = &'a Block> + Clone,
@@ -244,7 +251,8 @@ impl RingWriter {
         self.stamps.pop().ok()
     }
 
-    /// Sets whether frames without audio count as missing. Otherwise there is simply nothing to play.
+    /// Sets whether frames without audio count as missing. Otherwise there is simply nothing to
+    /// play.
     pub fn set_feeding(&self, feeding: bool) {
         self.shared.feeding.store(feeding, Ordering::Relaxed);
     }
@@ -289,11 +297,13 @@ impl RingReader {
         self.miss(skipped);
     }
 
-    /// Publishes a stamp: the device asks for `frames` frames, of which the first sounds at `at_ns` by its clock.
+    /// Publishes a stamp: the device asks for `frames` frames, of which the first sounds at `at_ns`
+    /// by its clock.
     pub fn stamp(&mut self, frames: usize, at_ns: i64) {
         let xruns = self.shared.xruns.load(Ordering::Relaxed);
         let moves = self.shared.moves.load(Ordering::Relaxed);
-        // A full queue means that the renderer has been stalled for a long time. It can do without these stamps.
+        // A full queue means that the renderer has been stalled for a long time. It can do without
+        // these stamps.
         let frame = self.next;
         let frames = frames as u32;
         let _ = self.stamps.push(Stamp { frame, frames, at_ns, xruns, empty: self.empty, moves });

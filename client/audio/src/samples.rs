@@ -2,7 +2,8 @@
 
 use crate::ring::CHANNELS;
 
-/// Fades linearly from `out` to `next`, both interleaved stereo. The fade lasts `frames` frames, of which `passed` are over.
+/// Fades linearly from `out` to `next`, both interleaved stereo. The fade lasts `frames` frames, of
+/// which `passed` are over.
 pub fn cross_fade(out: &mut [f32], next: &[f32], passed: u64, frames: u64) {
     let pairs = out.chunks_exact_mut(CHANNELS).zip(next.chunks_exact(CHANNELS));
     for (n, (frame, other)) in pairs.enumerate() {

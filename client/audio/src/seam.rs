@@ -1,8 +1,8 @@
 //! The seam (gapless boundary) between two songs with different sample rates.
 //!
-//! A resampler's filter reaches past the end of its song. It must find the other song there, or the audio would break off and
-//! restart within a millisecond, which clicks. So each song is extended across the seam at its own rate, by interpolating the
-//! other song.
+//! A resampler's filter reaches past the end of its song. It must find the other song there, or the
+//! audio would break off and restart within a millisecond, which clicks. So each song is extended
+//! across the seam at its own rate, by interpolating the other song.
 
 use std::collections::VecDeque;
 
@@ -21,8 +21,9 @@ pub struct Seam {
 }
 
 impl Seam {
-    /// Joins a song that `ends` with these frames and one that `begins` with those. The last frame of `ends` lies one frame
-    /// period before the seam, and the first of `begins` lies on it. Rates are in Hz.
+    /// Joins a song that `ends` with these frames and one that `begins` with those. The last frame
+    /// of `ends` lies one frame period before the seam, and the first of `begins` lies on it. Rates
+    /// are in Hz.
     pub fn new(
         ends: &VecDeque<Frame>,
         ending_rate: u32,
@@ -48,8 +49,8 @@ impl Seam {
         (1..=count).rev().map(|n| self.at(-(n as f64) / self.following_rate))
     }
 
-    /// Interpolates the frame at an instant with the Lagrange polynomial through the points around it. Returns silence outside
-    /// the known points.
+    /// Interpolates the frame at an instant with the Lagrange polynomial through the points around
+    /// it. Returns silence outside the known points.
     fn at(&self, seconds: f64) -> Frame {
         let next = self.points.partition_point(|(at, _)| *at < seconds);
         let first = next.saturating_sub(HALF);

@@ -1,8 +1,9 @@
 //! A stream to PulseAudio or PipeWire, in the PulseAudio protocol.
 //!
-//! ALSA's `pulse` plugin and cpal reach the same servers, but neither can keep a stream on its sink, and neither passes on the
-//! server's own measurements. The plugin's delay is a smoothed estimate that starts milliseconds off. cpal's is one callback
-//! old, and its buffer settings drive PulseAudio's sink down to 0.5 ms of latency.
+//! ALSA's `pulse` plugin and cpal reach the same servers, but neither can keep a stream on its
+//! sink, and neither passes on the server's own measurements. The plugin's delay is a smoothed
+//! estimate that starts milliseconds off. cpal's is one callback old, and its buffer settings drive
+//! PulseAudio's sink down to 0.5 ms of latency.
 
 mod connection;
 mod feeder;
@@ -32,7 +33,8 @@ pub(super) struct ServerStream {
 }
 
 impl ServerStream {
-    /// Starts a stream if the output leads to a sound server on this machine. `None` leaves the output to cpal.
+    /// Starts a stream if the output leads to a sound server on this machine. `None` leaves the
+    /// output to cpal.
     pub fn start(
         machine: Arc<dyn Clock>,
         wanted: &Wanted<'_>,
@@ -79,7 +81,8 @@ impl ServerStream {
 
 impl Drop for ServerStream {
     fn drop(&mut self) {
-        // This ends the thread and the stream, even if the server hangs. It fails only if the connection is gone already.
+        // This ends the thread and the stream, even if the server hangs. It fails only if the
+        // connection is gone already.
         let _ = self.socket.shutdown(Shutdown::Both);
     }
 }

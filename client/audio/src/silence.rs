@@ -4,7 +4,8 @@ use super::PlayerState;
 use super::history::History;
 use super::ring::Stamp;
 
-/// The stamps of one device jitter by less than this, so a longer gap between two of them is time that was not played, ns.
+/// The stamps of one device jitter by less than this, so a longer gap between two of them is time
+/// that was not played, ns.
 const STAMPS_JITTER_NS: i64 = 30_000_000;
 
 /// Silence so far, from the first sound on.
@@ -16,7 +17,8 @@ pub struct Silence {
     pub total_ns: i64,
 }
 
-/// Follows a device from stamp to stamp. Whether the frames of one callback had audio is known only at the next callback.
+/// Follows a device from stamp to stamp. Whether the frames of one callback had audio is known only
+/// at the next callback.
 #[derive(Debug, Default)]
 pub(super) struct SilenceMeter {
     silence: Silence,
@@ -53,8 +55,9 @@ impl SilenceMeter {
         *self = Self { silence: self.silence, ..Self::default() };
     }
 
-    /// Processes a stamp whose first frame sounds at `raw_ns` on a device with this `rate`. `history` is what was rendered, and
-    /// `is_due` says whether a song is due at an instant of the raw clock.
+    /// Processes a stamp whose first frame sounds at `raw_ns` on a device with this `rate`.
+    /// `history` is what was rendered, and `is_due` says whether a song is due at an instant of the
+    /// raw clock.
     pub(super) fn observe(
         &mut self,
         stamp: Stamp,

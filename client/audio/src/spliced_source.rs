@@ -1,5 +1,6 @@
-//! Joins consecutive songs into one input of one resampler, which is never reset between them. If a song with another rate
-//! follows, the input is extended across the seam as far as the filter reaches.
+//! Joins consecutive songs into one input of one resampler, which is never reset between them. If a
+//! song with another rate follows, the input is extended across the seam as far as the filter
+//! reaches.
 
 use std::collections::VecDeque;
 
@@ -53,8 +54,9 @@ const MARGIN: usize = 4;
 const STEP_RANGE: f64 = 0.01;
 
 impl SplicedSource {
-    /// Starts with `part`, so that the next output frame is its fractional frame `at`, at a speed of `step` song frames for each
-    /// output frame. `lead_in` precedes the song's first frame, and silence precedes that.
+    /// Starts with `part`, so that the next output frame is its fractional frame `at`, at a speed
+    /// of `step` song frames for each output frame. `lead_in` precedes the song's first frame, and
+    /// silence precedes that.
     pub fn begin(
         mut resampler: Resampler,
         mut part: Part,
@@ -119,8 +121,8 @@ impl SplicedSource {
         self.input.parts.push_back((end, part));
     }
 
-    /// Reads the first frames of the next song, whose rate differs, to extend this source across the seam. Another source will
-    /// play that song.
+    /// Reads the first frames of the next song, whose rate differs, to extend this source across
+    /// the seam. Another source will play that song.
     pub fn look_ahead(&mut self, part: &mut Part, rate: u32) {
         let reach = self.resampler.preroll() as f64 / f64::from(self.rate());
         let frames = (reach * f64::from(rate)).ceil() as usize + MARGIN;
@@ -132,8 +134,8 @@ impl SplicedSource {
         self.input.follower = Some((rate, begins));
     }
 
-    /// The frames that must precede the next song in its own `resampler`. Returns `None` if [`Self::look_ahead`] was not called,
-    /// or if this source has not reached its end.
+    /// The frames that must precede the next song in its own `resampler`. Returns `None` if
+    /// [`Self::look_ahead`] was not called, or if this source has not reached its end.
     pub fn lead_in(&self, resampler: &Resampler) -> Option<Vec<Frame>> {
         let seam = self.input.seam.as_ref()?;
         Some(seam.ahead(resampler.preroll() as usize).collect())

@@ -8,7 +8,8 @@ use std::path::{Path, PathBuf};
 /// The largest trim in either direction. A larger one is a mistake.
 pub const TRIM_MS_MAX: f64 = 2000.0;
 
-/// Trims in milliseconds, by output id. A positive trim means that the output sounds later than it reports.
+/// Trims in milliseconds, by output id. A positive trim means that the output sounds later than it
+/// reports.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Trims(BTreeMap<String, f64>);
 

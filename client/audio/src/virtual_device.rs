@@ -1,8 +1,9 @@
 //! The virtual device: a sound card in software, paced by a clock of its own.
 //!
-//! It consumes frames when they are due, as a card's DMA does. A frame that is missing by then is silence, and an underrun. The
-//! device runs periodically, so it may wake late. It then consumes all frames that have become due, which the player had written
-//! ahead. If the whole process was stopped, the clock has run on, and the missing frames are silence.
+//! It consumes frames when they are due, as a card's DMA does. A frame that is missing by then is
+//! silence, and an underrun. The device runs periodically, so it may wake late. It then consumes
+//! all frames that have become due, which the player had written ahead. If the whole process was
+//! stopped, the clock has run on, and the missing frames are silence.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,10 +22,12 @@ const PERIOD: u64 = 1024;
 /// The lowest rate that a sink can ask for.
 const RATE_MIN: u32 = 8_000;
 
-/// A consumer of a virtual device's output. It gets each frame once and in order, as soon as the device has consumed it, which is
-/// about a period after the frame's instant. It must not block the device.
+/// A consumer of a virtual device's output. It gets each frame once and in order, as soon as the
+/// device has consumed it, which is about a period after the frame's instant. It must not block the
+/// device.
 pub trait Sink: Send {
-    /// Receives interleaved stereo at [`Sink::rate`]. The first frame begins to sound at `at_mono_ns` on CLOCK_MONOTONIC.
+    /// Receives interleaved stereo at [`Sink::rate`]. The first frame begins to sound at
+    /// `at_mono_ns` on CLOCK_MONOTONIC.
     fn take(&mut self, first_frame: u64, at_mono_ns: i64, sound: &[f32]);
     /// Reports frames that passed without audio while the device was stalled.
     fn silence(&mut self, first_frame: u64, frames: u64);

@@ -1,8 +1,9 @@
 //! The recording of a virtual device: every frame of its clock as 16-bit WAV, and an index of when
 //! frames sounded.
 //!
-//! A separate thread writes, so that a slow disk does not make the device late. The header is updated after each write, so a
-//! killed player leaves a readable file. The index never refers to frames that are not in the file yet.
+//! A separate thread writes, so that a slow disk does not make the device late. The header is
+//! updated after each write, so a killed player leaves a readable file. The index never refers to
+//! frames that are not in the file yet.
 
 use std::fs::File;
 use std::io::{self, Seek, SeekFrom, Write};
@@ -64,7 +65,8 @@ impl Sink for Recorder {
     fn take(&mut self, first_frame: u64, _at_mono_ns: i64, sound: &[f32]) {
         let frames = (sound.len() / CHANNELS) as u64;
         if (self.frames.slots() as u64) < frames {
-            // The disk has stalled for many seconds. Record silence, so that the recording keeps its timing.
+            // The disk has stalled for many seconds. Record silence, so that the recording keeps
+            // its timing.
             return self.silence(first_frame, frames);
         }
         for frame in sound.chunks_exact(CHANNELS) {
@@ -155,7 +157,8 @@ impl Files {
         gaps: &mut Consumer<Gap>,
     ) -> io::Result<()> {
         loop {
-            // Count the frames first: any gap that precedes them was queued before them, and so is seen below.
+            // Count the frames first: any gap that precedes them was queued before them, and so is
+            // seen below.
             let waiting = frames.slots();
             let gap = gaps.peek().ok().copied();
             if let Some(gap) = gap.filter(|gap| gap.at == self.frame) {

@@ -20,13 +20,14 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
 /// The system's own limit would hide a stalled reader for minutes.
 const SEND_BUFFER_BYTES: usize = 64 << 10;
 
-/// This machine's addresses with their prefixes, without tunnels. Read each time, because a laptop changes networks.
+/// This machine's addresses with their prefixes, without tunnels. Read each time, because a laptop
+/// changes networks.
 pub(crate) fn subnets() -> Vec<IpNet> {
     jam_lan::addresses().iter().filter(|it| !it.is_p2p).map(|it| it.subnet).collect()
 }
 
-/// A public IPv4 subnet is not trusted, because a rented server shares it with other customers. With IPv6, homes have public
-/// prefixes too.
+/// A public IPv4 subnet is not trusted, because a rented server shares it with other customers.
+/// With IPv6, homes have public prefixes too.
 pub(crate) fn is_allowed(config: &Config, subnets: &[IpNet], peer: IpAddr) -> bool {
     let peer = peer.to_canonical();
     let within = |networks: &[IpNet]| networks.iter().any(|network| network.contains(&peer));

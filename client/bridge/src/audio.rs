@@ -60,8 +60,8 @@ impl Audio {
         self.pcm.close();
     }
 
-    /// Waits until the backlog is full, which it is except in the bridge's first second. A player that starts without one has
-    /// no reserve, and drops out at every delay.
+    /// Waits until the backlog is full, which it is except in the bridge's first second. A player
+    /// that starts without one has no reserve, and drops out at every delay.
     pub async fn wait_for_backlog(&self) {
         let filled = async {
             let mut reader = self.pcm.read()?;

@@ -16,25 +16,32 @@ use crate::error::Error;
 pub struct Config {
     /// What devices show as the source, such as the room's name.
     pub name: String,
-    /// Identifies the room, as its code does. Each room has its own secret, so a stream's URL opens no other. Empty by default.
+    /// Identifies the room, as its code does. Each room has its own secret, so a stream's URL opens
+    /// no other. Empty by default.
     pub room: String,
-    /// Whether the room must not take over the secret from a state file that had one for all rooms, and that others may know.
+    /// Whether the room must not take over the secret from a state file that had one for all rooms,
+    /// and that others may know.
     pub is_private: bool,
-    /// Holds the ports, the secret and the devices' settings. The bridge creates it and its folder, keeps it private, and locks
-    /// it against a second bridge.
+    /// Holds the ports, the secret and the devices' settings. The bridge creates it and its folder,
+    /// keeps it private, and locks it against a second bridge.
     pub state_file: PathBuf,
     /// How long after its timestamp the input is to be heard: 200 ms to 5 s, 500 ms by default.
     pub buffer: Duration,
-    /// The address to listen on; all IPv4 addresses by default. On loopback, nothing is announced or searched for.
+    /// The address to listen on; all IPv4 addresses by default. On loopback, nothing is announced
+    /// or searched for.
     pub bind: IpAddr,
-    /// Whether to listen on all IPv6 addresses too while [`Self::bind`] is `0.0.0.0`; on by default.
+    /// Whether to listen on all IPv6 addresses too while [`Self::bind`] is `0.0.0.0`; on by
+    /// default.
     pub local_ipv6: bool,
-    /// Networks to accept besides loopback, this machine's private IPv4 subnets and its IPv6 prefixes.
+    /// Networks to accept besides loopback, this machine's private IPv4 subnets and its IPv6
+    /// prefixes.
     pub allow_networks: Vec<IpNet>,
-    /// Whether Snapcast clients play without approval, unless they were turned off. Never applies to renderers.
+    /// Whether Snapcast clients play without approval, unless they were turned off. Never applies
+    /// to renderers.
     pub allow_all: bool,
-    /// Names or ids of devices to turn on, once each, when they first appear in this run. A renderer that is playing another
-    /// source, or that somebody stopped in an earlier run, is left alone.
+    /// Names or ids of devices to turn on, once each, when they first appear in this run. A
+    /// renderer that is playing another source, or that somebody stopped in an earlier run, is left
+    /// alone.
     pub to: Vec<String>,
     /// Whether to serve Snapcast clients.
     pub snapcast: bool,
@@ -48,13 +55,16 @@ pub struct Config {
     pub stream_port: Option<u16>,
     /// How the stream's responses state their length.
     pub stream_length: Length,
-    /// Whether to discover and control UPnP renderers. They get the stream even without [`Self::stream`].
+    /// Whether to discover and control UPnP renderers. They get the stream even without
+    /// [`Self::stream`].
     pub upnp: bool,
     /// The format for renderers. By default it is chosen from what each supports.
     pub upnp_format: Option<Format>,
-    /// Description URLs of renderers that multicast does not reach, such as `http://192.168.1.9:1400/description.xml`.
+    /// Description URLs of renderers that multicast does not reach, such as
+    /// `http://192.168.1.9:1400/description.xml`.
     pub renderers: Vec<String>,
-    /// A FIFO to write 48 kHz, 16-bit little-endian stereo to. It is created if missing. Not on Windows.
+    /// A FIFO to write 48 kHz, 16-bit little-endian stereo to. It is created if missing. Not on
+    /// Windows.
     pub pipe: Option<PathBuf>,
     /// The program that encodes MP3; `ffmpeg` by default. If it does not work, MP3 is not offered.
     pub ffmpeg: PathBuf,

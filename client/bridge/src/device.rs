@@ -8,13 +8,16 @@ pub(crate) const NAME_CHARS_MAX: usize = 64;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Status {
-    /// Snapcast clients and renderers that are online or have settings, sorted by name. At most 256.
+    /// Snapcast clients and renderers that are online or have settings, sorted by name. At most
+    /// 256.
     pub devices: Vec<Device>,
-    /// How many receive sound: Snapcast clients, renderers, other players of the stream, and the pipe's reader.
+    /// How many receive sound: Snapcast clients, renderers, other players of the stream, and the
+    /// pipe's reader.
     pub attached: usize,
 }
 
-/// A speaker that can be controlled. Its texts come from the network: they have no control characters, but may hold markup.
+/// A speaker that can be controlled. Its texts come from the network: they have no control
+/// characters, but may hold markup.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Device {
@@ -106,8 +109,8 @@ pub enum Change {
     On(bool),
     /// 0 to 100.
     Volume(u8),
-    /// The milliseconds that a Snapcast client's amplifier or speaker adds. The client plays that much earlier, or later if
-    /// negative. From -1000 to the buffer less 200 ms.
+    /// The milliseconds that a Snapcast client's amplifier or speaker adds. The client plays that
+    /// much earlier, or later if negative. From -1000 to the buffer less 200 ms.
     Delay(i32),
     /// Deletes its approval and settings. It stays in the list while it is online.
     Forget,

@@ -1,4 +1,5 @@
-//! What must hold for any input to each parser. The property tests and the fuzz targets share these checks.
+//! What must hold for any input to each parser. The property tests and the fuzz targets share these
+//! checks.
 
 use crate::device::{Kind, NAME_CHARS_MAX};
 use crate::registry::Live;

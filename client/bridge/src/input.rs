@@ -6,7 +6,8 @@ use bytes::Bytes;
 
 use crate::audio::{Audio, BLOCK_BYTES, CHANNELS, Packet, RATE};
 
-/// 30 s, after which players release their sound cards too. A pause and an empty queue both arrive as exact silence.
+/// 30 s, after which players release their sound cards too. A pause and an empty queue both arrive
+/// as exact silence.
 pub(crate) const IDLE_AFTER_BLOCKS: usize = 1500;
 static SILENCE: [u8; BLOCK_BYTES] = [0; BLOCK_BYTES];
 
@@ -39,14 +40,16 @@ impl Input {
         }
     }
 
-    /// Private sound reaches only the devices that were turned on. The stream's URLs and the pipe carry silence meanwhile.
+    /// Private sound reaches only the devices that were turned on. The stream's URLs and the pipe
+    /// carry silence meanwhile.
     #[doc(hidden)]
     pub fn set_private(&mut self, is_private: bool) {
         self.is_private = is_private;
     }
 
-    /// Takes interleaved 48 kHz stereo, whose first frame is to be heard [`crate::Config::buffer`] after `at_mono_ns` of
-    /// [`jam_world::Clock::mono_ns`]. Never waits for a device. A gap needs no call: the next timestamp shows it.
+    /// Takes interleaved 48 kHz stereo, whose first frame is to be heard [`crate::Config::buffer`]
+    /// after `at_mono_ns` of [`jam_world::Clock::mono_ns`]. Never waits for a device. A gap needs
+    /// no call: the next timestamp shows it.
     pub fn push(&mut self, at_mono_ns: i64, sound: &[f32]) {
         for (index, frame) in sound.chunks_exact(CHANNELS).enumerate() {
             if self.block.is_empty() {

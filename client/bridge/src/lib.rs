@@ -1,8 +1,10 @@
-//! Passes a room's sound on to network speakers: Snapcast clients, an HTTP stream, UPnP renderers and a pipe.
+//! Passes a room's sound on to network speakers: Snapcast clients, an HTTP stream, UPnP renderers
+//! and a pipe.
 //!
-//! This crate knows nothing of nodes. Its caller runs a player [`Config::buffer`] ahead of the room, and gives the player's
-//! output to the [`Input`]. The sound is encoded once for each codec in use. Every device reads it at its own pace, and one
-//! that falls behind is disconnected, so no device waits for another.
+//! This crate knows nothing of nodes. Its caller runs a player [`Config::buffer`] ahead of the
+//! room, and gives the player's output to the [`Input`]. The sound is encoded once for each codec
+//! in use. Every device reads it at its own pace, and one that falls behind is disconnected, so no
+//! device waits for another.
 //!
 //! The bridge runs on threads of its own, and needs no runtime of the caller's.
 
@@ -43,7 +45,8 @@ pub struct Bridge {
 }
 
 impl Bridge {
-    /// Reads the state file, binds the ports, and starts the protocols that `config` names. Blocks briefly.
+    /// Reads the state file, binds the ports, and starts the protocols that `config` names. Blocks
+    /// briefly.
     ///
     /// # Errors
     /// If a setting is invalid, a port is taken, or the state file or the pipe is unusable.
@@ -68,11 +71,13 @@ impl Bridge {
         self.context.registry.status()
     }
 
-    /// Changes the device with this id or name, in any letter case, and returns it. The change is on disk on return, so this
-    /// blocks briefly. The device follows soon after, or when it is next online.
+    /// Changes the device with this id or name, in any letter case, and returns it. The change is
+    /// on disk on return, so this blocks briefly. The device follows soon after, or when it is next
+    /// online.
     ///
     /// # Errors
-    /// If no device or several match, the change does not suit the device, or it can't be saved. Nothing changes then.
+    /// If no device or several match, the change does not suit the device, or it can't be saved.
+    /// Nothing changes then.
     pub fn change(&self, device: &str, change: Change) -> Result<Device, Error> {
         self.context.registry.change(device, change)
     }
@@ -87,12 +92,14 @@ impl Bridge {
         self.context.title.send_replace(device::printable(title, stream::TITLE_CHARS_MAX));
     }
 
-    /// The stream's URL in each available format; none without [`Config::stream`]. They hold the secret: never log them.
+    /// The stream's URL in each available format; none without [`Config::stream`]. They hold the
+    /// secret: never log them.
     pub fn stream_urls(&self) -> Vec<(Format, String)> {
         stream::urls(&self.context)
     }
 
-    /// Replaces the secret of this room's stream and disconnects its players. Renderers that are playing get the new URL.
+    /// Replaces the secret of this room's stream and disconnects its players. Renderers that are
+    /// playing get the new URL.
     ///
     /// # Errors
     /// If the new secret can't be saved. The old one stays valid then.
@@ -106,7 +113,8 @@ impl Bridge {
         Some(SocketAddr::new(access::own_address(&self.context.config), port))
     }
 
-    /// Closes every connection and port, and waits for that. Devices that are on play again after the next start.
+    /// Closes every connection and port, and waits for that. Devices that are on play again after
+    /// the next start.
     pub async fn shutdown(&self) {
         self.threads.stop().await;
     }

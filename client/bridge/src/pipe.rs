@@ -52,7 +52,8 @@ impl Protocol for Pipe {
     }
 }
 
-/// While a FIFO has no writer, snapserver reads an end of file and closes it too quickly to be noticed.
+/// While a FIFO has no writer, snapserver reads an end of file and closes it too quickly to be
+/// noticed.
 fn open_without_reader(path: &Path) -> io::Result<Sender> {
     let _reader = OpenOptions::new().open_receiver(path)?;
     OpenOptions::new().open_sender(path)
@@ -88,7 +89,8 @@ async fn write(mut pipe: Sender, context: &Context) -> io::Result<()> {
                 break;
             };
             if written.is_err() {
-                // Before the reader counts as gone, or the next one could get the rest of its frame.
+                // Before the reader counts as gone, or the next one could get the rest of its
+                // frame.
                 drop(pipe);
                 return written;
             }

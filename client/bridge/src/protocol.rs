@@ -1,4 +1,5 @@
-//! What every protocol implements and is given. Each has a thread, so that no other's work delays Snapcast's timestamps.
+//! What every protocol implements and is given. Each has a thread, so that no other's work delays
+//! Snapcast's timestamps.
 
 use std::sync::{Arc, OnceLock, mpsc};
 use std::thread::JoinHandle;
@@ -71,8 +72,9 @@ impl Context {
 
 /// The time that devices are told.
 ///
-/// Snapcast clients keep their estimate of it when they reconnect, and are silent for about a minute if it has jumped. So it
-/// continues exactly after a restart, and as well as the time of day allows after a reboot.
+/// Snapcast clients keep their estimate of it when they reconnect, and are silent for about a
+/// minute if it has jumped. So it continues exactly after a restart, and as well as the time of day
+/// allows after a reboot.
 pub(crate) struct Clock {
     machine: Arc<dyn jam_world::Clock>,
     /// From the monotonic clock.

@@ -1,4 +1,5 @@
-//! Where the owner's changes and the protocols' reports meet. Protocols watch the [`Table`] and make their devices follow it.
+//! Where the owner's changes and the protocols' reports meet. Protocols watch the [`Table`] and
+//! make their devices follow it.
 
 mod table;
 

@@ -1,4 +1,5 @@
-//! A server for Snapcast clients, which play timestamped chunks by their estimate of the server's clock.
+//! A server for Snapcast clients, which play timestamped chunks by their estimate of the server's
+//! clock.
 
 pub(crate) mod message;
 mod session;

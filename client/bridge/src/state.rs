@@ -21,7 +21,8 @@ pub(crate) struct Saved {
     /// Tells this bridge from others, in mDNS and in the URL that a renderer plays. Not secret.
     pub instance: u32,
     pub secret: String,
-    /// The room that `secret` opens. Empty in the file of a release that had one secret for all rooms.
+    /// The room that `secret` opens. Empty in the file of a release that had one secret for all
+    /// rooms.
     #[serde(default)]
     pub room: String,
     /// The secrets of the rooms that the bridge played earlier.
@@ -66,7 +67,8 @@ impl Saved {
         valid.then_some(saved).ok_or_else(|| io::Error::other("a value is out of range"))
     }
 
-    /// Makes a room's secret the valid one. A secret that belongs to no room goes to the first one that is not private.
+    /// Makes a room's secret the valid one. A secret that belongs to no room goes to the first one
+    /// that is not private.
     pub fn enter(&mut self, room: &str, is_private: bool) {
         let left = std::mem::replace(&mut self.room, room.to_owned());
         self.other_rooms.insert(left, std::mem::take(&mut self.secret));
@@ -78,7 +80,8 @@ impl Saved {
         }
     }
 
-    /// The secret in one renderer's URL. Renderers tell their URL to anybody, so it must not reveal the main secret.
+    /// The secret in one renderer's URL. Renderers tell their URL to anybody, so it must not reveal
+    /// the main secret.
     pub fn secret_of(&self, id: &str) -> String {
         let key = blake3::derive_key("jam-bridge renderer URL", self.secret.as_bytes());
         format!("{:.32}", blake3::keyed_hash(&key, id.as_bytes()).to_hex())

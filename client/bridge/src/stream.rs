@@ -1,7 +1,7 @@
 //! The room as a radio station, at `/SECRET/room.EXTENSION`.
 //!
-//! Responses are written directly, because they need what HTTP servers hide: a body with neither a length nor chunks, and
-//! knowing which side ended it.
+//! Responses are written directly, because they need what HTTP servers hide: a body with neither a
+//! length nor chunks, and knowing which side ended it.
 
 pub(crate) mod body;
 pub(crate) mod request;
@@ -91,7 +91,8 @@ async fn serve(mut socket: TcpStream, context: Arc<Context>) -> io::Result<()> {
         return refuse(socket, "501 MP3 needs ffmpeg on the bridge's machine").await;
     }
     let length = request.length(config.stream_length);
-    // A player that believes the length looks for tags at the end. Any other range is a reconnect, and is ignored.
+    // A player that believes the length looks for tags at the end. Any other range is a reconnect,
+    // and is ignored.
     if request.seeks && length == Length::Large {
         return refuse(socket, "416 Range Not Satisfiable").await;
     }

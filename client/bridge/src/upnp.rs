@@ -1,4 +1,5 @@
-//! Finds UPnP/DLNA renderers, and tells them to play the HTTP stream. Each renderer has a task of its own.
+//! Finds UPnP/DLNA renderers, and tells them to play the HTTP stream. Each renderer has a task of
+//! its own.
 
 mod control;
 pub(crate) mod description;

@@ -1,7 +1,8 @@
 //! `jam calibrate`: by how much later than it says an output sounds.
 //!
-//! Sound cards tell when a frame sounds, but not what headphones or receivers behind them add. Clicks at every whole second of
-//! shared time show it: to a microphone, or to an ear beside another machine that clicks too.
+//! Sound cards tell when a frame sounds, but not what headphones or receivers behind them add.
+//! Clicks at every whole second of shared time show it: to a microphone, or to an ear beside
+//! another machine that clicks too.
 
 mod clicks;
 mod ear;
@@ -124,7 +125,8 @@ fn wanted(output: Option<&str>) -> Result<Option<String>, Failure> {
     }
 }
 
-/// Why a device can't be calibrated. What a player says of it names the virtual device as a way out, which is none here.
+/// Why a device can't be calibrated. What a player says of it names the virtual device as a way
+/// out, which is none here.
 fn refusal(error: AudioError) -> Failure {
     let message = match error {
         AudioError::NoDevice => {

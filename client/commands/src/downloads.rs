@@ -104,7 +104,8 @@ pub async fn check_in(typed: &Options) {
     }
 }
 
-/// Finding a node renews the lease and reports the plays, or removes the downloads after a logout. Prints nothing.
+/// Finding a node renews the lease and reports the plays, or removes the downloads after a logout.
+/// Prints nothing.
 async fn try_contact(options: &Options) {
     let options = Options { quiet: true, ..options.clone() };
     if let Err(failure) = Box::pin(options.find()).await {

@@ -1,4 +1,5 @@
-//! `jam live`: sends a pipe, a FIFO or a capture device into a room, or has the cluster fetch a station.
+//! `jam live`: sends a pipe, a FIFO or a capture device into a room, or has the cluster fetch a
+//! station.
 
 pub mod args;
 mod follow;
@@ -175,7 +176,8 @@ impl LiveCommand<'_> {
         self.args.delay_ms.unwrap_or_else(|| kind.default_delay_ms(&view.reply.listeners))
     }
 
-    /// Each run has a new request id: the stream of an earlier run whose outcome was unknown has lost its sender.
+    /// Each run has a new request id: the stream of an earlier run whose outcome was unknown has
+    /// lost its sender.
     async fn start(
         &mut self,
         kind: Kind,

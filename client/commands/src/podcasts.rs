@@ -1,4 +1,5 @@
-//! `jam podcast`. Subscriptions and their URLs stay on this machine; the cluster gets audio, titles, notes and chapters.
+//! `jam podcast`. Subscriptions and their URLs stay on this machine; the cluster gets audio,
+//! titles, notes and chapters.
 
 pub mod args;
 mod backup;

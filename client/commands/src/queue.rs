@@ -25,7 +25,8 @@ use tokio::time::timeout;
 
 use crate::common::view::View;
 
-/// The queue of the default room, each song with its number, if the cluster tells it in time. For a shell's completions.
+/// The queue of the default room, each song with its number, if the cluster tells it in time. For a
+/// shell's completions.
 pub fn queue_within(options: &Options, limit: Duration) -> Option<Vec<(EntryId, String)>> {
     let runtime = Builder::new_current_thread().enable_all().build().ok()?;
     let looking = async {

@@ -1,6 +1,8 @@
-//! `jam bridge`: a listener whose player runs ahead of the room, and feeds [`jam_bridge`] instead of a sound card.
+//! `jam bridge`: a listener whose player runs ahead of the room, and feeds [`jam_bridge`] instead
+//! of a sound card.
 //!
-//! In its own room it takes no part in hand-offs and records no plays. With an account it is also a house speaker.
+//! In its own room it takes no part in hand-offs and records no plays. With an account it is also a
+//! house speaker.
 
 pub mod args;
 mod devices;
@@ -88,7 +90,8 @@ impl Run for BridgeArgs {
     }
 }
 
-/// Succeeds once a majority answers. Returns the options with their login, which a link may have made.
+/// Succeeds once a majority answers. Returns the options with their login, which a link may have
+/// made.
 async fn find_room(typed: &Options, mut room: RoomArg) -> Result<(Options, Target), Failure> {
     let options = people::follow_link(typed, &mut room).await?;
     let mut target = Target::find(&options, room.word()).await?;
@@ -97,7 +100,8 @@ async fn find_room(typed: &Options, mut room: RoomArg) -> Result<(Options, Targe
     Ok((options, target))
 }
 
-/// Bridges the room until `stop`, or until the user may no longer hear it. Dropping the future closes all streams too.
+/// Bridges the room until `stop`, or until the user may no longer hear it. Dropping the future
+/// closes all streams too.
 pub(crate) async fn serve(
     options: &Options,
     mut target: Target,
@@ -269,7 +273,8 @@ fn title(listener: &Listener, look: &ListenerSnapshot) -> Option<String> {
     })
 }
 
-/// What to do if live sound with this delay comes too late for a bridge that is `ahead_ns` ahead of the room.
+/// What to do if live sound with this delay comes too late for a bridge that is `ahead_ns` ahead of
+/// the room.
 fn delay_advice(delay_ms: u32, ahead_ns: i64) -> Option<String> {
     let needed_ms = ahead_ns / 1_000_000 + i64::from(DELAY_MS_MIN);
     (i64::from(delay_ms) < needed_ms).then(|| {

@@ -162,7 +162,8 @@ async fn songs(
 
 async fn snapshot(cluster: &mut ClusterConnection, output: Output) -> Result<(), Failure> {
     let node = survey::Survey::of_status(cluster.status()).place_of(cluster.status().answered_by);
-    // Under writes, each retry would start another snapshot, and a large one would never be reported.
+    // Under writes, each retry would start another snapshot, and a large one would never be
+    // reported.
     cluster.allow_slow_answers();
     let reply = cluster
         .ask("the snapshot", async |door, _| {

@@ -1,7 +1,7 @@
 //! `jam host`: from a music folder to a party.
 //!
-//! It runs `jamd` as a child process and sets it up through the public API. Every step first checks whether it is done already, so
-//! the same command resumes after a crash at any point.
+//! It runs `jamd` as a child process and sets it up through the public API. Every step first checks
+//! whether it is done already, so the same command resumes after a crash at any point.
 
 mod account;
 pub mod args;

@@ -1,8 +1,9 @@
 //! How a command can end badly, and what its exit code says about it.
 //!
-//! The line that matters runs between *refused* (never applied, exit 1) and *unknown* (may have been
-//! applied or may still be, exit 3): a script may do the first again in its own way, the second only by
-//! running the same command again, and one whose session was closed (`unknown_session_expired`) only after a look.
+//! The line that matters runs between *refused* (never applied, exit 1) and *unknown* (may have
+//! been applied or may still be, exit 3): a script may do the first again in its own way, the
+//! second only by running the same command again, and one whose session was closed
+//! (`unknown_session_expired`) only after a look.
 
 pub mod call_error;
 
@@ -45,8 +46,8 @@ pub enum Failure {
         /// What the last try said.
         last: String,
     },
-    /// An earlier attempt may have been applied, and the cluster no longer knows. Running the same command again is a
-    /// new command, unlike after [`Self::Unknown`]: exit 3.
+    /// An earlier attempt may have been applied, and the cluster no longer knows. Running the same
+    /// command again is a new command, unlike after [`Self::Unknown`]: exit 3.
     #[error(
         "{what} has no known outcome: an earlier attempt may have been applied, and the cluster no longer knows (its session was closed); look at `jam queue` to see whether it was, before you run the command again"
     )]
@@ -62,7 +63,8 @@ pub enum Failure {
         /// What the operating system said.
         source: std::io::Error,
     },
-    /// The result could not be written. Exit 4 if something was changed, for that is done; 1 if not.
+    /// The result could not be written. Exit 4 if something was changed, for that is done; 1 if
+    /// not.
     #[error(
         "{}standard output can't be written: {why}",
         if *.is_done { "it is done, but " } else { "" }

@@ -1,5 +1,5 @@
-//! Files by which running players know of each other. Each is locked until its process ends, however that happens, and its name
-//! is all that it says.
+//! Files by which running players know of each other. Each is locked until its process ends,
+//! however that happens, and its name is all that it says.
 
 use std::fs::{self, File};
 use std::io;

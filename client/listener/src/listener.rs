@@ -1,11 +1,12 @@
 //! A listener: all of `jam join` except the terminal interface.
 //!
-//! It starts five parts and passes state between them. The follower keeps the room up to date, the clock estimates shared time,
-//! the cache fetches songs, another part fetches live sound, and the player plays from these four. The parts depend only on the
-//! values that the others publish, so if one of them stalls, the others continue with what they have.
+//! It starts five parts and passes state between them. The follower keeps the room up to date, the
+//! clock estimates shared time, the cache fetches songs, another part fetches live sound, and the
+//! player plays from these four. The parts depend only on the values that the others publish, so if
+//! one of them stalls, the others continue with what they have.
 //!
-//! It accesses the machine only through its dialer's [`World`](jam_world::World), and waits for no thread until it is stopped. So
-//! it also runs in a single thread and in simulated time.
+//! It accesses the machine only through its dialer's [`World`](jam_world::World), and waits for no
+//! thread until it is stopped. So it also runs in a single thread and in simulated time.
 //!
 //! ```no_run
 //! # async fn listen(config: jam_listener::listener::ListenerConfig) -> Result<(), jam_listener::error::Failure> {
@@ -77,8 +78,9 @@ const CALM_POLL_INTERVAL: Duration = Duration::from_millis(500);
 pub struct ListenerConfig {
     /// Connects to nodes, and gives access to the machine.
     pub dialer: Dialer,
-    /// The cluster's id, from [`ClusterConnection::id`](crate::net::connection::ClusterConnection::id). Nodes of other clusters
-    /// are ignored.
+    /// The cluster's id, from
+    /// [`ClusterConnection::id`](crate::net::connection::ClusterConnection::id). Nodes of other
+    /// clusters are ignored.
     pub cluster: Vec<u8>,
     /// The addresses of known nodes. The other nodes are discovered through them.
     pub addresses: Vec<Address>,
@@ -94,7 +96,8 @@ pub struct ListenerConfig {
     pub player: PlayerConfig,
 }
 
-/// Listens until it is stopped. Dropping it ends everything as well, without waiting for the last exchanges.
+/// Listens until it is stopped. Dropping it ends everything as well, without waiting for the last
+/// exchanges.
 pub struct Listener {
     room_code: RoomCode,
     user: String,
@@ -161,7 +164,8 @@ impl Listener {
         Self::start_with_output(config, nodes, false)
     }
 
-    /// As [`Self::start_with_directory`]. If it `waits`, an output that is not there yet is no error.
+    /// As [`Self::start_with_directory`]. If it `waits`, an output that is not there yet is no
+    /// error.
     #[doc(hidden)]
     pub fn start_with_output(
         config: ListenerConfig,
@@ -235,8 +239,8 @@ impl Listener {
         })
     }
 
-    /// Listens until the nodes refuse the room, which happens at the start or when the login ends. Calls `hear` with a snapshot a
-    /// few times a second, and whenever there is news.
+    /// Listens until the nodes refuse the room, which happens at the start or when the login ends.
+    /// Calls `hear` with a snapshot a few times a second, and whenever there is news.
     pub async fn run(&mut self, mut hear: impl FnMut(ListenerSnapshot, Option<News>)) -> Failure {
         loop {
             match self.next(self.look_every()).await {
@@ -246,8 +250,9 @@ impl Listener {
         }
     }
 
-    /// Waits for the next news, and returns `None` if there is none `within` that time. A caller with its own loop alternates
-    /// between this and [`Listener::look`]. The room is followed only while this call is awaited. It is cancel safe.
+    /// Waits for the next news, and returns `None` if there is none `within` that time. A caller
+    /// with its own loop alternates between this and [`Listener::look`]. The room is followed only
+    /// while this call is awaited. It is cancel safe.
     ///
     /// # Errors
     /// If the nodes refuse the room.
@@ -259,7 +264,8 @@ impl Listener {
         }
     }
 
-    /// Returns queued news without waiting. Once there is none, every event in [`Listener::room`] has been delivered.
+    /// Returns queued news without waiting. Once there is none, every event in [`Listener::room`]
+    /// has been delivered.
     pub fn waiting_news(&mut self) -> Option<News> {
         let news = self.news.try_recv().ok()?;
         Some(self.notify_player(news))
@@ -270,8 +276,8 @@ impl Listener {
         if self.sounding.load(Ordering::Relaxed) { CALM_POLL_INTERVAL } else { POLL_INTERVAL }
     }
 
-    /// Takes a snapshot, and passes state between the parts: whether audio is playing, which songs to fetch, and the listener's
-    /// report.
+    /// Takes a snapshot, and passes state between the parts: whether audio is playing, which songs
+    /// to fetch, and the listener's report.
     pub fn look(&self) -> ListenerSnapshot {
         let status = self.player.status();
         let room = self.room.load_full();
@@ -282,7 +288,8 @@ impl Listener {
         let now = clock.as_ref().map(|view| view.map.at(raw_ns));
         self.sounding.store(status.state == PlayerState::Playing, Ordering::Relaxed);
         if let Some(room) = &room {
-            // Without a clock the room's own last instant is the best guess at what will be needed first.
+            // Without a clock the room's own last instant is the best guess at what will be needed
+            // first.
             self.update_wanted(room, now.unwrap_or_else(|| room.last_effective()));
         }
         let stream = live::wanted(room.as_deref(), clock.as_deref());
@@ -304,7 +311,8 @@ impl Listener {
         self.songs.has(&entry.track, frame, frame + u64::from(entry.sample_rate))
     }
 
-    /// Tells the claim on the output, if there is one, whether this listener has the sound. `takes` counts its hand-offs.
+    /// Tells the claim on the output, if there is one, whether this listener has the sound. `takes`
+    /// counts its hand-offs.
     #[doc(hidden)]
     pub fn update_claim(&self, snapshot: &ListenerSnapshot, takes: u32) {
         let Some(claim) = &self.claim else { return };
@@ -389,8 +397,8 @@ impl Listener {
         }
     }
 
-    /// How long a change takes until it can be heard here. This is the recent measurement, or else the sum of the network delay
-    /// and the output delay.
+    /// How long a change takes until it can be heard here. This is the recent measurement, or else
+    /// the sum of the network delay and the output delay.
     fn need_ns(&self, status: &PlayerStatus) -> Option<i64> {
         let expected_ns = || Some(self.way.ns()? + status.response.reach_ns?);
         status.response.need_ns.or_else(expected_ns)

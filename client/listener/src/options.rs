@@ -56,7 +56,8 @@ pub struct Options {
     /// Your name, as others see it while you are not logged in [default: your name on this machine]
     #[arg(long, global = true, value_name = "NAME")]
     pub user: Option<String>,
-    /// The client token, if the cluster has one; other users of this machine can see it in the list of processes
+    /// The client token, if the cluster has one; other users of this machine can see it in the list
+    /// of processes
     #[arg(long, global = true, hide_env_values = true)]
     pub token: Option<String>,
     /// A file that holds the client token, instead of --token
@@ -98,7 +99,8 @@ pub struct Options {
     /// Send traces of commands to this OpenTelemetry collector, by OTLP over HTTP
     #[arg(long, global = true, value_name = "URL")]
     pub otlp_endpoint: Option<String>,
-    /// The folder for logins, sessions and known rooms [default: $XDG_STATE_HOME/jam or ~/.local/state/jam]
+    /// The folder for logins, sessions and known rooms [default: $XDG_STATE_HOME/jam or
+    /// ~/.local/state/jam]
     #[arg(long, global = true, value_name = "DIR")]
     pub state_dir: Option<PathBuf>,
     /// The folder for cached songs [default: $XDG_CACHE_HOME/jam or ~/.cache/jam]
@@ -189,7 +191,8 @@ impl Options {
             .map_or_else(|| home_folder("XDG_STATE_HOME", ".local/state", "--state-dir"), Ok)
     }
 
-    /// What somebody found out about this machine's outputs. Where there is no folder for that, nothing was kept.
+    /// What somebody found out about this machine's outputs. Where there is no folder for that,
+    /// nothing was kept.
     pub fn trims(&self) -> Result<Trims, Failure> {
         let Ok(folder) = self.state_dir() else { return Ok(Trims::default()) };
         let path = Trims::path(&folder);

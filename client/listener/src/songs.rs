@@ -1,7 +1,9 @@
-//! Songs on their way: from this machine's files to the cluster, and from the cluster, in segments, into a disk cache.
+//! Songs on their way: from this machine's files to the cluster, and from the cluster, in segments,
+//! into a disk cache.
 //!
-//! [`cache::SongCache`] is the only place that fetches; the player reads along what is here (`track_source`) and asks first how
-//! far it reaches. What to fetch next and at which quality is thought out in [`plan`] and [`quality`], which are pure.
+//! [`cache::SongCache`] is the only place that fetches; the player reads along what is here
+//! (`track_source`) and asks first how far it reaches. What to fetch next and at which quality is
+//! thought out in [`plan`] and [`quality`], which are pure.
 
 pub mod cache;
 mod cdn;
@@ -42,8 +44,8 @@ pub fn hash(bytes: impl Read) -> io::Result<(TrackId, u64)> {
     Ok((TrackId(*hasher.finalize().as_bytes()), hasher.count()))
 }
 
-/// What a song is called, by its tags or else its file's name, as a node would have it. None: it is no song that can be read.
-/// Blocks.
+/// What a song is called, by its tags or else its file's name, as a node would have it. None: it is
+/// no song that can be read. Blocks.
 pub fn title(path: &Path) -> Option<String> {
     Some(title_of(&jam_media::tags(path).ok()?, path))
 }

@@ -1,4 +1,5 @@
-//! RSS, Atom and JSON feeds. Only the fields whose names end in `url` hold a feed's URLs, and all text is plain.
+//! RSS, Atom and JSON feeds. Only the fields whose names end in `url` hold a feed's URLs, and all
+//! text is plain.
 
 pub(crate) mod date;
 mod order;
@@ -39,7 +40,8 @@ pub struct Feed {
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Episode {
-    /// From its GUID, or without one from its title and date. Audio URLs change, so they are the last resort.
+    /// From its GUID, or without one from its title and date. Audio URLs change, so they are the
+    /// last resort.
     pub key: String,
     /// Never empty.
     pub title: String,
@@ -64,7 +66,8 @@ pub fn parse(bytes: &[u8], url: &Url, base: &Url) -> Result<Feed, Error> {
     Ok(parse_with_move(bytes, std::slice::from_ref(url), base)?.0)
 }
 
-/// As [`parse`], for a feed that has had all of `urls`. Also returns the new address that it announces.
+/// As [`parse`], for a feed that has had all of `urls`. Also returns the new address that it
+/// announces.
 pub fn parse_with_move(
     bytes: &[u8],
     urls: &[Url],

@@ -1,7 +1,7 @@
 //! HTTP requests with limits on size, time and redirects.
 //!
-//! Each hop is resolved once, checked, and sent to exactly the checked addresses. Proxy variables are ignored, since a proxy
-//! would resolve the name again.
+//! Each hop is resolved once, checked, and sent to exactly the checked addresses. Proxy variables
+//! are ignored, since a proxy would resolve the name again.
 
 mod body;
 
@@ -71,7 +71,8 @@ pub struct Fetched {
 }
 
 impl Request<'_> {
-    /// Writes the body to `out`, and returns the final URL and the version. `None`: the caller's copy is current.
+    /// Writes the body to `out`, and returns the final URL and the version. `None`: the caller's
+    /// copy is current.
     pub async fn send(
         &self,
         out: &mut (dyn Write + Send),

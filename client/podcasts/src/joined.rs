@@ -1,4 +1,5 @@
-//! Episodes that were joined from parts of different formats, as when a host inserts advertisements.
+//! Episodes that were joined from parts of different formats, as when a host inserts
+//! advertisements.
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -11,7 +12,8 @@ use crate::split::{demuxer, file_url};
 
 /// If `episode` is such a file, writes it to `output` in one format and returns true. Blocks.
 ///
-/// The demuxer is fixed and only files are allowed, so an episode can't make ffmpeg open anything else.
+/// The demuxer is fixed and only files are allowed, so an episode can't make ffmpeg open anything
+/// else.
 pub fn unify(episode: &Path, output: &Path, limits: Limits) -> Result<bool, Error> {
     let inspected = jam_media::inspect(jam_media::file(episode)?, limits);
     if !matches!(inspected, Err(Refusal::FormatChanges(_) | Refusal::ChainedOgg)) {

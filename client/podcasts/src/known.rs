@@ -1,7 +1,8 @@
-//! Recognizes the episodes of a show from one refresh to the next, although publishers change GUIDs, titles, dates and files.
+//! Recognizes the episodes of a show from one refresh to the next, although publishers change
+//! GUIDs, titles, dates and files.
 //!
-//! A wrong match would hide an episode, and a missing one only repeats it. So a match needs two properties that agree, and that no
-//! other episode has.
+//! A wrong match would hide an episode, and a missing one only repeats it. So a match needs two
+//! properties that agree, and that no other episode has.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,7 +56,8 @@ impl KnownEpisodes {
         self.0.extend(new.map(|episode| Known::of(episode, episode.key.clone())));
     }
 
-    /// Gives the episodes of a feed that was just read their lasting keys, which are unique among all shows.
+    /// Gives the episodes of a feed that was just read their lasting keys, which are unique among
+    /// all shows.
     pub fn recognize(&mut self, show_key: &str, episodes: &mut [Episode]) {
         let mut fresh: Vec<_> =
             episodes.iter().map(|it| Known::of(it, key(&[show_key, &it.key]))).collect();
@@ -108,7 +110,8 @@ impl Known {
     }
 }
 
-/// For indexes of `fresh`, the index of the same episode in `known`. The strongest evidence goes first.
+/// For indexes of `fresh`, the index of the same episode in `known`. The strongest evidence goes
+/// first.
 fn matches(fresh: &[Known], known: &[Known]) -> BTreeMap<usize, usize> {
     use Property::{Date, File, Guid, Title};
     let agreeing = |properties: &[Property], also: fn(&Known, &Known) -> bool| {
@@ -121,7 +124,8 @@ fn matches(fresh: &[Known], known: &[Known]) -> BTreeMap<usize, usize> {
         new.file == old.file || new.date.abs_diff(old.date) <= SHIFT_SECS_MAX
     });
     shifted.retain(|(new, old)| fresh[*new].guid != known[*old].guid);
-    // One such pair may be today's and yesterday's bulletin. A move to another host changes all episodes.
+    // One such pair may be today's and yesterday's bulletin. A move to another host changes all
+    // episodes.
     let is_moved = |&(new, old): &(usize, usize)| {
         !known[old].host.is_empty() && fresh[new].host != known[old].host
     };

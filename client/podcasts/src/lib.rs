@@ -1,7 +1,8 @@
 //! Podcast feeds and OPML files, fetching them within limits, and splitting long audiobooks.
 //!
-//! Only the client links this crate: a node never fetches a feed or an episode. URLs can hold secrets, so no error here
-//! contains more of one than its host, and no type that holds one implements `Debug`.
+//! Only the client links this crate: a node never fetches a feed or an episode. URLs can hold
+//! secrets, so no error here contains more of one than its host, and no type that holds one
+//! implements `Debug`.
 
 pub mod chapters;
 mod error;
@@ -21,7 +22,8 @@ mod xml;
 pub use error::Error;
 pub use url::Url;
 
-/// A key for a show or an episode: 16 hex digits that do not reveal `parts`. Keys are stored, so this must not change.
+/// A key for a show or an episode: 16 hex digits that do not reveal `parts`. Keys are stored, so
+/// this must not change.
 pub fn key(parts: &[&str]) -> String {
     blake3::hash(parts.join("\0").as_bytes()).to_hex()[..16].to_owned()
 }

@@ -1,4 +1,5 @@
-//! Private feeds often repeat their URL or its token in titles and show notes. Such words are removed before a node gets the text.
+//! Private feeds often repeat their URL or its token in titles and show notes. Such words are
+//! removed before a node gets the text.
 
 use url::Url;
 
@@ -23,7 +24,8 @@ impl Secrets {
         self.0.push(url.port().map_or_else(|| format!("{host}/"), |port| format!("{host}:{port}")));
     }
 
-    /// Also adds its password, and the parts of it that look like tokens, other than the name of the show.
+    /// Also adds its password, and the parts of it that look like tokens, other than the name of
+    /// the show.
     pub fn add(&mut self, url: &Url, show: &str) {
         self.add_links(url);
         let values = url.query().unwrap_or_default().split('&');
@@ -52,8 +54,8 @@ impl Secrets {
     }
 }
 
-/// A private feed may append its token to the title, so the part must read like a name: words with one short number at most, which
-/// start the title or are capitalized in it.
+/// A private feed may append its token to the title, so the part must read like a name: words with
+/// one short number at most, which start the title or are capitalized in it.
 fn is_name_of(show: &str, part: &str) -> bool {
     let mut numbers = part.split(|c: char| !c.is_ascii_digit()).filter(|it| !it.is_empty());
     let is_wordy =

@@ -1,4 +1,5 @@
-//! Splits an audiobook that is longer than a track may be. ffmpeg copies the packets without decoding them.
+//! Splits an audiobook that is longer than a track may be. ffmpeg copies the packets without
+//! decoding them.
 
 use std::ffi::OsString;
 use std::fs::File;

@@ -1,4 +1,5 @@
-//! Which URLs and addresses may be fetched. These functions are pure, and nodes follow the same rules.
+//! Which URLs and addresses may be fetched. These functions are pure, and nodes follow the same
+//! rules.
 
 use std::net::IpAddr;
 
@@ -17,7 +18,8 @@ pub fn parse_allowed(text: &str) -> Result<String, Error> {
     address::parse_allowed(text).map_err(invalid)
 }
 
-/// Refuses a URL unless the user allowed its host, or all `addresses` to which that resolves are public.
+/// Refuses a URL unless the user allowed its host, or all `addresses` to which that resolves are
+/// public.
 pub fn check(url: &Url, addresses: &[IpAddr], allowed: &[String]) -> Result<(), Error> {
     if address::is_allowed(url, allowed) || addresses.iter().copied().all(address::is_public) {
         return Ok(());

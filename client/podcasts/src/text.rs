@@ -1,4 +1,5 @@
-//! Turns the HTML of show notes into plain text. This is for reading, not for safety: the result is only ever shown as text.
+//! Turns the HTML of show notes into plain text. This is for reading, not for safety: the result is
+//! only ever shown as text.
 
 use encoding_rs::WINDOWS_1252;
 use html_escape::NAMED_ENTITIES;

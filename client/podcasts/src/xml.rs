@@ -31,7 +31,8 @@ pub(crate) fn decode(bytes: &[u8]) -> String {
     }
 }
 
-/// Gets each event, its source text, and the lower-case names of the open elements. Those include an element's own at both its ends.
+/// Gets each event, its source text, and the lower-case names of the open elements. Those include
+/// an element's own at both its ends.
 type Visitor<'a> = dyn FnMut(&Event<'_>, &str, &[String]) -> Result<(), Error> + 'a;
 
 /// Visits the root element and all within it. `what` names the document in errors.

@@ -1,4 +1,5 @@
-//! Keys that change the room for everybody. Each sends the same edit as the command of that name, while the music goes on.
+//! Keys that change the room for everybody. Each sends the same edit as the command of that name,
+//! while the music goes on.
 
 use std::collections::VecDeque;
 use std::future::pending;

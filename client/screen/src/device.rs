@@ -1,4 +1,5 @@
-//! This process as one of a person's devices: its place among their speakers, its volume keys, and its plays.
+//! This process as one of a person's devices: its place among their speakers, its volume keys, and
+//! its plays.
 
 use std::future::pending;
 use std::time::Duration;
@@ -62,7 +63,8 @@ pub(crate) struct Device {
     is_restored: bool,
     /// What was last said: whether it sounds, and which others do.
     told: (bool, Vec<String>),
-    /// When the last known takeover happened, or 0. `None` before the first list, whose takeover is no news.
+    /// When the last known takeover happened, or 0. `None` before the first list, whose takeover is
+    /// no news.
     takeover_ms: Option<i64>,
     /// Whether another room had the output at the last step.
     was_displaced: bool,
@@ -118,7 +120,8 @@ impl Device {
         }
     }
 
-    /// Mutes a device that was muted. One that `stays_silent` says so, since nobody has asked for that in this run.
+    /// Mutes a device that was muted. One that `stays_silent` says so, since nobody has asked for
+    /// that in this run.
     pub fn restore(&mut self, listener: &Listener, stays_silent: bool) {
         self.is_restored = true;
         self.told.0 |= stays_silent;

@@ -1,7 +1,7 @@
 //! A listener who was kicked or banned leaves.
 //!
-//! Nodes end the streams of whoever may not enter. In an open room that is not enough: a kicked person may still enter, and a
-//! stream without a login has no name.
+//! Nodes end the streams of whoever may not enter. In an open room that is not enough: a kicked
+//! person may still enter, and a stream without a login has no name.
 
 use jam_listener::error::Failure;
 use jam_listener::net::news::News;
@@ -29,7 +29,8 @@ pub fn check(user: &Author, news: &News, room: Option<&Room>) -> Result<(), Fail
     Err(Failure::refused(ErrorCode::NotMember, why))
 }
 
-/// A node ends a kicked member's stream before the event, with the refusal that a stranger gets. `room` is the last known state.
+/// A node ends a kicked member's stream before the event, with the refusal that a stranger gets.
+/// `room` is the last known state.
 pub fn explain(failure: Failure, room: Option<&Room>) -> Failure {
     let is_outside = failure.to_string().contains(&Denial::NotInvited.to_string());
     let why = match room.filter(|_| is_outside).map(|room| room.settings().access) {

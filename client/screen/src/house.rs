@@ -1,4 +1,5 @@
-//! A house speaker while it is in none of its owner's rooms: it waits, or plays for somebody who has borrowed it.
+//! A house speaker while it is in none of its owner's rooms: it waits, or plays for somebody who
+//! has borrowed it.
 
 use std::time::Duration;
 

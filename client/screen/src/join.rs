@@ -1,6 +1,7 @@
 //! `jam join`: listen, in a terminal.
 //!
-//! A [`Listener`] does it. It has one of two faces: the full screen ([`tui`]), or lines ([`plain`](crate::plain)).
+//! A [`Listener`] does it. It has one of two faces: the full screen ([`tui`]), or lines
+//! ([`plain`](crate::plain)).
 
 use futures_util::future::OptionFuture;
 use jam_audio::{Channel, OutputSpec, PlayerConfig, Trims};
@@ -73,7 +74,8 @@ pub async fn join_as(
     };
     let mut departure = session.listen(room).await?;
     while let Some(Departure { cluster, from, to, volume, channel }) = departure {
-        // After a loan, a house speaker still takes the sound when its owner starts the music and no other one plays.
+        // After a loan, a house speaker still takes the sound when its owner starts the music and
+        // no other one plays.
         let volunteers = session.identity.is_house && session.identity.start != Start::Silent;
         session.identity.start = if volunteers { Start::Remote } else { Start::Silent };
         session.has_moved = true;
@@ -141,7 +143,8 @@ struct Session<'a> {
     identity: Identity,
     leave_at: Option<Instant>,
     has_moved: bool,
-    /// A loan has ended, so it takes neither the output nor the default room from the user's other players.
+    /// A loan has ended, so it takes neither the output nor the default room from the user's other
+    /// players.
     is_returning: bool,
     /// A loan has ended and left it silent. The default room stays, but a later hand-off gives it
     /// the output.
@@ -220,8 +223,8 @@ impl Session<'_> {
         Ok(next.map(|to| Departure { cluster, from, to, volume, channel }))
     }
 
-    /// Keeps a house speaker running after its room is closed, or after it is put out of a room that it was sent to. Returns
-    /// whether it does.
+    /// Keeps a house speaker running after its room is closed, or after it is put out of a room
+    /// that it was sent to. Returns whether it does.
     fn outlive(&self, device: &Device, failure: &Failure) -> bool {
         let is_host = self.identity.is_host;
         match failure.code() {
@@ -329,7 +332,8 @@ impl Session<'_> {
             self.is_returning,
         )?;
         let is_json = self.output.is_json();
-        // People start the other players in order to hear them. `jam host` is also started by a reboot.
+        // People start the other players in order to hear them. `jam host` is also started by a
+        // reboot.
         let was_silent = *is_host && remembered.is_silent && *start == Start::Sounding;
         let start = if was_silent { Start::Remote } else { *start };
         let account = options.login.as_ref().filter(|login| !login.saved().reach.as_guest);

@@ -56,7 +56,8 @@ pub(crate) const HELP: [&str; 2] = [
     "  for you: + - volume · m mute · i details · o here · Ctrl-Z suspend · q quit",
 ];
 
-/// Reads keys on a thread of its own if `live`; otherwise there are none, ever. `quit` is what a terminal that goes away means.
+/// Reads keys on a thread of its own if `live`; otherwise there are none, ever. `quit` is what a
+/// terminal that goes away means.
 pub fn read<K: Send + 'static>(
     live: bool,
     meaning: fn(&Event) -> Option<K>,
@@ -66,7 +67,8 @@ pub fn read<K: Send + 'static>(
     if live {
         let reading = std::thread::Builder::new().name("jam-keys".into()).spawn(move || {
             while !sender.is_closed() {
-                // Keys are for another program then, and a terminal stops whoever reads them all the same.
+                // Keys are for another program then, and a terminal stops whoever reads them all
+                // the same.
                 if !is_in_foreground() {
                     std::thread::sleep(LOOK);
                     continue;

@@ -1,7 +1,9 @@
-//! The live block: what sounds, how far it is, what comes next, who is here, and how well it is in time.
+//! The live block: what sounds, how far it is, what comes next, who is here, and how well it is in
+//! time.
 //!
-//! It fits its terminal. Where the width is short, what matters least gives way first: the precision of others' clocks, then their names,
-//! then the progress bar. Where there is more, the bar grows, and more songs and people are named.
+//! It fits its terminal. Where the width is short, what matters least gives way first: the
+//! precision of others' clocks, then their names, then the progress bar. Where there is more, the
+//! bar grows, and more songs and people are named.
 
 use jam_audio::{PlayerState, PlayerStatus};
 use jam_listener::listener::follow::Followed;
@@ -245,7 +247,8 @@ fn with_origin(order: Option<&OrderWindow>, room: &Room, entry: &Entry) -> Strin
     text::entry_song(entry) + &origin.unwrap_or_default()
 }
 
-/// A song, `whole` if that fits, in front of what stands at the right: the song is cut where it has to be.
+/// A song, `whole` if that fits, in front of what stands at the right: the song is cut where it has
+/// to be.
 fn beside(mark: &str, entry: &Entry, whole: &str, right: &str, width: usize) -> String {
     let song = text::entry_song(entry);
     let left = width.saturating_sub(mark.width() + right.width() + 3).max(SONG_MIN);

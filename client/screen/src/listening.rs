@@ -49,7 +49,8 @@ pub(crate) struct Listening {
     /// `None`: programs get every event, at once.
     order_notices: Option<OrderNotices>,
     removals: Removals,
-    /// The last room whose events were all heard. The listener's may be ahead, and lack the songs that are removed.
+    /// The last room whose events were all heard. The listener's may be ahead, and lack the songs
+    /// that are removed.
     heard_room: Option<Arc<Room>>,
 }
 
@@ -178,8 +179,8 @@ impl Listening {
         expelled::check(&self.user, news, self.listener.room().as_deref())
     }
 
-    /// How it goes, and the lines for what has changed without news. To be called a few times a second. `tells_all`: short
-    /// outages are news too.
+    /// How it goes, and the lines for what has changed without news. To be called a few times a
+    /// second. `tells_all`: short outages are news too.
     pub fn look(&mut self, tells_all: bool) -> (ListenerSnapshot, Vec<String>) {
         self.notices.tell_all(tells_all);
         self.notices.requests_closed =

@@ -1,4 +1,5 @@
-//! What a device remembers from one run to the next: its volume, its channel, and whether it was silent.
+//! What a device remembers from one run to the next: its volume, its channel, and whether it was
+//! silent.
 
 use std::io;
 use std::path::{Path, PathBuf};

@@ -81,7 +81,8 @@ impl Notices {
         }
     }
 
-    /// Does not tell people of the pause that the room begins in, and of its end. `jam host` ends it, and says so itself.
+    /// Does not tell people of the pause that the room begins in, and of its end. `jam host` ends
+    /// it, and says so itself.
     pub fn omit_start(&mut self) {
         self.omits_pause = !self.json;
         self.omits_play = !self.json;

@@ -1,4 +1,5 @@
-//! A player without a node. Its room exists only in this process, and its shared time is this machine's raw clock.
+//! A player without a node. Its room exists only in this process, and its shared time is this
+//! machine's raw clock.
 
 pub(crate) mod lines;
 mod plays;
@@ -33,7 +34,8 @@ use crate::volume::Volume;
 use plays::PlayCounter;
 
 const TIME: SharedMap = SharedMap { raw_ns: 0, shared: SharedTime(0), drift: 0.0 };
-/// A command takes effect so much later, so that the output's buffer does not cut off the start of a song.
+/// A command takes effect so much later, so that the output's buffer does not cut off the start of
+/// a song.
 const LEAD: Flicks = Flicks::from_millis(150);
 
 pub(crate) struct OfflinePlayer {
@@ -105,7 +107,8 @@ impl OfflinePlayer {
         &self.room
     }
 
-    /// When a command that is applied now takes effect. A released output needs longer than [`LEAD`].
+    /// When a command that is applied now takes effect. A released output needs longer than
+    /// [`LEAD`].
     pub fn settled(&self) -> SharedTime {
         let reach = Flicks::from_nanos(self.player.status().response.reach_ns.unwrap_or(0));
         (self.now() + LEAD.max(reach)).max(self.room.last_effective())

@@ -1,6 +1,7 @@
 //! The room's play order, as far as it is on screen: requests, then the list, then picks.
 //!
-//! A listener follows only the queued entries. The rest is read from a node whenever the room or the current song changes.
+//! A listener follows only the queued entries. The rest is read from a node whenever the room or
+//! the current song changes.
 
 mod notices;
 mod reader;
@@ -87,7 +88,8 @@ impl OrderWindow {
         row.section == LIST || row.section == REQUEST && self.head.can_restore_requests
     }
 
-    /// The list that an entry comes from. On repeat a song has several entries, and its row names only the first.
+    /// The list that an entry comes from. On repeat a song has several entries, and its row names
+    /// only the first.
     fn list_of(&self, entry: &Entry) -> Option<&PlayingList> {
         let requests = 0..self.first_waiting() + self.head.requests as usize;
         self.list().filter(|list| match self.row_of(entry.id) {

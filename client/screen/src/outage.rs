@@ -1,4 +1,5 @@
-//! Outages of single nodes. Most are over within a second, and nobody hears them: people are told only of those that last.
+//! Outages of single nodes. Most are over within a second, and nobody hears them: people are told
+//! only of those that last.
 
 /// How long it takes until an outage is news: ns.
 pub(crate) const NEWS_AFTER_NS: i64 = 1_000_000_000;

@@ -1,4 +1,5 @@
-//! Who else is here. The node pushes a count and a page of names; an older one is polled. Playback does not depend on it.
+//! Who else is here. The node pushes a count and a page of names; an older one is polled. Playback
+//! does not depend on it.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,8 +1,8 @@
-//! Where `jam join` prints. A terminal shows the full screen, or lines that scroll by and a live block below them. Anything
-//! else gets lines alone.
+//! Where `jam join` prints. A terminal shows the full screen, or lines that scroll by and a live
+//! block below them. Anything else gets lines alone.
 //!
-//! A thread of its own writes, and what it can't keep up with is dropped and counted: a terminal that is stopped (Ctrl-S), a
-//! pipe that nobody reads or a full disk must not hold up the music.
+//! A thread of its own writes, and what it can't keep up with is dropped and counted: a terminal
+//! that is stopped (Ctrl-S), a pipe that nobody reads or a full disk must not hold up the music.
 
 mod frames;
 mod paint;
@@ -57,7 +57,8 @@ enum Place {
 }
 
 impl Screen {
-    /// Live if it can be: on a terminal, with a keyboard, and not in the background, where a terminal stops whoever changes its mode.
+    /// Live if it can be: on a terminal, with a keyboard, and not in the background, where a
+    /// terminal stops whoever changes its mode.
     pub fn open(output: Output, headless: bool) -> Self {
         Self::begin(output, !headless && is_for_terminal(output), false)
     }
@@ -87,7 +88,8 @@ impl Screen {
         self.may_be_live
     }
 
-    /// Begins the live block if there is none and the terminal is this process's. True: there is one.
+    /// Begins the live block if there is none and the terminal is this process's. True: there is
+    /// one.
     pub(crate) fn come_alive(&mut self) -> bool {
         if !self.is_live()
             && self.may_be_live
@@ -109,8 +111,8 @@ impl Screen {
         Some(Place::Live(terminal, lost))
     }
 
-    /// Leaves the terminal to the shell, which stops this process and lets it go on later: in the foreground with a live block
-    /// again, or in the background with plain lines.
+    /// Leaves the terminal to the shell, which stops this process and lets it go on later: in the
+    /// foreground with a live block again, or in the background with plain lines.
     pub(crate) async fn suspend(&mut self) {
         self.close();
         system::suspend_job();
@@ -177,7 +179,8 @@ fn lines(output: Output) -> LogLines {
         true => json!({"event": "lines_lost", "count": count}).to_string(),
         false => lines_lost(count),
     };
-    // Not by the standard library's buffer: it keeps what could not be written, and would write it later.
+    // Not by the standard library's buffer: it keeps what could not be written, and would write it
+    // later.
     match system::unbuffered_stdout() {
         Some(out) => LogLines::new(out, notice),
         None => LogLines::new(io::stdout(), notice),
@@ -188,7 +191,8 @@ fn lines_lost(count: usize) -> String {
     format!("{} lost here: the output could not be written", text::count(count, "line"))
 }
 
-/// A terminal in raw mode, and the thread that paints on it. It is as it was before once this is dropped.
+/// A terminal in raw mode, and the thread that paints on it. It is as it was before once this is
+/// dropped.
 struct Terminal<P> {
     /// None: it ends.
     paints: Option<SyncSender<P>>,
@@ -237,7 +241,8 @@ pub fn width() -> usize {
     terminal::size().map_or(80, |(columns, _)| usize::from(columns))
 }
 
-/// Prints lines from outside the listener. A live block is erased, and drawn again below them. Blocks.
+/// Prints lines from outside the listener. A live block is erased, and drawn again below them.
+/// Blocks.
 pub fn print_above(text: &str) -> io::Result<()> {
     let mut out = io::stdout().lock();
     // On Windows, this query fails without a console.

@@ -5,12 +5,13 @@ use std::task::Poll;
 
 use jam_world::system::{Signal, end_signals};
 
-/// Interrupt, termination and hang-up, save those that this process was started to ignore: by `nohup`, or by a shell that
-/// starts it in the background.
+/// Interrupt, termination and hang-up, save those that this process was started to ignore: by
+/// `nohup`, or by a shell that starts it in the background.
 pub struct EndSignals(Vec<Signal>);
 
 impl EndSignals {
-    /// Listens for them from now on. To be called once: afterwards none is ignored by the process any more.
+    /// Listens for them from now on. To be called once: afterwards none is ignored by the process
+    /// any more.
     ///
     /// # Errors
     /// If the system refuses.

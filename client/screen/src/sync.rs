@@ -1,4 +1,5 @@
-//! How well this listener is in time: the clock's part and the output's part, apart from each other.
+//! How well this listener is in time: the clock's part and the output's part, apart from each
+//! other.
 
 use jam_audio::{ClockView, PlayerState, PlayerStatus};
 use jam_listener::print::text;

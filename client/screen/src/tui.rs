@@ -6,7 +6,8 @@
 //!  fetches, jobs        ─┘  (no I/O)      └─▶ effects: fetches, jobs, suspend, quit
 //! ```
 //!
-//! This file is the loop around the [`Model`]. It only reads what the listener publishes, so the player never waits for it.
+//! This file is the loop around the [`Model`]. It only reads what the listener publishes, so the
+//! player never waits for it.
 
 mod action;
 mod collection;
@@ -64,9 +65,11 @@ use crate::listening::{Face, LAST_EDIT_TIMEOUT, Listening};
 use crate::screen::{self, Frame, Screen};
 use crate::volume::Volume;
 
-/// The least time between two frames. It leaves each key of a keyboard that repeats at 60 Hz a frame of its own.
+/// The least time between two frames. It leaves each key of a keyboard that repeats at 60 Hz a
+/// frame of its own.
 const FRAME_GAP: Duration = Duration::from_millis(12);
-/// Between two looks while nothing happens. The listener needs them no more often, and the clock shows seconds.
+/// Between two looks while nothing happens. The listener needs them no more often, and the clock
+/// shows seconds.
 const TICK: Duration = Duration::from_millis(500);
 /// How long a terminal that is behind is left alone.
 const BUSY_PAUSE: Duration = Duration::from_millis(50);
@@ -223,7 +226,8 @@ impl<'a> Tui<'a> {
         listening.expect_welcome(news)
     }
 
-    /// Brings the model up to date. It gets each event before the room that has it, so no pending edit shows twice.
+    /// Brings the model up to date. It gets each event before the room that has it, so no pending
+    /// edit shows twice.
     fn catch_up(&mut self, listening: &mut Listening) -> Result<(), Failure> {
         while let Some(news) = listening.listener.waiting_news() {
             self.hear(&news, listening)?;

@@ -1,4 +1,5 @@
-//! The layout of `jam -h` and `jam --help`. clap has headings for flags but not for commands, so the command list is part of a template.
+//! The layout of `jam -h` and `jam --help`. clap has headings for flags but not for commands, so
+//! the command list is part of a template.
 
 use clap::{Arg, Command};
 

@@ -51,7 +51,8 @@ pub(super) const SYNONYMS: jam_cli::Synonyms = &[
 const DOMAIN: &str = "--domain is a flag of jamd; for friends on the internet, run \
                       `jamd --domain NAME --data DIR --music DIR` instead of `jam host`";
 
-/// What is wrong with a command line, and what to type instead. `line` begins with the program's name.
+/// What is wrong with a command line, and what to type instead. `line` begins with the program's
+/// name.
 pub(crate) fn complaint(
     program: &Program,
     error: &clap::Error,

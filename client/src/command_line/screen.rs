@@ -51,7 +51,8 @@ fn read(line: &str) -> Result<Asked, String> {
     }
 }
 
-/// Extends the last word as far as all commands and flags that begin with it agree. Returns the line and those candidates.
+/// Extends the last word as far as all commands and flags that begin with it agree. Returns the
+/// line and those candidates.
 fn complete(line: &str) -> (String, Vec<String>) {
     let (before, word) = line.split_at(line.rfind(' ').map_or(0, |space| space + 1));
     let root = Line::command();

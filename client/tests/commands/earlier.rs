@@ -9,7 +9,8 @@ use serde_json::Value;
 use super::fake::FakeNode;
 use super::user::{Ran, User};
 
-/// `jam add` was killed between sending the second song's command and hearing of it. The node had applied it.
+/// `jam add` was killed between sending the second song's command and hearing of it. The node had
+/// applied it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_command_line_that_an_earlier_jam_left_is_taken_up() {
     let node = FakeNode::start().await;

@@ -1,4 +1,5 @@
-//! A node for tests: the real state machine behind the real API, without replication, and with faults on demand.
+//! A node for tests: the real state machine behind the real API, without replication, and with
+//! faults on demand.
 
 mod cluster;
 mod rooms;

@@ -1,9 +1,11 @@
-//! A command sees its user's earlier commands, also those that are not heard yet. Two people who skip at once skip one song.
+//! A command sees its user's earlier commands, also those that are not heard yet. Two people who
+//! skip at once skip one song.
 
 use crate::fake::FakeNode;
 use crate::user::User;
 
-/// A room that plays the first of three songs of a minute, where far listeners have commands take effect 3 s later.
+/// A room that plays the first of three songs of a minute, where far listeners have commands take
+/// effect 3 s later.
 async fn far_away() -> (FakeNode, User, String) {
     let node = FakeNode::start().await;
     node.raise();

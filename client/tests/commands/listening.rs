@@ -8,7 +8,8 @@ use serde_json::Value;
 use crate::fake::FakeNode;
 use crate::user::User;
 
-/// Starts to listen in a new room, by way of a shell that runs `before` first; reads until `event` is told.
+/// Starts to listen in a new room, by way of a shell that runs `before` first; reads until `event`
+/// is told.
 async fn listen_until(user: &User, before: &str, event: &'static str) -> (Child, Value) {
     let room = user.room().await;
     let jam = user.command("10", &["join", &room, "--output", "none"]);

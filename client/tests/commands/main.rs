@@ -1,4 +1,5 @@
-//! The `jam` program against a node whose answers can be made to go wrong: what it sends, prints and exits with.
+//! The `jam` program against a node whose answers can be made to go wrong: what it sends, prints
+//! and exits with.
 
 mod earlier;
 mod fake;

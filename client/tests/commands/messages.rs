@@ -1,4 +1,5 @@
-//! What `jam` says when something is not as its user expected: each sentence names the matter and says what to do.
+//! What `jam` says when something is not as its user expected: each sentence names the matter and
+//! says what to do.
 
 use crate::fake::{FakeNode, Fault};
 use crate::user::User;
@@ -23,7 +24,8 @@ async fn a_question_without_a_majority_is_answered_by_one_node_if_asked_so() {
         let said = "this may be out of date: the node has had no contact with a leader for 19 s\n";
         assert_eq!((stale.code(), &*stale.stderr()), (0, said), "{question}");
     }
-    // A name is all that this takes; an edit takes a majority, and is told that nothing was changed.
+    // A name is all that this takes; an edit takes a majority, and is told that nothing was
+    // changed.
     assert_eq!(user.jam(&["use", "Friday"]).await.code(), 0);
     assert!(user.jam(&["play"]).await.message().contains("nothing was changed"));
     let unknown = user.jam(&["status", "--stale", "2345-6789-ABCD"]).await;

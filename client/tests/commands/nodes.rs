@@ -9,7 +9,8 @@ use socket2::{Domain, Socket, Type};
 use crate::fake::{FakeNode, Fault};
 use crate::user::User;
 
-/// An address that drops packets: nobody takes the connections that wait there, and there is place for no more.
+/// An address that drops packets: nobody takes the connections that wait there, and there is place
+/// for no more.
 struct Hole {
     listener: TcpListener,
     _waiting: Vec<TcpStream>,

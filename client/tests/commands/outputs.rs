@@ -3,8 +3,8 @@
 use crate::fake::FakeNode;
 use crate::user::User;
 
-/// What a machine lists that has ALSA's library and no card: its null device, here under two names, and a default that
-/// leads to it.
+/// What a machine lists that has ALSA's library and no card: its null device, here under two names,
+/// and a default that leads to it.
 const NO_CARD: &str = r#"
 pcm.null { type null hint { show on description "Discard all samples" } }
 pcm.quiet { type plug slave.pcm null hint { show on description "The same" } }

@@ -1,4 +1,5 @@
-//! What becomes of a command when `jam` is killed, or an answer gets lost, and the cluster closes sessions.
+//! What becomes of a command when `jam` is killed, or an answer gets lost, and the cluster closes
+//! sessions.
 
 use super::fake::{Applied, FakeNode, Fault, Held};
 use super::user::{Ran, User};
@@ -44,8 +45,8 @@ impl Evening {
     }
 }
 
-/// Killed where; the sessions closed since; and then what the next run of the same command line must do: its exit code,
-/// and how often the song is queued afterwards.
+/// Killed where; the sessions closed since; and then what the next run of the same command line
+/// must do: its exit code, and how often the song is queued afterwards.
 #[tokio::test(flavor = "multi_thread")]
 async fn killed_at_any_point_a_command_is_applied_once_at_most() {
     let table = [
@@ -103,7 +104,8 @@ async fn a_first_attempt_whose_session_is_gone_is_made_again_in_another_one() {
     }
 }
 
-/// An older `jam` wrote a command down before its session was open, so its file says nothing of whether it was sent.
+/// An older `jam` wrote a command down before its session was open, so its file says nothing of
+/// whether it was sent.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_an_older_jam_wrote_down_is_not_sent_into_a_new_session() {
     let evening = Evening::begin().await;

@@ -37,7 +37,8 @@ impl Terminal {
         self.keys.write_all(keys.as_bytes()).and_then(|()| self.keys.flush()).expect("it reads");
     }
 
-    /// Reads on until this is shown, and returns what came before. The commands end by themselves, so this does as well.
+    /// Reads on until this is shown, and returns what came before. The commands end by themselves,
+    /// so this does as well.
     fn until(&mut self, wanted: &str) -> String {
         let mut bytes = Vec::new();
         loop {
@@ -87,7 +88,8 @@ async fn an_evening_at_a_terminal() {
         let device = format!("/dev/pts/{}", terminal.until("\r\n"));
         terminal.until("Friday · volume 100% · ? for keys\r\n");
         terminal.until("\u{1b}[31m! no node answers");
-        // Keys for everybody are edits, one after the other: nothing was played before the first song.
+        // Keys for everybody are edits, one after the other: nothing was played before the first
+        // song.
         terminal.press(" b");
         terminal.until("! nothing was played");
         terminal.press("?");

@@ -1,4 +1,5 @@
-//! The songs that an earlier `jam` kept on a machine (`tests/fixtures/cache`) are found by this one.
+//! The songs that an earlier `jam` kept on a machine (`tests/fixtures/cache`) are found by this
+//! one.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -1,4 +1,5 @@
-//! Songs on their way to a listener: in segments, from nodes that break, fall silent or lie, into a cache that goes bad.
+//! Songs on their way to a listener: in segments, from nodes that break, fall silent or lie, into a
+//! cache that goes bad.
 
 mod node;
 

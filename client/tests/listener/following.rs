@@ -196,7 +196,8 @@ async fn a_room_is_followed_through_lost_connections_without_gap_repeat_or_rewin
     following.abort();
 }
 
-/// Follows a node that sends the room once, beside a second node, until `is_done`. Returns the failure that ended it sooner.
+/// Follows a node that sends the room once, beside a second node, until `is_done`. Returns the
+/// failure that ended it sooner.
 async fn outage(home: Scripted, other: Scripted, is_done: impl Fn() -> bool) -> Option<String> {
     home.watches.lock().expect("held shortly").push_back(vec![hello(1), snapshot(2)]);
     let addresses = vec![home.start().await, other.start().await];
@@ -251,7 +252,8 @@ fn progress(revision: u64, applied: u64, stale_ms: Option<u64>) -> Kind {
     Kind::Progress(wire::Progress { revision, applied, stale_ms, sent: 0 })
 }
 
-/// Follows the node that says `first`, and knows of one that says `other` soon after; the news until `until`.
+/// Follows the node that says `first`, and knows of one that says `other` soon after; the news
+/// until `until`.
 async fn told(
     first: Vec<Kind>,
     other: Vec<Kind>,

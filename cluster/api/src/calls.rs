@@ -1,7 +1,8 @@
 //! The declaration of each call: who may make it, and whether it needs a quorum.
 //!
-//! A gRPC call is declared beside its `rpc` in `proto/wire`, where `calls.proto` explains each field. Any other HTTP route is declared
-//! in [`paths`]. Admission and the log look a request up with [`Call::of`], and [`routes`] serves nothing that is not declared.
+//! A gRPC call is declared beside its `rpc` in `proto/wire`, where `calls.proto` explains each
+//! field. Any other HTTP route is declared in [`paths`]. Admission and the log look a request up
+//! with [`Call::of`], and [`routes`] serves nothing that is not declared.
 
 pub mod gzip;
 pub mod json;
@@ -67,14 +68,16 @@ const UNKNOWN_PATH: &str = "(no path of this node)";
 const PEER_PATHS: &str = "/jam.peer.";
 
 impl Call {
-    /// The declaration that applies to a request's path. A path that nothing serves counts as a change by a client.
+    /// The declaration that applies to a request's path. A path that nothing serves counts as a
+    /// change by a client.
     pub fn of(path: &str) -> Self {
         let declared = match path.strip_prefix("/web/api/") {
             Some(_) => Self::of_json(path),
             None => Self::of_grpc(path),
         };
         declared.or_else(|| paths::find(path)).unwrap_or_else(|| {
-            // A newer node learns that this one lacks a service only once it has been admitted as a node.
+            // A newer node learns that this one lacks a service only once it has been admitted as a
+            // node.
             let rights = if path.starts_with(PEER_PATHS) { Rights::Node } else { Rights::Client };
             Self { needs_quorum: true, ..Self::new(UNKNOWN_PATH, rights) }
         })
@@ -126,7 +129,8 @@ impl Call {
         if let Some(known) = calls.iter().find(|it| it.method == method) {
             return Some(known.call);
         }
-        // A method of a later release is admitted like the most restricted one of its service, and is then answered as unimplemented.
+        // A method of a later release is admitted like the most restricted one of its service, and
+        // is then answered as unimplemented.
         let calls = calls.iter().map(|it| it.call);
         let strictest = calls.max_by_key(|call| (call.rights, call.needs_quorum, call.legacy))?;
         Some(Self { path: UNKNOWN_PATH, ..strictest })

@@ -51,7 +51,8 @@ pub const PACKS_MB_DEFAULT: u64 = 8192;
 
 /// A Jam node: it stores rooms and songs, and replicates them to its peers.
 ///
-/// Every flag can also be set in the environment, as in JAM_DATA for --data, or in the --config file.
+/// Every flag can also be set in the environment, as in JAM_DATA for --data, or in the --config
+/// file.
 #[derive(Clone, Debug, Parser)]
 #[command(name = "jamd", version, max_term_width = 100, after_help = EXAMPLE)]
 #[command(mut_args = help::with_heading)]
@@ -62,22 +63,27 @@ pub struct Args {
     /// The folder for this node's data
     #[arg(long, value_name = "DIR")]
     pub data: PathBuf,
-    /// The address to listen on; if other machines can reach it, it needs logins or --token-file, and TLS or --insecure-listen
+    /// The address to listen on; if other machines can reach it, it needs logins or --token-file,
+    /// and TLS or --insecure-listen
     #[arg(long, value_name = "HOST:PORT")]
     pub listen: String,
-    /// The address that this node advertises to clients and, without --peer-listen, to other nodes [default: its address in --peers; with --peer-listen: that of --listen]
+    /// The address that this node advertises to clients and, without --peer-listen, to other nodes
+    /// [default: its address in --peers; with --peer-listen: that of --listen]
     #[arg(long, value_name = "HOST:PORT", value_parser = address)]
     pub advertise: Option<String>,
     /// A separate address to listen on for other nodes [default: that of --listen]
     #[arg(long, value_name = "HOST:PORT")]
     pub peer_listen: Option<String>,
-    /// The address that this node advertises to other nodes, with --peer-listen [default: its address in --peers]
+    /// The address that this node advertises to other nodes, with --peer-listen [default: its
+    /// address in --peers]
     #[arg(long, value_name = "HOST:PORT", value_parser = address, requires = "peer_listen")]
     pub peer_advertise: Option<String>,
-    /// A separate address for metrics and administration; a port alone listens on loopback [default: that of --listen]
+    /// A separate address for metrics and administration; a port alone listens on loopback
+    /// [default: that of --listen]
     #[arg(long, value_name = "[HOST:]PORT", value_parser = admin_address)]
     pub admin_listen: Option<String>,
-    /// All nodes of the cluster, including this one, and the address at which nodes reach each of them
+    /// All nodes of the cluster, including this one, and the address at which nodes reach each of
+    /// them
     #[arg(long, value_name = "1=HOST:PORT,2=…")]
     pub peers: Peers,
     /// Connect to a node at a different address, for tunnels and forwarded ports
@@ -100,10 +106,12 @@ pub struct Args {
     /// How often a leader sends heartbeats, in milliseconds
     #[arg(long, value_name = "MS", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=10_000))]
     pub heartbeat_ms: u64,
-    /// How long a follower waits for a heartbeat before it starts an election, in milliseconds; nodes that are far apart raise it automatically
+    /// How long a follower waits for a heartbeat before it starts an election, in milliseconds;
+    /// nodes that are far apart raise it automatically
     #[arg(long, value_name = "MIN..MAX", default_value = "60..95")]
     pub election_ms: ElectionMs,
-    /// The highest feature level that this node lets the cluster rise to, to delay an upgrade [default: the highest that this build supports]
+    /// The highest feature level that this node lets the cluster rise to, to delay an upgrade
+    /// [default: the highest that this build supports]
     #[arg(long, value_name = "LEVEL")]
     pub level_max: Option<u32>,
     /// The number of log entries between snapshots
@@ -125,7 +133,8 @@ pub struct Args {
     /// Send traces of commands to this OpenTelemetry collector, by OTLP over HTTP
     #[arg(long, value_name = "URL")]
     pub otlp_endpoint: Option<String>,
-    /// How many threads serve requests; disk access and decoding have their own [default: half the cores, from 1 to 4]
+    /// How many threads serve requests; disk access and decoding have their own [default: half the
+    /// cores, from 1 to 4]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256))]
     pub workers: Option<u16>,
     /// How fast the songs on the disk are checked for damage, in megabytes a second
@@ -134,7 +143,8 @@ pub struct Args {
     /// The Opus bitrates in kbit/s that songs are transcoded to, for slow connections; or none
     #[arg(long, value_name = "24,96,…|none", default_value = "24,96,160,320", value_parser = ladder)]
     pub renditions: Ladder,
-    /// The maximum size of the cache of song segments on the disk, in megabytes. The default shrinks to a twentieth of the free space
+    /// The maximum size of the cache of song segments on the disk, in megabytes. The default
+    /// shrinks to a twentieth of the free space
     #[arg(long, value_name = "MB", default_value_t = PACKS_MB_DEFAULT, value_parser = clap::value_parser!(u64).range(1..))]
     pub packs_mb: u64,
     /// The maximum size of the cache of song segments in memory, in megabytes
@@ -146,7 +156,8 @@ pub struct Args {
     /// How long a room is kept without listeners or edits
     #[arg(long, value_name = "90d|12h|30m", default_value = "90d", value_parser = grace)]
     pub expire_rooms_after: Duration,
-    /// Where to keep an extra copy of every song: s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER
+    /// Where to keep an extra copy of every song: s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar
+    /// variables) or file:///FOLDER
     #[arg(long, value_name = "URL")]
     pub songs_store: Option<StoreUrl>,
     /// Whether the leader makes backups

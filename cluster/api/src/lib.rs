@@ -1,11 +1,13 @@
-//! The outside of a node: its configuration, its listening ports, admission, and the APIs for terminals, other nodes and Subsonic
-//! apps.
+//! The outside of a node: its configuration, its listening ports, admission, and the APIs for
+//! terminals, other nodes and Subsonic apps.
 //!
-//! **This crate is internal.** It is no interface for other programs, and any release may change it. Use `jam_cluster` instead.
+//! **This crate is internal.** It is no interface for other programs, and any release may change
+//! it. Use `jam_cluster` instead.
 //!
 //! # Layers
 //!
-//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces that.
+//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces
+//! that.
 //!
 //! | Layer | Job |
 //! | --- | --- |

@@ -1,11 +1,12 @@
-//! Serves gRPC and plain HTTP on one port, over HTTP/1 and HTTP/2. An HTTP/1 request may upgrade its connection, as a WebSocket
-//! does. Its handler runs the new protocol through the [`Tasks`] in the request's extensions, so that the limits below still
-//! apply.
+//! Serves gRPC and plain HTTP on one port, over HTTP/1 and HTTP/2. An HTTP/1 request may upgrade
+//! its connection, as a WebSocket does. Its handler runs the new protocol through the [`Tasks`] in
+//! the request's extensions, so that the limits below still apply.
 //!
-//! This layer lies below all services and limits what one client may use: connections, streams per connection, header size,
-//! frames, requests, and the time that it may take to authenticate.
+//! This layer lies below all services and limits what one client may use: connections, streams per
+//! connection, header size, frames, requests, and the time that it may take to authenticate.
 //!
-//! Some released names call an unauthenticated connection a *stranger*, and the state of a connection a *visit*.
+//! Some released names call an unauthenticated connection a *stranger*, and the state of a
+//! connection a *visit*.
 
 mod answer;
 mod connection;
@@ -64,7 +65,8 @@ pub use tasks::Tasks;
 const STREAMS_MAX: u32 = 512;
 /// Subsonic apps send whole playlists in the URL, which the `http` crate limits to 64 KiB.
 const HEADER_BYTES_MAX: u32 = 80 << 10;
-/// The pause after a failed accept, which usually means that the process has run out of file descriptors.
+/// The pause after a failed accept, which usually means that the process has run out of file
+/// descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
 /// Handles a request, given its sender.
@@ -73,7 +75,8 @@ pub type Handler = Arc<dyn Fn(Request<Body>, Caller) -> BoxFuture<'static, Respo
 /// The rules for the connections of one port.
 #[derive(Clone, Debug, Default)]
 pub struct Rules {
-    /// The maximum number of unauthenticated connections that one address may have open. `None` selects the default.
+    /// The maximum number of unauthenticated connections that one address may have open. `None`
+    /// selects the default.
     pub strangers_per_address: Option<usize>,
     /// The proxies that are trusted to report a client's address.
     pub proxies: Proxies,
@@ -81,8 +84,8 @@ pub struct Rules {
     pub tls: Option<Arc<Acceptor>>,
 }
 
-/// Serves connections until `stop` is set, and then lets the requests in progress finish. `budgets` limits the memory that
-/// responses may take, and `clock` measures the CPU time of connections.
+/// Serves connections until `stop` is set, and then lets the requests in progress finish. `budgets`
+/// limits the memory that responses may take, and `clock` measures the CPU time of connections.
 pub async fn serve(
     listener: Box<dyn Listener>,
     handler: Handler,
@@ -170,7 +173,8 @@ impl Server {
             }
             server.serve_until_closed(serving, connection, visit, stop).await;
         };
-        // Closing waits for the address's CPU share too. A flood that exceeds it would pile up descriptors that hold no slot.
+        // Closing waits for the address's CPU share too. A flood that exceeds it would pile up
+        // descriptors that hold no slot.
         tokio::select! {
             biased;
             () = tasks.task(work) => {}
@@ -178,8 +182,8 @@ impl Server {
         }
     }
 
-    /// Awaits a step that precedes HTTP: the PROXY header or the TLS handshake. Returns `None` if the step fails, the
-    /// connection has to close, or the node stops.
+    /// Awaits a step that precedes HTTP: the PROXY header or the TLS handshake. Returns `None` if
+    /// the step fails, the connection has to close, or the node stops.
     async fn handshake(
         &self,
         from: SocketAddr,
@@ -211,8 +215,8 @@ impl Server {
         let budget = self.budgets.open(connection.from);
         // Boxed, so that an upgraded connection does not keep the memory for HTTP's state.
         Box::pin(self.serve_http(tasks, connection, &visit, &budget, stop)).await;
-        // The connection is closed by now unless it was upgraded. The task that owns an upgraded connection learns of a
-        // shutdown in the same way as a response stream does.
+        // The connection is closed by now unless it was upgraded. The task that owns an upgraded
+        // connection learns of a shutdown in the same way as a response stream does.
         visit.upgrade();
         let closing = budget.closing();
         tokio::select! {
@@ -222,8 +226,9 @@ impl Server {
         visit.abort();
     }
 
-    /// Serves HTTP until the connection ends, is upgraded or has to close, or the node stops. A graceful shutdown precedes the
-    /// abort, so that the client knows which of its requests were not accepted.
+    /// Serves HTTP until the connection ends, is upgraded or has to close, or the node stops. A
+    /// graceful shutdown precedes the abort, so that the client knows which of its requests were
+    /// not accepted.
     async fn serve_http(
         &self,
         tasks: Tasks,
@@ -308,8 +313,8 @@ enum Shutdown {
     Abort,
 }
 
-/// Configures HTTP/1 and HTTP/2. Extended CONNECT (RFC 8441) is not offered, because browsers would then open WebSockets as
-/// HTTP/2 streams.
+/// Configures HTTP/1 and HTTP/2. Extended CONNECT (RFC 8441) is not offered, because browsers would
+/// then open WebSockets as HTTP/2 streams.
 fn protocols(executor: Executor, pings: PingTimer) -> Builder<Executor> {
     let mut protocols = Builder::new(executor);
     // Given a timer, HTTP/1 waits at most 30 s for the headers.

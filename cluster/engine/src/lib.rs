@@ -1,16 +1,20 @@
-//! The replicated engine of a node: it keeps a `jam_proto::shard::Shard` in a Raft log, shares a clock with the other nodes, and
-//! streams the events of rooms to their listeners.
+//! The replicated engine of a node: it keeps a `jam_proto::shard::Shard` in a Raft log, shares a
+//! clock with the other nodes, and streams the events of rooms to their listeners.
 //!
-//! A proposal enters at `group::forward`, which sends it to the leader. There `group::shard` stamps it with shared time from `time`,
-//! and `raft` replicates, stores and applies it. `rooms::watch` then sends the resulting events to the watchers.
+//! A proposal enters at `group::forward`, which sends it to the leader. There `group::shard` stamps
+//! it with shared time from `time`, and `raft` replicates, stores and applies it. `rooms::watch`
+//! then sends the resulting events to the watchers.
 //!
-//! The engine does not know what an operation means; `jam_proto` does. It has no code for the catalog, playlists or the web app.
+//! The engine does not know what an operation means; `jam_proto` does. It has no code for the
+//! catalog, playlists or the web app.
 //!
-//! **This crate is internal.** It is no interface for other programs, and any release may change it. Use `jam_cluster` instead.
+//! **This crate is internal.** It is no interface for other programs, and any release may change
+//! it. Use `jam_cluster` instead.
 //!
 //! # Layers
 //!
-//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces that.
+//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces
+//! that.
 //!
 //! | Layer | Job |
 //! | --- | --- |

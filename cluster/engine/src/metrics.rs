@@ -24,7 +24,8 @@ use crate::metrics::evictions::Evictions;
 /// Upper bounds of the buckets of commit times, round trips and lags, in seconds.
 pub(crate) const BUCKETS: [f64; 10] = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 1.0, 5.0];
 
-/// The half-life of a slow commit in the estimate. It matters when commits are rare, because the estimate delays user commands.
+/// The half-life of a slow commit in the estimate. It matters when commits are rare, because the
+/// estimate delays user commands.
 const COMMIT_HALF_LIFE_MS: f64 = 5_000.0;
 
 /// Counters of this process.
@@ -134,8 +135,8 @@ impl Metrics {
     /// Records how long this node, as the leader, took to commit a proposal.
     pub fn committed(&self, took: Duration) {
         self.commits.observe(took.as_secs_f64());
-        // A peak counts at once, and decays over some tens of commits and with time. Of two concurrent updates one may be lost,
-        // which does not matter here.
+        // A peak counts at once, and decays over some tens of commits and with time. Of two
+        // concurrent updates one may be lost, which does not matter here.
         let took_ns = i64::try_from(took.as_nanos()).unwrap_or(i64::MAX);
         let before_ns = self.recent_commit_ns();
         self.recent_commit_ns.store(took_ns.max(before_ns - before_ns / 16), Relaxed);

@@ -1,5 +1,6 @@
-//! The adapters for openraft: log store, state machine and network. Openraft's types stay in this module and behind
-//! [`crate::group::shard::Group`]. The modules are public so that tests can use them.
+//! The adapters for openraft: log store, state machine and network. Openraft's types stay in this
+//! module and behind [`crate::group::shard::Group`]. The modules are public so that tests can use
+//! them.
 
 pub(crate) mod address_hints;
 pub mod addresses;

@@ -1,8 +1,8 @@
 //! The node's side of shared time.
 //!
-//! Each node keeps a map from its raw monotonic clock to shared time. The leader's map is the reference, and runs at a constant
-//! rate without corrections. Followers slew their maps towards it, so that any of them can take over as the leader without a
-//! jump.
+//! Each node keeps a map from its raw monotonic clock to shared time. The leader's map is the
+//! reference, and runs at a constant rate without corrections. Followers slew their maps towards
+//! it, so that any of them can take over as the leader without a jump.
 //!
 //! - [`clock`]: the node's map, and the rules for changing it
 //! - [`saved`]: the map on disk, for the next start

@@ -1,7 +1,8 @@
 //! App passwords: the logins of Subsonic apps, which are valid only at `/rest`.
 //!
-//! A login by token sends `md5(password + salt)`, so a node must be able to recover the password. It derives it from a salt in the log
-//! and a key that is outside the log (`keys`). The log's hash of the password is enough for the other ways to log in (`login`).
+//! A login by token sends `md5(password + salt)`, so a node must be able to recover the password.
+//! It derives it from a salt in the log and a key that is outside the log (`keys`). The log's hash
+//! of the password is enough for the other ways to log in (`login`).
 
 mod keys;
 mod login;

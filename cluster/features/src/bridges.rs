@@ -1,4 +1,5 @@
-//! The `Bridges` service. Any node authenticates a call and relays it to the leader, where bridges and their controllers meet.
+//! The `Bridges` service. Any node authenticates a call and relays it to the leader, where bridges
+//! and their controllers meet.
 
 mod registry;
 
@@ -63,7 +64,8 @@ impl BridgesService {
         }
     }
 
-    /// Whether a person's personal room is playing, and a device of a bridge is known to receive it.
+    /// Whether a person's personal room is playing, and a device of a bridge is known to receive
+    /// it.
     pub(crate) async fn plays_personal_room(&self, person: PersonId) -> bool {
         let call = self.group.read(|state| {
             let room = state.personal_room(person).filter(|room| room.is_sounding())?;

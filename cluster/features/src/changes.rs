@@ -65,8 +65,8 @@ impl Changes {
         self.world.blocking(work).await.map_err(|error| ApiError::Unavailable(error.to_string()))
     }
 
-    /// Who asks for a change, which counts against their rate limit. `user` is the name of somebody without a login. `request` may be
-    /// empty if the change can be repeated safely.
+    /// Who asks for a change, which counts against their rate limit. `user` is the name of somebody
+    /// without a login. `request` may be empty if the change can be repeated safely.
     pub fn caller(&self, who: &Requester, user: &str, request: &str) -> Result<Caller, ApiError> {
         self.people.limits.library.take(who.person())?;
         let mut caller = match who.actor() {
@@ -91,7 +91,8 @@ impl Changes {
         answer(&state.apply(state.epoch().term, &entry).outcome)
     }
 
-    /// Commits a client's operation. One that would be refused is not proposed, so it writes nothing.
+    /// Commits a client's operation. One that would be refused is not proposed, so it writes
+    /// nothing.
     pub async fn commit(&self, op: Op) -> Result<Answer, ApiError> {
         let (this, state, tried) = (self.clone(), self.current().await?, op.clone());
         self.compute(move || this.try_out(state, tried)).await??;

@@ -1,4 +1,5 @@
-//! The leader keeps half an hour of each cursor copied and queued, while the cluster is at feature level 11.
+//! The leader keeps half an hour of each cursor copied and queued, while the cluster is at feature
+//! level 11.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

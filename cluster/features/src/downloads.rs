@@ -80,7 +80,8 @@ impl Offline for OfflineService {
     }
 }
 
-/// Records the plays that an app reports. Each counts once for a person and a song within the song's length.
+/// Records the plays that an app reports. Each counts once for a person and a song within the
+/// song's length.
 pub async fn scrobble(
     changes: &Changes,
     caller: Caller,

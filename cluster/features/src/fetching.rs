@@ -1,4 +1,5 @@
-//! Who may make a node fetch an address, and how a failed fetch reaches them. [`jam_fetch`] decides which addresses.
+//! Who may make a node fetch an address, and how a failed fetch reaches them. [`jam_fetch`] decides
+//! which addresses.
 
 use jam_engine::error::api_error::ApiError;
 use jam_fetch::Error;
@@ -7,7 +8,8 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Denial;
 use tonic::Code;
 
-/// Every call that takes an address for a node to fetch asks this first. Guests make nodes fetch nothing.
+/// Every call that takes an address for a node to fetch asks this first. Guests make nodes fetch
+/// nothing.
 pub fn expect_may_fetch(who: &Requester) -> Result<(), ApiError> {
     match who.is_guest()? {
         true => Err(Denial::NeedsAccount.into()),

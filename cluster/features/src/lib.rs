@@ -1,11 +1,13 @@
-//! What a node does for each feature above rooms and songs: its gRPC service, its background jobs, and what it derives from the
-//! replicated state. That state itself is in `jam_proto`.
+//! What a node does for each feature above rooms and songs: its gRPC service, its background jobs,
+//! and what it derives from the replicated state. That state itself is in `jam_proto`.
 //!
-//! **This crate is internal.** It is no interface for other programs, and any release may change it. Use `jam_cluster` instead.
+//! **This crate is internal.** It is no interface for other programs, and any release may change
+//! it. Use `jam_cluster` instead.
 //!
 //! # Layers
 //!
-//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces that.
+//! A layer imports only from those below it. `scripts/imports.rs` reads this table and enforces
+//! that.
 //!
 //! | Layer | Job |
 //! | --- | --- |

@@ -1,4 +1,5 @@
-//! Live sound in a node: the `Live` service, the [relay] of its chunks, and the leader's [watchdog].
+//! Live sound in a node: the `Live` service, the [relay] of its chunks, and the leader's
+//! [watchdog].
 
 pub mod chunks;
 pub mod relay;
@@ -64,7 +65,8 @@ impl Live for LiveService {
     }
 }
 
-/// Starts live sound for a caller, and returns its stream. A station is tried first, so one that can't be played changes nothing.
+/// Starts live sound for a caller, and returns its stream. A station is tried first, so one that
+/// can't be played changes nothing.
 async fn start(
     changes: &Changes,
     fetcher: &Fetcher,

@@ -1,4 +1,5 @@
-//! The `Playlists` and `Ratings` services. They turn ids into changes for the log, and state into rows; [`jam_proto::shard`] checks the rights.
+//! The `Playlists` and `Ratings` services. They turn ids into changes for the log, and state into
+//! rows; [`jam_proto::shard`] checks the rights.
 
 mod edits;
 mod identify;

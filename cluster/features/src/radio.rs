@@ -37,7 +37,8 @@ impl Recommender {
         Self { queueing, smart, cache: Arc::default() }
     }
 
-    /// Works with the model off the threads that serve clients. One computation runs at a time, which bounds their cost.
+    /// Works with the model off the threads that serve clients. One computation runs at a time,
+    /// which bounds their cost.
     async fn with_model<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Model, &Shard) -> T + Send + 'static,

@@ -1,6 +1,8 @@
-//! Scrobbling: the calls with which accounts connect services, and the tasks that send their plays there.
+//! Scrobbling: the calls with which accounts connect services, and the tasks that send their plays
+//! there.
 //!
-//! The queue is replicated: see [`jam_proto::plays::scrobbling`]. Tokens enter the log encrypted with the keys of app passwords.
+//! The queue is replicated: see [`jam_proto::plays::scrobbling`]. Tokens enter the log encrypted
+//! with the keys of app passwords.
 
 mod answer;
 mod client;
@@ -112,7 +114,8 @@ impl wire::scrobbling_server::Scrobbling for ScrobblingService {
 }
 
 impl ScrobblingService {
-    /// The current state, for an account that is about to change something or to make this node call a service.
+    /// The current state, for an account that is about to change something or to make this node
+    /// call a service.
     async fn admit(&self, who: &Requester) -> Result<Shard, ApiError> {
         let changes = &self.client.changes;
         expect_may_fetch(who)?;

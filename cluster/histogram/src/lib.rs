@@ -1,10 +1,10 @@
 //! Stands in for `base2histogram`, on which openraft depends for its runtime statistics.
 //!
 //! That crate computes tables for sixteen resolutions when the first histogram is made: 26 MB that
-//! stay resident, more than all the rest of a node. Without its feature `runtime-stats`, openraft only
-//! counts the sizes of replicated batches, and shows them nowhere. So this one counts by powers of two,
-//! and has what openraft names of that crate, charts but for the drawing. If openraft comes to name more,
-//! it no longer compiles, and nothing goes wrong unseen.
+//! stay resident, more than all the rest of a node. Without its feature `runtime-stats`, openraft
+//! only counts the sizes of replicated batches, and shows them nowhere. So this one counts by
+//! powers of two, and has what openraft names of that crate, charts but for the drawing. If
+//! openraft comes to name more, it no longer compiles, and nothing goes wrong unseen.
 
 use std::fmt;
 use std::marker::PhantomData;

@@ -1,4 +1,5 @@
-//! Requests to a provider, limited in time and size. Redirects are not followed, since they could carry a secret elsewhere.
+//! Requests to a provider, limited in time and size. Redirects are not followed, since they could
+//! carry a secret elsewhere.
 
 use std::io;
 use std::time::Duration;
@@ -46,7 +47,8 @@ impl Http {
             }
             response.body_mut().extend_from_slice(&chunk);
         }
-        // Authentik without a signing key sends this as its key set. No other response is valid in either form.
+        // Authentik without a signing key sends this as its key set. No other response is valid in
+        // either form.
         if response.body().iter().filter(|byte| !byte.is_ascii_whitespace()).eq(b"{}") {
             *response.body_mut() = br#"{"keys":[]}"#.to_vec();
         }

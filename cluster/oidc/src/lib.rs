@@ -1,7 +1,8 @@
 //! Logins through an OpenID Connect provider: the authorization code flow with PKCE (RFC 7636).
 //!
-//! [`Provider::begin`] gives the URL to send a browser to, and [`Provider::finish`] turns the code that it brings back into
-//! [`Claims`]. Nothing is stored between the two: `state`, `nonce` and the code verifier derive from the secret of an [`Attempt`].
+//! [`Provider::begin`] gives the URL to send a browser to, and [`Provider::finish`] turns the code
+//! that it brings back into [`Claims`]. Nothing is stored between the two: `state`, `nonce` and the
+//! code verifier derive from the secret of an [`Attempt`].
 //!
 //! The futures are boxed, so that the generics of `openidconnect` are compiled in this crate only.
 
@@ -28,7 +29,8 @@ use self::http::{Http, is_protected};
 /// How long a signing key that the provider has withdrawn is still accepted.
 const METADATA_LIFETIME: Duration = Duration::from_secs(300);
 const ISSUER_BYTES_MAX: usize = 256;
-/// Parts of the messages of `openidconnect`, whose types do not tell these errors from others, and the advice for each.
+/// Parts of the messages of `openidconnect`, whose types do not tell these errors from others, and
+/// the advice for each.
 const ADVICE: [(&str, &str); 2] = [
     ("found 5 parts", "the ID token is encrypted, so remove the encryption key at the provider"),
     (
@@ -101,7 +103,8 @@ impl Attempt {
 }
 
 impl Provider {
-    /// Sends nothing, so a server starts while its provider is down. Without a secret, this is a public client.
+    /// Sends nothing, so a server starts while its provider is down. Without a secret, this is a
+    /// public client.
     ///
     /// # Errors
     /// What is wrong with the issuer's URL, or with this machine's root certificates.

@@ -1,7 +1,8 @@
 //! The leader's table of pending device approvals, in memory.
 //!
-//! Only an account opens an entry, by typing a device's code or by showing a QR code. A waiting device has none: its code is a keyed
-//! hash of its request, and its next poll fills the entry in. So strangers cannot fill the table.
+//! Only an account opens an entry, by typing a device's code or by showing a QR code. A waiting
+//! device has none: its code is a keyed hash of its request, and its next poll fills the entry in.
+//! So strangers cannot fill the table.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,11 +13,13 @@ use jam_proto::wire::peer::v1::approval_step::Kind;
 use jam_proto::wire::peer::v1::{Applicant, Approval, ApprovalStep};
 use tokio::time::Instant;
 
-/// For each stage: until a device arrives, until it is confirmed, and until a TV has fetched its wall.
+/// For each stage: until a device arrives, until it is confirmed, and until a TV has fetched its
+/// wall.
 const LIFETIME: Duration = Duration::from_secs(120);
 /// Of one account. A further one replaces the oldest.
 const ENTRIES_MAX: usize = 4;
-/// No vowels and no digits, so a code spells no word and is hard to misread (RFC 8628, section 6.1).
+/// No vowels and no digits, so a code spells no word and is hard to misread (RFC 8628, section
+/// 6.1).
 const ALPHABET: &[u8; 20] = b"BCDFGHJKLMNPQRSTVWXZ";
 const CODE_LETTERS: usize = 8;
 const OFFER_DIGITS: usize = 32;

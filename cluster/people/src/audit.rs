@@ -1,7 +1,9 @@
-//! The audit log: who changed the cluster and accounts through this node. A JSON object a line, in the data folder.
+//! The audit log: who changed the cluster and accounts through this node. A JSON object a line, in
+//! the data folder.
 //!
-//! It holds ids, and no name, token or address, so it may stay when a person is forgotten. A request gets one line before it is carried
-//! out and one after: whoever hangs up in between has left the first.
+//! It holds ids, and no name, token or address, so it may stay when a person is forgotten. A
+//! request gets one line before it is carried out and one after: whoever hangs up in between has
+//! left the first.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -99,7 +101,8 @@ impl Audit {
         Self { world: world.clone(), path: Arc::new(Mutex::new(data.join(FILE))) }
     }
 
-    /// `outcome` is `asked`, `ok` or an error's code. A disk that is full stops no operator from mending that.
+    /// `outcome` is `asked`, `ok` or an error's code. A disk that is full stops no operator from
+    /// mending that.
     pub async fn write(&self, record: &Record, outcome: &str) {
         let mut line = json!(record);
         line["at_unix"] = self.world.clock.unix_secs().into();
@@ -118,7 +121,8 @@ impl Audit {
                 )?);
             }
             files.push(append(disk.as_ref(), &path, line.as_bytes())?);
-            // Without the lock, guests who arrive together share a sync instead of waiting for one each.
+            // Without the lock, guests who arrive together share a sync instead of waiting for one
+            // each.
             drop(path);
             files.iter().try_for_each(|file| file.sync_data())
         });

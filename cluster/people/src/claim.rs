@@ -1,7 +1,8 @@
 //! The claim: a secret in a data folder, by which the first operator registers.
 //!
-//! Whoever may write to the folder puts a secret into `claim.new`. The node commits its hash, which voids every earlier claim, and
-//! renames the file to `claim`. If the cluster has an operator, it removes the file.
+//! Whoever may write to the folder puts a secret into `claim.new`. The node commits its hash, which
+//! voids every earlier claim, and renames the file to `claim`. If the cluster has an operator, it
+//! removes the file.
 
 use std::io;
 use std::path::{Path, PathBuf};

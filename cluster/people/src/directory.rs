@@ -45,8 +45,8 @@ use super::tokens::{
 
 /// For each step at the leader. A client that waits for longer asks another node.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
-/// Pauses before a guest who found no space is proposed again. Other arrivals may have used up the leader's candidates for
-/// eviction, and a new leader has none for two seconds.
+/// Pauses before a guest who found no space is proposed again. Other arrivals may have used up the
+/// leader's candidates for eviction, and a new leader has none for two seconds.
 const EVICTION_RETRIES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(2)];
 
 /// What the flags say about people.
@@ -153,8 +153,8 @@ impl Directory {
         })
     }
 
-    /// Whether another cluster's token names a device that is logged in here, as after a recovery that kept the logins. That only
-    /// makes its client ask for a new token.
+    /// Whether another cluster's token names a device that is logged in here, as after a recovery
+    /// that kept the logins. That only makes its client ask for a new token.
     fn is_of_kept_login(&self, token: &[u8]) -> bool {
         let own_renewals = renewal_audience(self.group.cluster_id());
         let payload = unverified_payload(token).filter(|it| it.aud != own_renewals);
@@ -184,7 +184,8 @@ impl Directory {
         }
     }
 
-    /// The account of a folded name, if this is its password. An unknown name takes the same time, and gets the same answer.
+    /// The account of a folded name, if this is its password. An unknown name takes the same time,
+    /// and gets the same answer.
     pub async fn check_password(
         &self,
         folded: &str,
@@ -251,8 +252,8 @@ impl Directory {
         self.group.read(|shard| shard.is_invite_open(id, now, now_unix))
     }
 
-    /// Has the log make a change, and returns when this node has applied it. What would be denied is not proposed, so a stranger
-    /// writes nothing.
+    /// Has the log make a change, and returns when this node has applied it. What would be denied
+    /// is not proposed, so a stranger writes nothing.
     pub async fn change(&self, actor: Actor, kind: Kind) -> Result<(), ApiError> {
         let is_theft = match self.try_out(actor, &kind).await {
             Err(ApiError::Denied(Denial::Stolen)) => true,
@@ -289,7 +290,8 @@ impl Directory {
         committed
     }
 
-    /// `None` unless `jam host --join` runs this node. The founder is node 1, and owes its rights to no token.
+    /// `None` unless `jam host --join` runs this node. The founder is node 1, and owes its rights
+    /// to no token.
     async fn hosting(&self) -> Result<Option<HostingNode>, ApiError> {
         let node = jam_proto::place::of(self.group.status().id);
         let hosted = self.hosted().await?;
@@ -319,7 +321,8 @@ impl Directory {
         self.group.read(|shard| Record::new(shard.people(), actor, action))
     }
 
-    /// What signs tokens: a grant, and when it expires. The first call makes this node's key and publishes it.
+    /// What signs tokens: a grant, and when it expires. The first call makes this node's key and
+    /// publishes it.
     pub async fn signer(&self) -> Result<impl Fn(Grant, i64) -> String, ApiError> {
         self.signer_for(self.group.cluster_id()).await
     }

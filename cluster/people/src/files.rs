@@ -19,7 +19,8 @@ pub fn read(disk: &dyn Disk, path: &Path) -> io::Result<Option<String>> {
     }
 }
 
-/// The random bytes that a file has behind `prefix`, in hex. A file that is missing or damaged is made anew.
+/// The random bytes that a file has behind `prefix`, in hex. A file that is missing or damaged is
+/// made anew.
 pub fn secret(disk: &dyn Disk, path: &Path, prefix: &str) -> io::Result<[u8; 32]> {
     let parse = |text: String| hex::decode(text.strip_prefix(prefix)?).ok()?.try_into().ok();
     if let Some(secret) = read(disk, path)?.and_then(parse) {

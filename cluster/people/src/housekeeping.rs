@@ -10,8 +10,8 @@ use super::directory::Directory;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Makes the admin token and commits claims, for as long as the node runs. A node that has founded its cluster makes the first claim,
-/// and tells `founder` of it.
+/// Makes the admin token and commits claims, for as long as the node runs. A node that has founded
+/// its cluster makes the first claim, and tells `founder` of it.
 pub async fn keep_files(directory: Arc<Directory>, mut founder: Option<OnClaim>) {
     if founder.is_some()
         && let Err(error) = directory.in_folder(claim::propose).await
@@ -35,7 +35,8 @@ pub async fn keep_files(directory: Arc<Directory>, mut founder: Option<OnClaim>)
     }
 }
 
-/// After a restart, the first setup code may have expired or left the log. Returns whether the question is settled.
+/// After a restart, the first setup code may have expired or left the log. Returns whether the
+/// question is settled.
 async fn remind_of_setup(directory: &Directory) -> bool {
     let has_operator = || directory.group.read(|shard| shard.people().has_operator());
     if has_operator() {

@@ -1,8 +1,10 @@
 //! People, as a node sees them: it checks passwords and tokens, signs tokens, and proposes changes.
 //!
-//! [`jam_proto::people`] holds the state and judges rights. Here is what that can't do: keys, hashes, wall clocks, Unicode, files.
+//! [`jam_proto::people`] holds the state and judges rights. Here is what that can't do: keys,
+//! hashes, wall clocks, Unicode, files.
 //!
-//! **This crate is internal.** It is no interface for other programs, and any release may change it. Use `jam_cluster` instead.
+//! **This crate is internal.** It is no interface for other programs, and any release may change
+//! it. Use `jam_cluster` instead.
 #![allow(missing_docs, reason = "items are public only for the other crates of the node")]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 

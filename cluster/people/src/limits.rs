@@ -26,7 +26,8 @@ const FAILURES_KEPT: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0"
 
 /// An IPv4 address or an IPv6 /64; `None`: the request came over no connection.
 type Address = Option<IpAddr>;
-/// By the hash of a name and an address: how often the password was wrong, and when the next try may come.
+/// By the hash of a name and an address: how often the password was wrong, and when the next try
+/// may come.
 type Failures = LruCache<(blake3::Hash, Address), (u32, Instant)>;
 
 /// All limits.
@@ -58,7 +59,8 @@ pub struct Limits {
     /// Passwords that are tried for one name, from all addresses.
     guesses: Limit<blake3::Hash>,
     failures: Mutex<Failures>,
-    /// Passwords that are tried by all addresses that are guessing. A hash takes some 30 ms, so they get less than a tenth of a core.
+    /// Passwords that are tried by all addresses that are guessing. A hash takes some 30 ms, so
+    /// they get less than a tenth of a core.
     guessers: Limit<()>,
     /// By address: when its last failed [`Attempt`] ended.
     wrong: Mutex<LruCache<Address, Instant>>,
@@ -96,7 +98,8 @@ impl Default for Limits {
 }
 
 impl Limits {
-    /// Counts a login against its valid invite, or else its address. One guest who uses up a link's limit locks out no other.
+    /// Counts a login against its valid invite, or else its address. One guest who uses up a link's
+    /// limit locks out no other.
     pub fn take_login(&self, invite: Option<InviteId>, from: Address) -> Result<(), ApiError> {
         let Some(invite) = invite else { return self.address.take(from) };
         if self.invite.limiter.check_key(&invite).is_ok()
@@ -112,7 +115,8 @@ impl Limits {
         lock(&self.wrong).get(&from).is_some_and(|at| at.elapsed() < GUESSING_FOR)
     }
 
-    /// Whether an address may try a password now. Those that are guessing share one limit, and leave the rest to the others.
+    /// Whether an address may try a password now. Those that are guessing share one limit, and
+    /// leave the rest to the others.
     pub fn expect_turn(&self, from: Address) -> Result<(), ApiError> {
         if self.is_guessing(from) { self.guessers.take(()) } else { Ok(()) }
     }
@@ -236,7 +240,8 @@ impl<K: Hash + Eq + Clone> Limit<K> {
     fn new(what: &'static str, refused: IntCounter, burst: u32, every_ms: u64) -> Self {
         let quota = Quota::with_period(Duration::from_millis(every_ms)).zip(NonZeroU32::new(burst));
         let (quota, burst) = quota.expect("neither is 0");
-        // Seeded at random, as the standard one is, and quicker: each command of a person takes from a limit.
+        // Seeded at random, as the standard one is, and quicker: each command of a person takes
+        // from a limit.
         let (clock, hasher) = (Since(Instant::now()), DefaultHasher::default());
         let limiter =
             RateLimiter::hashmap_with_clock_and_hasher(quota.allow_burst(burst), clock, hasher);

@@ -1,4 +1,5 @@
-//! The forms by which names are compared. They depend on the Unicode tables of a build, so the log holds them.
+//! The forms by which names are compared. They depend on the Unicode tables of a build, so the log
+//! holds them.
 
 use caseless::Caseless;
 use jam_engine::error::api_error::ApiError;
@@ -11,7 +12,8 @@ use unicode_security::{GeneralSecurityProfile, RestrictionLevel, RestrictionLeve
 /// Reads a name that somebody wants to have.
 ///
 /// # Errors
-/// If it is too long, or could be taken for another one: by characters that are not meant for names, or by mixed scripts (UTS #39).
+/// If it is too long, or could be taken for another one: by characters that are not meant for
+/// names, or by mixed scripts (UTS #39).
 pub fn parse(typed: &str) -> Result<Name, ApiError> {
     check_user_name(typed)?;
     let shown = normalize(typed);

@@ -1,4 +1,5 @@
-//! Passwords: Argon2id with 19 MiB and two passes, one at a time and with pauses, where it holds up nothing else.
+//! Passwords: Argon2id with 19 MiB and two passes, one at a time and with pauses, where it holds up
+//! nothing else.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,10 +15,11 @@ use unicode_normalization::UnicodeNormalization;
 
 const CHARS_MIN: usize = 8;
 const BYTES_MAX: usize = 1024;
-/// From the start of one hash to the start of the next. A hash takes some 30 ms. On two cores a thread that never pauses doubles
-/// the p99 of commands, however low its priority is.
+/// From the start of one hash to the start of the next. A hash takes some 30 ms. On two cores a
+/// thread that never pauses doubles the p99 of commands, however low its priority is.
 const PACE: Duration = Duration::from_millis(150);
-/// So many wait for their turn. Others are told to come again: a client gives up an attempt after 2.5 s.
+/// So many wait for their turn. Others are told to come again: a client gives up an attempt after
+/// 2.5 s.
 const WAITING_MAX: usize = 12;
 /// Whoever tries a password finds room only among so many. The other places are for new passwords.
 const TRYING_MAX: usize = 8;
@@ -66,7 +68,8 @@ impl Passwords {
         self.in_turn(password, move |password| hash(password, &salt)).await?
     }
 
-    /// Whether a password is that of a PHC string. An empty one has no password, and takes the same time.
+    /// Whether a password is that of a PHC string. An empty one has no password, and takes the same
+    /// time.
     pub async fn verify(&self, password: &str, hashed: String) -> Result<bool, ApiError> {
         let verify = move |password: &[u8]| {
             if hashed.is_empty() {

@@ -1,7 +1,10 @@
-//! New access tokens without a new refresh token, which would be a write on every node and on the device.
+//! New access tokens without a new refresh token, which would be a write on every node and on the
+//! device.
 //!
-//! A page has a renewal credential, which also works at a node that its cookie does not reach. A credential is signed like an access token, but for another audience, so neither is accepted as the other. It names a device and
-//! the person's generation, so whatever ends that login revokes it.
+//! A page has a renewal credential, which also works at a node that its cookie does not reach. A
+//! credential is signed like an access token, but for another audience, so neither is accepted as
+//! the other. It names a device and the person's generation, so whatever ends that login revokes
+//! it.
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::people::Denial;
@@ -16,8 +19,8 @@ use super::tokens::{LIFETIME_SECS, Payload, renewal_audience};
 const RENEWAL_SECS: i64 = 24 * 3600;
 
 impl Directory {
-    /// For a program that keeps running. A copy of its login file soon lacks a valid access token, and must then use the refresh token,
-    /// by which the theft is found.
+    /// For a program that keeps running. A copy of its login file soon lacks a valid access token,
+    /// and must then use the refresh token, by which the theft is found.
     pub async fn extend(&self, refresh: RefreshToken, access: &str) -> Result<Login, ApiError> {
         let payload = self.verify(access.as_bytes())?.payload;
         let claims = payload.claims().filter(|_| payload.exp > self.now_unix());
@@ -48,7 +51,8 @@ impl Directory {
         Ok(sign(grant, self.now_unix() + RENEWAL_SECS))
     }
 
-    /// A new access token, and the credential signed by this node, because the node that signed it may be removed.
+    /// A new access token, and the credential signed by this node, because the node that signed it
+    /// may be removed.
     pub async fn renew(&self, credential: &str) -> Result<(Login, String), ApiError> {
         let key_of = |node| self.group.read(|shard| shard.key_of(node));
         let verified = self.renewals.verify(credential.as_bytes(), key_of);

@@ -30,7 +30,8 @@ impl Requester {
         Self { client: Some((directory.into(), principal)), speaker: None }
     }
 
-    /// It then enters the room that this speaker is borrowed for and hears its songs, and no others.
+    /// It then enters the room that this speaker is borrowed for and hears its songs, and no
+    /// others.
     pub fn with_speaker(self, run: &str) -> Self {
         Self { speaker: Some(run.into()), ..self }
     }
@@ -57,7 +58,8 @@ impl Requester {
         self.login().map(|(_, claims)| claims.device)
     }
 
-    /// Who listens through this device: the borrower of a speaker, or else the [author](Self::author).
+    /// Who listens through this device: the borrower of a speaker, or else the
+    /// [author](Self::author).
     pub fn listener(&self) -> Result<Option<Author>, ApiError> {
         let borrower =
             self.login().zip(self.borrowed()).and_then(|((directory, _), (device, run))| {
@@ -68,7 +70,8 @@ impl Requester {
         borrower.map_or_else(|| self.author(), |borrower| Ok(Some(borrower)))
     }
 
-    /// Whose plays a borrowed speaker reports. Cuts them to the time of the loan. `None` for every other request.
+    /// Whose plays a borrowed speaker reports. Cuts them to the time of the loan. `None` for every
+    /// other request.
     pub fn credit_borrower(
         &self,
         room: &RoomCode,
@@ -170,7 +173,8 @@ impl Requester {
         self.require(&|state, person| self.check_track(state, person, track)).await
     }
 
-    /// The signed URL of a track that they may hear. A request that came with a signature gets none, so a cache can't renew its own.
+    /// The signed URL of a track that they may hear. A request that came with a signature gets
+    /// none, so a cache can't renew its own.
     pub fn cdn_url(&self, track: TrackId) -> Option<String> {
         let (directory, _) = self.client.as_ref()?;
         directory.signed_url(track).map(|(url, _)| url)

@@ -1,7 +1,8 @@
 //! Song tickets: how a media element, which can send no header, streams a song.
 //!
-//! A ticket is signed like an access token, but its audience names one song, so a URL that ends up in a proxy's log opens nothing
-//! else. It grants no access by itself: each request is checked as one of the login that it names.
+//! A ticket is signed like an access token, but its audience names one song, so a URL that ends up
+//! in a proxy's log opens nothing else. It grants no access by itself: each request is checked as
+//! one of the login that it names.
 
 use jam_engine::disk::identity::Id;
 use jam_engine::error::api_error::ApiError;

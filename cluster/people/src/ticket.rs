@@ -1,7 +1,7 @@
 //! The login ticket: a file in a data folder that logs one device in without a password.
 //!
-//! `jam host` writes it for the host's browser. Write access to the folder already gives full control of the node. The ticket is not
-//! in the log, so it works at this node only.
+//! `jam host` writes it for the host's browser. Write access to the folder already gives full
+//! control of the node. The ticket is not in the log, so it works at this node only.
 
 use std::io::{self, ErrorKind};
 use std::path::Path;
@@ -28,7 +28,8 @@ struct Ticket {
     expires_unix: i64,
 }
 
-/// Uses the ticket up, and returns its account. A device that it has logged in may repeat its request.
+/// Uses the ticket up, and returns its account. A device that it has logged in may repeat its
+/// request.
 pub async fn redeem(
     directory: &Directory,
     secret: InviteSecret,

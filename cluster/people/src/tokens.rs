@@ -1,4 +1,5 @@
-//! Tokens that a node signs, and that any node checks by itself: JWTs with EdDSA and no other algorithm.
+//! Tokens that a node signs, and that any node checks by itself: JWTs with EdDSA and no other
+//! algorithm.
 
 mod ed25519;
 mod last;
@@ -57,7 +58,8 @@ pub enum Grant {
         /// The person's generation.
         #[serde(rename = "gen")]
         generation: u64,
-        /// The last stamp of the state that it was made from. A node that has not come so far may not know the login yet.
+        /// The last stamp of the state that it was made from. A node that has not come so far may
+        /// not know the login yet.
         at: i64,
     },
     /// The sound of one track.
@@ -132,7 +134,8 @@ impl SigningKey {
 pub struct Verifier {
     cluster: Id,
     validation: Validation,
-    /// By the part of a token that is signed, which is no secret. The oldest goes first, used or not: it expires first, too.
+    /// By the part of a token that is signed, which is no secret. The oldest goes first, used or
+    /// not: it expires first, too.
     verified: Mutex<LruCache<Box<[u8]>, Signed>>,
 }
 

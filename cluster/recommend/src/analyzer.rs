@@ -105,7 +105,8 @@ fn spectrum_and_flux(mono: &[f32], gain: f32) -> (Vec<f32>, Vec<f32>) {
 
 /// Beats per minute or 0, and the strength of the beat from 0 to 1.
 fn tempo(flux: &[f32]) -> (u8, f32) {
-    // Smoothed, and without the mean of the surrounding half second, so that a crescendo is no beat.
+    // Smoothed, and without the mean of the surrounding half second, so that a crescendo is no
+    // beat.
     let mean = |part: &[f32]| part.iter().sum::<f32>() / part.len() as f32;
     let onsets: Vec<_> = flux.windows(43).map(|near| mean(&near[20..23]) - mean(near)).collect();
     let lags = 0..BEATS * RATE_HZ / HOP + 2;

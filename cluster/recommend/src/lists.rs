@@ -1,7 +1,8 @@
 //! Collaborative filtering over lists of songs, or of artists.
 //!
-//! A query is approximated as a weighted sum of the lists most like it, by ridge regression. What else that sum contains is the
-//! prediction. Nothing is trained, and with few lists predictions stay small, so that tags decide.
+//! A query is approximated as a weighted sum of the lists most like it, by ridge regression. What
+//! else that sum contains is the prediction. Nothing is trained, and with few lists predictions
+//! stay small, so that tags decide.
 
 use crate::rows::Rows;
 
@@ -40,7 +41,8 @@ impl Lists {
         (0..self.rarity.len()).map(|item| self.by_item.row(item).len() as f32).collect()
     }
 
-    /// Takes a weight from 0 to 1 for each item, and returns about how likely each is to belong with those.
+    /// Takes a weight from 0 to 1 for each item, and returns about how likely each is to belong
+    /// with those.
     pub fn predict(&self, query: &[f32]) -> Vec<f32> {
         let neighbours = self.neighbours(query);
         let (mut weights, mut predicted) = (vec![0.0; neighbours.len()], vec![0.0; query.len()]);
@@ -58,7 +60,8 @@ impl Lists {
         predicted
     }
 
-    /// By cosine similarity. Lists that the query contains, such as the person's own, have nothing to add.
+    /// By cosine similarity. Lists that the query contains, such as the person's own, have nothing
+    /// to add.
     fn neighbours(&self, query: &[f32]) -> Vec<usize> {
         let mut overlaps = vec![(0, 0.0); self.sizes.len()];
         for (item, weight) in query.iter().enumerate().filter(|(_, weight)| **weight > 0.0) {

@@ -9,7 +9,8 @@ use crate::taste::Taste;
 const DAILY_MIXES_MIN: usize = 3;
 /// The replicated state stores no more.
 const DAILY_MIXES_MAX: usize = 6;
-/// A catalog gets one more daily mix for so many songs, which leaves each mix enough to change from day to day.
+/// A catalog gets one more daily mix for so many songs, which leaves each mix enough to change from
+/// day to day.
 const SONGS_PER_FURTHER_MIX: usize = 1_000;
 const SONGS: usize = 30;
 /// Exceeded only if a mix would be short otherwise.
@@ -28,8 +29,9 @@ pub struct Mix {
 }
 
 impl Model {
-    /// Mixes of up to 30 songs, one for each main genre of a taste, or of the catalog if the taste is empty. There are up to three,
-    /// and up to six in a large catalog. Without genres there is one mix.
+    /// Mixes of up to 30 songs, one for each main genre of a taste, or of the catalog if the taste
+    /// is empty. There are up to three, and up to six in a large catalog. Without genres there is
+    /// one mix.
     pub fn daily_mixes(&self, taste: &Taste, random: u64, allowed: Allowed) -> Vec<Mix> {
         let (ids, genres) = (&self.catalog.ids, &self.catalog.genres);
         let favoured = taste.favoured(&self.catalog);

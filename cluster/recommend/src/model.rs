@@ -1,4 +1,5 @@
-//! Scores every song for a taste. The weights of genre and popularity were chosen with `scripts/bench recommend --valid`.
+//! Scores every song for a taste. The weights of genre and popularity were chosen with
+//! `scripts/bench recommend --valid`.
 
 use std::sync::Arc;
 
@@ -30,7 +31,8 @@ const CLOSE: f32 = 0.7;
 /// A smaller prediction may be a rounding error.
 const PREDICTION_MIN: f32 = 1e-4;
 
-/// Whether a song may be recommended. It is asked about the best songs first, until there are enough.
+/// Whether a song may be recommended. It is asked about the best songs first, until there are
+/// enough.
 pub type Allowed<'a> = &'a dyn Fn(u32) -> bool;
 
 /// A recommended song.

@@ -5,11 +5,13 @@ use crate::model::{Allowed, Model, Pick};
 use crate::ranking::{best_first, uniform};
 use crate::taste::Taste;
 
-/// An artist returns within this many songs only if no other is left, and is less likely for `ARTIST_FADE` songs.
+/// An artist returns within this many songs only if no other is left, and is less likely for
+/// `ARTIST_FADE` songs.
 const ARTIST_GAP: u32 = 3;
 const ARTIST_FADE: u32 = 12;
 const RECENT_MAX: usize = 1000;
-/// This share of picks prefers songs outside the taste, whose own songs then count `FAMILIAR` times.
+/// This share of picks prefers songs outside the taste, whose own songs then count `FAMILIAR`
+/// times.
 const DISCOVERY: f32 = 0.33;
 const FAMILIAR: f32 = 0.1;
 /// Draws up to `u32::MAX` belong to songs.
@@ -17,7 +19,8 @@ const FOCUS_DRAW: u64 = 1 << 32;
 const DISCOVERY_DRAW: u64 = FOCUS_DRAW + 1;
 
 impl Model {
-    /// The next song for a taste, which may be empty. `recent` is what was played and queued, oldest first.
+    /// The next song for a taste, which may be empty. `recent` is what was played and queued,
+    /// oldest first.
     ///
     /// A recent song repeats only if no other is allowed. `None`: no song is allowed.
     pub fn pick(
@@ -50,7 +53,8 @@ impl Model {
     }
 }
 
-/// Gives most of the weight to one song, drawn by weight, so that picks cover all of a taste and not only its main genre.
+/// Gives most of the weight to one song, drawn by weight, so that picks cover all of a taste and
+/// not only its main genre.
 fn focus(favoured: &mut [(usize, f32)], draw: f32) {
     let total: f32 = favoured.iter().map(|(_, weight)| weight).sum();
     let mut left = draw * total;
@@ -63,7 +67,8 @@ fn focus(favoured: &mut [(usize, f32)], draw: f32) {
     }
 }
 
-/// 0 for songs that are not recent, and higher for later ones. The oldest third share a tier, so a small library does not loop.
+/// 0 for songs that are not recent, and higher for later ones. The oldest third share a tier, so a
+/// small library does not loop.
 fn repeat_tiers(catalog: &Catalog, recent: &[u32]) -> Vec<u32> {
     let mut tiers = vec![0; catalog.ids.len()];
     let songs = recent.iter().rev().take(RECENT_MAX).filter_map(|id| catalog.index(*id));

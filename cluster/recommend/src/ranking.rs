@@ -10,7 +10,8 @@ use crate::taste::Taste;
 const ARTIST_RUN: usize = 3;
 
 impl Model {
-    /// The songs most like the seeds, without those. A song that has nothing in common with them is left out.
+    /// The songs most like the seeds, without those. A song that has nothing in common with them is
+    /// left out.
     pub fn similar_songs(&self, seeds: &Taste, count: usize, allowed: Allowed) -> Vec<Pick> {
         let profile = self.profile(&seeds.favoured(&self.catalog));
         let (scores, artists) = (profile.scores(seeds), &self.catalog.artists);
@@ -50,7 +51,8 @@ impl Model {
             .collect()
     }
 
-    /// Multiplies each score by a factor from 0.5 to 1, which depends only on `random` and the song's id.
+    /// Multiplies each score by a factor from 0.5 to 1, which depends only on `random` and the
+    /// song's id.
     pub(crate) fn vary(&self, scores: &mut [f32], random: u64) {
         for (score, id) in scores.iter_mut().zip(&self.catalog.ids) {
             *score *= 0.5 + 0.5 * uniform(random, u64::from(*id));

@@ -9,8 +9,9 @@ const TEMPO_GAP_MAX: u8 = 30;
 
 /// Tempo and timbre, independent of volume.
 ///
-/// The bytes are stored, so their meaning must not change: beats per minute or 0, the strength of the beat, the spectral flatness,
-/// and how far each of five bands is below the whole, in thirds of a decibel.
+/// The bytes are stored, so their meaning must not change: beats per minute or 0, the strength of
+/// the beat, the spectral flatness, and how far each of five bands is below the whole, in thirds of
+/// a decibel.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sound(pub(crate) [u8; 8]);
 

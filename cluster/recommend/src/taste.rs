@@ -26,7 +26,8 @@ impl Signals {
         self.plays as f32 + LIKE * f32::from(self.is_liked) + LISTED * f32::from(self.is_listed)
     }
 
-    /// A skipped seed is still a seed. The square root keeps a song on repeat from becoming the whole taste.
+    /// A skipped seed is still a seed. The square root keeps a song on repeat from becoming the
+    /// whole taste.
     fn weight(self) -> f32 {
         (self.in_favour() - SKIP * self.skips as f32).max(LISTED * f32::from(self.is_listed)).sqrt()
     }
@@ -81,7 +82,8 @@ impl Taste {
         songs.filter(|(_, weight)| *weight > 0.0).collect()
     }
 
-    /// The skipped songs, each with a factor for its score: 1/27 after one skip of a song that was never played.
+    /// The skipped songs, each with a factor for its score: 1/27 after one skip of a song that was
+    /// never played.
     pub(crate) fn penalties(&self, catalog: &Catalog) -> impl Iterator<Item = (usize, f32)> {
         self.0.iter().filter(|(_, it)| it.skips > 0).filter_map(|(id, it)| {
             let kept = (1.0 + it.in_favour()) / (1.0 + it.in_favour() + SKIP * it.skips as f32);

@@ -1,7 +1,7 @@
 //! Close matches: documents that lack some typed words, or write a number differently.
 //!
-//! A missing word costs its weight. The weight grows with the word's length, which stands in for its rarity: counting occurrences
-//! would let hidden documents affect the order.
+//! A missing word costs its weight. The weight grows with the word's length, which stands in for
+//! its rarity: counting occurrences would let hidden documents affect the order.
 
 use crate::posting::Field;
 use crate::query::Word;
@@ -30,7 +30,8 @@ const FIRST_MISSING: u16 = 20;
 pub enum Closeness {
     /// None.
     Full,
-    /// Those worth showing below full matches: the whole title was typed, or only a number is written differently.
+    /// Those worth showing below full matches: the whole title was typed, or only a number is
+    /// written differently.
     Near,
     /// Also those with a differing word, for when nothing matches in full.
     Loose,
@@ -112,7 +113,8 @@ impl CloseScore {
         self.score.end_word(false);
     }
 
-    /// After the last word. `None`: it is not close enough. One that has all words by coincidence always is.
+    /// After the last word. `None`: it is not close enough. One that has all words by coincidence
+    /// always is.
     pub fn total(&self, closeness: Closeness, is_coincidence: bool) -> Option<u16> {
         let Self { matched, missing, score: Score { names, used, .. }, .. } = *self;
         let (title, artist) = (names & Field::TITLE.mask(), names & Field::ARTIST.mask());

@@ -1,6 +1,7 @@
 //! The words of an index in a trie, each with its sorted postings.
 //!
-//! An automaton rejects thousands of prefixes for each typed word. A trie skips each in one step, where a sorted map has to seek.
+//! An automaton rejects thousands of prefixes for each typed word. A trie skips each in one step,
+//! where a sorted map has to seek.
 
 use std::collections::BTreeMap;
 use std::iter::successors;
@@ -16,7 +17,8 @@ pub(crate) struct Dictionary {
     nodes: Vec<Node>,
     /// The first list is empty, for nodes at which no word ends.
     lists: Vec<Vec<Posting>>,
-    /// The postings of all words of several letters, by their first, in any order. One letter has thousands of completions.
+    /// The postings of all words of several letters, by their first, in any order. One letter has
+    /// thousands of completions.
     by_initial: BTreeMap<char, Vec<Posting>>,
 }
 
@@ -89,7 +91,8 @@ impl Dictionary {
         found
     }
 
-    /// The words that continue `start` and that the automaton accepts; with `by_prefix`, also those whose beginning it accepts.
+    /// The words that continue `start` and that the automaton accepts; with `by_prefix`, also those
+    /// whose beginning it accepts.
     pub fn similar(&self, automaton: &DFA, start: &[u8], by_prefix: bool) -> Vec<Similar<'_>> {
         const REJECTED: u8 = u8::MAX;
         let edits_at = |state| match automaton.distance(state) {
@@ -112,7 +115,8 @@ impl Dictionary {
         found
     }
 
-    /// Visits the words that continue `start`, in order. `step` derives the state after a byte, or skips all words with that prefix.
+    /// Visits the words that continue `start`, in order. `step` derives the state after a byte, or
+    /// skips all words with that prefix.
     fn walk<'a, State: Copy>(
         &'a self,
         start: &[u8],

@@ -6,10 +6,12 @@ use unicode_normalization::char::is_combining_mark;
 
 /// A name in lower case and without accents, as words with one space between them.
 ///
-/// Apostrophes are dropped, and other punctuation separates words. A name without any letter or digit keeps its symbols. Marks that
-/// distinguish words, such as the voicing of kana and the vowels of Indic scripts, stay.
+/// Apostrophes are dropped, and other punctuation separates words. A name without any letter or
+/// digit keeps its symbols. Marks that distinguish words, such as the voicing of kana and the
+/// vowels of Indic scripts, stay.
 ///
-/// Stored keys of albums and artists are hashes of this, so a change of its results regroups libraries.
+/// Stored keys of albums and artists are hashes of this, so a change of its results regroups
+/// libraries.
 ///
 /// ```
 /// assert_eq!(jam_search::fold("Røyksopp: Don’t Go"), "royksopp dont go");

@@ -53,7 +53,8 @@ pub struct Hit {
 }
 
 impl Hit {
-    /// Whether it lacks a typed word, or writes a number differently. Such hits sort after all others.
+    /// Whether it lacks a typed word, or writes a number differently. Such hits sort after all
+    /// others.
     pub fn is_close(&self) -> bool {
         self.is_close
     }
@@ -68,7 +69,8 @@ pub struct Found {
     pub total: usize,
 }
 
-/// An inverted index. Results depend on its documents only, not on the order of the changes that led to them.
+/// An inverted index. Results depend on its documents only, not on the order of the changes that
+/// led to them.
 #[derive(Default)]
 pub struct Index {
     dictionary: Dictionary,
@@ -106,7 +108,8 @@ impl Index {
         self.put_with_keywords(id, document, "");
     }
 
-    /// As [`Self::put`]. Keywords, such as genres, are shared by many documents, so they match only as whole words without typos.
+    /// As [`Self::put`]. Keywords, such as genres, are shared by many documents, so they match only
+    /// as whole words without typos.
     pub fn put_with_keywords(&mut self, id: Id, document: &Document, keywords: &str) {
         self.remove(id);
         let Some(slot) = self.free_slot() else { return };
@@ -144,8 +147,8 @@ impl Index {
         }
     }
 
-    /// The best `limit` matches. `biases` has, by class, what is added to the cost of a document; a typo costs 100. Documents of a class
-    /// without a bias are neither returned nor counted.
+    /// The best `limit` matches. `biases` has, by class, what is added to the cost of a document; a
+    /// typo costs 100. Documents of a class without a bias are neither returned nor counted.
     pub fn search(&self, query: &Query, biases: &[Option<u8>], limit: usize) -> Found {
         let rule = |bias: &Option<u8>| bias.map(|bias| Rule { bias, ..Rule::default() });
         self.search_with(query, Options::new(&Vec::from_iter(biases.iter().map(rule)), limit))

@@ -1,8 +1,10 @@
 //! Ranked, typo-tolerant search over short names, in memory.
 //!
-//! An [`Index`] maps each folded word to its positions in documents. A [`Query`] finds the documents that have all its words, and gives
-//! each a cost. The cost depends on that document alone, so the hits of several indexes can be merged, and hidden documents do not
-//! affect the order. On request, close matches follow: see [`Closeness`]. There are no threads, clocks or random numbers.
+//! An [`Index`] maps each folded word to its positions in documents. A [`Query`] finds the
+//! documents that have all its words, and gives each a cost. The cost depends on that document
+//! alone, so the hits of several indexes can be merged, and hidden documents do not affect the
+//! order. On request, close matches follow: see [`Closeness`]. There are no threads, clocks or
+//! random numbers.
 //!
 //! ```
 //! use jam_search::{Document, Id, Index, Query};

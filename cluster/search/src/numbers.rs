@@ -27,7 +27,8 @@ pub fn number(word: &str) -> Option<u32> {
     word.parse().ok().or_else(|| VALUES.get(word).copied())
 }
 
-/// What else a word may be written as, if it is a number or sounds like one. Each has one or more words.
+/// What else a word may be written as, if it is a number or sounds like one. Each has one or more
+/// words.
 pub(crate) fn alternatives(word: &str) -> Vec<String> {
     if let Some((value, _)) = HOMOPHONES.iter().find(|it| it.1 == word) {
         return vec![value.to_string()];

@@ -49,7 +49,8 @@ impl Field {
     }
 }
 
-/// The document's slot (24 bits), the position (5), and how many more positions a joined word spans (3).
+/// The document's slot (24 bits), the position (5), and how many more positions a joined word spans
+/// (3).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Posting(u32);
 

@@ -50,12 +50,14 @@ pub(crate) struct Word {
 }
 
 impl Query {
-    /// Allows one typo in a word from four letters on, and two from eight on. Numbers must be exact.
+    /// Allows one typo in a word from four letters on, and two from eight on. Numbers must be
+    /// exact.
     pub fn new(text: &str) -> Self {
         Self::with_typos_from(text, 4)
     }
 
-    /// For a second try when nothing was found: one typo from three letters on, and two from six on.
+    /// For a second try when nothing was found: one typo from three letters on, and two from six
+    /// on.
     pub fn lenient(text: &str) -> Self {
         Self::with_typos_from(text, 3)
     }
@@ -117,7 +119,8 @@ impl Query {
         all
     }
 
-    /// Adds possessives to the readings. In a full match they are typos, or an album's songs would outrank its misspelled title song.
+    /// Adds possessives to the readings. In a full match they are typos, or an album's songs would
+    /// outrank its misspelled title song.
     pub(crate) fn add_possessives(&self, dictionary: &Dictionary, all: &mut [Vec<Reading>]) {
         for (word, readings) in self.words.iter().zip(all).rev().skip(1) {
             readings.extend(word.owner(dictionary));

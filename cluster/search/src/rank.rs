@@ -4,7 +4,8 @@ use std::borrow::Cow;
 
 use crate::posting::{Field, Posting};
 
-/// Spelling counts most, then the field, then how much of the title was typed, then the order of the words.
+/// Spelling counts most, then the field, then how much of the title was typed, then the order of
+/// the words.
 pub(crate) mod cost {
     /// Each typo.
     pub const EDIT: u16 = 100;
@@ -133,14 +134,15 @@ impl Score {
         (self.current, self.best_cost) = (0, u16::MAX);
     }
 
-    /// Ends a word that does not occur. It was typed in addition to the next word of the name, or in its place.
+    /// Ends a word that does not occur. It was typed in addition to the next word of the name, or
+    /// in its place.
     pub fn skip_word(&mut self) {
         self.previous |= self.previous << 1;
         (self.current, self.best_cost) = (0, u16::MAX);
     }
 
-    /// Whether it has the words only by chance: scattered over its names, and some of them different. Among many documents, most short
-    /// words are one typo from another.
+    /// Whether it has the words only by chance: scattered over its names, and some of them
+    /// different. Among many documents, most short words are one typo from another.
     #[inline]
     pub fn is_coincidence(&self) -> bool {
         self.jumps >= 2 && self.typos > 0 && (self.typos > 1 || self.untyped_words() > 0)

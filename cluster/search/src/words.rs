@@ -15,7 +15,8 @@ pub(crate) struct Words<'a> {
     pub joined: Vec<(String, Range<usize>)>,
     /// Where an addition such as `(Live)` or `- Remastered` begins.
     pub suffix: Option<usize>,
-    /// The words in brackets or after `feat`. A dash ends them, since in a query the title may follow it.
+    /// The words in brackets or after `feat`. A dash ends them, since in a query the title may
+    /// follow it.
     pub asides: Vec<Range<usize>>,
 }
 
@@ -70,7 +71,8 @@ fn join(chunk: &str) -> String {
     chunk.trim_matches(|c| c != '$' && !is_letter(c)).chars().filter_map(letter).collect()
 }
 
-/// In these scripts spaces do not delimit words, so each character is one. Ranking prefers them adjacent and in order.
+/// In these scripts spaces do not delimit words, so each character is one. Ranking prefers them
+/// adjacent and in order.
 pub(crate) fn is_unspaced(c: char) -> bool {
     matches!(c,
         // Thai, Lao, Myanmar and Khmer.

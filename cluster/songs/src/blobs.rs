@@ -1,15 +1,16 @@
 //! The bytes of songs: stored here, copied to the other nodes, and fetched from them.
 //!
-//! A song is acknowledged when a majority of the voters holds it durably *and* the log has committed it;
-//! so any majority that elects a leader has its bytes too. A node outside that majority fetches what it lacks
-//! as soon as it applies the commit. Bytes are named by their hash and checked against it before
-//! they count, so it never matters which node they came from. They are checked again for as long as they are kept, and
-//! repaired from another node.
+//! A song is acknowledged when a majority of the voters holds it durably *and* the log has
+//! committed it; so any majority that elects a leader has its bytes too. A node outside that
+//! majority fetches what it lacks as soon as it applies the commit. Bytes are named by their hash
+//! and checked against it before they count, so it never matters which node they came from. They
+//! are checked again for as long as they are kept, and repaired from another node.
 //!
-//! Copies of library songs that no room has queued may be deferred: on fewer nodes, until the others have fetched them in the
-//! background (`essential.rs`, `throttle.rs`).
+//! Copies of library songs that no room has queued may be deferred: on fewer nodes, until the
+//! others have fetched them in the background (`essential.rs`, `throttle.rs`).
 //!
-//! On an edge, and while the song store is the home of songs (`home.rs`), the disk is a cache instead (`cache.rs`).
+//! On an edge, and while the song store is the home of songs (`home.rs`), the disk is a cache
+//! instead (`cache.rs`).
 
 mod ahead;
 mod arriving;
@@ -126,8 +127,9 @@ pub trait NodeContext: Send + Sync + 'static {
     fn is_lost(&self, _id: &TrackId) -> bool {
         false
     }
-    /// Commits a track whose bytes these nodes hold durably, a majority of the voters; answers with the one that is committed
-    /// (the first one wins). The code `too_few_copies` of an error says that the leader counts fewer voters among them.
+    /// Commits a track whose bytes these nodes hold durably, a majority of the voters; answers with
+    /// the one that is committed (the first one wins). The code `too_few_copies` of an error says
+    /// that the leader counts fewer voters among them.
     async fn register(&self, track: Track, holders: Vec<u64>) -> Result<Track, Status>;
     /// Returns when this node has applied all that was acknowledged anywhere before the call.
     async fn catch_up(&self) -> Result<(), Status>;
@@ -149,8 +151,8 @@ pub trait NodeContext: Send + Sync + 'static {
     fn leads_in(&self) -> Option<u64>;
     /// Puts into a call to `node` what it wants to see: the token, and who calls whom.
     fn sign(&self, node: u64, metadata: &mut MetadataMap) -> Result<(), Status>;
-    /// Checks the same on a call from another node: a copy must not count that lies in a foreign or a
-    /// wiped folder.
+    /// Checks the same on a call from another node: a copy must not count that lies in a foreign or
+    /// a wiped folder.
     fn admit(&self, metadata: &MetadataMap) -> Result<(), Status>;
 }
 
@@ -194,7 +196,8 @@ pub struct Blobs {
     applied: Notify,
     /// Uploads that are judged here, and that the others copy meanwhile.
     unjudged: Mutex<BTreeMap<ContentHash, Arc<dyn File>>>,
-    /// Songs that are copied here while another node judges them, and who is to hear that somebody wants them.
+    /// Songs that are copied here while another node judges them, and who is to hear that somebody
+    /// wants them.
     ahead: Mutex<BTreeMap<ContentHash, Arc<Notify>>>,
     /// Songs that are decoded at once to be inspected.
     inspecting: Semaphore,
@@ -269,8 +272,9 @@ impl Blobs {
         self.applied.notify_waiters();
     }
 
-    /// Bytes are committed: if they are not here, they are fetched, unless the disk is a cache. Quick: may be called for each
-    /// applied entry, and again for all of them at the start and after a snapshot.
+    /// Bytes are committed: if they are not here, they are fetched, unless the disk is a cache.
+    /// Quick: may be called for each applied entry, and again for all of them at the start and
+    /// after a snapshot.
     pub fn want(&self, id: &ContentHash, bytes: u64) {
         let copy = self.store.copy(id);
         if copy.is_none() && self.is_cache() {

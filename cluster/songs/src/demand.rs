@@ -1,7 +1,7 @@
 //! Which renditions listeners need now or soon. Pure.
 //!
-//! A phone may join a room at any moment, and a link may slow down, so the song that plays has the lowest bitrate. All else
-//! waits until a listener of the room fetches renditions.
+//! A phone may join a room at any moment, and a link may slow down, so the song that plays has the
+//! lowest bitrate. All else waits until a listener of the room fetches renditions.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,8 @@ use super::queued::{PAUSE, soonest_first};
 
 /// The bitrate that is kept ready: enough for a first phone to start with, also on a slow link.
 const STANDBY_KBPS: u32 = jam_media::LADDER_KBPS[0];
-/// A song gets it this long before it starts, plus an eighth of its length: a slow machine needs that to encode it.
+/// A song gets it this long before it starts, plus an eighth of its length: a slow machine needs
+/// that to encode it.
 const STANDBY_AHEAD: Flicks = Flicks::from_secs(20);
 /// After the current one. `jam join` fetches three, so each is ready before it is asked for.
 const SONGS_AHEAD: usize = 4;
@@ -40,7 +41,8 @@ enum Purpose {
     Reserve,
 }
 
-/// The most urgent first; a song may come twice. `wanted_kbps` has the rooms in which somebody fetches renditions.
+/// The most urgent first; a song may come twice. `wanted_kbps` has the rooms in which somebody
+/// fetches renditions.
 pub(crate) fn needs(
     state: &Shard,
     now: SharedTime,

@@ -31,7 +31,8 @@ impl Found {
 
 const LIMITS: Limits = Limits { secs_max: SONG_SECS_MAX };
 
-/// Inspects a whole file: what it is, and what was found in it. Decodes all of it: blocks for seconds per hour of music.
+/// Inspects a whole file: what it is, and what was found in it. Decodes all of it: blocks for
+/// seconds per hour of music.
 pub(crate) fn ingest(
     file: Arc<dyn File>,
     id: TrackId,
@@ -42,7 +43,8 @@ pub(crate) fn ingest(
     Ok(taken(info, id, bytes, file_name))
 }
 
-/// As [`ingest`], of a file that makes its readers wait for what is not there yet. `None`: only the whole file tells.
+/// As [`ingest`], of a file that makes its readers wait for what is not there yet. `None`: only the
+/// whole file tells.
 pub(crate) fn ingest_early(
     file: Arc<dyn File>,
     id: TrackId,

@@ -1,6 +1,7 @@
 //! Songs on disk: ingest, replication, segments, transcoding and retention.
 //!
-//! **This crate is internal.** It is no interface for other programs, and any release may change it. Use `jam_cluster` instead.
+//! **This crate is internal.** It is no interface for other programs, and any release may change
+//! it. Use `jam_cluster` instead.
 #![allow(missing_docs, reason = "items are public only for the other crates of the node")]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 

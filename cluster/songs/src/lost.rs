@@ -1,5 +1,5 @@
-//! Songs that every node has lost: the leader has the log mark them, so that no room waits for them and new nodes may vote
-//! without them.
+//! Songs that every node has lost: the leader has the log mark them, so that no room waits for them
+//! and new nodes may vote without them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +21,8 @@ use crate::blobs::Blobs;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const MARK_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Marks the songs that all other nodes said twice that they do not have: see [`Blobs::surely_lost`].
+/// Marks the songs that all other nodes said twice that they do not have: see
+/// [`Blobs::surely_lost`].
 pub struct MarkLostSongs(pub Arc<Blobs>);
 
 impl Job for MarkLostSongs {
@@ -54,13 +55,15 @@ impl Job for MarkLostSongs {
                 Ok(_) => {}
                 Err(error) => tracing::warn!(song = %id, %error, "could not mark a song as lost"),
             }
-            // If this is not known to have failed, somebody may have added the file again by the next look.
+            // If this is not known to have failed, somebody may have added the file again by the
+            // next look.
             blobs.ask_again(&id.into());
         }
     }
 }
 
-/// After a change back to `nodes`, only the store may have a song. That ends once the leader has them all.
+/// After a change back to `nodes`, only the store may have a song. That ends once the leader has
+/// them all.
 async fn release_store(group: &Group, blobs: &Blobs) {
     let settings = group.read(|shard| *shard.settings());
     let Some(id) = settings.store_id().filter(|_| !settings.is_store_primary()) else { return };

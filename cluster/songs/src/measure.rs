@@ -1,4 +1,5 @@
-//! The leader decodes the long songs whose loudness was estimated, at low priority, and commits what it measures.
+//! The leader decodes the long songs whose loudness was estimated, at low priority, and commits
+//! what it measures.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

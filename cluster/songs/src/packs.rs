@@ -1,6 +1,7 @@
 //! Packs: songs cut into segments, one file for each song and quality, in a bounded folder.
 //!
-//! A pack can be made again from its song at any time. So the folder is a cache, and what is too much in it goes.
+//! A pack can be made again from its song at any time. So the folder is a cache, and what is too
+//! much in it goes.
 
 mod cut;
 mod pack;
@@ -25,7 +26,8 @@ pub struct Rendition {
     pub quality: Quality,
 }
 
-/// Whether something made of a song is a rendition. They are committed under the names of their qualities.
+/// Whether something made of a song is a rendition. They are committed under the names of their
+/// qualities.
 pub(crate) fn is_rendition(derived: &Derived) -> bool {
     derived.name.parse::<Quality>().is_ok()
 }

@@ -1,4 +1,5 @@
-//! How far the preparation of a song is. Each stage reads the file, so progress is counted in bytes read.
+//! How far the preparation of a song is. Each stage reads the file, so progress is counted in bytes
+//! read.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -34,7 +35,8 @@ impl Progress {
         self.0.load(Ordering::Relaxed)
     }
 
-    /// The percentage of the stages after the copy, which are all that a node does for an upload with a known hash.
+    /// The percentage of the stages after the copy, which are all that a node does for an upload
+    /// with a known hash.
     pub fn checked_percent(&self) -> u32 {
         self.percent().saturating_sub(Stage::COPY.to) * 100 / (100 - Stage::COPY.to)
     }
@@ -85,7 +87,8 @@ struct Watched {
     file: Arc<dyn File>,
     progress: Arc<Progress>,
     stage: Stage,
-    /// Bytes that the stage reads. The first read finds that out, because it runs where a hung mount may block.
+    /// Bytes that the stage reads. The first read finds that out, because it runs where a hung
+    /// mount may block.
     total: OnceLock<u64>,
     read: AtomicU64,
 }

@@ -26,7 +26,8 @@ pub(super) fn queued_files(state: &Shard) -> BTreeSet<ContentHash> {
         .collect()
 }
 
-/// The tracks of all rooms, by the time until they play. A track may come twice. Looks at every room.
+/// The tracks of all rooms, by the time until they play. A track may come twice. Looks at every
+/// room.
 pub fn soonest_first(state: &Shard) -> Vec<TrackId> {
     let (mut queued, mut played) = (Vec::new(), Vec::new());
     for (_, room) in state.rooms() {

@@ -1,10 +1,11 @@
 //! What shows that a listener has fetched sound, on whichever node.
 //!
-//! How far ahead commands are announced depends on who listens, and the leader hears of that from the listeners themselves.
-//! A node that has given a whole segment adds a receipt, the listener's reports carry it, and the leader can tell that a
-//! node of its cluster made it. It is a keyed hash of the hour, so no node keeps or tells anything. It does not say who
-//! fetched: who passes it on saves another one the fetch of one segment, and no more. The key comes from what only nodes know:
-//! the peer tokens or, without them, the names of their data folders.
+//! How far ahead commands are announced depends on who listens, and the leader hears of that from
+//! the listeners themselves. A node that has given a whole segment adds a receipt, the listener's
+//! reports carry it, and the leader can tell that a node of its cluster made it. It is a keyed hash
+//! of the hour, so no node keeps or tells anything. It does not say who fetched: who passes it on
+//! saves another one the fetch of one segment, and no more. The key comes from what only nodes
+//! know: the peer tokens or, without them, the names of their data folders.
 
 use std::sync::Arc;
 
@@ -28,7 +29,8 @@ pub struct Receipts {
 }
 
 impl Receipts {
-    /// Those of a cluster. `folders`: what names the data folders of its nodes now, this node's first.
+    /// Those of a cluster. `folders`: what names the data folders of its nodes now, this node's
+    /// first.
     pub fn new(
         tokens: Option<&PeerTokens>,
         folders: impl Fn() -> Vec<[u8; 16]> + Send + Sync + 'static,

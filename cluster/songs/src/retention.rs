@@ -1,5 +1,5 @@
-//! Songs that no room needs any more: after a while the leader has the log forget them, and each node removes their bytes
-//! once it has applied that.
+//! Songs that no room needs any more: after a while the leader has the log forget them, and each
+//! node removes their bytes once it has applied that.
 
 use std::time::Duration;
 

@@ -1,8 +1,10 @@
-//! Songs in segments, as listeners fetch them: cut from the originals, kept in packs, the hot ones in memory.
+//! Songs in segments, as listeners fetch them: cut from the originals, kept in packs, the hot ones
+//! in memory.
 //!
-//! A song of ordinary size is cut into memory when somebody asks for it, and gets a pack only if that happens often. A larger
-//! one gets its pack when it is taken, or first asked for. Packs are a bounded cache and no more. What is given away was checked against the hash in the manifest just before it came
-//! into memory; a pack that does not pass is made again.
+//! A song of ordinary size is cut into memory when somebody asks for it, and gets a pack only if
+//! that happens often. A larger one gets its pack when it is taken, or first asked for. Packs are a
+//! bounded cache and no more. What is given away was checked against the hash in the manifest just
+//! before it came into memory; a pack that does not pass is made again.
 
 mod cache;
 mod cut;
@@ -38,7 +40,8 @@ pub struct Segments {
     blobs: Arc<Blobs>,
     packs: Arc<PackStore>,
     cache: SegmentCache,
-    /// Segments as gRPC's messages. The listeners of a room ask for the same ones, and share these bytes.
+    /// Segments as gRPC's messages. The listeners of a room ask for the same ones, and share these
+    /// bytes.
     messages: SegmentCache,
     decoded: Arc<Decoded>,
     /// With the bytes that they are of.
@@ -174,7 +177,8 @@ impl Segments {
     /// A segment's bytes, checked.
     ///
     /// # Errors
-    /// As [`Segments::pack`]; and if there is no such segment, or its hash is not the one that is asked for.
+    /// As [`Segments::pack`]; and if there is no such segment, or its hash is not the one that is
+    /// asked for.
     pub async fn segment(
         self: &Arc<Self>,
         of: Rendition,

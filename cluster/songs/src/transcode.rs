@@ -1,7 +1,9 @@
-//! Makes renditions: songs in Opus at lower bitrates, for slow links. The leader makes those that are in [`demand`], one song
-//! at a time, on a thread of low priority; a majority holds them before the log says so, and each other node fetches them like songs.
+//! Makes renditions: songs in Opus at lower bitrates, for slow links. The leader makes those that
+//! are in [`demand`], one song at a time, on a thread of low priority; a majority holds them before
+//! the log says so, and each other node fetches them like songs.
 //!
-//! What every node has lost is made again, if it is in demand. It may turn out as other bytes, so the log is told once more.
+//! What every node has lost is made again, if it is in demand. It may turn out as other bytes, so
+//! the log is told once more.
 
 use std::io;
 use std::sync::Arc;
@@ -35,12 +37,14 @@ const FEW_ROOMS: usize = 16;
 const IDLE_FACTOR: u32 = 50;
 /// After a song could not be rendered: it is not here yet, the disk is full, no majority takes it.
 const RETRY_AFTER: Duration = Duration::from_secs(20);
-/// After the encoder refused a song, or the log what was made of it. Another build may lead by then.
+/// After the encoder refused a song, or the log what was made of it. Another build may lead by
+/// then.
 const REFUSED_RETRY_AFTER: Duration = Duration::from_secs(24 * 3600);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A rendition that is not clearly smaller than the original is of no use: parts of a hundred.
 const WORTH_PERCENT: u64 = 85;
-/// A rendition up to this is made of any song. The web app decodes no original, and would otherwise get PCM.
+/// A rendition up to this is made of any song. The web app decodes no original, and would otherwise
+/// get PCM.
 const ALWAYS_KBPS: u32 = jam_media::LADDER_KBPS[0];
 
 /// Renders songs.
@@ -103,7 +107,8 @@ impl Job for MakeRenditions {
                 return;
             }
             Ok(_) => REFUSED_RETRY_AFTER,
-            // After a restore without songs, this is true of every queued one until it is copied again or marked as lost.
+            // After a restore without songs, this is true of every queued one until it is copied
+            // again or marked as lost.
             Err(Failure::Songs(SongError::NotHere(_))) => {
                 tracing::debug!(song = %id, "a song to transcode is not here yet");
                 RETRY_AFTER
@@ -120,8 +125,8 @@ impl Job for MakeRenditions {
 }
 
 impl MakeRenditions {
-    /// The most urgent song that lacks renditions, with their bitrates; or one of which every node has lost what was made.
-    /// A song that is lost itself can't be rendered.
+    /// The most urgent song that lacks renditions, with their bitrates; or one of which every node
+    /// has lost what was made. A song that is lost itself can't be rendered.
     async fn next(&self, leader: &Leader) -> Option<(Track, Vec<u32>)> {
         let Rendering { group, blobs, world, ladder, passed_over } = &self.rendering;
         let (lost, shard) = (blobs.lost(), group.read(Shard::clone));
@@ -166,7 +171,8 @@ impl MakeRenditions {
 }
 
 impl Rendering {
-    /// Adds the renditions of these bitrates, and returns how many were made: none if the song can't be transcoded.
+    /// Adds the renditions of these bitrates, and returns how many were made: none if the song
+    /// can't be transcoded.
     async fn render(&self, id: TrackId, track: Track, kbps: &[u32]) -> Result<usize, Failure> {
         let lost = self.blobs.lost();
         let stays = |one: &Derived| {
@@ -212,7 +218,8 @@ impl Rendering {
         }
     }
 
-    /// Lyrics that every node has lost can't be made from the song, and `SetDerived` leaves them alone.
+    /// Lyrics that every node has lost can't be made from the song, and `SetDerived` leaves them
+    /// alone.
     async fn drop_lyrics(&self, id: TrackId, name: String) -> Result<(), Failure> {
         let set = SetLyrics { track: id.to_wire(), name, ..SetLyrics::default() };
         let change = LibraryChange { caller: None, kind: Some(Kind::SetLyrics(set)) };
@@ -268,7 +275,8 @@ impl Rendering {
     }
 }
 
-/// The bitrates up to `kbps_max` that a track lacks, and that are worth making. The lowest is always wanted.
+/// The bitrates up to `kbps_max` that a track lacks, and that are worth making. The lowest is
+/// always wanted.
 fn missing(track: &Track, ladder: &[u32], kbps_max: u32) -> Vec<u32> {
     let bits = u128::from(track.bytes) * 8 * u128::from(track.sample_rate);
     let original = bits / u128::from(track.frames.max(1));

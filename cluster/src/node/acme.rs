@@ -1,4 +1,5 @@
-//! Obtains and renews the certificate for `--domain`, by the TLS-ALPN-01 challenge (RFC 8737) on the client port.
+//! Obtains and renews the certificate for `--domain`, by the TLS-ALPN-01 challenge (RFC 8737) on
+//! the client port.
 //!
 //! The node never waits for the CA: until it has a certificate, it serves a self-signed one.
 

@@ -55,7 +55,8 @@ impl Applied {
     /// Tells the songs what is committed, from here on and until here.
     pub fn connect(&self, group: &Group, blobs: &Arc<Blobs>) {
         self.hub.trace_as(group.status().id);
-        // Called once, by the node. In this order, nothing is missed; what comes twice does no harm.
+        // Called once, by the node. In this order, nothing is missed; what comes twice does no
+        // harm.
         let _ = self.songs.set((group.clone(), blobs.clone()));
         group.read(|shard| {
             blobs.follow(shard);
@@ -78,7 +79,8 @@ impl Applied {
         self.erasure.clone()
     }
 
-    /// A room that never has a listener is paused like one whose listeners have left. A new leader looks at all rooms by itself.
+    /// A room that never has a listener is paused like one whose listeners have left. A new leader
+    /// looks at all rooms by itself.
     fn start_idle_times(&self, entry: &AppliedEntry<'_>) {
         let starts = |it: &Event| match &it.kind {
             // The requests that interrupt a station are no sign of listeners.
@@ -99,7 +101,8 @@ impl Applied {
         self.speakers.send_if_modified(|known| std::mem::replace(known, revision) != revision);
     }
 
-    /// The log index of the state here, if all its essential songs are here: only then may this node vote.
+    /// The log index of the state here, if all its essential songs are here: only then may this
+    /// node vote.
     pub fn holds_songs(self: &Arc<Self>) -> BoxFuture<'static, Option<u64>> {
         let applied = Arc::clone(self);
         Box::pin(async move {

@@ -11,7 +11,8 @@ use jam_engine::time::saver::ClockSaver;
 use jam_songs::blobs::Store;
 use jam_world::World;
 
-/// Opens the folder and its saved clock, and checks that its songs can be listed. Waits for a disk that is full or fails.
+/// Opens the folder and its saved clock, and checks that its songs can be listed. Waits for a disk
+/// that is full or fails.
 pub async fn open(
     world: &World,
     config: GroupConfig,
@@ -27,7 +28,8 @@ pub async fn open(
     let recorded =
         wait.retry_on_disk_fault(world, data, |_| ready(legacy.record(world.disk.as_ref(), data)));
     recorded.await.with_context(|| format!("can't record legacy mode in {}", data.display()))?;
-    // Before Raft starts: a leader that waited for its songs would serve nobody, and keep the others from leading.
+    // Before Raft starts: a leader that waited for its songs would serve nobody, and keep the
+    // others from leading.
     let open_songs = |_| ready(Store::open(world, data, DiskRoom::new(world, data)).map(drop));
     let songs = wait.retry_on_disk_fault(world, data, open_songs).await;
     songs.with_context(|| format!("can't open the songs in {}", data.display()))?;

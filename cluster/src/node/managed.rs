@@ -1,5 +1,5 @@
-//! A node started with `--found` or `--join`: it gets its id and certificate before it opens its ports, and then keeps its
-//! certificate and its addresses current.
+//! A node started with `--found` or `--join`: it gets its id and certificate before it opens its
+//! ports, and then keeps its certificate and its addresses current.
 
 mod neighbors;
 mod rejoin;
@@ -51,7 +51,8 @@ pub(super) struct ManagedNode {
 }
 
 impl ManagedNode {
-    /// Founds, joins or resumes, and completes `config`. After a crash at any step, the same command continues.
+    /// Founds, joins or resumes, and completes `config`. After a crash at any step, the same
+    /// command continues.
     pub async fn prepare(
         world: &World,
         settings: Managed,
@@ -198,7 +199,8 @@ impl ManagedNode {
         let pem = reply.identity_pem.as_bytes();
         let offered = Pair::parse(pem, pem, self.world.clock.wall())?.contents.expires_unix
             - self.world.clock.unix_secs();
-        // A founder without a quorum issues short certificates, which must not replace a longer one.
+        // A founder without a quorum issues short certificates, which must not replace a longer
+        // one.
         if self.file.id.is_some()
             && self
                 .certificate_left()
@@ -240,7 +242,8 @@ pub(super) fn advise(error: anyhow::Error) -> anyhow::Error {
     )
 }
 
-/// Decides what this node is, and creates the CA of a new cluster. The flags were validated against `saved`. Blocks.
+/// Decides what this node is, and creates the CA of a new cluster. The flags were validated against
+/// `saved`. Blocks.
 fn identify(
     world: &World,
     data: &Path,

@@ -197,8 +197,8 @@ impl Parts {
         }
     }
 
-    /// Starts what runs besides the group, and opens the doors for clients. What keeps the time runs on Raft's `runtime`, where no
-    /// client holds it up.
+    /// Starts what runs besides the group, and opens the doors for clients. What keeps the time
+    /// runs on Raft's `runtime`, where no client holds it up.
     pub(super) fn open(
         &self,
         group: &Group,

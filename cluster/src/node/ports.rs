@@ -1,7 +1,7 @@
 //! The doors of a node: one for everybody, or one for clients, one for nodes and one for operators.
 //!
-//! A door for nodes has a runtime of its own, and Raft runs there as well: whatever clients do, they hold up no vote, no
-//! heartbeat and no log entry.
+//! A door for nodes has a runtime of its own, and Raft runs there as well: whatever clients do,
+//! they hold up no vote, no heartbeat and no log entry.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;

@@ -1,8 +1,10 @@
-//! `--record FILE`: all that a node applies and what it says of the time, a JSON object a line, for judges.
+//! `--record FILE`: all that a node applies and what it says of the time, a JSON object a line, for
+//! judges.
 //!
-//! Each line is written at once, so a killed node leaves all that it applied. Only sums of the whole state come later: they are
-//! made on a thread of low priority, or a large state would hold up the log. The file is not synced: it is about this
-//! process, and belongs on another disk than the node's own. Times are CLOCK_MONOTONIC, ns.
+//! Each line is written at once, so a killed node leaves all that it applied. Only sums of the
+//! whole state come later: they are made on a thread of low priority, or a large state would hold
+//! up the log. The file is not synced: it is about this process, and belongs on another disk than
+//! the node's own. Times are CLOCK_MONOTONIC, ns.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -23,7 +25,8 @@ use crate::node::observer::NodeObserver;
 
 /// Between two looks at the node's clock.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Every so many entries, at each snapshot, and where a node stands still, the whole state is summed up.
+/// Every so many entries, at each snapshot, and where a node stands still, the whole state is
+/// summed up.
 const DIGEST_EVERY: u64 = 64;
 /// Looks after which a node that applied nothing stands still.
 const STILL_LOOKS: u32 = 10;

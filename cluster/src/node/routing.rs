@@ -1,5 +1,5 @@
-//! Which requests a node serves when: those of its peers at once, since that is how a cluster forms, and all others
-//! once it belongs to one.
+//! Which requests a node serves when: those of its peers at once, since that is how a cluster
+//! forms, and all others once it belongs to one.
 
 use std::future::ready;
 use std::sync::{Arc, OnceLock};
@@ -43,7 +43,8 @@ pub struct Served {
 pub struct Services {
     /// Answers any request.
     pub router: Router,
-    /// Segments are fetched from these directly. To route their long paths takes longer than to find them.
+    /// Segments are fetched from these directly. To route their long paths takes longer than to
+    /// find them.
     pub pages: Arc<Pages>,
 }
 

@@ -1,6 +1,7 @@
 //! `--backup-store`: the leader makes backups, and removes old ones.
 //!
-//! The names in the store say when the last one was made. So the next leader keeps the rhythm, and the log knows nothing of it.
+//! The names in the store say when the last one was made. So the next leader keeps the rhythm, and
+//! the log knows nothing of it.
 
 use std::sync::Arc;
 use std::time::Duration;

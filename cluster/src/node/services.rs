@@ -61,7 +61,8 @@ impl Parts {
         }
     }
 
-    /// Everything that is served to clients, and to nodes besides Raft. What runs for it is added to `tasks`.
+    /// Everything that is served to clients, and to nodes besides Raft. What runs for it is added
+    /// to `tasks`.
     pub(super) fn routes(&self, joined: &Joined, tasks: &mut JoinSet<()>) -> io::Result<Services> {
         let Joined { group, forwarder, blobs, segments, people, cluster_id, intake: _ } = joined;
         self.control_intake(joined, tasks);

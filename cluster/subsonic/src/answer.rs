@@ -23,8 +23,8 @@ pub enum Format {
     Json,
 }
 
-/// A JSON object, or an XML element. In XML, single values are attributes, the field `value` is the element's text, and a list is
-/// one child for each member.
+/// A JSON object, or an XML element. In XML, single values are attributes, the field `value` is the
+/// element's text, and a list is one child for each member.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[must_use]
 pub struct Element(Vec<(&'static str, Value)>);

@@ -1,6 +1,8 @@
-//! Reads another Subsonic server: its songs, artists, playlists, files, covers and lyrics. It changes nothing there.
+//! Reads another Subsonic server: its songs, artists, playlists, files, covers and lyrics. It
+//! changes nothing there.
 //!
-//! Credentials travel in the query, so no error contains a URL, and no redirect to another origin is followed.
+//! Credentials travel in the query, so no error contains a URL, and no redirect to another origin
+//! is followed.
 
 mod account;
 mod answer;
@@ -80,7 +82,8 @@ impl Client {
         }
     }
 
-    /// Checks the login, and finds out whether later calls must send the password instead of a token.
+    /// Checks the login, and finds out whether later calls must send the password instead of a
+    /// token.
     pub async fn ping(&self) -> Result<(), Error> {
         let sends_password = self.sends_password.load(Relaxed);
         match self.call_as(sends_password, "ping", &[]).await {
@@ -101,7 +104,8 @@ impl Client {
         Song::read(&self.fetch("getSong", &[("id", id)], "song").await?).ok_or(Error::Malformed)
     }
 
-    /// The account's own playlists, and the public ones. A server may show an administrator everybody's private ones too.
+    /// The account's own playlists, and the public ones. A server may show an administrator
+    /// everybody's private ones too.
     pub async fn playlists(&self) -> Result<Vec<Playlist>, Error> {
         let all = self.fetch("getPlaylists", &[], "playlists").await?;
         let all = list(&all["playlist"]).iter();

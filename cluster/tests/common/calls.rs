@@ -37,7 +37,8 @@ impl Cluster {
         Ok(client.status(ClusterStatusRequest {}).await?.into_inner())
     }
 
-    /// Waits until a running node leads and its clock epoch is in force; answers which, and the epoch.
+    /// Waits until a running node leads and its clock epoch is in force; answers which, and the
+    /// epoch.
     pub async fn leader(&self) -> (usize, u64) {
         wait("a leader", async || {
             for node in self.up() {

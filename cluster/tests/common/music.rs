@@ -70,7 +70,8 @@ impl Music {
     }
 }
 
-/// A WAV file whose samples depend on `sound`. `tags` are ID3 frames, as in `TIT2=Title|TPE1=Artist`.
+/// A WAV file whose samples depend on `sound`. `tags` are ID3 frames, as in
+/// `TIT2=Title|TPE1=Artist`.
 pub fn song(sound: u32, secs: u32, tags: &str) -> Vec<u8> {
     let size = |bytes: usize| [21, 14, 7, 0].map(|shift| (bytes >> shift & 0x7f) as u8);
     let frames = tags.split('|').filter_map(|tag| tag.split_once('='));

@@ -64,7 +64,8 @@ impl Cluster {
         }
     }
 
-    /// Adds an edge with these further flags to a cluster without logins, and waits until it is ready. Returns its `--id`.
+    /// Adds an edge with these further flags to a cluster without logins, and waits until it is
+    /// ready. Returns its `--id`.
     pub async fn add_edge(&mut self, flags: &[&str]) -> usize {
         let edge = self.nodes.add().expect("a free port");
         self.own_flags.push(Vec::new());
@@ -169,7 +170,8 @@ impl Cluster {
         self.http(node, &format!("GET {path}"), "Host: localhost\r\n", b"")
     }
 
-    /// What comes back for a request of plain HTTP/1: its method and path, more headers, and a body.
+    /// What comes back for a request of plain HTTP/1: its method and path, more headers, and a
+    /// body.
     pub fn http(&self, node: usize, what: &str, headers: &str, body: &[u8]) -> String {
         let mut page = String::new();
         let Ok(mut stream) = TcpStream::connect(self.address(node)) else { return page };

@@ -24,7 +24,8 @@ async fn start(size: usize) -> (Cluster, Jam, TempDir) {
     (cluster, jam, music)
 }
 
-/// Two seconds of MP3 at 32 kbit/s. The name in the unused bytes of each frame tells the songs apart.
+/// Two seconds of MP3 at 32 kbit/s. The name in the unused bytes of each frame tells the songs
+/// apart.
 fn silence(name: &str) -> Vec<u8> {
     let mut frame = [0; 96];
     frame[..4].copy_from_slice(&[0xff, 0xfb, 0x14, 0xc0]);

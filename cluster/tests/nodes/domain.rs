@@ -13,7 +13,8 @@ use crate::jam::Running;
 use crate::machine::{Machine, http};
 use crate::ports::free_ports;
 
-/// Writes `site.pem`, `site-key.pem` and `site-ca.pem` for a host. Returns a world that trusts them, for HTTP/1.
+/// Writes `site.pem`, `site-key.pem` and `site-ca.pem` for a host. Returns a world that trusts
+/// them, for HTTP/1.
 pub fn certify(machine: &Machine, host: &str, world: World) -> World {
     let now = SystemTime::now();
     let (authority, ca) = Authority::make("site".parse().expect("a name"), now).expect("a CA");

@@ -52,7 +52,8 @@ async fn nodes_meet_at_their_own_door_and_nowhere_else() {
         assert!(status.nodes.iter().all(|node| node.alive), "{status:?}");
     }
 
-    // No call of a node is served where clients are, whoever calls; and at the other door none of anybody else's.
+    // No call of a node is served where clients are, whoever calls; and at the other door none of
+    // anybody else's.
     let mut refused = PeerClient::new(cluster.channel(leader));
     let refused = refused.hello(HelloRequest::default()).await.expect_err("not here");
     assert_eq!(refused.code(), Code::PermissionDenied);

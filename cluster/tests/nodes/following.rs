@@ -27,7 +27,8 @@ impl Listener {
         listener
     }
 
-    /// Waits until the leader has a report that the listener plays, which takes the room, the clock and the song.
+    /// Waits until the leader has a report that the listener plays, which takes the room, the clock
+    /// and the song.
     pub async fn expect_playing(owner: &Jam) {
         wait("a listener that plays", async || {
             (owner.done(&["status"]).await["listeners"][0]["state"] == "playing").then_some(())

@@ -1,4 +1,5 @@
-//! What guests and joined machines get from a real `jam host`, and what dates do to access, history and reports.
+//! What guests and joined machines get from a real `jam host`, and what dates do to access, history
+//! and reports.
 
 use std::fs;
 

@@ -15,7 +15,8 @@ async fn transfer(cluster: &Cluster) -> Result<u64, Status> {
 #[tokio::test]
 async fn the_leader_is_not_moved_again_and_again() {
     let cluster = Cluster::start(3, &[]).await;
-    // As often as an operator needs it, and no more: a loop is refused before it has gone round twice.
+    // As often as an operator needs it, and no more: a loop is refused before it has gone round
+    // twice.
     let refused = wait("a refusal", async || match transfer(&cluster).await {
         Ok(_) => None,
         Err(status) if status.code() == Code::ResourceExhausted => Some(status),

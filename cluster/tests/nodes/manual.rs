@@ -1,4 +1,5 @@
-//! Runs the commands of the manual and of `--help` as printed, on the TLS cluster that the manual sets up.
+//! Runs the commands of the manual and of `--help` as printed, on the TLS cluster that the manual
+//! sets up.
 
 pub mod lan;
 

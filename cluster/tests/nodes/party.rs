@@ -40,7 +40,8 @@ async fn voters_who_do_not_listen_raise_the_threshold() {
         jam.run(&["vote", "--entry=1", "--user", user]);
         jam.done(&["status"]).await["queue"][0]["votes"]["needed"].clone()
     };
-    // A new leader skips nothing until it knows its listeners. A vote that passes in another room shows that it does.
+    // A new leader skips nothing until it knows its listeners. A vote that passes in another room
+    // shows that it does.
     let other = Jam::at(&cluster, &[1]);
     party(&other).await;
     let passes = async || other.run(&["vote"]).stdout.contains("skipped by vote").then_some(());

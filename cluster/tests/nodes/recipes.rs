@@ -1,4 +1,5 @@
-//! The manual's configurations for nginx, Caddy and Traefik, at the root of a site and under a path.
+//! The manual's configurations for nginx, Caddy and Traefik, at the root of a site and under a
+//! path.
 
 use std::fs;
 use std::time::Duration;
@@ -85,7 +86,8 @@ fn traefik(machine: &Machine, port: u16, base: &str) -> Running {
     machine.background(machine.program("traefik").arg("--configFile=traefik.yml"))
 }
 
-/// Uses `jam`, the page's API and a WebSocket through a proxy. A request's body then takes `slow_secs` to arrive.
+/// Uses `jam`, the page's API and a WebSocket through a proxy. A request's body then takes
+/// `slow_secs` to arrive.
 async fn party_behind(proxy: Proxy, base: &str, slow_secs: usize) {
     let (url, port) = (format!("https://{HOST}{base}"), free_ports(1)[0]);
     let flags =

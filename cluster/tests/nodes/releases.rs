@@ -1,4 +1,5 @@
-//! The data folder, backup and client state of every release open whole. `scripts/compat record` adds a release.
+//! The data folder, backup and client state of every release open whole. `scripts/compat record`
+//! adds a release.
 
 mod party;
 

@@ -178,7 +178,8 @@ async fn clients_are_served_by_tls_and_by_nothing_else() {
     }
 }
 
-/// A node does not poll its certificates before its cluster has formed, so only the signal can explain the reload.
+/// A node does not poll its certificates before its cluster has formed, so only the signal can
+/// explain the reload.
 #[tokio::test]
 async fn sighup_reloads_certificates_and_never_stops_a_node() {
     let (files, ports) = (Files::new(), free_ports(2));

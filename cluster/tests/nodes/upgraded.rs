@@ -20,7 +20,8 @@ use tower::util::BoxService;
 use crate::cluster::TIMEOUT;
 use crate::people::site::Site;
 
-/// For one call. It fails as `Unimplemented` if the upgrade is unsupported, and as `Aborted` if the caller is refused.
+/// For one call. It fails as `Unimplemented` if the upgrade is unsupported, and as `Aborted` if the
+/// caller is refused.
 fn upgraded(
     site: &Site,
     token: &str,

@@ -1,4 +1,5 @@
-//! A data folder of an earlier build opens, says the same of its rooms and songs, and rises to this build's feature level.
+//! A data folder of an earlier build opens, says the same of its rooms and songs, and rises to this
+//! build's feature level.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

@@ -72,7 +72,8 @@ fn three_nodes_survive_their_leader_and_themselves() {
     wait("refusals", || {
         match alone.block_on(alone.group.propose(alone.register(1000), CALL_TIMEOUT)) {
             Err(ProposeError::NoQuorum | ProposeError::NotLeader { .. }) => refused += 1,
-            // Taken just before the refusals began, and never committed: the next leader drops it, or keeps it.
+            // Taken just before the refusals began, and never committed: the next leader drops it,
+            // or keeps it.
             Err(ProposeError::Unknown) => {}
             other => panic!("{other:?}"),
         }
@@ -199,7 +200,8 @@ fn one_node_is_a_cluster_too() {
     let node = &cluster.nodes[&1];
     let snapshot = node.block_on(node.group.snapshot()).expect("a snapshot");
     assert!(snapshot >= 150);
-    // The second one is asked for while the first one is built, and the first one lacks what came in between.
+    // The second one is asked for while the first one is built, and the first one lacks what came
+    // in between.
     cluster.register(150..151);
     let (first, second) = node.block_on(async {
         tokio::join!(node.group.snapshot(), async {
@@ -214,7 +216,8 @@ fn one_node_is_a_cluster_too() {
     cluster.all_have(153);
 }
 
-/// It can't tell the end of its journal from a write that was torn, and lacks entries that it had acknowledged.
+/// It can't tell the end of its journal from a write that was torn, and lacks entries that it had
+/// acknowledged.
 #[test]
 fn a_follower_whose_journal_lost_its_end_is_sent_it_again() {
     let mut cluster = Cluster::new(3);

@@ -233,8 +233,8 @@ async fn a_cut_log_goes_on_from_the_cut() -> TestResult {
     Ok(())
 }
 
-/// More than memory keeps, so that what took the place of cut entries is read from sled: it must not be
-/// asked before it has heard of the cut.
+/// More than memory keeps, so that what took the place of cut entries is read from sled: it must
+/// not be asked before it has heard of the cut.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_was_cut_is_never_read_again() -> TestResult {
     let folder = tempfile::tempdir()?;
@@ -289,7 +289,8 @@ async fn a_store_that_forgot_is_refused_and_the_command_is_named() -> TestResult
     Ok(())
 }
 
-/// Bits that flip in sled can take the snapshot away, whole or its newest, and leave the log behind it.
+/// Bits that flip in sled can take the snapshot away, whole or its newest, and leave the log behind
+/// it.
 #[tokio::test]
 async fn a_log_without_the_snapshot_that_it_goes_on_from_is_refused() -> TestResult {
     for snapshot in [None, Some(3)] {
@@ -331,7 +332,8 @@ async fn a_damaged_slot_of_the_vote_file_is_survived_and_two_are_not() -> TestRe
     Ok(())
 }
 
-/// A forged message brought it here under an older build. Counting on from it would end the node in the first election.
+/// A forged message brought it here under an older build. Counting on from it would end the node in
+/// the first election.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_vote_of_a_term_at_the_end_is_refused_by_name() -> TestResult {
     let folder = tempfile::tempdir()?;

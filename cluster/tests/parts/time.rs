@@ -1,12 +1,14 @@
-//! Shared time, simulated: three nodes' real clocks and two listeners', over thousands of seeds and in true time that
-//! nobody in the site can read.
+//! Shared time, simulated: three nodes' real clocks and two listeners', over thousands of seeds and
+//! in true time that nobody in the site can read.
 //!
-//! Crystals are up to 100 ppm off and wander; paths are slower one way than the other, with queues of heavy tails and
-//! hard times of their own; leaders hand over, die, stand still and are cut off; processes come back with their saved
-//! maps. Raft is played by its outcomes only. There are no threads, no sleeping and no tasks, but what decides is what nodes and
-//! clients run: a node's `NodeClock`, and `jam_proto::sync::clock_follower` for both.
+//! Crystals are up to 100 ppm off and wander; paths are slower one way than the other, with queues
+//! of heavy tails and hard times of their own; leaders hand over, die, stand still and are cut off;
+//! processes come back with their saved maps. Raft is played by its outcomes only. There are no
+//! threads, no sleeping and no tasks, but what decides is what nodes and clients run: a node's
+//! `NodeClock`, and `jam_proto::sync::clock_follower` for both.
 //!
-//! A seed that fails is run again alone by `JAM_TIME_SEED=<seed> cargo nextest run --workspace --test parts time::`.
+//! A seed that fails is run again alone by `JAM_TIME_SEED=<seed> cargo nextest run --workspace
+//! --test parts time::`.
 
 mod draws;
 mod exchange;
@@ -38,7 +40,8 @@ fn run(seed: u64, network: Network) -> (Figures, Vec<String>) {
     (site.judge.figures, site.judge.faults)
 }
 
-/// All seeds of a kind of network: what has to hold always does, and what is stated covers what is true.
+/// All seeds of a kind of network: what has to hold always does, and what is stated covers what is
+/// true.
 fn judge(network: Network, seeds: u64) {
     let one = std::env::var("JAM_TIME_SEED").ok().and_then(|seed| seed.parse::<u64>().ok());
     let mut figures = Figures::default();

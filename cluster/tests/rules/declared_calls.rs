@@ -41,7 +41,8 @@ async fn without_a_quorum_an_expired_token_makes_only_the_calls_that_need_none()
     let page = r#"{"type": "song", "limit": 5}"#;
     assert_eq!(post(&site, "/web/api/Browse/Page", &site.operator, page).await.0, 200);
     for call in json_calls().filter(|call| call.rights == Rights::Client) {
-        // A body that is no JSON is refused only after admission, and before the service can wait for a leader.
+        // A body that is no JSON is refused only after admission, and before the service can wait
+        // for a leader.
         let (status, body) = post(&site, call.path, &site.operator, "no JSON").await;
         assert_eq!(status == 503, call.needs_quorum, "{}: {status} {body}", call.path);
     }

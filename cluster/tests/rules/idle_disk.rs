@@ -117,7 +117,8 @@ async fn nothing_is_written_while_a_paused_player_renews_its_access() {
     }
     assert_eq!(site.cluster.take_disk_calls(1), []);
 
-    // With a token that is not the device's latest, or after a long pause, only a new refresh token helps.
+    // With a token that is not the device's latest, or after a long pause, only a new refresh token
+    // helps.
     let other = [&refresh_token[..16], &[7; 32]].concat();
     let request = RefreshRequest {
         refresh_token: other,

@@ -1,4 +1,5 @@
-//! Live sound reaches listeners at every node, is checked on its way in, and ends when its sender is gone.
+//! Live sound reaches listeners at every node, is checked on its way in, and ends when its sender
+//! is gone.
 
 use std::time::Duration;
 

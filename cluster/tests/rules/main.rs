@@ -1,7 +1,9 @@
-//! Rules of whole nodes, inside the test's process and on simulated time. A test that waits a minute takes a second.
+//! Rules of whole nodes, inside the test's process and on simulated time. A test that waits a
+//! minute takes a second.
 //!
-//! Mark each test `#[tokio::test(start_paused = true)]`. Tokio then skips the time in which nothing has work to do.
-//! A test that leaves `jam` running in the background also needs `flavor = "local"`.
+//! Mark each test `#[tokio::test(start_paused = true)]`. Tokio then skips the time in which nothing
+//! has work to do. A test that leaves `jam` running in the background also needs
+//! `flavor = "local"`.
 #![allow(clippy::disallowed_methods)]
 #![allow(missing_docs)]
 

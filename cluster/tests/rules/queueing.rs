@@ -58,7 +58,8 @@ impl Home {
         RadioClient::new(self.cluster.channel(2)).start(asked).await.map(drop)
     }
 
-    /// The errors of requests that come while a scan finds the file changed. Its copy is not used until the two are compared.
+    /// The errors of requests that come while a scan finds the file changed. Its copy is not used
+    /// until the two are compared.
     async fn errors_during_scan(&self, ask: impl AsyncFn() -> Result<(), Status>) -> Vec<Status> {
         set_modified(&self.music.path().join("song.wav"), 2);
         let requests = join_all((0..REQUESTS).map(async |index| {

@@ -1,4 +1,5 @@
-//! `/web/session/wait` and `/web/session/approval`: a browser waits to be let in, and a logged-in one approves it.
+//! `/web/session/wait` and `/web/session/approval`: a browser waits to be let in, and a logged-in
+//! one approves it.
 
 use std::sync::Arc;
 

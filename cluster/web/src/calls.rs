@@ -42,7 +42,8 @@ struct Qr {
     text: String,
 }
 
-/// Makes an invite to a room, with a secret that the page has drawn. An empty one asks for the room's shared guest link.
+/// Makes an invite to a room, with a secret that the page has drawn. An empty one asks for the
+/// room's shared guest link.
 pub async fn invite(
     State(web): State<Arc<Web>>,
     extensions: Extensions,

@@ -1,4 +1,5 @@
-//! A message that changes over time, encoded once as a whole and once as the change from its previous version.
+//! A message that changes over time, encoded once as a whole and once as the change from its
+//! previous version.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! The cookie that holds a browser's refresh token. Browsers send it to `/web/session` and the paths below.
+//! The cookie that holds a browser's refresh token. Browsers send it to `/web/session` and the
+//! paths below.
 
 use http::{Extensions, HeaderMap, header};
 use jam_engine::error::api_error::ApiError;
@@ -39,14 +40,16 @@ impl Caller {
         Ok(Self { person, device, has_cookie })
     }
 
-    /// Required for whatever adds a way into the account, so that a stolen access token cannot become a lasting login.
+    /// Required for whatever adds a way into the account, so that a stolen access token cannot
+    /// become a lasting login.
     pub fn expect_cookie(&self) -> Result<(), ApiError> {
         let why = "this needs the browser's login cookie; reload the page at the address where you logged in, and try again";
         if self.has_cookie { Ok(()) } else { Err(ApiError::Forbidden(why.to_owned())) }
     }
 }
 
-/// A login that a recovery has kept is in the previous cluster's cookie, until this cluster has set its own.
+/// A login that a recovery has kept is in the previous cluster's cookie, until this cluster has set
+/// its own.
 pub(super) fn read(web: &Web, headers: &HeaderMap) -> Option<RefreshToken> {
     let own = name(web);
     if let Some((_, value)) = cookies(headers).find(|(name, _)| *name == own) {
@@ -55,7 +58,8 @@ pub(super) fn read(web: &Web, headers: &HeaderMap) -> Option<RefreshToken> {
     let others = cookies(headers).filter(|(name, _)| name.starts_with(PREFIX));
     let tokens = others.filter_map(|(_, value)| parse(value));
     let known = tokens.filter_map(|token| Some((position(web, &token)?, token)));
-    // After several recoveries, an earlier cookie has a used token, which would pass for a stolen one.
+    // After several recoveries, an earlier cookie has a used token, which would pass for a stolen
+    // one.
     known.max_by_key(|(position, _)| *position).map(|(_, token)| token)
 }
 

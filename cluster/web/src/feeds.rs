@@ -1,6 +1,7 @@
 //! What the pages of a room are sent, encoded once for all of them.
 //!
-//! A feed holds only the newest state. So nothing is queued for a slow page: it skips what it has missed.
+//! A feed holds only the newest state. So nothing is queued for a slow page: it skips what it has
+//! missed.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -23,8 +24,8 @@ use crate::changes::Versioned;
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// Between two states, so that a flood of commands costs a bounded number of them.
 const REST: Duration = Duration::from_millis(20);
-/// A room with so many pages here hears of new members once in [`LOOK_EVERY`]. Each message costs a write per page, which delays
-/// clock probes, and a party brings several guests a second.
+/// A room with so many pages here hears of new members once in [`LOOK_EVERY`]. Each message costs a
+/// write per page, which delays clock probes, and a party brings several guests a second.
 const CROWD_PAGES: usize = 50;
 /// The fields of `room` that an arrival changes.
 const OF_MEMBERS: [&str; 3] = ["members", "revision", "stamp_ns"];

@@ -46,7 +46,8 @@ static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
     files
 });
 
-/// The document for each depth of a path. Its URLs are relative, so that it also works under a proxy's prefix.
+/// The document for each depth of a path. Its URLs are relative, so that it also works under a
+/// proxy's prefix.
 static DOCUMENTS: LazyLock<Vec<File>> = LazyLock::new(|| {
     let text = include_str!("../../../client/web/index.html").replace("VERSION", &VERSION);
     let at = |depth| text.replace("\"/web/app/", &format!("\"{}web/app/", "../".repeat(depth)));
@@ -109,7 +110,8 @@ pub async fn file(Path(path): Path<String>, headers: HeaderMap) -> Response {
     }
 }
 
-/// Covers need a token, so the page fetches them and shows them as blobs. What keeps a phone awake is a blob too.
+/// Covers need a token, so the page fetches them and shows them as blobs. What keeps a phone awake
+/// is a blob too.
 fn content_policy(origins: &[String], cdn: Option<&str>) -> String {
     let cdn = cdn.map(|url| format!(" {url}/audio/")).unwrap_or_default();
     let nodes: String = origins

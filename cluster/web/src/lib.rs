@@ -1,9 +1,11 @@
 //! The web page, and the API that it talks to. `docs/reference/api.md` describes the messages.
 //!
-//! This is a thin shell around the gRPC services: a command, a login or an invite of a page goes the same way as one of `jam`. What
-//! differs is that a page folds nothing. The node sends it the room as it is.
+//! This is a thin shell around the gRPC services: a command, a login or an invite of a page goes
+//! the same way as one of `jam`. What differs is that a page folds nothing. The node sends it the
+//! room as it is.
 //!
-//! **This crate is internal.** It is no interface for other programs, and any release may change it. Use `jam_cluster` instead.
+//! **This crate is internal.** It is no interface for other programs, and any release may change
+//! it. Use `jam_cluster` instead.
 #![allow(missing_docs, reason = "items are public only for the other crates of the node")]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]
 
@@ -158,8 +160,9 @@ impl Web {
         self.settings.origins.urls_of(&self.rooms.group.status().members)
     }
 
-    /// The origins that a page may connect to. Its policy is fixed when it loads, so on a cluster that grows they include those of
-    /// nodes that may join: a member's port on any host, and any port on a member's host.
+    /// The origins that a page may connect to. Its policy is fixed when it loads, so on a cluster
+    /// that grows they include those of nodes that may join: a member's port on any host, and any
+    /// port on a member's host.
     fn origins(&self) -> Vec<String> {
         let mut origins = self.settings.origins.of(&self.rooms.group.status().members);
         if self.settings.grows && self.settings.origins.named.is_empty() {

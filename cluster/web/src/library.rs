@@ -103,7 +103,8 @@ pub(super) async fn look(
     Ok(respond(&found.map_err(|error| ApiError::Unavailable(error.to_string()))?))
 }
 
-/// Takes a file, and answers when a majority of the nodes has it. The page queues it by a command then.
+/// Takes a file, and answers when a majority of the nodes has it. The page queues it by a command
+/// then.
 pub async fn upload(
     State(web): State<Arc<Web>>,
     extensions: Extensions,

@@ -79,7 +79,8 @@ fn describe(shard: &Shard, id: InviteId, now: SharedTime) -> Option<Value> {
     Some(found)
 }
 
-/// An open invite is void once its creator may no longer invite. A dry run leaves that rule to the state machine.
+/// An open invite is void once its creator may no longer invite. A dry run leaves that rule to the
+/// state machine.
 pub(super) fn admits_guests(shard: &Shard, id: InviteId) -> bool {
     let token = RefreshToken([0; 48]);
     let enter = Kind::Enter(Admit {

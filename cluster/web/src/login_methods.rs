@@ -93,14 +93,15 @@ pub async fn methods(
     Ok(respond(&json!({})))
 }
 
-/// Asking for the password keeps a thief from locking the owner out. The host of `jam host` never chose one, and cannot be locked
-/// out, because that command issues login links.
+/// Asking for the password keeps a thief from locking the owner out. The host of `jam host` never
+/// chose one, and cannot be locked out, because that command issues login links.
 async fn asks_password(directory: &Directory, person: &Person) -> Result<bool, ApiError> {
     let is_host = directory.hosted().await?.is_some_and(|hosted| hosted.person == person.id.0);
     Ok(!person.password.is_empty() && !is_host)
 }
 
-/// Only nodes know the salted hash, so nobody can finish a link without the password check at its start.
+/// Only nodes know the salted hash, so nobody can finish a link without the password check at its
+/// start.
 fn link_secret(caller: &Caller, secret: [u8; 32]) -> [u8; 32] {
     let mut hasher = blake3::Hasher::new_keyed(&secret);
     hasher.update(&caller.device.0).update(caller.person.password.as_bytes()).finalize().into()

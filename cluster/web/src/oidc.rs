@@ -1,7 +1,7 @@
 //! `/web/session/oidc`: logging in through the OpenID Connect provider.
 //!
-//! The page draws a secret and keeps it while it is at the provider. Nodes keep nothing, so any of them can finish a login, and
-//! a callback URL is useless in another browser.
+//! The page draws a secret and keeps it while it is at the provider. Nodes keep nothing, so any of
+//! them can finish a login, and a callback URL is useless in another browser.
 
 use std::sync::Arc;
 
@@ -103,7 +103,8 @@ fn configured(web: &Web) -> Result<&Oidc, ApiError> {
     web.settings.oidc.as_ref().ok_or_else(|| ApiError::Forbidden(none.to_owned()))
 }
 
-/// The browser must return to the origin that has its secret. Admission has checked that origin, and the provider does so again.
+/// The browser must return to the origin that has its secret. Admission has checked that origin,
+/// and the provider does so again.
 fn attempt_of(web: &Web, headers: &HeaderMap, secret: [u8; 32]) -> Result<Attempt, ApiError> {
     let origin = headers.get(header::ORIGIN).and_then(|it| it.to_str().ok()).unwrap_or_default();
     let base = web.settings.origins.base_path_at(origin);
@@ -111,7 +112,8 @@ fn attempt_of(web: &Web, headers: &HeaderMap, secret: [u8; 32]) -> Result<Attemp
         .ok_or_else(|| ApiError::Invalid("single sign-on needs an Origin header".to_owned()))
 }
 
-/// Details go only to the log. The error is final, or the page would leave a healthy node and send a used code again.
+/// Details go only to the log. The error is final, or the page would leave a healthy node and send
+/// a used code again.
 fn report(web: &Web, error: &Error) -> ApiError {
     if web.oidc_log_limit.allows(Instant::now()) {
         tracing::warn!(?error, "a login through the OpenID Connect provider failed");

@@ -1,6 +1,8 @@
-//! What the operator's page needs besides the status: how this node is installed, join tokens, and backups.
+//! What the operator's page needs besides the status: how this node is installed, join tokens, and
+//! backups.
 //!
-//! The admission checks the operator's right to the last two. They hand out the cluster's secrets, so they also need the login's cookie.
+//! The admission checks the operator's right to the last two. They hand out the cluster's secrets,
+//! so they also need the login's cookie.
 
 mod backup;
 

@@ -1,7 +1,8 @@
 //! Sockets over plain HTTP, for pages whose WebSockets hang or are blocked.
 //!
-//! A `POST` of the `hello` to a socket's path opens it, and `/web/poll` carries its messages. Each response is complete, so a
-//! proxy that buffers responses delays nothing. The node keeps nothing for a `hello` that it refuses.
+//! A `POST` of the `hello` to a socket's path opens it, and `/web/poll` carries its messages. Each
+//! response is complete, so a proxy that buffers responses delays nothing. The node keeps nothing
+//! for a `hello` that it refuses.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -30,8 +31,8 @@ use super::{MESSAGE_BYTES_MAX, Web};
 pub const REQUEST_BYTES_MAX: usize = 4 * MESSAGE_BYTES_MAX;
 /// Shorter than the silence that ends a socket, and than the timeouts of proxies.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
-/// A polled socket holds no connection, so the limit on connections does not bound it. A page needs two, and on a bad network
-/// it abandons one every few seconds.
+/// A polled socket holds no connection, so the limit on connections does not bound it. A page needs
+/// two, and on a bad network it abandons one every few seconds.
 const SOCKETS_PER_PERSON_MAX: usize = 64;
 
 /// A secret: it stands for the token of the `hello`.
@@ -62,7 +63,8 @@ struct Poll {
     first: u64,
     #[serde(default)]
     messages: Vec<Value>,
-    /// Only a request that waits is sent messages, so a command does not fetch a second copy of them.
+    /// Only a request that waits is sent messages, so a command does not fetch a second copy of
+    /// them.
     #[serde(default)]
     wait: bool,
     #[serde(default)]
@@ -88,7 +90,8 @@ pub async fn open<C: Conversation>(
     let mut socket = Socket::polled(mailbox.clone(), line.clone());
     tokio::spawn(tasks.task(async move {
         let ended = socket.serve::<C>(&web, visitor).await;
-        // The page may never fetch its `bye`, which must not keep the parts of a stopped node alive.
+        // The page may never fetch its `bye`, which must not keep the parts of a stopped node
+        // alive.
         drop(web);
         socket.finish(ended).await;
         drop(registration);

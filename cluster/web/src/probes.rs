@@ -1,4 +1,5 @@
-//! `/web/time`: a page's clock probes, and what it reports of itself. Nothing else waits on this socket.
+//! `/web/time`: a page's clock probes, and what it reports of itself. Nothing else waits on this
+//! socket.
 
 use std::sync::Arc;
 

@@ -1,7 +1,9 @@
-//! Tells the leader of this node's pages. A page talks to one node only, and the leader must count it: for the idle pause, for
-//! votes, for the lead, and for who is here. The answer says who else listens.
+//! Tells the leader of this node's pages. A page talks to one node only, and the leader must count
+//! it: for the idle pause, for votes, for the lead, and for who is here. The answer says who else
+//! listens.
 //!
-//! An edge counts its pages itself, beside its other listeners, and sends the leader summaries of them all.
+//! An edge counts its pages itself, beside its other listeners, and sends the leader summaries of
+//! them all.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -69,7 +71,8 @@ impl Relay {
         RelayedPage { relay: self, id: rand::random() }
     }
 
-    /// Runs for as long as the node does. What does not reach the leader is made good a second later.
+    /// Runs for as long as the node does. What does not reach the leader is made good a second
+    /// later.
     pub async fn run(&self, rooms: &RoomsService, feeds: &Feeds) {
         let outbox = Outbox::new(rooms.group.status().id);
         let mut link = LeaderLink { rooms, rtt: Duration::ZERO, outbox, known: BTreeMap::new() };
@@ -87,7 +90,8 @@ impl Relay {
         }
     }
 
-    /// The fresh reports, with the way to the leader added to their round trips, and the pages that have left.
+    /// The fresh reports, with the way to the leader added to their round trips, and the pages that
+    /// have left.
     fn take(&self, leader_rtt: Duration) -> (Vec<PageReport>, Vec<u64>) {
         let mut pages = self.lock();
         let fresh = pages.reports.values().filter(|(_, at)| at.elapsed() < REPORT_KEPT);

@@ -27,7 +27,8 @@ use super::view::You;
 const ALIVE_EVERY: Duration = Duration::from_secs(1);
 /// How long a node that is behind is given to hear of a room that the leader has.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
-/// A page is sent 100 kB a second at most, and ten times as much at once: a flood must leave its connection to the sound.
+/// A page is sent 100 kB a second at most, and ten times as much at once: a flood must leave its
+/// connection to the sound.
 const BYTE_EVERY: Duration = Duration::from_micros(10);
 const BYTES_BURST: u32 = 1_000_000;
 
@@ -90,8 +91,8 @@ impl Conversation for Told {
 }
 
 impl Told {
-    /// Sends what is new in `feed`. The right to it is judged after it was made, so nothing from after a kick goes out.
-    /// Returns the number of bytes.
+    /// Sends what is new in `feed`. The right to it is judged after it was made, so nothing from
+    /// after a kick goes out. Returns the number of bytes.
     async fn tell(
         &mut self,
         web: &Web,
@@ -158,7 +159,8 @@ impl Told {
     }
 }
 
-/// A room that is not known here may have been created a moment ago, so the leader is asked before it is called unknown.
+/// A room that is not known here may have been created a moment ago, so the leader is asked before
+/// it is called unknown.
 async fn subscribe(web: &Web, visitor: &Visitor) -> Result<watch::Receiver<Feed>, ApiError> {
     let limit = web.rooms.watchers_max;
     if web.feeds.pages() >= limit {

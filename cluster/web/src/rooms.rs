@@ -77,7 +77,8 @@ pub async fn create(
     }
 }
 
-/// A page of the queue or the history. Each entry comes with its index and the total length of those before it.
+/// A page of the queue or the history. Each entry comes with its index and the total length of
+/// those before it.
 pub async fn queue(
     State(web): State<Arc<Web>>,
     extensions: Extensions,

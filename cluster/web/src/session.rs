@@ -1,8 +1,10 @@
-//! `/web/session`: how a page gets an access token. Its refresh token stays in a cookie that no script can read.
+//! `/web/session`: how a page gets an access token. Its refresh token stays in a cookie that no
+//! script can read.
 //!
-//! `jam` draws its next refresh token and writes it down first, so that a repeat is harmless. A page can't, since it never sees the
-//! token. So it sends a random salt that it keeps, and the next token follows from the old one and the salt. A thief who has only
-//! the cookie comes to another token, and is found out as any thief is.
+//! `jam` draws its next refresh token and writes it down first, so that a repeat is harmless. A
+//! page can't, since it never sees the token. So it sends a random salt that it keeps, and the next
+//! token follows from the old one and the salt. A thief who has only the cookie comes to another
+//! token, and is found out as any thief is.
 
 use std::sync::Arc;
 
@@ -131,7 +133,8 @@ pub async fn session(
                 Err(ended) if ErrorCode::of(&ended) == Some(ErrorCode::LoggedOut) => {
                     return Ok(answer(&web, &extensions, &headers, None));
                 }
-                // A guest was away for too long. The cookie stays, since this node's date may be wrong.
+                // A guest was away for too long. The cookie stays, since this node's date may be
+                // wrong.
                 Err(lapsed) if ErrorCode::of(&lapsed) == Some(ErrorCode::InviteVoid) => {
                     let needs_login = needs_login(&web, &extensions);
                     return Ok(respond(
@@ -175,7 +178,8 @@ pub async fn log_out(
     Ok(answer(&web, &extensions, &headers, None))
 }
 
-/// Tells a person's browsers apart. A user agent also names those that it imitates, so the order matters.
+/// Tells a person's browsers apart. A user agent also names those that it imitates, so the order
+/// matters.
 pub(super) fn device_name(headers: &HeaderMap) -> String {
     let agent = headers.get(header::USER_AGENT).and_then(|it| it.to_str().ok()).unwrap_or_default();
     let browsers = [

@@ -1,6 +1,8 @@
-//! What both sockets share: the hello with the token, bounds on what comes and goes, and the last word.
+//! What both sockets share: the hello with the token, bounds on what comes and goes, and the last
+//! word.
 //!
-//! A socket is a WebSocket or a series of HTTP requests. A [`Conversation`] can't tell which, so its checks apply to both.
+//! A socket is a WebSocket or a series of HTTP requests. A [`Conversation`] can't tell which, so
+//! its checks apply to both.
 
 pub mod mailbox;
 mod transport;
@@ -106,7 +108,8 @@ pub trait Conversation: 'static {
     ) -> impl Future<Output = Result<(), End>> + Send;
 }
 
-/// Upgrades a connection, and holds a conversation on it until one side ends it or the node takes no more clients.
+/// Upgrades a connection, and holds a conversation on it until one side ends it or the node takes
+/// no more clients.
 pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response {
     let response = create_response_with_body(&request, Body::empty);
     let upgrading = hyper::upgrade::on(&mut request);
@@ -114,7 +117,8 @@ pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response 
     let (Ok(response), Some(tasks), Some(entrance)) =
         (response, extensions.remove::<Tasks>(), extensions.remove::<Entrance>())
     else {
-        // A page makes this request before it moves to a node, and must not move to one that would send it away.
+        // A page makes this request before it moves to a node, and must not move to one that would
+        // send it away.
         let intake = *web.rooms.intake.borrow();
         if intake != drain::Intake::Open {
             return HttpError::from(intake.refusal()).into_response();
@@ -154,7 +158,8 @@ impl Socket {
         Self { transport: Transport::Polled(mailbox), line }
     }
 
-    /// Welcomes a page, and holds a conversation until one side ends it or the node takes no more clients.
+    /// Welcomes a page, and holds a conversation until one side ends it or the node takes no more
+    /// clients.
     pub async fn serve<C: Conversation>(&mut self, web: &Web, visitor: Visitor) -> Result<(), End> {
         // Also at a drained node: the welcome names the other nodes.
         self.send(welcome(web, &visitor)).await?;
@@ -175,7 +180,8 @@ impl Socket {
         }
     }
 
-    /// Sends a message in JSON. Until it is taken, a long one counts in the budgets of the connection and the node.
+    /// Sends a message in JSON. Until it is taken, a long one counts in the budgets of the
+    /// connection and the node.
     pub async fn send(&mut self, json: Bytes) -> Result<(), End> {
         let sending = async {
             let _share = match json.len() > BUFFER_BYTES {

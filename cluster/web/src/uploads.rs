@@ -35,7 +35,8 @@ const REPEAT_TIMEOUT: Duration = Duration::from_secs(20);
 /// The outcome of a check waits this long for a page that is asleep or offline.
 const OUTCOME_KEPT: Duration = Duration::from_secs(600);
 
-/// The checks of whole files, by upload. They outlive their requests, so that a repeat of the last piece joins one.
+/// The checks of whole files, by upload. They outlive their requests, so that a repeat of the last
+/// piece joins one.
 #[derive(Default)]
 pub struct Checks(Mutex<BTreeMap<TrackId, Check>>);
 
@@ -82,8 +83,9 @@ impl Checks {
     }
 }
 
-/// Answers with the number of bytes that this node holds, and after the last one with the committed track. With `?progress` it
-/// may answer with `percent` instead, and the page asks again with an empty piece.
+/// Answers with the number of bytes that this node holds, and after the last one with the committed
+/// track. With `?progress` it may answer with `percent` instead, and the page asks again with an
+/// empty piece.
 pub async fn piece(
     State(web): State<Arc<Web>>,
     Path((key, bytes, offset)): Path<(String, u64, u64)>,
@@ -146,7 +148,8 @@ async fn commit(
     }))
 }
 
-/// The first bytes of a body, and the picture after them. One that is too large counts as more of the song, which is refused.
+/// The first bytes of a body, and the picture after them. One that is too large counts as more of
+/// the song, which is refused.
 fn split_cover(
     body: Body,
     mut song_bytes: u64,

@@ -1,4 +1,5 @@
-//! A room as a page sees it: what sounds from when on, the head of the queue, who is here, and what one may do. Pure.
+//! A room as a page sees it: what sounds from when on, the head of the queue, who is here, and what
+//! one may do. Pure.
 
 use std::collections::BTreeMap;
 
@@ -168,7 +169,8 @@ impl Spans {
         Self::from(shard, room, now - PAST)
     }
 
-    /// What sounds once all commands are in effect. Without an event it changes only when a song ends or gets a rendition.
+    /// What sounds once all commands are in effect. Without an event it changes only when a song
+    /// ends or gets a rendition.
     pub(super) fn settled(shard: &Shard, room: &Room, now: SharedTime) -> Self {
         Self::from(shard, room, now.max(room.last_effective()))
     }
@@ -243,7 +245,8 @@ impl RoomView {
         }
     }
 
-    /// A room credits a skip by vote to the last voter. This corrects that for the skip that took effect `at`.
+    /// A room credits a skip by vote to the last voter. This corrects that for the skip that took
+    /// effect `at`.
     pub(super) fn with_vote_skip(mut self, at: Option<SharedTime>) -> Self {
         if let Some(action) = &mut self.last_action
             && action.what == room::Action::Skipped.as_str()
@@ -282,7 +285,8 @@ pub struct You {
 }
 
 impl You {
-    /// The rights are what [`room::may`] says of a command of each kind, about the song or the person of somebody else.
+    /// The rights are what [`room::may`] says of a command of each kind, about the song or the
+    /// person of somebody else.
     pub fn of(person: &Author, role: Role, room: &Room) -> Self {
         let (entry, track) = (EntryId(0), TrackId([0; 32]));
         let add = |next| Command::Enqueue { track, next, title: String::new() };
@@ -300,7 +304,8 @@ impl You {
             ("kick", kick),
             ("manage", Command::Close),
         ];
-        // A guest whose songs all wait still has the right, and is told of the limit when they add one.
+        // A guest whose songs all wait still has the right, and is told of the limit when they add
+        // one.
         let mut settings: Settings = *room.settings();
         settings.waiting = None;
         let allows = |command| {
@@ -349,7 +354,8 @@ impl<'a> Here<'a> {
     }
 }
 
-/// The next of 1, 2, 5, 10, 20 and so on, from 0.1 ms on. A bound that wavers must not send the list to every page each second.
+/// The next of 1, 2, 5, 10, 20 and so on, from 0.1 ms on. A bound that wavers must not send the
+/// list to every page each second.
 fn round_up(ns: i64) -> i64 {
     let mut steps = (5..18).flat_map(|power| [1, 2, 5].map(|digit| digit * 10_i64.pow(power)));
     steps.find(|step| *step >= ns).unwrap_or(ns)

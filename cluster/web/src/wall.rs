@@ -1,11 +1,13 @@
 //! `/web/wall`: the guest link on a wall screen.
 //!
-//! The cluster stores only hashes of invites, so it cannot hand a new link to a wall. Instead, the wall and its owner share a
-//! random key, and each link's secret is a keyed hash of the minute in which it was made. The wall finds the open one. A guest
-//! who knows one link cannot compute the next, and the key gives no right to make one.
+//! The cluster stores only hashes of invites, so it cannot hand a new link to a wall. Instead, the
+//! wall and its owner share a random key, and each link's secret is a keyed hash of the minute in
+//! which it was made. The wall finds the open one. A guest who knows one link cannot compute the
+//! next, and the key gives no right to make one.
 //!
-//! After a ban has ended its link, a wall shows the room's shared link, for as long as its own would have lasted and its maker may
-//! invite. If there is none yet, it is made with the same maker, uses and end.
+//! After a ban has ended its link, a wall shows the room's shared link, for as long as its own
+//! would have lasted and its maker may invite. If there is none yet, it is made with the same
+//! maker, uses and end.
 
 use std::sync::Arc;
 
@@ -31,7 +33,8 @@ use super::Web;
 use super::links::admits_guests;
 
 const LIFETIME_MINUTES: i64 = 24 * 60;
-/// Further links in one minute borrow later minutes. Ended invites are remembered for an hour, so no secret is used twice.
+/// Further links in one minute borrow later minutes. Ended invites are remembered for an hour, so
+/// no secret is used twice.
 const AHEAD_MINUTES: i64 = 30;
 
 #[derive(Deserialize)]
@@ -98,7 +101,8 @@ pub async fn link(
     Ok(respond(&json!({"secret": open.map(hex::encode)})))
 }
 
-/// The room's shared link, if a ban has ended the other one, and its maker may still invite. A new one gets the secret `next`.
+/// The room's shared link, if a ban has ended the other one, and its maker may still invite. A new
+/// one gets the secret `next`.
 async fn link_after_ban(
     web: &Web,
     room: &RoomCode,

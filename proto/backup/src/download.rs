@@ -1,7 +1,7 @@
 //! A backup file as a stream of known length.
 //!
-//! The state comes last, and only after every song has matched its hash. So a stream that fails is both shorter than announced and
-//! refused by [`check`](crate::check).
+//! The state comes last, and only after every song has matched its hash. So a stream that fails is
+//! both shorter than announced and refused by [`check`](crate::check).
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,7 +20,8 @@ use crate::state::{State, state_pieces};
 
 type Chunks = BoxStream<'static, io::Result<Bytes>>;
 
-/// A backup file that is encoded while it is read. It holds the encoded state and one piece of a song.
+/// A backup file that is encoded while it is read. It holds the encoded state and one piece of a
+/// song.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Download {
@@ -47,7 +48,8 @@ impl Download {
         Self { bytes, songs, state }
     }
 
-    /// The file. `read` gives a song's bytes, in chunks of any size. The stream ends at its first error.
+    /// The file. `read` gives a song's bytes, in chunks of any size. The stream ends at its first
+    /// error.
     pub fn stream(
         self,
         mut read: impl FnMut(ContentHash) -> Chunks + Send + 'static,

@@ -5,7 +5,8 @@
 //! frame = length (u32, big-endian), an encoded jam.v1.BackupPiece, checksum (16 bytes)
 //! ```
 //!
-//! A checksum is the beginning of the BLAKE3 hash of the checksum before it and the piece. So a frame fits only in its own place.
+//! A checksum is the beginning of the BLAKE3 hash of the checksum before it and the piece. So a
+//! frame fits only in its own place.
 
 use std::io::{self, Read, Seek, Write};
 
@@ -23,7 +24,8 @@ const FORMAT: u8 = 1;
 const PIECE_BYTES_MAX: usize = 2 * CHUNK_BYTES_MAX;
 const LENGTH_BYTES: usize = 4;
 const CHECKSUM_BYTES: usize = 16;
-/// The first byte of a piece that has a head: field 1, length-delimited. prost encodes fields in the order of their numbers.
+/// The first byte of a piece that has a head: field 1, length-delimited. prost encodes fields in
+/// the order of their numbers.
 const HEAD_TAG: u8 = 0x0a;
 
 /// The place between two frames.
@@ -122,7 +124,8 @@ impl<R: Read> Frames<R> {
     }
 }
 
-/// Finds the head of a backup file. It seeks past the songs, which may be gigabytes, and verifies no checksum.
+/// Finds the head of a backup file. It seeks past the songs, which may be gigabytes, and verifies
+/// no checksum.
 pub(crate) fn find_head(mut file: impl Read + Seek) -> Result<BackupHead, Flaw> {
     Frames::open(&mut file)?;
     loop {

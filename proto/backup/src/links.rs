@@ -11,8 +11,8 @@ use jam_world::system;
 use crate::error::{At, BackupError};
 use crate::songs;
 
-/// Gives the data or backup folder `to` those of these songs that `from` has. It copies what it can't link, and verifies nothing:
-/// a node does that before it serves a song.
+/// Gives the data or backup folder `to` those of these songs that `from` has. It copies what it
+/// can't link, and verifies nothing: a node does that before it serves a song.
 ///
 /// # Errors
 /// If a song can be neither linked nor copied.

@@ -44,7 +44,8 @@ pub fn seed_writer(data: &Path) -> Result<Writer, BackupError> {
     Writer::in_folder(data, SEED)
 }
 
-/// Checks that a data folder holds nothing but what an earlier attempt left, or what a new file system has.
+/// Checks that a data folder holds nothing but what an earlier attempt left, or what a new file
+/// system has.
 ///
 /// # Errors
 /// If it holds more.

@@ -1,4 +1,5 @@
-//! Writes a backup file front to back, for a destination that can be neither read nor rewound, such as a cipher.
+//! Writes a backup file front to back, for a destination that can be neither read nor rewound, such
+//! as a cipher.
 
 use std::collections::BTreeSet;
 use std::io::Write;

@@ -1,4 +1,5 @@
-//! Songs in a backup: checked against their hashes as their pieces pass, and kept as files in a folder.
+//! Songs in a backup: checked against their hashes as their pieces pass, and kept as files in a
+//! folder.
 
 use std::fs::File;
 use std::io;
@@ -42,7 +43,8 @@ pub fn path(folder: &Path, id: &ContentHash) -> PathBuf {
     folder.join(FOLDER).join(&name[..2]).join(name)
 }
 
-/// Reads a song of so many bytes from a folder, and gives its pieces to `take`. False: the folder does not have it.
+/// Reads a song of so many bytes from a folder, and gives its pieces to `take`. False: the folder
+/// does not have it.
 pub fn read(
     folder: &Path,
     (id, song_bytes): (ContentHash, u64),

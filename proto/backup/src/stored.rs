@@ -6,7 +6,8 @@
 //! files/ab/<hash>   the songs of all of them
 //! ```
 //!
-//! The songs are not in `songs/`, because a mirror with the same prefix would remove what only old backups need.
+//! The songs are not in `songs/`, because a mirror with the same prefix would remove what only old
+//! backups need.
 
 mod name;
 mod prune;

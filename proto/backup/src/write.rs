@@ -44,7 +44,8 @@ impl Writer {
         }
     }
 
-    /// As [`Self::open`], but fails before anything is written if [`Self::finish`] would refuse `state`.
+    /// As [`Self::open`], but fails before anything is written if [`Self::finish`] would refuse
+    /// `state`.
     ///
     /// # Errors
     /// Also if `path` holds a backup of another cluster.
@@ -76,7 +77,8 @@ impl Writer {
         Ok(Self { path, unfinished, position, folder, song: None, hasher, has })
     }
 
-    /// The songs of a state that are not here yet. It reads those that are: one that is damaged counts as not here.
+    /// The songs of a state that are not here yet. It reads those that are: one that is damaged
+    /// counts as not here.
     pub fn lacking(&mut self, state: &State) -> Vec<(ContentHash, u64)> {
         let mut lacking = Vec::new();
         for song @ (id, _) in state.songs() {
@@ -150,7 +152,8 @@ fn is_folder(path: &Path) -> bool {
     path.is_dir() || path.to_string_lossy().ends_with(std::path::is_separator)
 }
 
-/// A node that restarts on an empty disk founds a new cluster, whose nightly backup must not replace the old cluster's.
+/// A node that restarts on an empty disk founds a new cluster, whose nightly backup must not
+/// replace the old cluster's.
 fn expect_same_cluster(file: &Path, state: &State) -> Result<(), Flaw> {
     let owner = match File::open(file).map_err(Flaw::from).and_then(frames::find_head) {
         Ok(head) => head.cluster_id,
@@ -171,7 +174,8 @@ fn expect_same_cluster(file: &Path, state: &State) -> Result<(), Flaw> {
     Err(io::Error::new(io::ErrorKind::AlreadyExists, message).into())
 }
 
-/// Cuts an unfinished file behind its last whole song. Answers where that is, and which songs it has.
+/// Cuts an unfinished file behind its last whole song. Answers where that is, and which songs it
+/// has.
 fn resume(file: &mut File) -> io::Result<(Position, BTreeSet<ContentHash>)> {
     let (mut position, mut has) = (Position::FIRST, BTreeSet::new());
     if let Ok(mut frames) = Frames::open(&*file) {

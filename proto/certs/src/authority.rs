@@ -97,8 +97,9 @@ impl Authority {
         self.expires_unix
     }
 
-    /// Makes a certificate for the node at a place, which others reach by these names and IP addresses. It ends with the CA's at the
-    /// latest. The CA's own comes behind it, so that clients can know the node by the fingerprint of either.
+    /// Makes a certificate for the node at a place, which others reach by these names and IP
+    /// addresses. It ends with the CA's at the latest. The CA's own comes behind it, so that
+    /// clients can know the node by the fingerprint of either.
     ///
     /// # Errors
     /// A host has characters that no certificate can hold.

@@ -1,7 +1,7 @@
 //! The certificates of a private cluster: whom they name, how long they last, and making them.
 //!
-//! - [`NodeName`]: the node that a certificate is for, `jam://NAME/node/PLACE`, and the one rule that says whether another node
-//!   may be spoken with
+//! - [`NodeName`]: the node that a certificate is for, `jam://NAME/node/PLACE`, and the one rule
+//!   that says whether another node may be spoken with
 //! - [`Contents`]: what stands in a certificate
 //! - [`Pair`]: a certificate and its key, checked against each other
 //! - [`Fingerprint`]: how a certificate is known without its file
@@ -26,8 +26,8 @@ pub use fingerprint::Fingerprint;
 pub use names::{ClusterName, NodeName, WrongName};
 pub use pair::{Pair, Unusable, certificates};
 
-/// The cryptography of all of Jam's TLS. It is always named: the one that a process has by default depends on which features
-/// other packages switch on.
+/// The cryptography of all of Jam's TLS. It is always named: the one that a process has by default
+/// depends on which features other packages switch on.
 pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }

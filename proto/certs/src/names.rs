@@ -50,7 +50,8 @@ impl fmt::Display for ClusterName {
     }
 }
 
-/// A node, as its certificate names it: `jam://NAME/node/PLACE`. Neither part changes when the node is replaced.
+/// A node, as its certificate names it: `jam://NAME/node/PLACE`. Neither part changes when the node
+/// is replaced.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeName {
     /// What the operator calls the cluster: `--cluster-name`.
@@ -74,8 +75,8 @@ pub enum WrongName {
 }
 
 impl NodeName {
-    /// The node of `cluster` whose certificate has these URIs. This is the rule by which nodes know each other: the CA's signature
-    /// alone would let in whatever else has a certificate of it.
+    /// The node of `cluster` whose certificate has these URIs. This is the rule by which nodes know
+    /// each other: the CA's signature alone would let in whatever else has a certificate of it.
     ///
     /// # Errors
     /// It is none.

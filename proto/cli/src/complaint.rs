@@ -8,7 +8,8 @@ use clap::{Command, Error};
 use crate::Program;
 
 impl Program {
-    /// What is wrong with this process's command line, and what to do. `command` is the one that could not read it.
+    /// What is wrong with this process's command line, and what to do. `command` is the one that
+    /// could not read it.
     pub fn complaint(&self, error: &Error, command: &Command) -> String {
         self.complaint_about(error, command, std::env::args_os())
     }
@@ -59,8 +60,8 @@ impl Program {
         }
     }
 
-    /// The commands that somebody may have meant: by what other programs call them, by their name below another command, or else by how
-    /// they are written.
+    /// The commands that somebody may have meant: by what other programs call them, by their name
+    /// below another command, or else by how they are written.
     fn meant_by(&self, word: &str, command: &Command) -> Vec<String> {
         let names = || {
             let commands = command.get_subcommands().filter(|command| !command.is_hide_set());
@@ -125,7 +126,8 @@ fn first_paragraph(text: &str) -> String {
     lines.collect::<Vec<_>>().join(" ")
 }
 
-/// Whether one word begins as the other, or has one letter that is another, missing, too many or out of place; two in a long one.
+/// Whether one word begins as the other, or has one letter that is another, missing, too many or
+/// out of place; two in a long one.
 fn is_like(word: &str, name: &str) -> bool {
     let most = if name.len() > 5 { 2 } else { 1 };
     let begins = word.len() > 1 && (name.starts_with(word) || word.starts_with(name));

@@ -1,6 +1,7 @@
 //! What the command lines of `jam`, `jamd`, `jam-chaos` and `jam-ear` have in common.
 //!
-//! - Every flag can also be set in the environment, as `JAM_<FLAG>`. A variable that is empty counts as unset.
+//! - Every flag can also be set in the environment, as `JAM_<FLAG>`. A variable that is empty
+//!   counts as unset.
 //! - An error is one sentence. It begins with the program's name, and says what to do.
 //! - `--json` prints errors as `{"error": {"code", "message"}}` on standard output.
 //! - `--version` names the commit that the program was built from, where the build knew it.
@@ -36,8 +37,8 @@ pub struct Program {
     pub name: &'static str,
     /// Its version: `env!("CARGO_PKG_VERSION")`.
     pub version: &'static str,
-    /// The commit that it was built from: `option_env!("JAM_COMMIT")`. It belongs in `main.rs`, so that another commit costs a
-    /// link, and not a build of the libraries.
+    /// The commit that it was built from: `option_env!("JAM_COMMIT")`. It belongs in `main.rs`, so
+    /// that another commit costs a link, and not a build of the libraries.
     pub commit: Option<&'static str>,
     /// The exit code of wrong usage.
     pub usage_code: u8,
@@ -49,8 +50,8 @@ impl Program {
     /// Reads this process's command line.
     ///
     /// # Errors
-    /// If there is nothing to do: help or the version was asked for, or the usage is wrong. That is answered already, and this is
-    /// the exit code.
+    /// If there is nothing to do: help or the version was asked for, or the usage is wrong. That is
+    /// answered already, and this is the exit code.
     pub fn read<T: Parser>(&self) -> Result<T, ExitCode> {
         self.read_line(std::env::args_os())
     }
@@ -74,7 +75,8 @@ impl Program {
         read.map_err(|error| self.answer(&error, &command))
     }
 
-    /// Gives a command what all of Jam's have: the version with its commit, and the rules of [`with_rules`].
+    /// Gives a command what all of Jam's have: the version with its commit, and the rules of
+    /// [`with_rules`].
     pub fn prepare(&self, command: Command) -> Command {
         let version = match self.commit.filter(|commit| !commit.is_empty()) {
             Some(commit) => format!("{} ({commit})", self.version),
@@ -113,7 +115,8 @@ pub fn is_help(error: &Error) -> bool {
     error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand
 }
 
-/// Has every flag of a command read its variable, and every path refuse a `~` that no shell has expanded.
+/// Has every flag of a command read its variable, and every path refuse a `~` that no shell has
+/// expanded.
 pub fn with_rules(command: Command) -> Command {
     command.mut_args(with_rules_of_arg).mut_subcommands(with_rules)
 }

@@ -2,10 +2,12 @@
 
 use std::cmp::Reverse;
 
-/// A tracing filter, with each directive repeated for the new paths of the modules that it used to match.
+/// A tracing filter, with each directive repeated for the new paths of the modules that it used to
+/// match.
 ///
-/// `moved` pairs an old target with its new one. As in `tracing-subscriber`, a directive matches every target that starts with
-/// its own. Moves within a crate are followed first, and then moves to another crate.
+/// `moved` pairs an old target with its new one. As in `tracing-subscriber`, a directive matches
+/// every target that starts with its own. Moves within a crate are followed first, and then moves
+/// to another crate.
 pub fn with_moved_targets(filter: &str, moved: &[(&str, &str)]) -> String {
     let stays_in_crate = |(old, new): &(&str, &str)| old.split(':').next() == new.split(':').next();
     let (within, across): (Vec<_>, Vec<_>) = moved.iter().copied().partition(stays_in_crate);
@@ -15,7 +17,8 @@ pub fn with_moved_targets(filter: &str, moved: &[(&str, &str)]) -> String {
     directives.join(",")
 }
 
-/// Appends the moved directives. Where several would select the same events, the one that was the most specific is kept.
+/// Appends the moved directives. Where several would select the same events, the one that was the
+/// most specific is kept.
 fn follow_moves(directives: &mut Vec<String>, moved: &[(&str, &str)]) {
     // Of two equal directives the later one counts, and the sort is stable.
     let mut sources: Vec<String> = directives.iter().rev().cloned().collect();

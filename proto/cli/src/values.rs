@@ -19,8 +19,8 @@ pub fn time_span(text: &str) -> Result<Duration, String> {
         .ok_or_else(|| "must be a time span, such as 10, 0.5, 20s or 1h30m".to_owned())
 }
 
-/// Refuses a path that begins with `~`. A shell puts the home folder there; where it did not, since the word was quoted or stood
-/// behind `=`, the path would name a folder that is called `~`.
+/// Refuses a path that begins with `~`. A shell puts the home folder there; where it did not, since
+/// the word was quoted or stood behind `=`, the path would name a folder that is called `~`.
 ///
 /// # Errors
 /// What to write instead.

@@ -1,5 +1,5 @@
-//! Every command of every program keeps the rules of command lines. The commands are found by reading `--help`, as people do, so a
-//! new one is held to the rules as well.
+//! Every command of every program keeps the rules of command lines. The commands are found by
+//! reading `--help`, as people do, so a new one is held to the rules as well.
 //!
 //! The programs are those that `cargo build --workspace --bins` has built.
 
@@ -42,7 +42,8 @@ impl Program {
         all
     }
 
-    /// Runs it with these words, where no variable but these says anything, and nothing of the machine's is used.
+    /// Runs it with these words, where no variable but these says anything, and nothing of the
+    /// machine's is used.
     fn run(self, words: &[impl AsRef<str>], variables: &[(&str, &str)]) -> Ran {
         let program = folder().join(self.name);
         let home = std::env::temp_dir().join("no-home-of-anybody");
@@ -121,7 +122,8 @@ fn sections<'a>(help: &'a str, kind: &str) -> impl Iterator<Item = &'a str> {
     headings.flat_map(move |heading| section(help, heading))
 }
 
-/// What a line says that is indented by so many columns; deeper ones go on with what stands above them.
+/// What a line says that is indented by so many columns; deeper ones go on with what stands above
+/// them.
 fn entry(line: &str, indent: usize) -> Option<&str> {
     let text = line.trim_start();
     (line.len() - text.len() == indent && !text.is_empty()).then_some(text)
@@ -196,7 +198,8 @@ fn reference_entry(program: Program, Verb { words, help, .. }: &Verb) -> String 
     format!("{level} {}\n\n```text\n{}\n```\n\n", title.trim_end(), lines.join("\n").trim_end())
 }
 
-/// `UPDATE_EXPECT=1` rewrites the commands. A test in the client's `keymap.rs` writes the keys after them.
+/// `UPDATE_EXPECT=1` rewrites the commands. A test in the client's `keymap.rs` writes the keys
+/// after them.
 #[test]
 fn the_reference_has_every_command() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/commands.md");
@@ -302,7 +305,8 @@ fn shells_complete_every_command_and_flags() {
     }
 }
 
-/// Each command of `jam` without any arguments, while no node runs: it does what needs none, or says in one sentence why not.
+/// Each command of `jam` without any arguments, while no node runs: it does what needs none, or
+/// says in one sentence why not.
 #[test]
 fn commands_are_quiet_and_end_with_a_code_of_the_contract() {
     let home = tempfile::tempdir().expect("a temporary folder");

@@ -73,7 +73,8 @@ pub fn is_public(address: IpAddr) -> bool {
 }
 
 fn is_public_v4(address: Ipv4Addr) -> bool {
-    // "This network", carrier-grade NAT, protocol assignments, benchmarking, multicast and reserved.
+    // "This network", carrier-grade NAT, protocol assignments, benchmarking, multicast and
+    // reserved.
     let is_special = matches!(
         address.octets(),
         [0, ..] | [100, 64..=127, ..] | [192, 0, 0, _] | [198, 18 | 19, ..] | [224..=255, ..]

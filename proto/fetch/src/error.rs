@@ -4,7 +4,8 @@ use url::Url;
 
 use crate::address::URL_BYTES_MAX;
 
-/// Each message names the host and the port of a URL at most, and has no text that the server chose.
+/// Each message names the host and the port of a URL at most, and has no text that the server
+/// chose.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     /// Another scheme, or no URL at all.

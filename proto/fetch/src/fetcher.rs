@@ -1,5 +1,5 @@
-//! Sends requests. Each hop is resolved once, checked, and sent to exactly the checked addresses. Proxy variables are ignored,
-//! since a proxy would resolve the name again.
+//! Sends requests. Each hop is resolved once, checked, and sent to exactly the checked addresses.
+//! Proxy variables are ignored, since a proxy would resolve the name again.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -57,7 +57,8 @@ impl Fetcher {
         timeout(ANSWER_TIMEOUT, self.follow(request)).await.map_err(|_| silent)?
     }
 
-    /// Resolves a URL's host and applies the rules to it, without connecting. [`Self::send`] does this again.
+    /// Resolves a URL's host and applies the rules to it, without connecting. [`Self::send`] does
+    /// this again.
     pub async fn check(&self, url: &Url) -> Result<(), Error> {
         self.resolve(url).await.map(drop)
     }

@@ -38,7 +38,8 @@ impl Request {
         Self { body: Some(body.into()), ..Self::get(url) }.header("content-type", content_type)
     }
 
-    /// Adds a header that every host along the redirects gets. `authorization` and `cookie` are always secret.
+    /// Adds a header that every host along the redirects gets. `authorization` and `cookie` are
+    /// always secret.
     #[must_use]
     pub fn header(mut self, name: &'static str, value: impl Into<String>) -> Self {
         let is_secret = ["authorization", "cookie"].iter().any(|it| it.eq_ignore_ascii_case(name));

@@ -32,7 +32,8 @@ impl Response {
         self.inner.status().as_u16()
     }
 
-    /// The first header of this name. The server chose its bytes, so clean them before anybody sees them.
+    /// The first header of this name. The server chose its bytes, so clean them before anybody sees
+    /// them.
     pub fn header(&self, name: &str) -> Option<&[u8]> {
         self.inner.headers().get(name).map(|value| value.as_bytes())
     }
@@ -52,7 +53,8 @@ impl Response {
         Err(Error::Status { host, status: self.status() })
     }
 
-    /// The next bytes of the body, or `None` at its end. Fails after 20 s without any. Cancelling it loses nothing.
+    /// The next bytes of the body, or `None` at its end. Fails after 20 s without any. Cancelling
+    /// it loses nothing.
     pub async fn chunk(&mut self) -> Result<Option<Bytes>, Error> {
         loop {
             let why = match timeout(STALL_MAX, self.inner.body_mut().frame()).await {

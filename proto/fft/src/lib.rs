@@ -1,7 +1,8 @@
 //! Fourier transforms of `f32` samples.
 //!
-//! A planner for any length instantiates every algorithm of `rustfft`, which takes most of a minute to compile. [`forward`] and
-//! [`inverse`] are `#[inline]`, so that only a crate that calls them pays for that. The node uses [`PowerOfTwo`].
+//! A planner for any length instantiates every algorithm of `rustfft`, which takes most of a minute
+//! to compile. [`forward`] and [`inverse`] are `#[inline]`, so that only a crate that calls them
+//! pays for that. The node uses [`PowerOfTwo`].
 
 use std::sync::Arc;
 

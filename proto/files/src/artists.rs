@@ -1,4 +1,5 @@
-//! The files that describe an artist: `artist.jpg`, and the `artist.nfo` of Kodi, Jellyfin and Lidarr.
+//! The files that describe an artist: `artist.jpg`, and the `artist.nfo` of Kodi, Jellyfin and
+//! Lidarr.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -43,7 +44,8 @@ pub fn is_nfo(name: &OsStr) -> bool {
 }
 
 impl Nfo {
-    /// Takes what it can from broken XML. A file without markup is a biography, except for the links that Kodi looks up.
+    /// Takes what it can from broken XML. A file without markup is a biography, except for the
+    /// links that Kodi looks up.
     pub fn parse(text: &str) -> Self {
         let text = text.trim_start_matches('\u{feff}').trim_start();
         if !text.starts_with('<') && !text.to_ascii_lowercase().contains("<artist") {
@@ -69,7 +71,8 @@ impl Nfo {
     }
 }
 
-/// Text with `\n` as its only control character, from what may have HTML or Kodi's codes. Links lose their addresses.
+/// Text with `\n` as its only control character, from what may have HTML or Kodi's codes. Links
+/// lose their addresses.
 pub fn plain_biography(marked_up: &str) -> String {
     let text =
         STYLE_CODES.iter().fold(without_tags(marked_up), |text, code| text.replace(code, ""));

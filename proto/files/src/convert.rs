@@ -1,7 +1,7 @@
 //! Converts local files that Jam does not decode to FLAC, with ffmpeg.
 //!
-//! The demuxer is fixed by what Jam found in the file, and only the `file` protocol is allowed, so a file can't make ffmpeg
-//! open another file or a connection. Never pass uploaded bytes.
+//! The demuxer is fixed by what Jam found in the file, and only the `file` protocol is allowed, so
+//! a file can't make ffmpeg open another file or a connection. Never pass uploaded bytes.
 
 mod mp3;
 mod stream;
@@ -57,7 +57,8 @@ pub fn explain(refusal: &Refusal) -> String {
 }
 
 impl Ffmpeg {
-    /// Finds ffmpeg in the absolute folders of `PATH`. Its output will go to temporary files in `scratch`.
+    /// Finds ffmpeg in the absolute folders of `PATH`. Its output will go to temporary files in
+    /// `scratch`.
     pub fn find(scratch: &Path) -> Option<Self> {
         let folders = std::env::var_os("PATH")?;
         let program = std::env::split_paths(&folders)
@@ -120,7 +121,8 @@ impl Ffmpeg {
         jam_media::read_cover(Box::new(self.run(path, format, Extent::Sample)?.0.into_file()))
     }
 
-    /// Converts a file, with its tags and cover. One ffmpeg build on one machine always makes the same bytes of it.
+    /// Converts a file, with its tags and cover. One ffmpeg build on one machine always makes the
+    /// same bytes of it.
     ///
     /// # Errors
     /// If ffmpeg fails, takes more than ten minutes, or makes more than 2 GiB.
@@ -128,7 +130,8 @@ impl Ffmpeg {
         self.convert_part(path, format, 0, None)
     }
 
-    /// As [`Self::convert`], for so many seconds of a file or all the rest. In lossless formats the start is exact.
+    /// As [`Self::convert`], for so many seconds of a file or all the rest. In lossless formats the
+    /// start is exact.
     ///
     /// # Errors
     /// As [`Self::convert`].

@@ -1,4 +1,5 @@
-//! Which picture near a song is its cover. The web page has the same rules, and the tests of both read `beside-cases.txt`.
+//! Which picture near a song is its cover. The web page has the same rules, and the tests of both
+//! read `beside-cases.txt`.
 
 use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
@@ -17,7 +18,8 @@ pub type Listing = (Vec<OsString>, Vec<OsString>);
 
 /// The pictures that may be the cover of a folder's songs, the best first.
 ///
-/// They are in the folder, or in a subfolder without songs. The folder of a disc also looks in its album's, and then in the other discs.
+/// They are in the folder, or in a subfolder without songs. The folder of a disc also looks in its
+/// album's, and then in the other discs.
 pub fn of_folder(
     folder: &Path,
     is_disc: bool,

@@ -1,7 +1,7 @@
 //! Cue sheets: the titles and positions of the tracks in a disc image.
 //!
-//! A track runs from its `INDEX 01` to that of the next one, so a gap belongs to the track before it. The first track of a
-//! file starts with the file, so the tracks together are all of its sound.
+//! A track runs from its `INDEX 01` to that of the next one, so a gap belongs to the track before
+//! it. The first track of a file starts with the file, so the tracks together are all of its sound.
 
 use std::ffi::{OsStr, OsString};
 use std::path::Path;
@@ -50,8 +50,9 @@ impl File {
         self.tracks.len() > 1
     }
 
-    /// Finds it among the files of the sheet's folder. Rips are often compressed or renamed after the sheet was written, so
-    /// other letter case, another extension and the sheet's own name are tried. A match must be unambiguous.
+    /// Finds it among the files of the sheet's folder. Rips are often compressed or renamed after
+    /// the sheet was written, so other letter case, another extension and the sheet's own name are
+    /// tried. A match must be unambiguous.
     pub fn find<'a>(&self, sheet_name: &OsStr, siblings: &'a [OsString]) -> Option<&'a OsString> {
         let name = OsStr::new(self.name.rsplit(['/', '\\']).next()?);
         let stem = |name: &OsStr| fold(Path::new(name).file_stem().unwrap_or_default());
@@ -70,7 +71,8 @@ impl File {
 }
 
 impl Track {
-    /// The track as a song of its own. The image's tags fill in what the sheet does not say about the album.
+    /// The track as a song of its own. The image's tags fill in what the sheet does not say about
+    /// the album.
     ///
     /// # Errors
     /// If the image ends before the track starts.

@@ -28,7 +28,8 @@ const NO_ARTIST: [&str; 5] = ["compilations", "soundtracks", "va", "various", "v
 /// As in `Artist/Discography/Albums/Album/CD1`.
 const FOLDERS_MAX: usize = 5;
 const ROMAN: [&str; 10] = ["i", "ii", "iii", "iv", "v", "vi", "vii", "viii", "ix", "x"];
-/// A higher number that only a space sets off orders the song, but stays in its title, as in `99 Luftballons`.
+/// A higher number that only a space sets off orders the song, but stays in its title, as in
+/// `99 Luftballons`.
 const BARE_NUMBER_MAX: u32 = 40;
 const SEPARATORS: [char; 7] = [' ', '-', '.', '_', ',', ':', '–'];
 const DASH: &str = " - ";
@@ -166,7 +167,8 @@ impl Implied {
     /// The disc and the number that one of the parts of a name starts with, and its rest.
     fn position<'a>(&self, parts: &[&'a str], at: usize) -> Option<(u32, u32, &'a str)> {
         let (part, is_last) = (parts[at], at + 1 == parts.len());
-        // Each side counts as a disc, as it does in tags. Outside an artist's album, `A1` may be anything.
+        // Each side counts as a disc, as it does in tags. Outside an artist's album, `A1` may be
+        // anything.
         if let Some(found) = vinyl_position(part)
             && self.disc == 0
             && !self.album_artist.is_empty()
@@ -257,7 +259,8 @@ pub fn is_named_after(folder: &Path, title: &str) -> bool {
     !title.is_empty() && name.windows(title.len()).any(|run| run == title)
 }
 
-/// Whether a folder lies within that of its album, whatever it is called. The folder of an artist is not that of their self-titled album.
+/// Whether a folder lies within that of its album, whatever it is called. The folder of an artist
+/// is not that of their self-titled album.
 pub fn is_within_album(folder: &Path, album: &str, artist: &str) -> bool {
     let Some(parent) = folder.parent().filter(|it| is_named_after(it, album)) else { return false };
     !is_named_after(Path::new(artist), album)

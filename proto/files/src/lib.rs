@@ -1,7 +1,8 @@
-//! Music folders and song lists as people keep them, read the same way by the client and the scanner.
+//! Music folders and song lists as people keep them, read the same way by the client and the
+//! scanner.
 //!
-//! Only [`convert`] and [`settings`] touch the real disk. The other modules work on names and text, so a node can feed them
-//! from a simulated disk.
+//! Only [`convert`] and [`settings`] touch the real disk. The other modules work on names and text,
+//! so a node can feed them from a simulated disk.
 
 #[doc(hidden)]
 pub mod artists;

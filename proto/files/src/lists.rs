@@ -157,7 +157,8 @@ fn m3u(text: &str) -> Result<List, ListError> {
     Ok(list)
 }
 
-/// The text after the first comma. Some lists have properties before it, with commas between quotes.
+/// The text after the first comma. Some lists have properties before it, with commas between
+/// quotes.
 fn extinf_title(info: &str) -> &str {
     let mut is_quoted = false;
     let parts = info.split_once(|letter| {

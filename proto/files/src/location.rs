@@ -16,8 +16,8 @@ pub fn is_web_address(location: &str) -> bool {
     })
 }
 
-/// The distinct paths that a location may mean: as written, then without quotes and `file:`, with backslashes as
-/// separators, and with percent escapes decoded.
+/// The distinct paths that a location may mean: as written, then without quotes and `file:`, with
+/// backslashes as separators, and with percent escapes decoded.
 pub fn spellings(location: &str) -> Vec<PathBuf> {
     let bare = unquoted(location);
     let url = file_url_path(bare);
@@ -34,7 +34,8 @@ pub fn spellings(location: &str) -> Vec<PathBuf> {
     paths
 }
 
-/// A name in a form that is the same regardless of letter case, Unicode normalisation and code page.
+/// A name in a form that is the same regardless of letter case, Unicode normalisation and code
+/// page.
 pub fn fold(name: &OsStr) -> String {
     jam_media::decode_text(name.as_encoded_bytes()).to_lowercase().nfc().collect()
 }

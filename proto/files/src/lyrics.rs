@@ -1,6 +1,7 @@
 //! Lyrics as LRC or plain text, from a file beside a song or from its tags.
 //!
-//! LRC has no standard, so no line is an error: what is neither a time stamp nor a known header is text.
+//! LRC has no standard, so no line is an error: what is neither a time stamp nor a known header is
+//! text.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -68,7 +69,8 @@ pub fn sidecars(song: &Path) -> [PathBuf; 4] {
 
 /// The lyrics files of a song among the names in its folder, the preferred one first.
 ///
-/// Unlike [`sidecars`], this ignores letter case and Unicode form, and allows a language, as in `Song.en.lrc`.
+/// Unlike [`sidecars`], this ignores letter case and Unicode form, and allows a language, as in
+/// `Song.en.lrc`.
 pub fn sidecars_among(song: &Path, names: &[OsString]) -> Vec<PathBuf> {
     let own = song.file_name().unwrap_or_default();
     let (stem, whole, exact) = (stem_key(own), caseless(&own.to_string_lossy()), sidecars(song));
@@ -193,7 +195,8 @@ fn with_newlines(text: &str) -> String {
     restored
 }
 
-/// `mm:ss`, `mm:ss.f` with any number of decimals, `mm:ss:ff` or `hh:mm:ss.f`. A negative time is 0.
+/// `mm:ss`, `mm:ss.f` with any number of decimals, `mm:ss:ff` or `hh:mm:ss.f`. A negative time is
+/// 0.
 fn stamp(tag: &str) -> Option<u32> {
     let tag = Some(tag.trim()).filter(|it| it.len() <= STAMP_BYTES_MAX && it.contains(':'))?;
     let parts: Vec<_> = tag.trim_start_matches('-').split([':', '.', ',']).map(str::trim).collect();

@@ -10,9 +10,11 @@ use unicode_normalization::UnicodeNormalization;
 /// A larger picture beside the songs is not read.
 pub const PICTURE_BYTES_MAX: u64 = 32 << 20;
 
-/// Metadata of an upload: the data of its first message is a picture from beside the song, not part of the song.
+/// Metadata of an upload: the data of its first message is a picture from beside the song, not part
+/// of the song.
 pub const COVER_METADATA: &str = "jam-cover";
-/// The gRPC metadata by which a caller asks to count as a song's uploader, although they may hear it already. They must send all of it.
+/// The gRPC metadata by which a caller asks to count as a song's uploader, although they may hear
+/// it already. They must send all of it.
 pub const AS_OWN_METADATA: &str = "jam-as-own";
 
 /// What operating systems and NAS devices leave in folders.
@@ -49,7 +51,8 @@ pub(crate) const SPELLED_DISCS: [&str; 6] = ["one", "two", "three", "four", "fiv
 /// The best first.
 const COVERS: &[&str] = &["cover", "folder", "front", "album", "albumart", "artwork"];
 
-/// Whether a file or folder is hidden, a recycle bin, or a system's own. `...And Then` and `.38 Special` are not hidden.
+/// Whether a file or folder is hidden, a recycle bin, or a system's own. `...And Then` and
+/// `.38 Special` are not hidden.
 pub fn is_litter(name: &OsStr) -> bool {
     match name.as_encoded_bytes() {
         [b'.', b'.' | b' ', _, ..] => false,
@@ -63,12 +66,14 @@ pub fn is_litter(name: &OsStr) -> bool {
     }
 }
 
-/// Whether the extension is that of a picture, list, log or other file that accompanies songs, or of an unfinished download.
+/// Whether the extension is that of a picture, list, log or other file that accompanies songs, or
+/// of an unfinished download.
 pub fn is_companion(name: &OsStr) -> bool {
     has_extension(name, PICTURES) || has_extension(name, COMPANIONS) || is_unfinished(name)
 }
 
-/// Each program appends its own suffix to the name of a song, as in `a.mp3.!qB`. A plain number marks a second download.
+/// Each program appends its own suffix to the name of a song, as in `a.mp3.!qB`. A plain number
+/// marks a second download.
 fn is_unfinished(name: &OsStr) -> bool {
     let (stem, suffix) =
         (Path::new(name).file_stem(), Path::new(name).extension().unwrap_or_default());
@@ -98,7 +103,8 @@ fn has_extension(name: &OsStr, known: &[&str]) -> bool {
     known.iter().any(|known| extension.eq_ignore_ascii_case(known))
 }
 
-/// How likely a picture is its folder's front cover; the lowest rank wins. `None`: it is not a cover.
+/// How likely a picture is its folder's front cover; the lowest rank wins. `None`: it is not a
+/// cover.
 pub fn cover_rank(name: &OsStr) -> Option<u8> {
     cover_rank_in(name, Path::new(""))?.try_into().ok()
 }
@@ -118,7 +124,8 @@ pub(crate) fn cover_rank_in(name: &OsStr, album: &Path) -> Option<usize> {
     })
 }
 
-/// The words of a picture's name without numbers. The album's name is left out if it has several of its words.
+/// The words of a picture's name without numbers. The album's name is left out if it has several of
+/// its words.
 pub(crate) fn own_words(name: &OsStr, album: &Path) -> Vec<String> {
     let all = words_of(stem_key(name).replace(char::is_numeric, " ").as_ref());
     let mut own = all.clone();
@@ -173,7 +180,8 @@ pub fn album_folder(song: &Path) -> &Path {
     folder.parent().filter(|_| is_disc).unwrap_or(folder)
 }
 
-/// Orders names as people do: numbers and discs by value, and ASCII letters regardless of case. Only identical names are equal.
+/// Orders names as people do: numbers and discs by value, and ASCII letters regardless of case.
+/// Only identical names are equal.
 pub fn natural_order(a: &OsStr, b: &OsStr) -> Ordering {
     sort_keys(&disc_in_digits(a)).cmp(sort_keys(&disc_in_digits(b))).then_with(|| a.cmp(b))
 }
@@ -201,7 +209,8 @@ fn sort_keys(name: &OsStr) -> impl Iterator<Item = (u8, usize, &[u8])> {
     })
 }
 
-/// A name or path as text that is safe to print. Bytes that are not UTF-8 are read in a detected code page.
+/// A name or path as text that is safe to print. Bytes that are not UTF-8 are read in a detected
+/// code page.
 pub fn display(name: &OsStr) -> String {
     jam_media::clean(&jam_media::decode_text(name.as_encoded_bytes()))
 }

@@ -1,7 +1,8 @@
 //! Navidrome's smart playlists, translated into the rules of Jam's `SmartRules`.
 //!
-//! The format follows `model/criteria` and `core/playlists/parse_nsp.go` of Navidrome 0.63. A playlist without one of its rules would
-//! have other songs, so a file is refused as a whole if Jam lacks a rule, and the error names each such rule.
+//! The format follows `model/criteria` and `core/playlists/parse_nsp.go` of Navidrome 0.63. A
+//! playlist without one of its rules would have other songs, so a file is refused as a whole if Jam
+//! lacks a rule, and the error names each such rule.
 
 mod conditions;
 mod json;

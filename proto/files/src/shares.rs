@@ -1,6 +1,7 @@
 //! Who holds which share of a recording, as CSV with the columns ISRC, Holder and Share.
 //!
-//! Columns are found by their headings, as in [`crate::table`]. Money depends on every row, so one that is unclear is an error.
+//! Columns are found by their headings, as in [`crate::table`]. Money depends on every row, so one
+//! that is unclear is an error.
 
 #[cfg(test)]
 mod tests;
@@ -113,7 +114,8 @@ pub fn parse(text: &str) -> Result<Shares, SharesError> {
     Ok(shares)
 }
 
-/// An ISRC in capitals and without separators. `None` if the text has another form, as placeholders in tags do.
+/// An ISRC in capitals and without separators. `None` if the text has another form, as placeholders
+/// in tags do.
 pub fn isrc(text: &str) -> Option<String> {
     let code: String = text.nfkc().filter(|it| it.is_alphanumeric()).collect();
     let is_valid = code.is_ascii()
@@ -159,7 +161,8 @@ impl Columns {
         })
     }
 
-    /// An empty row, a repeated header, or a row of units or totals. Each has neither a code nor a holder.
+    /// An empty row, a repeated header, or a row of units or totals. Each has neither a code nor a
+    /// holder.
     fn is_decoration(&self, row: &StringRecord) -> bool {
         let has_code = cell(row, self.isrc).contains(char::is_numeric);
         let has_holder = cell(row, self.holder).contains(char::is_alphanumeric);
@@ -205,7 +208,8 @@ fn brief(cell: &str) -> String {
     cell.chars().filter(|it| !it.is_control()).take(40).collect()
 }
 
-/// From `37.5`, `37,5 %` or `3/8`. No share reaches 1,000, so a separator is always the decimal one.
+/// From `37.5`, `37,5 %` or `3/8`. No share reaches 1,000, so a separator is always the decimal
+/// one.
 fn parts(text: &str) -> Option<u64> {
     let plain = text.nfkc().collect::<String>().replace(',', ".");
     let number = |text: &str| text.trim().parse::<f64>().ok();

@@ -23,7 +23,8 @@ pub struct StationList {
 pub struct Station {
     /// Without control characters. Empty if the file gives none.
     pub name: String,
-    /// At least one; the others are mirrors. Each starts with `http://` or `https://`, and is otherwise unchecked.
+    /// At least one; the others are mirrors. Each starts with `http://` or `https://`, and is
+    /// otherwise unchecked.
     pub addresses: Vec<String>,
 }
 
@@ -84,7 +85,8 @@ fn is_pls_entry(line: &str) -> bool {
     key.strip_prefix("file").is_some_and(|number| number.parse::<u64>().is_ok())
 }
 
-/// Entries of one name are mirrors if they are numbered, or in a PLS file. A collection in M3U can have two stations of one name.
+/// Entries of one name are mirrors if they are numbered, or in a PLS file. A collection in M3U can
+/// have two stations of one name.
 fn group(entries: &[Entry], format: Format) -> StationList {
     let mut list = StationList::default();
     let mut seen = BTreeSet::new();

@@ -1,6 +1,7 @@
 //! Lists of songs as CSV: what Spotify exporters write, and what a spreadsheet makes of that.
 //!
-//! Columns are found by their headings, so their order, the delimiter and any lines above the header do not matter.
+//! Columns are found by their headings, so their order, the delimiter and any lines above the
+//! header do not matter.
 
 #[cfg(test)]
 mod tests;
@@ -39,7 +40,8 @@ const COLUMNS_MAX: usize = 64;
 pub struct Song {
     /// Its name.
     pub title: String,
-    /// One or several, as written. If no heading names the artist: every cell that may be one, with semicolons between them.
+    /// One or several, as written. If no heading names the artist: every cell that may be one, with
+    /// semicolons between them.
     pub artist: String,
     /// The name of its album.
     pub album: String,
@@ -76,7 +78,8 @@ struct Columns {
     length: Option<usize>,
     playlist: Option<usize>,
     kind: Option<usize>,
-    /// Without `artist`, a bit for each column that may name one. Ignoring them would let any artist's song of that title match.
+    /// Without `artist`, a bit for each column that may name one. Ignoring them would let any
+    /// artist's song of that title match.
     maybe_artists: u64,
 }
 
@@ -119,7 +122,8 @@ pub(crate) fn rows(text: &str, delimiter: u8) -> impl Iterator<Item = StringReco
         .map_while(Result::ok)
 }
 
-/// Without the spaces that begin a cell, behind which the parser would take a quotation mark for text.
+/// Without the spaces that begin a cell, behind which the parser would take a quotation mark for
+/// text.
 fn without_padding(text: &str, delimiter: u8) -> Vec<u8> {
     let (mut is_start, mut is_quoted, mut has_closed) = (true, false, false);
     let keep = |byte: &u8| {
@@ -248,7 +252,8 @@ pub(crate) fn text_of(cell: &str) -> String {
     cell.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-/// In any locale, with or without a unit. A last separator with three digits behind it groups thousands.
+/// In any locale, with or without a unit. A last separator with three digits behind it groups
+/// thousands.
 fn number(text: &str) -> Option<f64> {
     let text = text.trim_end_matches(char::is_alphabetic).replace([' ', '\'', '’'], "");
     let (whole, fraction) =
@@ -267,7 +272,8 @@ fn length_ms(text: &str) -> Option<f64> {
         [value] if value >= SECONDS_MAX => value / 1000.0,
         [secs] => secs,
         [minutes, secs] => minutes * 60.0 + secs,
-        // Excel takes 3:35 for a time of day, and may save it as 03:35:00. So 0:04:00 is four seconds or four minutes.
+        // Excel takes 3:35 for a time of day, and may save it as 03:35:00. So 0:04:00 is four
+        // seconds or four minutes.
         [minutes, secs, 0.0] if minutes > 0.0 => minutes * 60.0 + secs,
         [_, _, 0.0] => return None,
         [hours, minutes, secs] => hours * 3600.0 + minutes * 60.0 + secs,

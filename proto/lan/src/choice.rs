@@ -5,9 +5,11 @@ use std::net::{IpAddr, Ipv6Addr};
 use crate::interfaces::{self, Address};
 use crate::kernel::{self, Route, State};
 
-/// Name prefixes of interfaces that lead to containers and virtual machines. macOS numbers their bridges from 100.
+/// Name prefixes of interfaces that lead to containers and virtual machines. macOS numbers their
+/// bridges from 100.
 const CONTAINERS: &str = "bridge10 cni docker hassio incus lxc lxd podman vbox virbr vmnet";
-/// Parts of the names that Windows shows for those. Any other Hyper-V switch may be the machine's way to the LAN.
+/// Parts of the names that Windows shows for those. Any other Hyper-V switch may be the machine's
+/// way to the LAN.
 const CONTAINER_ADAPTERS: &str = "(default switch),(wsl,(nat),docker,virtualbox,vmware";
 /// Name prefixes of VPNs and mobile modems. Some of them look like Ethernet.
 const TUNNELS: &str = "ipv6leak tap tun utun wg ww zt";
@@ -43,7 +45,8 @@ enum Kind {
     Container,
 }
 
-/// Kinds of addresses, best first. More devices have IPv4, and a unique local address outlasts a change of the provider's prefix.
+/// Kinds of addresses, best first. More devices have IPv4, and a unique local address outlasts a
+/// change of the provider's prefix.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Class {
     PrivateV4,
@@ -69,8 +72,9 @@ impl Network {
         self.best_of(self.addresses.iter())
     }
 
-    /// The addresses to use for multicast, each on its own network: all of IPv4, and the best of each interface that has only
-    /// IPv6. Snapdroid ignores a server whose name resolves to an IPv6 address.
+    /// The addresses to use for multicast, each on its own network: all of IPv4, and the best of
+    /// each interface that has only IPv6. Snapdroid ignores a server whose name resolves to an IPv6
+    /// address.
     pub fn per_network(&self) -> Vec<Address> {
         let is_used = |address: &&Address| match address.ip() {
             IpAddr::V4(_) => self.class(address).is_some(),
@@ -120,7 +124,8 @@ impl Network {
     fn class(&self, address: &Address) -> Option<Class> {
         match address.ip() {
             IpAddr::V4(ip) => Some(match ip.octets() {
-                // With this, a machine on an IPv6-only network translates its own IPv4 traffic (RFC 7335).
+                // With this, a machine on an IPv6-only network translates its own IPv4 traffic (RFC
+                // 7335).
                 [192, 0, 0, 0..=7] => return None,
                 // Behind a provider's NAT (RFC 6598).
                 [100, 64..=127, ..] => Class::PrivateV4,
@@ -143,7 +148,8 @@ impl Network {
         }
     }
 
-    /// A router or a rented server has its default route on a public interface, and its LAN on another. Wi-Fi is always a LAN.
+    /// A router or a rented server has its default route on a public interface, and its LAN on
+    /// another. Wi-Fi is always a LAN.
     fn is_uplink(&self, address: &Address) -> bool {
         let best = self.on_interface_of(address).filter_map(|other| self.class(other)).min();
         best == Some(Class::PublicV4) && !is_named(address, "wl", "wi-fi")

@@ -53,7 +53,8 @@ pub fn addresses() -> Vec<Address> {
     interfaces.iter().filter(|it| !it.is_loopback()).filter_map(Address::of).collect()
 }
 
-/// DHCPv6 assigns an address without its prefix, as a /128. A length of 0 is unknown, and must not admit the whole internet.
+/// DHCPv6 assigns an address without its prefix, as a /128. A length of 0 is unknown, and must not
+/// admit the whole internet.
 fn ipv6_prefix_bits(listed: u8, is_p2p: bool) -> u8 {
     match listed {
         1..=127 => listed,

@@ -117,7 +117,8 @@ fn ipv6(digits: &str) -> Option<Ipv6Addr> {
     u128::from_str_radix(digits, 16).ok().map(Ipv6Addr::from_bits)
 }
 
-/// Checks what must hold for any row of a kernel table. The property test and the fuzz target share this.
+/// Checks what must hold for any row of a kernel table. The property test and the fuzz target share
+/// this.
 pub fn check_parsers(row: &str) {
     for route in [ipv4_route(row), ipv6_route(row)].into_iter().flatten() {
         assert!(row.split_whitespace().any(|column| column == route.interface));

@@ -15,7 +15,8 @@ use crate::interfaces::addresses;
 /// A browser opens six connections at once, and a party's guests arrive together.
 const BACKLOG: i32 = 1024;
 
-/// Listens on all IPv6 addresses and on none of IPv4. The caller checks the peers. Needs a Tokio runtime.
+/// Listens on all IPv6 addresses and on none of IPv4. The caller checks the peers. Needs a Tokio
+/// runtime.
 ///
 /// `None`: the machine has no IPv6, or another program has that port. IPv4 works without it.
 pub fn listen_ipv6(port: u16) -> Option<TcpListener> {

@@ -18,7 +18,8 @@ pub struct NotAnAddress {
 }
 
 impl Address {
-    /// Parses `HOST:PORT`; an IPv6 address is in brackets, `http://` before and `/` behind it are left out.
+    /// Parses `HOST:PORT`; an IPv6 address is in brackets, `http://` before and `/` behind it are
+    /// left out.
     ///
     /// # Errors
     /// What is wrong with it.

@@ -5,12 +5,15 @@ use tonic::metadata::MetadataMap;
 use tonic::service::Interceptor;
 use tonic::{Request, Status};
 
-/// Stands for `authorization`. HTTP/2 sends that header whole with each call, and this one once on a connection (RFC 7541, 2.3.2).
+/// Stands for `authorization`. HTTP/2 sends that header whole with each call, and this one once on
+/// a connection (RFC 7541, 2.3.2).
 pub const TOKEN_HEADER: HeaderName = HeaderName::from_static("jam-token");
-/// A node answers with this header where the token of a call may come in [`TOKEN_HEADER`] from now on.
+/// A node answers with this header where the token of a call may come in [`TOKEN_HEADER`] from now
+/// on.
 pub const TOKEN_TAKEN_HEADER: HeaderName = HeaderName::from_static("jam-token-taken");
 
-/// The cluster's token, if its operator set one. As an interceptor it puts the token on every request.
+/// The cluster's token, if its operator set one. As an interceptor it puts the token on every
+/// request.
 #[derive(Clone, Debug, Default)]
 pub struct Bearer(Option<HeaderValue>);
 

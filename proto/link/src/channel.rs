@@ -10,7 +10,8 @@ use tonic::transport::{Channel, Endpoint};
 use crate::Address;
 use crate::dial::connector;
 
-/// How a connection behaves. By default it waits for a node as long as the system does, and notices nothing while it is idle.
+/// How a connection behaves. By default it waits for a node as long as the system does, and notices
+/// nothing while it is idle.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Options {
     /// How long a node may take to accept it.
@@ -21,8 +22,8 @@ pub struct Options {
     pub window_bytes: Option<u32>,
 }
 
-/// A node that froze or was cut off is given up, and connected to anew, within the sum of these. TCP alone would go on sending into
-/// the void for minutes, with ever longer pauses.
+/// A node that froze or was cut off is given up, and connected to anew, within the sum of these.
+/// TCP alone would go on sending into the void for minutes, with ever longer pauses.
 #[derive(Clone, Copy, Debug)]
 pub struct KeepAlive {
     /// Between two pings. They are also sent while nothing else is.
@@ -46,7 +47,8 @@ pub struct NoAnswer {
     pub address: Address,
     /// What happened, such as "no answer" or "nothing listens there".
     pub why: String,
-    /// Nothing listens there, or there is no such name: trying again won't help before somebody does something about it.
+    /// Nothing listens there, or there is no such name: trying again won't help before somebody
+    /// does something about it.
     pub is_definite: bool,
 }
 

@@ -16,8 +16,8 @@ use crate::stagger::first_success;
 
 type Dialled = BoxFuture<'static, io::Result<TokioIo<Stream>>>;
 
-/// What tonic connects with. The timeout is not tonic's own: of a call that ran into that one, nobody could tell that it was never
-/// sent.
+/// What tonic connects with. The timeout is not tonic's own: of a call that ran into that one,
+/// nobody could tell that it was never sent.
 pub(crate) fn connector(
     net: Arc<dyn Net>,
     connect_timeout: Option<Duration>,
@@ -39,7 +39,8 @@ pub(crate) async fn open_within(
     }
 }
 
-/// Connects to `HOST:PORT`, and encrypts the connection if this network does that. For what is not gRPC.
+/// Connects to `HOST:PORT`, and encrypts the connection if this network does that. For what is not
+/// gRPC.
 ///
 /// # Errors
 /// Those of the network, and of TLS.
@@ -51,7 +52,8 @@ pub async fn open(net: Arc<dyn Net>, address: String) -> io::Result<Stream> {
     }
 }
 
-/// Connects to `HOST:PORT`. If the name has several addresses, one that drops packets does not hold up the others.
+/// Connects to `HOST:PORT`. If the name has several addresses, one that drops packets does not hold
+/// up the others.
 async fn dial(net: Arc<dyn Net>, address: String) -> io::Result<Stream> {
     let found = net.lookup(address).await?;
     let attempts = alternate(found).into_iter().map(|address| net.dial(address));
@@ -59,7 +61,8 @@ async fn dial(net: Arc<dyn Net>, address: String) -> io::Result<Stream> {
     first_success(attempts).await.map_err(|mut errors| errors.pop().unwrap_or_else(no_address))
 }
 
-/// The addresses of a name in the order in which they are tried: the system's, but IPv6 and IPv4 in turn (RFC 8305, section 4).
+/// The addresses of a name in the order in which they are tried: the system's, but IPv6 and IPv4 in
+/// turn (RFC 8305, section 4).
 fn alternate(found: Vec<String>) -> Vec<String> {
     let is_v6 = |address: &String| address.starts_with('[');
     let first_is_v6 = found.first().is_some_and(is_v6);

@@ -2,7 +2,8 @@
 //!
 //! - [`Address`]: where a node listens, `HOST:PORT`
 //! - [`Bearer`]: the token that a call carries
-//! - [`connect`] and [`channel`]: a connection, and by [`Options`] how long to wait for it and when to give up a silent one
+//! - [`connect`] and [`channel`]: a connection, and by [`Options`] how long to wait for it and when
+//!   to give up a silent one
 //! - [`ChannelPool`]: one long-lived connection to each node
 //! - [`first_success`]: several nodes, or several addresses of one, tried a little apart
 //! - [`Backoff`]: how long to wait before trying again

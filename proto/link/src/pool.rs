@@ -8,8 +8,8 @@ use tonic::transport::Channel;
 
 use crate::{Address, Options, channel};
 
-/// One channel to each address for each kind of traffic `T`: what must not wait for each other has its own connection. With `()`
-/// there is one kind.
+/// One channel to each address for each kind of traffic `T`: what must not wait for each other has
+/// its own connection. With `()` there is one kind.
 #[derive(Debug)]
 pub struct ChannelPool<T = ()> {
     world: World,
@@ -23,7 +23,8 @@ impl<T: Ord> ChannelPool<T> {
         Self { world: world.clone(), options, channels: Mutex::default() }
     }
 
-    /// The shared channel to a node. It connects when it is first used, and again whenever it has to.
+    /// The shared channel to a node. It connects when it is first used, and again whenever it has
+    /// to.
     pub fn to(&self, address: &Address, traffic: T) -> Channel {
         let mut channels = self.channels();
         let kept = channels.entry((address.clone(), traffic));

@@ -16,7 +16,8 @@ use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 use tonic::{Response, Status, Streaming};
 
-/// An exchange of probes. It wants a connection on which nothing else is sent: a probe that waits measures the wait.
+/// An exchange of probes. It wants a connection on which nothing else is sent: a probe that waits
+/// measures the wait.
 pub struct ProbeStream {
     clock: Arc<dyn Clock>,
     probes: mpsc::Sender<TimeProbe>,
@@ -52,8 +53,10 @@ impl Stream for OutgoingProbes {
 impl ProbeStream {
     /// Begins one. `sync` calls the node's `Time.Sync` with the probes that will be sent.
     ///
-    /// The first probe goes with the call, and measures nothing. It is there for its reply: nginx keeps the headers of an answer to itself
-    /// until data follows them (<https://github.com/nginx/nginx/pull/808>), so who waited for them before the first probe would wait for long.
+    /// The first probe goes with the call, and measures nothing. It is there for its reply: nginx
+    /// keeps the headers of an answer to itself until data follows them
+    /// (<https://github.com/nginx/nginx/pull/808>), so who waited for them before the first probe
+    /// would wait for long.
     ///
     /// # Errors
     /// If the call fails.
@@ -91,7 +94,8 @@ impl ProbeStream {
         self.answer(longest).await
     }
 
-    /// Sends a train of probes, and waits for all answers: for each one up to `longest` after the one before.
+    /// Sends a train of probes, and waits for all answers: for each one up to `longest` after the
+    /// one before.
     ///
     /// # Errors
     /// As [`Self::exchange`].

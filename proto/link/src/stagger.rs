@@ -7,11 +7,12 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use tokio::time::sleep;
 
-/// An attempt gets so long before the next one is made as well: what RFC 8305, section 5, recommends.
+/// An attempt gets so long before the next one is made as well: what RFC 8305, section 5,
+/// recommends.
 pub const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 
-/// Makes the first attempt, and each further one when one has failed or after [`ATTEMPT_DELAY`]. Those before it go on
-/// meanwhile, until one succeeds.
+/// Makes the first attempt, and each further one when one has failed or after [`ATTEMPT_DELAY`].
+/// Those before it go on meanwhile, until one succeeds.
 ///
 /// # Errors
 /// If all failed: every error, in the order in which they came. None if there was no attempt.

@@ -1,6 +1,7 @@
 //! TLS on the connections of a [`World`](jam_world::World): where they come in, and where they go.
 //!
-//! - [`Acceptor`] and [`Connector`]: the two ends. What they are given anew counts from the next connection on
+//! - [`Acceptor`] and [`Connector`]: the two ends. What they are given anew counts from the next
+//!   connection on
 //! - [`NodeIdentity`]: both ends between nodes, which show each other their certificates
 //! - [`server_config`] and [`Trust`]: both ends between a client and a node
 

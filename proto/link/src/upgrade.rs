@@ -1,8 +1,9 @@
 //! A gRPC stream on a connection of its own, without HTTP/2's buffers, windows and pings.
 //!
-//! The client posts to the method's path over HTTP/1.1 with `Upgrade: jam-stream`, and sends its first messages without
-//! waiting for the `101`. From there on, both sides send gRPC's length-prefixed messages, and then an end frame. Services and
-//! generated clients see an ordinary call. `docs/decisions/0124-listeners-upgrade-their-streams.md` has the format and the reasons.
+//! The client posts to the method's path over HTTP/1.1 with `Upgrade: jam-stream`, and sends its
+//! first messages without waiting for the `101`. From there on, both sides send gRPC's
+//! length-prefixed messages, and then an end frame. Services and generated clients see an ordinary
+//! call. `docs/decisions/0124-listeners-upgrade-their-streams.md` has the format and the reasons.
 
 mod client;
 mod frames;

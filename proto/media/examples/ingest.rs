@@ -1,9 +1,10 @@
 //! What it takes to ingest songs: `cargo run --release -p jam-media --example ingest -- FILE...`
 //!
-//! Prints a line of JSON for each file: what it is and says about itself, or why it is refused; how fast [`inspect`] (decoding, and
-//! the loudness by EBU R128) and [`cut`] were, as multiples of real time on one core; and the most memory that this process had so
-//! far. So for memory give it one file.
-//! The time is that of all cores together, so that a busy machine doesn't matter; `inspect_wall_s` is the clock's.
+//! Prints a line of JSON for each file: what it is and says about itself, or why it is refused; how
+//! fast [`inspect`] (decoding, and the loudness by EBU R128) and [`cut`] were, as multiples of real
+//! time on one core; and the most memory that this process had so far. So for memory give it one
+//! file. The time is that of all cores together, so that a busy machine doesn't matter;
+//! `inspect_wall_s` is the clock's.
 
 use std::path::Path;
 use std::process::ExitCode;

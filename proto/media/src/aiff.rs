@@ -1,5 +1,5 @@
-//! AIFF files that end before their sizes say, or whose sizes a pipe left open: symphonia's reader takes none. It gets sizes that are
-//! true.
+//! AIFF files that end before their sizes say, or whose sizes a pipe left open: symphonia's reader
+//! takes none. It gets sizes that are true.
 
 use std::io::{self, Read, Seek, SeekFrom};
 
@@ -70,7 +70,8 @@ pub(crate) fn open(mut source: Source, length: u64) -> io::Result<Aiff> {
     Ok(Aiff { source, missing_frames: 0, foreign })
 }
 
-/// With the true size of the file, and this one for the sound, whose chunk is at `at`. `common` is the offset and size of COMM.
+/// With the true size of the file, and this one for the sound, whose chunk is at `at`. `common` is
+/// the offset and size of COMM.
 fn with_sizes(
     mut source: Source,
     at: u64,
@@ -85,7 +86,8 @@ fn with_sizes(
     let size = |bytes: u64| u32::try_from(bytes).unwrap_or(u32::MAX).to_be_bytes();
     head[at as usize + 4..].copy_from_slice(&size(sound));
     if let Some((first, stated)) = common {
-        // The reader does not skip padding in COMM. It gets the fields alone, in an AIFC with an empty codec name.
+        // The reader does not skip padding in COMM. It gets the fields alone, in an AIFC with an
+        // empty codec name.
         let (fields, name) = if &head[8..12] == b"AIFC" { (22, 2) } else { (18, 0) };
         if stated >= fields {
             head[first + 4..first + 8].copy_from_slice(&size((fields + name) as u64));

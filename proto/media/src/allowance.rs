@@ -1,7 +1,8 @@
 //! How much of a file may be read in one go.
 //!
-//! Symphonia keeps in memory what it reads before the first packet (pictures, comments, an MP4's tables), and then a packet at a
-//! time. A file may say that any of these has 2 GiB; a node has not. What is passed over by a seek does not count.
+//! Symphonia keeps in memory what it reads before the first packet (pictures, comments, an MP4's
+//! tables), and then a packet at a time. A file may say that any of these has 2 GiB; a node has
+//! not. What is passed over by a seek does not count.
 
 use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::Arc;
@@ -11,8 +12,8 @@ use symphonia::core::io::MediaSource;
 
 use crate::Source;
 
-/// Bytes before the first packet, or to the next one. Covers of 20 MB exist, and six hours of the shortest Opus packets in an
-/// MP4 have tables of 35 MB.
+/// Bytes before the first packet, or to the next one. Covers of 20 MB exist, and six hours of the
+/// shortest Opus packets in an MP4 have tables of 35 MB.
 pub(crate) const AT_ONCE_MIB_MAX: u64 = 64;
 const UNLIMITED: u64 = u64::MAX;
 

@@ -1,9 +1,9 @@
-//! Core Audio files as they are found
-//! ([Apple's specification](https://developer.apple.com/library/archive/documentation/MusicAudio/Reference/CAFSpec/)): with a size
-//! that was left open, cut off, and with tags.
+//! Core Audio files as they are found ([Apple's
+//! specification](https://developer.apple.com/library/archive/documentation/MusicAudio/Reference/CAFSpec/)):
+//! with a size that was left open, cut off, and with tags.
 //!
-//! Symphonia's reader wants every size to be right and passes over the tags. So the chunks are walked here, and it gets those that
-//! it needs in front of the sound.
+//! Symphonia's reader wants every size to be right and passes over the tags. So the chunks are
+//! walked here, and it gets those that it needs in front of the sound.
 
 use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::Arc;
@@ -31,7 +31,8 @@ const INFO: MetadataInfo = MetadataInfo {
 };
 /// Chunks in a file. Real ones have a few.
 const CHUNKS_MAX: usize = 1000;
-/// A larger chunk than that is passed over. The table of six hours of the shortest packets has some 20 MB.
+/// A larger chunk than that is passed over. The table of six hours of the shortest packets has some
+/// 20 MB.
 const CHUNK_BYTES_MAX: u64 = 32 << 20;
 /// A chunk's name and size, and the version of the sound, which its size counts.
 const CHUNK_HEAD_BYTES: u64 = 12;
@@ -171,7 +172,8 @@ pub(crate) fn foreign(codec: AudioCodecId) -> Option<&'static str> {
     })
 }
 
-/// The frames of a packet. The packet table is not believed: encoders say there that the last one is as long as the others.
+/// The frames of a packet. The packet table is not believed: encoders say there that the last one
+/// is as long as the others.
 pub(crate) fn frames(params: &AudioCodecParameters, packet: &Packet) -> u64 {
     match params.codec {
         CODEC_ID_OPUS => length::opus(&packet.data),

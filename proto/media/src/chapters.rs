@@ -1,4 +1,5 @@
-//! The chapters of an episode or an audiobook: ID3 `CHAP` frames, Vorbis comments, and both kinds that MP4 has.
+//! The chapters of an episode or an audiobook: ID3 `CHAP` frames, Vorbis comments, and both kinds
+//! that MP4 has.
 
 mod mp4;
 

@@ -31,8 +31,8 @@ pub(crate) fn info(codec: AudioCodecId) -> Option<&'static CodecInfo> {
     registry().get_audio_decoder(codec).map(|decoder| &decoder.codec.info)
 }
 
-/// Takes the pre-skip out of an Opus header: the line is trimmed elsewhere, so that a seek doesn't trim
-/// twice or not at all.
+/// Takes the pre-skip out of an Opus header: the line is trimmed elsewhere, so that a seek doesn't
+/// trim twice or not at all.
 pub(crate) fn without_pre_skip(params: &mut AudioCodecParameters) {
     if params.codec == CODEC_ID_OPUS
         && let Some(bytes) = params.extra_data.as_mut().and_then(|head| head.get_mut(10..12))

@@ -8,15 +8,16 @@ use crate::types::picture_type;
 /// A song's front cover, or the first picture that it has.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Cover {
-    /// What its first bytes are those of: `image/jpeg`, `image/png`, `image/webp` or `image/gif`. What the file says
-    /// it is counts for nothing.
+    /// What its first bytes are those of: `image/jpeg`, `image/png`, `image/webp` or `image/gif`.
+    /// What the file says it is counts for nothing.
     pub media_type: &'static str,
     /// The picture's own file, or what it was scaled down to: at most [`COVER_BYTES_MAX`].
     pub bytes: Box<[u8]>,
 }
 
 impl Cover {
-    /// A picture file as a cover, scaled down if it is too large. `None` if it is not a picture that may be served.
+    /// A picture file as a cover, scaled down if it is too large. `None` if it is not a picture
+    /// that may be served.
     pub fn from_picture(bytes: &[u8]) -> Option<Self> {
         let media_type = picture_type(bytes)?;
         if bytes.len() <= COVER_BYTES_MAX {
@@ -32,8 +33,8 @@ impl std::fmt::Debug for Cover {
     }
 }
 
-/// A larger picture is scaled down, and is then a JPEG: nobody's list of songs is worth waiting for that long. Those that
-/// shops sell have 0.1 to 1 MB.
+/// A larger picture is scaled down, and is then a JPEG: nobody's list of songs is worth waiting for
+/// that long. Those that shops sell have 0.1 to 1 MB.
 pub const COVER_BYTES_MAX: usize = 2 << 20;
 
 /// The best pictures that were found so far: of those that are small enough, and of the others.
@@ -60,7 +61,8 @@ impl Pictures {
         }
     }
 
-    /// The best one, scaled down if it has to be. A large one that can't be scaled leaves it to a small one.
+    /// The best one, scaled down if it has to be. A large one that can't be scaled leaves it to a
+    /// small one.
     pub(crate) fn cover(self) -> Option<Cover> {
         let small = self.small;
         let is_better =

@@ -42,8 +42,8 @@ impl Decoder {
     /// Opens a song that was committed with this length and rate.
     ///
     /// # Errors
-    /// If the bytes are not such a song. What was refused at ingest is refused here too, as far as the headers
-    /// tell; what is broken further on is silence.
+    /// If the bytes are not such a song. What was refused at ingest is refused here too, as far as
+    /// the headers tell; what is broken further on is silence.
     pub fn open(source: Source, committed_frames: u64, sample_rate: u32) -> Result<Self, Refusal> {
         let mut demux = Demux::open(source)?;
         // Megabytes that nobody looks at while it plays.
@@ -86,8 +86,8 @@ impl Decoder {
         self.ended
     }
 
-    /// Fills `out` with interleaved stereo frames and returns how many: all that fit, or all up to the
-    /// song's end. 0 only there. What can't be read or decoded is silence.
+    /// Fills `out` with interleaved stereo frames and returns how many: all that fit, or all up to
+    /// the song's end. 0 only there. What can't be read or decoded is silence.
     pub fn read(&mut self, out: &mut [f32]) -> usize {
         let left = usize::try_from(self.committed - self.position).unwrap_or(usize::MAX);
         let want = left.min(out.len() / 2);

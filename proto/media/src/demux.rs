@@ -51,7 +51,8 @@ pub(crate) struct Demux {
     pub(crate) pictures: Pictures,
     pub(crate) mp4: Option<mp4::Facts>,
     pub(crate) matroska: Option<matroska::Facts>,
-    /// How long the whole is by its headers, in frames, where a container with several tracks says so.
+    /// How long the whole is by its headers, in frames, where a container with several tracks says
+    /// so.
     pub(crate) duration: Option<u64>,
     /// Frames that sizes promise and that are not there.
     pub(crate) missing_frames: u64,
@@ -229,11 +230,13 @@ impl Demux {
         }
     }
 
-    /// Whatever goes wrong here goes wrong again, and is reported, when the next packet is asked for.
+    /// Whatever goes wrong here goes wrong again, and is reported, when the next packet is asked
+    /// for.
     fn read_ahead(&mut self) {
         let Ok(Some(placed)) = self.read() else { return };
         if self.format == FORMAT_ID_OGG {
-            // A granule position that starts below zero: so much of the sound comes before the song.
+            // A granule position that starts below zero: so much of the sound comes before the
+            // song.
             let early = -placed.packet.pts.get() - placed.skip as i64;
             self.delay += u64::try_from(early).unwrap_or(0);
         }
@@ -300,9 +303,9 @@ impl Demux {
         PositionedPacket { packet, start, frames, skip, decoded }
     }
 
-    /// The frames of an MP4 sample, where it can be as the sample itself has it: its stated duration is in the track's own units, of the
-    /// last one often less than it decodes to, and off by some for each where the encoder took its times from a container that counts
-    /// milliseconds.
+    /// The frames of an MP4 sample, where it can be as the sample itself has it: its stated
+    /// duration is in the track's own units, of the last one often less than it decodes to, and off
+    /// by some for each where the encoder took its times from a container that counts milliseconds.
     fn mp4_frames(&self, packet: &Packet) -> u64 {
         let headers = self.params.extra_data.as_deref().unwrap_or_default();
         let frames = match self.params.codec {
@@ -352,8 +355,9 @@ impl Demux {
         self.ahead.as_ref().map_or(self.next_frame, |placed| placed.start)
     }
 
-    /// Jumps to the packet that holds `frame`, or one before it, where the container counts its frames
-    /// itself and a jump is exact. Elsewhere the packets from the start on have to be counted.
+    /// Jumps to the packet that holds `frame`, or one before it, where the container counts its
+    /// frames itself and a jump is exact. Elsewhere the packets from the start on have to be
+    /// counted.
     pub(crate) fn jump(&mut self, frame: u64) -> bool {
         let exact = matches!(self.format, FORMAT_ID_FLAC | FORMAT_ID_WAVE | FORMAT_ID_AIFF)
             && !self.miscounts;

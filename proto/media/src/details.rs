@@ -16,7 +16,8 @@ pub struct Artist {
     pub mbid: String,
 }
 
-/// A song's tags. Empty text and 0 mean that the file does not say. Text is cleaned as by [`clean`].
+/// A song's tags. Empty text and 0 mean that the file does not say. Text is cleaned as by
+/// [`clean`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Details {
     /// The title.
@@ -65,7 +66,8 @@ pub struct Details {
 pub struct MoreDetails {
     /// The composers, separated by semicolons.
     pub composer: String,
-    /// ReplayGain as it is tagged: track gain, track peak, album gain and album peak. Each may be empty.
+    /// ReplayGain as it is tagged: track gain, track peak, album gain and album peak. Each may be
+    /// empty.
     pub replay_gain: [String; 4],
     /// Beats per minute, or 0.
     pub bpm: u32,
@@ -141,7 +143,8 @@ impl Details {
         }
     }
 
-    /// A date as people write it, in the form of [`Details::date`]. Only a month and day that follow the year are kept.
+    /// A date as people write it, in the form of [`Details::date`]. Only a month and day that
+    /// follow the year are kept.
     pub fn date_in(text: &str) -> String {
         let mut parts = text.split(|c: char| !c.is_ascii_digit());
         let year = parts.find(|part| matches!(part.len(), 4 | 8) && !part.starts_with('0'));

@@ -1,7 +1,8 @@
 //! Songs that are inspected while their bytes still come.
 //!
-//! Most files keep something for their end that decides what they are: an MP4 its tables, an MP3 how many frames it has. FLAC and WAV
-//! say all in front. Only tags that some program put behind them do not, so these are looked for when all is there.
+//! Most files keep something for their end that decides what they are: an MP4 its tables, an MP3
+//! how many frames it has. FLAC and WAV say all in front. Only tags that some program put behind
+//! them do not, so these are looked for when all is there.
 
 use std::io::{self, Read, Seek, SeekFrom};
 
@@ -9,8 +10,9 @@ use symphonia::core::io::MediaSource;
 
 use crate::{Limits, SongInfo, Source, inspect, riff, trailer};
 
-/// As [`inspect()`], for a song whose bytes still come: what `open` gives waits when it is read where there is nothing yet, and
-/// knows its length. `None`: only the whole song tells what it is, or why it is refused.
+/// As [`inspect()`], for a song whose bytes still come: what `open` gives waits when it is read
+/// where there is nothing yet, and knows its length. `None`: only the whole song tells what it is,
+/// or why it is refused.
 pub fn inspect_early(open: impl Fn() -> Source, limits: Limits) -> Option<SongInfo> {
     let mut head = [0; 12];
     open().read_exact(&mut head).ok()?;
@@ -24,7 +26,8 @@ pub fn inspect_early(open: impl Fn() -> Source, limits: Limits) -> Option<SongIn
     (end == length && matches!(song.codec.as_str(), "flac" | "pcm")).then_some(song)
 }
 
-/// A source whose end nobody looks at before the rest: as one that can't be sought in, by its own word.
+/// A source whose end nobody looks at before the rest: as one that can't be sought in, by its own
+/// word.
 struct Endless(Source);
 
 impl Read for Endless {

@@ -1,8 +1,9 @@
 //! Whether a song that ends before its promise is still that song.
 //!
-//! Rips, cutters and some encoders leave half a frame at the end. Every player plays what is before it, and nobody misses
-//! a few milliseconds. Half a song is another thing: whoever adds it has a bad copy and wants to know. So there is one
-//! rule for all formats: what lacks more than a second, or more than a tenth of what it promises, is cut off.
+//! Rips, cutters and some encoders leave half a frame at the end. Every player plays what is before
+//! it, and nobody misses a few milliseconds. Half a song is another thing: whoever adds it has a
+//! bad copy and wants to know. So there is one rule for all formats: what lacks more than a second,
+//! or more than a tenth of what it promises, is cut off.
 
 use crate::Refusal;
 

@@ -1,25 +1,27 @@
 //! Finds out what a long song is in a fraction of the time that decoding it takes.
 //!
-//! Every packet is counted, so the length is exact. Only a sample is decoded, which gives the waveform and an estimate of the
-//! loudness. This module is public only for the node's crates.
+//! Every packet is counted, so the length is exact. Only a sample is decoded, which gives the
+//! waveform and an estimate of the loudness. This module is public only for the node's crates.
 
 use crate::header::guarded;
 use crate::inspect::inspect_sample;
 use crate::sample::Sample;
 use crate::{Limits, Loudness, SongInfo, Source, identify, read_header};
 
-/// A song is long if it has both. A shorter one is decoded within seconds, and is often part of an album, whose gain should not
-/// rest on an estimate.
+/// A song is long if it has both. A shorter one is decoded within seconds, and is often part of an
+/// album, whose gain should not rest on an estimate.
 const LONG_MS: u32 = 30 * 60_000;
 const LONG_FRAMES: u64 = 1 << 26;
-/// How far the rest of the song may exceed full scale, or a sample that exceeds it too, in hundredths of a dB. With the 1 dB that
-/// every gain leaves, this covers what lossy codecs add to a limited master.
+/// How far the rest of the song may exceed full scale, or a sample that exceeds it too, in
+/// hundredths of a dB. With the 1 dB that every gain leaves, this covers what lossy codecs add to a
+/// limited master.
 const OVERSHOOT: i32 = 200;
 /// For a sample that is silent: the level that songs are brought to, in hundredths of a LUFS.
 const USUAL_LOUDNESS: i32 = -1800;
 
-/// As [`inspect`](crate::inspect()) for a long song, whose true peak it overstates, so that no gain makes it clip. `None`: the song
-/// is short, or only all of it tells what it is or why it is refused.
+/// As [`inspect`](crate::inspect()) for a long song, whose true peak it overstates, so that no gain
+/// makes it clip. `None`: the song is short, or only all of it tells what it is or why it is
+/// refused.
 pub fn estimate(open: impl Fn() -> Source, limits: Limits) -> Option<SongInfo> {
     let stated_ms = read_header(open(), limits).ok()?.length_ms;
     if stated_ms < LONG_MS {
@@ -33,7 +35,8 @@ pub fn estimate(open: impl Fn() -> Source, limits: Limits) -> Option<SongInfo> {
     };
     let stated = u64::from(stated_ms) * u64::from(rate) / 1000;
     let mut song = sampled(stated)?;
-    // The length of an MP3 without a Xing tag is a guess, and too few excerpts leave holes in the waveform.
+    // The length of an MP3 without a Xing tag is a guess, and too few excerpts leave holes in the
+    // waveform.
     if Sample::of(song.frames).period < Sample::of(stated).period {
         song = sampled(song.frames)?;
     }
@@ -75,7 +78,8 @@ mod tests {
 
     #[test]
     fn a_long_song_is_estimated_unless_its_sample_is_damaged() {
-        // Half an hour of MPEG-1 layer III at 32 kbit/s in mono, with this byte as all side information and data.
+        // Half an hour of MPEG-1 layer III at 32 kbit/s in mono, with this byte as all side
+        // information and data.
         let mp3 =
             |byte: u8| [&[0xff_u8, 0xfb, 0x10, 0xc0][..], &[byte; 100][..]].concat().repeat(70_000);
         let silent = mp3(0);

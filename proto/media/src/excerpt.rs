@@ -17,8 +17,9 @@ use crate::{Decoder, Details, Limits, Refusal, Source, identify, inspect};
 pub const SECTORS_PER_SEC: u32 = 75;
 const CHUNK_FRAMES: usize = 16 << 10;
 
-/// Writes the sound from sector `start` up to sector `end` (0: the end of the song) as a WAV file with these tags. Mono and
-/// stereo of up to 24 bits keep their samples. The same input gives the same bytes.
+/// Writes the sound from sector `start` up to sector `end` (0: the end of the song) as a WAV file
+/// with these tags. Mono and stereo of up to 24 bits keep their samples. The same input gives the
+/// same bytes.
 ///
 /// # Errors
 /// If Jam does not play the source, if it ends too early, or if reading or writing fails.
@@ -134,9 +135,11 @@ fn chunk(name: &[u8; 4], body: &[u8]) -> Vec<u8> {
     [name, &(body.len() as u32).to_le_bytes(), body, &[0][..body.len() % 2]].concat()
 }
 
-/// An ID3v2.4 tag. It is written here because its bytes are part of the track's id, which must not change with a library.
+/// An ID3v2.4 tag. It is written here because its bytes are part of the track's id, which must not
+/// change with a library.
 ///
-/// `unknown` is written for a missing track or disc number. Empty text leaves the frame out; the ids of excerpts depend on "0".
+/// `unknown` is written for a missing track or disc number. Empty text leaves the frame out; the
+/// ids of excerpts depend on "0".
 pub(crate) fn id3_tag(details: &Details, unknown: &str) -> Vec<u8> {
     let number = |value: u32| if value == 0 { unknown.to_owned() } else { value.to_string() };
     let size = |bytes: usize| [21, 14, 7, 0].map(|shift| (bytes >> shift & 0x7f) as u8);

@@ -1,7 +1,7 @@
 //! The text fields of a file's tags, under lofty's format-independent keys.
 //!
-//! Lofty parses ID3v2 and MP4 tags, where the demuxer loses bytes of old code pages, frames and repeated values. Other tags
-//! are plain names and values, which the demuxer has read already.
+//! Lofty parses ID3v2 and MP4 tags, where the demuxer loses bytes of old code pages, frames and
+//! repeated values. Other tags are plain names and values, which the demuxer has read already.
 
 use std::collections::BTreeSet;
 use std::io::{self, Cursor, Read, Seek, SeekFrom};

@@ -1,8 +1,9 @@
 //! A song at another rate: what lies between two of its frames.
 //!
-//! A low-pass filter is tabulated for many fractions of a frame, and the one for the fraction at hand lies on a
-//! line between two of them. So it serves a player, who takes steps of any size, as well as whoever takes
-//! steps of one size through a whole song. It has no delay: whoever uses it says which moment is meant.
+//! A low-pass filter is tabulated for many fractions of a frame, and the one for the fraction at
+//! hand lies on a line between two of them. So it serves a player, who takes steps of any size, as
+//! well as whoever takes steps of one size through a whole song. It has no delay: whoever uses it
+//! says which moment is meant.
 
 use std::f64::consts::PI;
 
@@ -55,8 +56,9 @@ impl Filter {
         self.taps
     }
 
-    /// Left and right at the moment that is `fraction`, from 0 to less than 1, of a frame behind the frame before
-    /// the middle of `left` and `right`. Each holds as many frames as there are taps.
+    /// Left and right at the moment that is `fraction`, from 0 to less than 1, of a frame behind
+    /// the frame before the middle of `left` and `right`. Each holds as many frames as there are
+    /// taps.
     pub fn at(&self, fraction: f64, left: &[f32], right: &[f32]) -> [f32; CHANNELS] {
         let fractions = self.rows.len() / self.taps - 1;
         let place = fraction * fractions as f64;
@@ -77,7 +79,8 @@ impl Filter {
     }
 }
 
-/// A tap of the filter that is `taps` long and has its peak `fraction` behind the one in the middle.
+/// A tap of the filter that is `taps` long and has its peak `fraction` behind the one in the
+/// middle.
 fn impulse(tap: usize, taps: usize, fraction: f64, cutoff: f64) -> f64 {
     let half = taps as f64 / 2.0;
     let from_peak = tap as f64 - (half - 1.0) - fraction;

@@ -1,7 +1,9 @@
-//! FLAC streams with blocks of varying size that predate the flag for it, as Flake 0.11 writes them.
+//! FLAC streams with blocks of varying size that predate the flag for it, as Flake 0.11 writes
+//! them.
 //!
-//! The demuxer rejects frames without the flag unless the smallest and the largest block size in STREAMINFO are equal. With
-//! equal sizes it reads them, but computes wrong positions, so the frames must be counted.
+//! The demuxer rejects frames without the flag unless the smallest and the largest block size in
+//! STREAMINFO are equal. With equal sizes it reads them, but computes wrong positions, so the
+//! frames must be counted.
 
 use std::io::{self, Read, Seek, SeekFrom};
 

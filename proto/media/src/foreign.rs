@@ -1,4 +1,5 @@
-//! Files that other programs play and Jam does not: each is told by its name, since "not a song" about a song is a riddle.
+//! Files that other programs play and Jam does not: each is told by its name, since "not a song"
+//! about a song is a riddle.
 
 use crate::Refusal;
 
@@ -39,7 +40,8 @@ impl Convertible {
 /// As [`name`], but only where the first kilobyte leaves no doubt that Jam does not play the file.
 pub(crate) fn by_signature(head: &[u8]) -> Option<&'static str> {
     let start = head.first_chunk::<12>()?;
-    // Two bytes prove nothing alone: FF FE also starts UTF-16 text. A stream repeats them with its next frame.
+    // Two bytes prove nothing alone: FF FE also starts UTF-16 text. A stream repeats them with its
+    // next frame.
     let repeats = |step| head.chunks_exact(step).skip(1).any(|next| next[..2] == start[..2]);
     match start {
         [b'O', b'g', b'g', b'S', ..] => (head.get(28..33)? == b"Speex").then_some("a Speex file"),

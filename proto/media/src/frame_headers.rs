@@ -1,9 +1,9 @@
-//! A look at MP3, MP2 and ADTS files frame by frame: is all of it there, and is it one and the same all
-//! the way?
+//! A look at MP3, MP2 and ADTS files frame by frame: is all of it there, and is it one and the same
+//! all the way?
 //!
 //! These have no container that could tell. A demuxer that meets half a frame at the end takes it
-//! for the end, and one that meets junk skips it; both are what a player wants and hide what an ingest
-//! must know.
+//! for the end, and one that meets junk skips it; both are what a player wants and hide what an
+//! ingest must know.
 
 use std::io::{BufReader, Read, Seek, SeekFrom};
 
@@ -138,7 +138,8 @@ impl<F: Read + Seek> Walk<'_, F> {
 
     /// `goes_on`: the frame behind it is of the same sound.
     fn take(&mut self, header: Header, frame: &[u8], goes_on: bool) {
-        // Junk has neither a frame before it nor one behind it. A real one that is passed over so is counted as junk.
+        // Junk has neither a frame before it nor one behind it. A real one that is passed over so
+        // is counted as junk.
         self.in_step = self.in_step || goes_on || self.left == 0;
         if !self.in_step {
             return;

@@ -33,7 +33,8 @@ pub struct Header {
     pub codec: String,
     /// A picture is embedded.
     pub has_cover: bool,
-    /// A hash of the codec, the length and the first packets, which a retag leaves the same. Different songs can share one.
+    /// A hash of the codec, the length and the first packets, which a retag leaves the same.
+    /// Different songs can share one.
     pub fingerprint: u64,
 }
 
@@ -85,7 +86,8 @@ pub fn read_header_and_more(
     })
 }
 
-/// Hashes all audio packets of a song, which a retag leaves the same and any edit changes. Reads the whole file.
+/// Hashes all audio packets of a song, which a retag leaves the same and any edit changes. Reads
+/// the whole file.
 ///
 /// # Errors
 /// If it is not a song, if it is damaged, or if reading fails.
@@ -108,7 +110,8 @@ pub fn read_cover(source: Source) -> Result<Option<Cover>, Refusal> {
     guarded(source, |file| Ok(Demux::open(file.open())?.pictures.cover()))
 }
 
-/// Runs parsers on a file. Their panics become refusals, and an I/O error overrides what they made of it.
+/// Runs parsers on a file. Their panics become refusals, and an I/O error overrides what they made
+/// of it.
 pub(crate) fn guarded<T>(
     source: Source,
     read: impl FnOnce(&Cached) -> Result<T, Refusal>,
@@ -119,7 +122,8 @@ pub(crate) fn guarded<T>(
     file.failure().map_or(result, |why| Err(Refusal::Unreadable(why)))
 }
 
-/// Any large file has bytes that look like an MPEG frame. If it does not start with one, most of it must be frames.
+/// Any large file has bytes that look like an MPEG frame. If it does not start with one, most of it
+/// must be frames.
 fn check_stream(demux: &Demux, file: &Cached) -> Result<(), Refusal> {
     let kind = match demux.format {
         FORMAT_ID_MP3 => FrameKind::Mp3,
@@ -161,7 +165,8 @@ fn hash_packets(demux: &mut Demux) -> Result<blake3::Hasher, Refusal> {
     Ok(hasher)
 }
 
-/// The length without the encoder's delay and padding. Packets are counted unless the format states it exactly.
+/// The length without the encoder's delay and padding. Packets are counted unless the format states
+/// it exactly.
 pub(crate) fn counted_frames(demux: &mut Demux, limits: Limits) -> Result<u64, Refusal> {
     if matches!(demux.format, FORMAT_ID_FLAC | FORMAT_ID_WAVE) {
         return frames(demux, limits);
@@ -172,7 +177,8 @@ pub(crate) fn counted_frames(demux: &mut Demux, limits: Limits) -> Result<u64, R
     Ok(trimmed(demux, demux.next_frame(), None))
 }
 
-/// The stated length. Packets are counted if there is none, or if it is over the limit, since it may be an estimate.
+/// The stated length. Packets are counted if there is none, or if it is over the limit, since it
+/// may be an estimate.
 fn frames(demux: &mut Demux, limits: Limits) -> Result<u64, Refusal> {
     let rate = demux.sample_rate();
     let stated = match demux.format {

@@ -1,14 +1,16 @@
 //! Keeps ID3v2 tags from taking more memory than a song is worth.
 //!
-//! Symphonia 0.6 reads each tag in front of the sound as a whole, each picture of it twice, and its options for limits
-//! are not looked at by any reader. A tag may have 256 MiB, and there may be several.
+//! Symphonia 0.6 reads each tag in front of the sound as a whole, each picture of it twice, and its
+//! options for limits are not looked at by any reader. A tag may have 256 MiB, and there may be
+//! several.
 
 use std::io::{self, Read, Seek, SeekFrom};
 
 use crate::Source;
 use crate::part::Part;
 
-/// Larger tags are not read. Title and cover take less by far; at the limit reading one takes twice as much.
+/// Larger tags are not read. Title and cover take less by far; at the limit reading one takes twice
+/// as much.
 pub(crate) const TAG_BYTES_MAX: u64 = 16 << 20;
 const HEAD_BYTES: u64 = 10;
 
@@ -36,8 +38,8 @@ pub(crate) fn end_of_tags(source: &mut Source, length: u64) -> io::Result<u64> {
     Ok(end)
 }
 
-/// The size of a tag with such a header (<https://id3.org/id3v2.4.0-structure>, 3.1): four times seven bits, and
-/// perhaps a footer.
+/// The size of a tag with such a header (<https://id3.org/id3v2.4.0-structure>, 3.1): four times
+/// seven bits, and perhaps a footer.
 pub(crate) fn tag_bytes(head: &[u8; 10]) -> Option<u64> {
     let [b'I', b'D', b'3', version, _, flags, size @ ..] = head else { return None };
     if *version == 0xff || size.iter().any(|byte| *byte >= 0x80) {
@@ -48,8 +50,8 @@ pub(crate) fn tag_bytes(head: &[u8; 10]) -> Option<u64> {
     Some(HEAD_BYTES + size + footer)
 }
 
-/// UTF-16 without a byte order mark is read with the high byte first. Where the other order gives more letters that people
-/// write, it was that.
+/// UTF-16 without a byte order mark is read with the high byte first. Where the other order gives
+/// more letters that people write, it was that.
 pub(crate) fn unswapped(text: &str) -> String {
     if text.is_ascii() {
         return text.to_owned();

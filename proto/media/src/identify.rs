@@ -1,7 +1,8 @@
 //! Opens a file that has not been accepted as a song yet.
 //!
-//! The demuxer searches the first megabyte for anything that it knows. It would find the WAV header that a lossless
-//! compressor stores, or an MP3 in an archive, so the first bytes decide before it runs.
+//! The demuxer searches the first megabyte for anything that it knows. It would find the WAV header
+//! that a lossless compressor stores, or an MP3 in an archive, so the first bytes decide before it
+//! runs.
 
 use std::io::{self, Read, Seek, SeekFrom};
 

@@ -47,10 +47,10 @@ pub struct SongInfo {
     pub tags: Tags,
     /// How loud it is; none: it is silent, or very short.
     pub loudness: Option<Loudness>,
-    /// What it looks like: at most 1,000 points, at least 500 if it has as many frames. Each is the peak of both
-    /// channels over the same number of frames, a power of two: the smallest with which there are so many points.
-    /// From 0, silence, to 255, full scale and above, rounded up. Linear, as sound is drawn everywhere: a picture in
-    /// decibels can be made from it down to -48.
+    /// What it looks like: at most 1,000 points, at least 500 if it has as many frames. Each is the
+    /// peak of both channels over the same number of frames, a power of two: the smallest with
+    /// which there are so many points. From 0, silence, to 255, full scale and above, rounded up.
+    /// Linear, as sound is drawn everywhere: a picture in decibels can be made from it down to -48.
     pub waveform: Vec<u8>,
     /// Its front cover, or else the first picture that it has.
     pub cover: Option<Cover>,
@@ -70,14 +70,15 @@ pub fn inspect(source: Source, limits: Limits) -> Result<SongInfo, Refusal> {
     inspect_sample(source, limits, None)
 }
 
-/// As [`inspect`]. With a `sample`, all packets are counted, and only those are decoded and measured.
+/// As [`inspect`]. With a `sample`, all packets are counted, and only those are decoded and
+/// measured.
 pub(crate) fn inspect_sample(
     source: Source,
     limits: Limits,
     sample: Option<Sample>,
 ) -> Result<SongInfo, Refusal> {
-    // The parsers below read what strangers send. A panic in one of them is a bug there, and the file
-    // one that it can't read.
+    // The parsers below read what strangers send. A panic in one of them is a bug there, and the
+    // file one that it can't read.
     catch_unwind(AssertUnwindSafe(|| inspect_all(source, limits, sample)))
         .unwrap_or_else(|_| Err(Refusal::Damaged("its contents are invalid".to_owned())))
 }
@@ -111,7 +112,8 @@ fn inspect_all(
     let (counted, heard) =
         runs::hear(&params, rate, delay, sample, |runs| count(&mut demux, limits, runs))?;
     let counted = counted?;
-    // Where the frames were walked, the sound is known to be the same all the way: junk between them looked like one.
+    // Where the frames were walked, the sound is known to be the same all the way: junk between
+    // them looked like one.
     if let Some(how) = heard.change.filter(|_| facts.is_none()) {
         return Err(Refusal::FormatChanges(how));
     }
@@ -155,8 +157,8 @@ pub(crate) fn check_headers(demux: &Demux, limits: Limits) -> Result<(), Refusal
     if demux.params.codec == CODEC_ID_AAC && sbr::announced(config) {
         return Err(Refusal::HeAac);
     }
-    // The decoders of AAC and Opus here have no more. Symphonia's of Vorbis undoes channel coupling from the first pair on;
-    // the specification (Vorbis I, 4.3.5) says from the last.
+    // The decoders of AAC and Opus here have no more. Symphonia's of Vorbis undoes channel coupling
+    // from the first pair on; the specification (Vorbis I, 4.3.5) says from the last.
     let told = demux.params.channels.as_ref().map_or(0, |channels| channels.count());
     let listed = sbr::listed_channels(config, demux.first_packet());
     let channels = listed.filter(|_| demux.params.codec == CODEC_ID_AAC).unwrap_or(told);
@@ -302,15 +304,16 @@ fn ending(demux: &Demux, counted: &Counted, facts: Option<&frame_headers::Facts>
     Ending { found, promised, broken, rate: demux.sample_rate() }
 }
 
-/// Packets that a Xing tag promises. Some encoders count the tag's own frame. Where there is junk instead of frames, they are not
-/// missing at the end.
+/// Packets that a Xing tag promises. Some encoders count the tag's own frame. Where there is junk
+/// instead of frames, they are not missing at the end.
 fn promised_by_tag(facts: &frame_headers::Facts) -> Option<u64> {
     let junk = (facts.bytes - facts.covered) * facts.frames / facts.covered.max(1);
     let lost = facts.promised?.saturating_sub(facts.frames + 1);
     Some(if lost > junk + junk / 4 { facts.frames + 1 + lost } else { facts.frames })
 }
 
-/// What an MP4's own track promises. In a fragmented file that is a part of it at most, and its fragments promise packets.
+/// What an MP4's own track promises. In a fragmented file that is a part of it at most, and its
+/// fragments promise packets.
 fn mp4_promise(demux: &Demux, counted: &Counted) -> Option<u64> {
     let (facts, track) = (demux.mp4.as_ref()?, demux.track.id);
     if facts.is_fragmented() {
@@ -368,8 +371,9 @@ fn mp4_frames(demux: &Demux) -> Option<u64> {
     Some(if edited.abs_diff(durations) <= unit { durations } else { edited })
 }
 
-/// Lossless encoders add nothing to the end of a song, and the packets know their length. What little an MP4 tells more or less is off
-/// because its times were taken from a container that counts milliseconds.
+/// Lossless encoders add nothing to the end of a song, and the packets know their length. What
+/// little an MP4 tells more or less is off because its times were taken from a container that
+/// counts milliseconds.
 fn is_rounding(demux: &Demux, found: u64, told: u64) -> bool {
     let is_lossless = matches!(demux.params.codec, CODEC_ID_ALAC | CODEC_ID_FLAC);
     is_lossless && found.abs_diff(told) <= u64::from(demux.sample_rate()) / 500

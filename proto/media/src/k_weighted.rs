@@ -1,7 +1,9 @@
-//! Integrated loudness of stereo (ITU-R BS.1770-5, annex 1): the mean power behind the K filter, without the quiet parts.
+//! Integrated loudness of stereo (ITU-R BS.1770-5, annex 1): the mean power behind the K filter,
+//! without the quiet parts.
 //!
-//! It finds what the `ebur128` crate finds, which the tests hold it to. That crate filters one channel after the other and squares each
-//! sample four times, which took as long as decoding the song. Here both channels go side by side, and each sample is squared once.
+//! It finds what the `ebur128` crate finds, which the tests hold it to. That crate filters one
+//! channel after the other and squares each sample four times, which took as long as decoding the
+//! song. Here both channels go side by side, and each sample is squared once.
 
 use std::array::from_fn;
 use std::f64::consts::PI;
@@ -18,11 +20,13 @@ const OFFSET: f64 = -0.691;
 const ABSOLUTE_GATE: f64 = -70.0;
 /// Nor do those that are this much below the loudness of the rest, LU.
 const RELATIVE_GATE: f64 = 10.0;
-/// What rings in a filter is over below this. Else it would become subnormal, which processors are slow with.
+/// What rings in a filter is over below this. Else it would become subnormal, which processors are
+/// slow with.
 const RUNG_OUT: f64 = 1e-30;
 
-// The standard gives the two stages for 48 kHz only. These are their analogue forms, from B. De Man, "Evaluation of Implementations of the
-// EBU R128 Loudness Measurement", AES Convention 145, 2018.
+// The standard gives the two stages for 48 kHz only. These are their analogue forms, from B. De
+// Man, "Evaluation of Implementations of the EBU R128 Loudness Measurement", AES Convention 145,
+// 2018.
 const SHELF_HZ: f64 = 1_681.974_450_955_533;
 const SHELF_Q: f64 = 0.707_175_236_955_419_6;
 const SHELF_DB: f64 = 3.999_843_853_973_347;

@@ -3,8 +3,8 @@
 /// Frames of an AAC-LC packet.
 pub(crate) const AAC: u64 = 1024;
 
-/// Of MPEG sound: 1152, but of layer III in MPEG-2 and 2.5 one granule of 576 instead of two. The demuxer's own durations
-/// leave out what it believes to be padding.
+/// Of MPEG sound: 1152, but of layer III in MPEG-2 and 2.5 one granule of 576 instead of two. The
+/// demuxer's own durations leave out what it believes to be padding.
 pub(crate) fn mpeg(packet: &[u8]) -> u64 {
     match packet.get(1) {
         Some(byte) if byte & 0x0e == 0x02 => 576,
@@ -29,13 +29,15 @@ pub(crate) fn opus(packet: &[u8]) -> u64 {
     Some(frame * count).filter(|frames| *frames <= LONGEST).unwrap_or(0)
 }
 
-/// Of ALAC. A packet with fewer frames than the others, mostly the last one of a song, says so itself (`PartialFrame` of Apple's
-/// reference encoder); how many the others have stands in the codec's headers, which may have boxes around them.
+/// Of ALAC. A packet with fewer frames than the others, mostly the last one of a song, says so
+/// itself (`PartialFrame` of Apple's reference encoder); how many the others have stands in the
+/// codec's headers, which may have boxes around them.
 pub(crate) fn alac(packet: &[u8], mut headers: &[u8]) -> Option<u64> {
     const PARTIAL_BIT: u64 = 1 << (63 - 19);
     let head = u64::from_be_bytes(*packet.first_chunk()?);
     if head & PARTIAL_BIT != 0 {
-        // Behind three and four bits of the element, twelve that are not used, the mark, and three more.
+        // Behind three and four bits of the element, twelve that are not used, the mark, and three
+        // more.
         return Some(head << 23 >> 32);
     }
     for name in [b"frma", b"alac"] {

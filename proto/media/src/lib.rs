@@ -1,5 +1,5 @@
-//! What a song's bytes mean: its exact length, its tags and picture, and its samples, the same on every
-//! node and in every player.
+//! What a song's bytes mean: its exact length, its tags and picture, and its samples, the same on
+//! every node and in every player.
 //!
 //! Symphonia demuxes and decodes. What it leaves open is decided here, once, since a node that
 //! counts a song's frames and a player that plays them must agree to the frame:
@@ -9,7 +9,8 @@
 //!   committed length ends it. A packet that does not decode is silence of its length.
 //! * **One reading.** [`inspect()`] counts by walking that line to its end; [`Decoder`] walks the
 //!   very same line. So a length can't disagree with what is played.
-//! * **One cut.** [`cut`] takes segments from that line, and [`SegmentDecoder`] decodes each by itself.
+//! * **One cut.** [`cut`] takes segments from that line, and [`SegmentDecoder`] decodes each by
+//!   itself.
 //! * **Any rendition of it.** [`render`] makes Opus of it, which lies on the same line.
 //! * **The bytes alone decide.** File names and extensions are never looked at, since a player
 //!   knows a song by its hash only.

@@ -38,7 +38,8 @@ impl Meter {
         }
     }
 
-    /// Of what it has heard; none if that is silent, or shorter than the 0.4 s that a loudness takes.
+    /// Of what it has heard; none if that is silent, or shorter than the 0.4 s that a loudness
+    /// takes.
     pub(crate) fn loudness(self) -> Option<Loudness> {
         Some(Loudness {
             integrated: hundredths(self.weighted?.loudness()?)?,

@@ -14,7 +14,8 @@ use crate::{Refusal, Source, identify};
 
 const NEWLINES: [char; 2] = ['\r', '\n'];
 
-/// Each version of the lyrics in a song's tags as LRC or plain text, the most trusted first. The text is not cleaned.
+/// Each version of the lyrics in a song's tags as LRC or plain text, the most trusted first. The
+/// text is not cleaned.
 ///
 /// # Errors
 /// If it is not a song, or if reading fails.

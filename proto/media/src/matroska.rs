@@ -1,5 +1,6 @@
-//! What symphonia does not tell of a WebM or Matroska file: how much of the last packet is padding, and whether all of the
-//! file is there ([RFC 9559](https://www.rfc-editor.org/rfc/rfc9559), 5.1.3).
+//! What symphonia does not tell of a WebM or Matroska file: how much of the last packet is padding,
+//! and whether all of the file is there ([RFC 9559](https://www.rfc-editor.org/rfc/rfc9559),
+//! 5.1.3).
 
 use std::collections::BTreeMap;
 use std::io::{self, BufReader, Read, Seek, SeekFrom};
@@ -50,7 +51,8 @@ pub(crate) struct Facts {
 }
 
 impl Facts {
-    /// Gives the chapters an unknown id, so that symphonia skips them. It rejects those that ffmpeg writes.
+    /// Gives the chapters an unknown id, so that symphonia skips them. It rejects those that ffmpeg
+    /// writes.
     pub(crate) fn without_chapters(&self, source: Source) -> Source {
         let patches = self.chapter_ids.iter().map(|end| Patch { at: end - 1, bytes: vec![0x71] });
         patches.fold(source, |source, patch| patch.over(source))
@@ -112,7 +114,8 @@ impl MediaSource for InOrder {
     }
 }
 
-/// Walks the elements of a file of `length` bytes. Only the last of its clusters is looked into, unless they don't say where they end.
+/// Walks the elements of a file of `length` bytes. Only the last of its clusters is looked into,
+/// unless they don't say where they end.
 pub(crate) fn read(file: &mut (impl Read + Seek), length: u64) -> io::Result<Facts> {
     file.seek(SeekFrom::Start(0))?;
     let file = BufReader::with_capacity(1 << 16, file);
@@ -150,7 +153,8 @@ struct Walk<F> {
 }
 
 impl<F: Read + Seek> Walk<BufReader<F>> {
-    /// The next element's kind, and its size if that is known; none at the end, or where no element can be.
+    /// The next element's kind, and its size if that is known; none at the end, or where no element
+    /// can be.
     fn element(&mut self) -> io::Result<Option<(u64, Option<u64>)>> {
         self.elements += 1;
         if self.at >= self.length || self.elements > ELEMENTS_MAX {
@@ -216,7 +220,8 @@ impl<F: Read + Seek> Walk<BufReader<F>> {
         Ok(())
     }
 
-    /// A number of as many bytes as its first one says, with or without the bits that say so; and whether all others are ones.
+    /// A number of as many bytes as its first one says, with or without the bits that say so; and
+    /// whether all others are ones.
     fn number(&mut self, bytes_max: u32, marked: bool) -> io::Result<Option<(u64, bool)>> {
         let mut first = [0];
         self.bytes(&mut first)?;

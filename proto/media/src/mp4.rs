@@ -101,8 +101,8 @@ impl Facts {
     }
 }
 
-/// What the boxes of a file say, if it is an MP4. One that is cut is given back as if it were meant to end there: symphonia reads
-/// no box that is larger than its file.
+/// What the boxes of a file say, if it is an MP4. One that is cut is given back as if it were meant
+/// to end there: symphonia reads no box that is larger than its file.
 pub(crate) fn open(mut source: Source) -> Result<(Source, Option<Facts>), Refusal> {
     let length = source.seek(SeekFrom::End(0)).map_err(unreadable)?;
     source.seek(SeekFrom::Start(0)).map_err(unreadable)?;

@@ -30,7 +30,8 @@ pub(crate) fn is_ogg(head: &[u8; 12]) -> bool {
     head.starts_with(b"OggS\0")
 }
 
-/// Ends a file of `length` bytes behind its last whole packet, and says what its last page promised.
+/// Ends a file of `length` bytes behind its last whole packet, and says what its last page
+/// promised.
 pub(crate) fn open(mut source: Source, length: u64) -> io::Result<(Source, Cut)> {
     let from = length.saturating_sub(TAIL_BYTES);
     let mut tail = Vec::new();
@@ -78,8 +79,8 @@ fn page(tail: &[u8], at: usize) -> Option<Page> {
     Some(Page { at, granule, serial, end: body_at + body })
 }
 
-/// A page of those packets of a cut one that are whole, and their number. Its granule position stays: it is too far, so nothing is
-/// taken for padding.
+/// A page of those packets of a cut one that are whole, and their number. Its granule position
+/// stays: it is too far, so nothing is taken for padding.
 fn whole_packets(cut: &[u8]) -> (Vec<u8>, usize) {
     let segments = usize::from(cut[HEADER_BYTES - 1]);
     let (head, body) = cut.split_at(HEADER_BYTES + segments);

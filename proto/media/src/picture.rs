@@ -7,8 +7,8 @@ use image::codecs::jpeg::JpegEncoder;
 use image::imageops;
 use image::{DynamicImage, ImageDecoder, ImageReader, Limits, Rgb, RgbImage};
 
-/// Pixels of a picture that is decoded: 5,000 by 5,000, as the largest scans have. A progressive JPEG takes 9 bytes for each,
-/// and at most half a second.
+/// Pixels of a picture that is decoded: 5,000 by 5,000, as the largest scans have. A progressive
+/// JPEG takes 9 bytes for each, and at most half a second.
 const PIXELS_MAX: u64 = 25_000_000;
 /// Bytes that a decoder may take for the picture itself: 25 million pixels of four bytes.
 const DECODED_BYTES_MAX: u64 = 100 << 20;
@@ -19,18 +19,20 @@ const SIDE_MIN: u32 = 150;
 /// Of JPEG: nobody sees the loss.
 const QUALITY: u8 = 85;
 
-/// The picture as a JPEG of at most `bytes_max`; none if it does not decode, or is too large for that. Of a moving
-/// picture it is the first frame. What is transparent becomes white.
+/// The picture as a JPEG of at most `bytes_max`; none if it does not decode, or is too large for
+/// that. Of a moving picture it is the first frame. What is transparent becomes white.
 pub(crate) fn scaled(bytes: &[u8], bytes_max: usize) -> Option<Box<[u8]>> {
     guarded(|| fitting(decoded(bytes, SIDE_MAX)?, bytes_max))
 }
 
-/// The picture as a JPEG with at most `side_max` pixels on its longer side. `None` if it does not decode.
+/// The picture as a JPEG with at most `side_max` pixels on its longer side. `None` if it does not
+/// decode.
 pub fn thumbnail(bytes: &[u8], side_max: u32) -> Option<Box<[u8]>> {
     guarded(|| fitting(decoded(bytes, side_max.max(1))?, usize::MAX))
 }
 
-/// The picture as a square of `side` by `side` pixels: red, green and blue, row by row. `None` if it does not decode.
+/// The picture as a square of `side` by `side` pixels: red, green and blue, row by row. `None` if
+/// it does not decode.
 pub fn square_pixels(bytes: &[u8], side: u32) -> Option<Vec<[u8; 3]>> {
     guarded(|| {
         let square = imageops::thumbnail(&decoded(bytes, side)?, side, side);
@@ -38,7 +40,8 @@ pub fn square_pixels(bytes: &[u8], side: u32) -> Option<Vec<[u8; 3]>> {
     })
 }
 
-/// Strangers send pictures. A song with a picture that its decoder falls over is a song without one.
+/// Strangers send pictures. A song with a picture that its decoder falls over is a song without
+/// one.
 fn guarded<T>(work: impl FnOnce() -> Option<T>) -> Option<T> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or(None)
 }

@@ -17,8 +17,9 @@ pub(crate) enum Preroll {
     None,
     /// The tail of this many packets.
     Packets(usize),
-    /// Two packets, and the bit reservoir of them: a frame of MP3 may begin in up to 511 bytes of the ones
-    /// before it (ISO 11172-3, 2.4.2.7), or 255 at the low rates of MPEG-2 (ISO 13818-3, 2.4.2.7).
+    /// Two packets, and the bit reservoir of them: a frame of MP3 may begin in up to 511 bytes of
+    /// the ones before it (ISO 11172-3, 2.4.2.7), or 255 at the low rates of MPEG-2 (ISO 13818-3,
+    /// 2.4.2.7).
     Reservoir,
     /// This many frames.
     Frames(u64),
@@ -33,8 +34,9 @@ impl Preroll {
             CODEC_ID_AAC | CODEC_ID_VORBIS => Self::Packets(1),
             // Its filter bank: 512 samples of which a packet has 1152.
             CODEC_ID_MP2 => Self::Packets(1),
-            // RFC 7845, 4.6, asks for at least 80 ms. Noise was still off by a third of full scale then (the
-            // prediction of its bands' energies forgets half each 20 ms), by 0.0015 after 240 ms.
+            // RFC 7845, 4.6, asks for at least 80 ms. Noise was still off by a third of full scale
+            // then (the prediction of its bands' energies forgets half each 20 ms), by 0.0015 after
+            // 240 ms.
             CODEC_ID_OPUS => Self::Frames(48 * 240),
             _ => Self::None,
         }
@@ -58,7 +60,8 @@ impl Preroll {
             Self::None => true,
             Self::Packets(needed) => packets.count() >= needed,
             Self::Reservoir => {
-                // The two newest fill the overlap and the filter bank, so the reservoir of both must be there too.
+                // The two newest fill the overlap and the filter bank, so the reservoir of both
+                // must be there too.
                 let mut before = packets.rev().skip(2).peekable();
                 let reach = before.peek().map_or(0, |placed| reservoir(&placed.packet.data).0);
                 before.map(|placed| reservoir(&placed.packet.data).1).sum::<usize>() >= reach.max(1)
@@ -68,8 +71,8 @@ impl Preroll {
     }
 }
 
-/// How far a frame like this one may reach back, and how many bytes of it others may reach back into: neither
-/// its header nor its checksum nor its side information.
+/// How far a frame like this one may reach back, and how many bytes of it others may reach back
+/// into: neither its header nor its checksum nor its side information.
 fn reservoir(packet: &[u8]) -> (usize, usize) {
     let Some(&[_, version, _, mode]) = packet.first_chunk::<4>() else { return (511, 0) };
     let (reach, side) = match (version & 0x08 != 0, mode >> 6 == 3) {

@@ -99,7 +99,8 @@ fn advice(excess: &str) -> &'static str {
 }
 
 impl Refusal {
-    /// Whether the file holds no sound at all, so that it is no error to find it in a folder of songs.
+    /// Whether the file holds no sound at all, so that it is no error to find it in a folder of
+    /// songs.
     pub fn is_not_a_song(&self) -> bool {
         matches!(self, Self::NotAudio | Self::NoAudioTrack | Self::EmptyFile)
     }

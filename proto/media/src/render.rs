@@ -1,14 +1,16 @@
 //! Songs in Opus, for listeners who can't or needn't fetch the original.
 //!
-//! [`render`] decodes a song once, and encodes and cuts it at each of the bitrates that are asked for. What comes
-//! out are manifests and segments like those of [`cut`](crate::cut), at [`RENDITION_RATE`]:
+//! [`render`] decodes a song once, and encodes and cuts it at each of the bitrates that are asked
+//! for. What comes out are manifests and segments like those of [`cut`](crate::cut), at
+//! [`RENDITION_RATE`]:
 //!
-//! * **On the song's line.** A rendition's frame k is what is heard k/48000 s after the song's first frame. What the
-//!   encoder puts before it is preroll of the first segment, as for any other song, and the
-//!   resampler has no delay. So a player may go from one rendition to another at any frame.
-//! * **The same again.** One build of libopus makes the same bytes of the same song and bitrate, on processors of
-//!   one kind. Elsewhere they may differ, so a rendition is known by its own manifest, and is not made
-//!   twice to be compared.
+//! * **On the song's line.** A rendition's frame k is what is heard k/48000 s after the song's
+//!   first frame. What the encoder puts before it is preroll of the first segment, as for any other
+//!   song, and the resampler has no delay. So a player may go from one rendition to another at any
+//!   frame.
+//! * **The same again.** One build of libopus makes the same bytes of the same song and bitrate, on
+//!   processors of one kind. Elsewhere they may differ, so a rendition is known by its own
+//!   manifest, and is not made twice to be compared.
 
 mod at_48k;
 mod mp3;
@@ -23,9 +25,10 @@ pub use mp3::Mp3;
 pub use ogg_opus::OggOpus;
 use rendition_encoder::{PACKET_FRAMES, RenditionEncoder};
 
-/// The bitrates that songs are rendered at, in kbit/s: what even a poor connection carries, with all that is said
-/// and sung to be understood; good; not to be told from the original by most in most music (Opus's own
-/// recommendations, <https://wiki.xiph.org/Opus_Recommended_Settings>); and with room to spare.
+/// The bitrates that songs are rendered at, in kbit/s: what even a poor connection carries, with
+/// all that is said and sung to be understood; good; not to be told from the original by most in
+/// most music (Opus's own recommendations, <https://wiki.xiph.org/Opus_Recommended_Settings>); and
+/// with room to spare.
 pub const LADDER_KBPS: [u32; 4] = [24, 96, 160, 320];
 /// Frames per second of each rendition: those that Opus decodes to.
 pub const RENDITION_RATE: u32 = 48_000;
@@ -36,17 +39,17 @@ pub fn rendition_frames(committed_frames: u64, sample_rate: u32) -> u64 {
     u64::try_from(scaled.div_ceil(u128::from(sample_rate.max(1)))).unwrap_or(u64::MAX)
 }
 
-/// Encodes a song that [`inspect`](crate::inspect()) took, of the length and rate that it found, in Opus at each of
-/// these bitrates in kbit/s. Gives each segment and its bytes to `take`, with the place of its bitrate in `kbps`, in
-/// order for each of them. Gives a manifest for each at the end.
+/// Encodes a song that [`inspect`](crate::inspect()) took, of the length and rate that it found, in
+/// Opus at each of these bitrates in kbit/s. Gives each segment and its bytes to `take`, with the
+/// place of its bitrate in `kbps`, in order for each of them. Gives a manifest for each at the end.
 ///
-/// Holds a decoder, the resampler's 150 KB, and for each bitrate an encoder, a segment and its preroll; 64
-/// bytes for each segment that was cut. docs/decisions/0018 has how long it takes.
+/// Holds a decoder, the resampler's 150 KB, and for each bitrate an encoder, a segment and its
+/// preroll; 64 bytes for each segment that was cut. docs/decisions/0018 has how long it takes.
 ///
 /// # Errors
-/// Those of `take`. [`Refusal::Unreadable`] if reading fails on the way, which a player would hear as silence;
-/// [`Refusal::Unsegmentable`] if the song is longer than 22 hours, or of more than 768,000 frames a second; others if
-/// the bytes are not such a song.
+/// Those of `take`. [`Refusal::Unreadable`] if reading fails on the way, which a player would hear
+/// as silence; [`Refusal::Unsegmentable`] if the song is longer than 22 hours, or of more than
+/// 768,000 frames a second; others if the bytes are not such a song.
 ///
 /// # Panics
 /// If a bitrate is none that Opus has: 6 to 510 kbit/s (RFC 6716, 2.1.1).

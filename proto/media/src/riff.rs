@@ -1,7 +1,8 @@
-//! WAV files as they are found: with tags behind the sound, sizes that a pipe left open, and 64-bit sizes.
+//! WAV files as they are found: with tags behind the sound, sizes that a pipe left open, and 64-bit
+//! sizes.
 //!
-//! Symphonia's reader wants every size to be right, knows no RF64, and loses the tags. So the chunks are walked here; it
-//! gets a header with true sizes, and the sound behind it.
+//! Symphonia's reader wants every size to be right, knows no RF64, and loses the tags. So the
+//! chunks are walked here; it gets a header with true sizes, and the sound behind it.
 
 use std::io::{self, Cursor, Read, Seek, SeekFrom};
 
@@ -24,7 +25,8 @@ const CHUNKS_MAX: usize = 10_000;
 const CHUNK_BYTES_MAX: u64 = 16 << 20;
 /// What a writer that can't go back leaves as a size.
 const UNKNOWN: u64 = u32::MAX as u64;
-/// Others leave the largest size that they know (lame, sox and arecord some 2 GiB): from here on it is a promise only if it is kept.
+/// Others leave the largest size that they know (lame, sox and arecord some 2 GiB): from here on it
+/// is a promise only if it is kept.
 pub(crate) const LEFT_OPEN: u64 = 0x7f00_0000;
 
 /// The numbers of formats that are an MP2 or MP3 file in a chunk (RFC 2361).
@@ -150,7 +152,8 @@ fn next_chunk(source: &mut Source, at: u64, length: u64) -> io::Result<bool> {
 }
 
 impl Chunks {
-    /// The length of the sound. Nothing promised (all ones, or 0 and what follows is no chunk) is no promise.
+    /// The length of the sound. Nothing promised (all ones, or 0 and what follows is no chunk) is
+    /// no promise.
     fn stated(&self, size: u64, ends_here: bool) -> Option<u64> {
         match (size, self.data_64) {
             (UNKNOWN, Some(size)) if size != 0 && size != u64::MAX => Some(size),

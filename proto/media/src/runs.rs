@@ -1,8 +1,10 @@
-//! Decodes a whole song in runs of packets, several at one time, while its sound is measured in order beside it.
+//! Decodes a whole song in runs of packets, several at one time, while its sound is measured in
+//! order beside it.
 //!
-//! Each run starts with a reset decoder, which first hears the packets before it that it needs ([`Preroll`]). How long a run is depends on
-//! the song alone, so what is found is the same on any number of cores. The one who reads the packets, the decoders and the one who
-//! measures are threads, and none is ahead of the next by more than some runs: each has a megabyte of sound.
+//! Each run starts with a reset decoder, which first hears the packets before it that it needs
+//! ([`Preroll`]). How long a run is depends on the song alone, so what is found is the same on any
+//! number of cores. The one who reads the packets, the decoders and the one who measures are
+//! threads, and none is ahead of the next by more than some runs: each has a megabyte of sound.
 
 use std::collections::VecDeque;
 use std::io;
@@ -25,7 +27,8 @@ use crate::waveform::Waveform;
 
 /// Frames of a run: three seconds. What a decoder needs before it is at most a tenth of that.
 const RUN_FRAMES: u64 = 1 << 17;
-/// Bytes of its packets, and of those before it: some packets have no frames at all, and a file may have any number of them.
+/// Bytes of its packets, and of those before it: some packets have no frames at all, and a file may
+/// have any number of them.
 const RUN_BYTES: usize = 1 << 20;
 /// What a packet takes besides its bytes.
 const PACKET_BYTES: usize = 256;
@@ -45,7 +48,8 @@ pub(crate) struct Heard {
     pub(crate) packets: u64,
     /// Packets that don't decode.
     pub(crate) failed: u64,
-    /// Packets of another rate or number of channels than the song's, and how the first one differs.
+    /// Packets of another rate or number of channels than the song's, and how the first one
+    /// differs.
     pub(crate) changed: u64,
     pub(crate) change: Option<String>,
 }
@@ -102,8 +106,8 @@ struct Decoded {
     change: Option<String>,
 }
 
-/// Decodes and measures the packets that `read` gives, or a `sample` of them. `delay`: frames that are not the song's, at its
-/// beginning.
+/// Decodes and measures the packets that `read` gives, or a `sample` of them. `delay`: frames that
+/// are not the song's, at its beginning.
 ///
 /// # Errors
 /// [`Refusal::Unreadable`] if there are no threads for it.
@@ -222,7 +226,8 @@ fn decode(params: &AudioCodecParameters, jobs: &Mutex<Receiver<Job>>) {
         // The lock is held while the next one is waited for, and never while one is decoded.
         let job = jobs.lock().unwrap_or_else(PoisonError::into_inner).recv();
         let Ok(Job { run, give }) = job else { return };
-        // The parsers read what strangers send. A panic in one of them is for the one who measures to pass on; the others go on until then.
+        // The parsers read what strangers send. A panic in one of them is for the one who measures
+        // to pass on; the others go on until then.
         if let Ok(decoded) = catch_unwind(AssertUnwindSafe(|| run.decode(params, &mut reusable))) {
             let _ = give.send(decoded);
         }

@@ -1,4 +1,5 @@
-//! Which packets of a long song are decoded for an estimate: a short excerpt for each point of its waveform.
+//! Which packets of a long song are decoded for an estimate: a short excerpt for each point of its
+//! waveform.
 
 use crate::waveform::POINTS_MAX;
 

@@ -23,7 +23,8 @@ pub(crate) fn announced(config: &[u8]) -> bool {
     if matches!(bits.at(0, 5), Some(OBJECT_SBR | OBJECT_PS)) {
         return true;
     }
-    // Announced in a way that old decoders skip: after the rest, sync word 0x2b7, object type 5, a set bit.
+    // Announced in a way that old decoders skip: after the rest, sync word 0x2b7, object type 5, a
+    // set bit.
     (16..config.len() * 8).any(|at| {
         bits.at(at, 11) == Some(0x2b7)
             && bits.at(at + 11, 5) == Some(OBJECT_SBR)
@@ -31,8 +32,8 @@ pub(crate) fn announced(config: &[u8]) -> bool {
     })
 }
 
-/// The frames per second that an AAC track's configuration states; the header of the container around
-/// it has no room for some rates.
+/// The frames per second that an AAC track's configuration states; the header of the container
+/// around it has no room for some rates.
 pub(crate) fn rate_of(params: &AudioCodecParameters) -> Option<u32> {
     let config = params.extra_data.as_deref().filter(|_| params.codec == CODEC_ID_AAC)?;
     let bits = Bits(config);
@@ -45,8 +46,8 @@ pub(crate) fn rate_of(params: &AudioCodecParameters) -> Option<u32> {
     }
 }
 
-/// The channels of an AAC track whose configuration, or else its first packet, lists them one by one (ISO 14496-3, 4.5.1.1),
-/// since they are none of the usual layouts.
+/// The channels of an AAC track whose configuration, or else its first packet, lists them one by
+/// one (ISO 14496-3, 4.5.1.1), since they are none of the usual layouts.
 pub(crate) fn listed_channels(config: &[u8], first_packet: &[u8]) -> Option<usize> {
     const LIST: u32 = 5;
     if config.is_empty() {
@@ -65,9 +66,9 @@ pub(crate) fn listed_channels(config: &[u8], first_packet: &[u8]) -> Option<usiz
 
 /// Watches the packets of an AAC track for SBR data that nothing announced.
 ///
-/// Where the elements of a packet begin is known only to who decodes them, so each bit near the end is
-/// tried: from there to the packet's end there must be nothing but fill and data elements, one with
-/// SBR data, and the end mark. Chance does that about once in ten packets, an encoder in each.
+/// Where the elements of a packet begin is known only to who decodes them, so each bit near the end
+/// is tried: from there to the packet's end there must be nothing but fill and data elements, one
+/// with SBR data, and the end mark. Chance does that about once in ten packets, an encoder in each.
 #[derive(Default)]
 pub(crate) struct Watch {
     packets: u32,
@@ -106,7 +107,8 @@ fn has_sbr(packet: &[u8]) -> bool {
     (end.saturating_sub(TAIL_BYTES * 8)..end).any(|at| elements_to_end(bits, at, end))
 }
 
-/// Whether from `at` on there is an SBR fill element, then only such as may follow it, then the end.
+/// Whether from `at` on there is an SBR fill element, then only such as may follow it, then the
+/// end.
 fn elements_to_end(bits: Bits<'_>, mut at: usize, end: usize) -> bool {
     const FILL: u32 = 6;
     const END: u32 = 7;

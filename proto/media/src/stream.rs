@@ -1,7 +1,8 @@
-//! Decodes an endless stream, as a radio station sends it: MP3, MP2, AAC in ADTS, or a chain of Ogg streams.
+//! Decodes an endless stream, as a radio station sends it: MP3, MP2, AAC in ADTS, or a chain of Ogg
+//! streams.
 //!
-//! Unlike a song, a stream may begin within a frame and change its sample rate, and its frames need no exact positions. A packet
-//! that does not decode is left out.
+//! Unlike a song, a stream may begin within a frame and change its sample rate, and its frames need
+//! no exact positions. A packet that does not decode is left out.
 
 mod chain;
 mod frames;
@@ -19,7 +20,8 @@ use frames::Frames;
 /// The bytes of a stream. Reads may block.
 pub type Bytes = Box<dyn Read + Send + Sync>;
 
-/// The length of an Ogg page's header with one segment, and of as much of that segment as names the codec and its channels.
+/// The length of an Ogg page's header with one segment, and of as much of that segment as names the
+/// codec and its channels.
 const HEAD_BYTES: u64 = 38;
 
 /// Why a stream is not decoded any further.
@@ -109,7 +111,8 @@ struct Codec {
 }
 
 impl StreamDecoder {
-    /// Replaces `stereo` with the next packet's interleaved samples, and returns their rate. `None` is the end.
+    /// Replaces `stereo` with the next packet's interleaved samples, and returns their rate. `None`
+    /// is the end.
     ///
     /// # Errors
     /// If the stream turns into something else, or reading fails.
@@ -136,7 +139,8 @@ impl StreamDecoder {
         }
     }
 
-    /// The title of an Ogg stream that has begun since the last call. It is empty if that stream has none.
+    /// The title of an Ogg stream that has begun since the last call. It is empty if that stream
+    /// has none.
     pub fn take_title(&mut self) -> Option<String> {
         self.title.take()
     }

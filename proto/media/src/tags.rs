@@ -37,11 +37,13 @@ pub(crate) struct Gapless {
     pub(crate) frames: u64,
 }
 
-/// Frames by which a decoder of MP3 lags. Symphonia adds them to the delay in a LAME tag, and iTunes' comment leaves them out.
+/// Frames by which a decoder of MP3 lags. Symphonia adds them to the delay in a LAME tag, and
+/// iTunes' comment leaves them out.
 const MP3_DECODER_DELAY: u64 = 529;
 
 impl Gapless {
-    /// Stands in for a LAME tag. Symphonia reports the Xing tag of another encoder as a LAME tag with a delay and padding of 0.
+    /// Stands in for a LAME tag. Symphonia reports the Xing tag of another encoder as a LAME tag
+    /// with a delay and padding of 0.
     pub(crate) fn trim_mp3(self, track: &mut Track) {
         if track.delay.unwrap_or(0) == 0 {
             track.delay = u32::try_from(self.delay + MP3_DECODER_DELAY).ok();
@@ -92,7 +94,8 @@ pub(crate) fn read(
     (tags, pictures, all_fields)
 }
 
-/// The container's own tags and ID3v2 go first. Then comes APE. ID3v1 has 30 letters of one byte, and fills in what is still missing.
+/// The container's own tags and ID3v2 go first. Then comes APE. ID3v1 has 30 letters of one byte,
+/// and fills in what is still missing.
 fn rank(kind: MetadataId) -> u8 {
     match kind {
         METADATA_ID_ID3V1 => 2,
@@ -252,7 +255,8 @@ impl Field {
     }
 }
 
-/// Whether a tag is that of an album's artist in one of the ways that programs write it, as a field of its own or of free text.
+/// Whether a tag is that of an album's artist in one of the ways that programs write it, as a field
+/// of its own or of free text.
 fn is_album_artist(tag: &Tag) -> bool {
     let is_named = |name: &str| {
         let letters = name.chars().filter(|c| c.is_ascii_alphabetic());
@@ -266,8 +270,9 @@ fn is_album_artist(tag: &Tag) -> bool {
     is_named(tag.raw.key.rsplit([':', '@']).next().unwrap_or_default()) || texts.any(is_named)
 }
 
-/// Text from a stranger, without what would garble a line: control characters, and marks that turn its direction around
-/// or end it ([Unicode Bidirectional Algorithm](https://www.unicode.org/reports/tr9/), 2).
+/// Text from a stranger, without what would garble a line: control characters, and marks that turn
+/// its direction around or end it ([Unicode Bidirectional
+/// Algorithm](https://www.unicode.org/reports/tr9/), 2).
 pub fn clean(text: &str) -> String {
     let unfit = |c: char| {
         c.is_control()

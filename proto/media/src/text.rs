@@ -1,4 +1,5 @@
-//! Decodes text whose encoding is not stated, or is stated wrongly: old tags, playlists and cue sheets.
+//! Decodes text whose encoding is not stated, or is stated wrongly: old tags, playlists and cue
+//! sheets.
 
 use std::ops::RangeInclusive;
 
@@ -25,8 +26,8 @@ fn utf16(bytes: &[u8]) -> Option<&'static Encoding> {
     }
 }
 
-/// The encoding of 8-bit text. Detection is unreliable on a few letters, so short text that is plausible as Windows-1252
-/// is read as that.
+/// The encoding of 8-bit text. Detection is unreliable on a few letters, so short text that is
+/// plausible as Windows-1252 is read as that.
 fn code_page(bytes: &[u8]) -> &'static Encoding {
     if std::str::from_utf8(bytes).is_ok() {
         return UTF_8;
@@ -45,8 +46,8 @@ fn code_page(bytes: &[u8]) -> &'static Encoding {
     detector.guess(None, Utf8Detection::Allow)
 }
 
-/// Whether it is valid Shift JIS with a good share of kana. The detector takes hiragana for Cyrillic in code page 866, where
-/// every other letter would be a capital В.
+/// Whether it is valid Shift JIS with a good share of kana. The detector takes hiragana for
+/// Cyrillic in code page 866, where every other letter would be a capital В.
 fn has_kana(bytes: &[u8]) -> bool {
     let text = SHIFT_JIS.decode_without_bom_handling(bytes).0;
     let count = |range: RangeInclusive<char>| text.chars().filter(|c| range.contains(c)).count();

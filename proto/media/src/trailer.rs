@@ -1,7 +1,8 @@
-//! Tags that programs put behind the sound: ID3v1, ID3v2, APE and Lyrics3, whatever the container is.
+//! Tags that programs put behind the sound: ID3v1, ID3v2, APE and Lyrics3, whatever the container
+//! is.
 //!
-//! None of them is a part of the container, and demuxers take them for sound, or for a file that is cut off. So they are
-//! read here, and the demuxer gets what lies before them.
+//! None of them is a part of the container, and demuxers take them for sound, or for a file that is
+//! cut off. So they are read here, and the demuxer gets what lies before them.
 
 use std::io::{self, Cursor, Read, Seek, SeekFrom};
 
@@ -62,7 +63,8 @@ pub(crate) fn read(source: &mut Source, length: u64) -> io::Result<(u64, Vec<Met
     }
 }
 
-/// <https://wiki.hydrogenaudio.org/index.php?title=APE_Tags_Header>: the size is that of the items and the footer.
+/// <https://wiki.hydrogenaudio.org/index.php?title=APE_Tags_Header>: the size is that of the items
+/// and the footer.
 fn ape_bytes(footer: &[u8; 32]) -> Option<u64> {
     let word = |at: usize| {
         u32::from_le_bytes([footer[at], footer[at + 1], footer[at + 2], footer[at + 3]])
@@ -72,7 +74,8 @@ fn ape_bytes(footer: &[u8; 32]) -> Option<u64> {
     (footer.starts_with(b"APETAGEX") && size >= APE_FOOTER_BYTES).then_some(size + header)
 }
 
-/// <https://id3.org/id3v2.4.0-structure>, 3.4: a footer is the header once more, but for its name. The size leaves out both.
+/// <https://id3.org/id3v2.4.0-structure>, 3.4: a footer is the header once more, but for its name.
+/// The size leaves out both.
 fn id3v2_bytes(footer: &[u8; 10]) -> Option<u64> {
     let [b'3', b'D', b'I', _, _, _, size @ ..] = footer else { return None };
     let size = size.iter().fold(0, |size, byte| size << 7 | u64::from(byte & 0x7f));

@@ -1,8 +1,9 @@
 //! The true peak of a song: how high its wave goes between the samples (ITU-R BS.1770-5, annex 2).
 //!
-//! The filter is that of the `ebur128` crate, a sinc in a Hann window with 48 taps at four times the rate, so both find
-//! the same peak. Here the samples of a block are filtered side by side, as vector instructions do, and a block that can't
-//! hold a higher peak than the one that was found is not filtered at all.
+//! The filter is that of the `ebur128` crate, a sinc in a Hann window with 48 taps at four times
+//! the rate, so both find the same peak. Here the samples of a block are filtered side by side, as
+//! vector instructions do, and a block that can't hold a higher peak than the one that was found is
+//! not filtered at all.
 
 use std::f64::consts::PI;
 

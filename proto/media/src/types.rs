@@ -3,9 +3,9 @@
 /// How many bytes of a song [`song_type`] looks at: the header of a WebM has its name within them.
 pub const HEAD_BYTES: usize = 64;
 
-/// The media type of a song, by the first bytes of its file and its codec (as in [`SongInfo`](crate::SongInfo)): an
-/// MP3 or an ADTS file has no container, and any file may begin with a tag. `application/octet-stream` for what is
-/// neither.
+/// The media type of a song, by the first bytes of its file and its codec (as in
+/// [`SongInfo`](crate::SongInfo)): an MP3 or an ADTS file has no container, and any file may begin
+/// with a tag. `application/octet-stream` for what is neither.
 pub fn song_type(head: &[u8], codec: &str) -> &'static str {
     let brand = head.get(8..12).unwrap_or_default();
     match (head, codec) {
@@ -44,8 +44,8 @@ fn in_matroska(head: &[u8]) -> &'static str {
     if is_webm { "audio/webm" } else { "audio/x-matroska" }
 }
 
-/// The media type of a picture by its first bytes: JPEG, PNG, WebP or GIF, and none for anything else
-/// (<https://mimesniff.spec.whatwg.org/#matching-an-image-type-pattern>).
+/// The media type of a picture by its first bytes: JPEG, PNG, WebP or GIF, and none for anything
+/// else (<https://mimesniff.spec.whatwg.org/#matching-an-image-type-pattern>).
 pub fn picture_type(bytes: &[u8]) -> Option<&'static str> {
     match bytes {
         [0xff, 0xd8, 0xff, ..] => Some("image/jpeg"),

@@ -1,16 +1,19 @@
 //! How much memory a Vorbis header asks for.
 //!
-//! A codebook of 20 bytes can stand for 16 MB of vectors, and a header may have 256 of them (Vorbis I, 3.2.1). Symphonia limits
-//! each by itself, so what they come to is looked at before it makes any.
+//! A codebook of 20 bytes can stand for 16 MB of vectors, and a header may have 256 of them (Vorbis
+//! I, 3.2.1). Symphonia limits each by itself, so what they come to is looked at before it makes
+//! any.
 
 use symphonia::core::codecs::audio::AudioCodecParameters;
 use symphonia::core::codecs::audio::well_known::CODEC_ID_VORBIS;
 
 use crate::Refusal;
 
-/// Numbers in all codebooks, 4 bytes each. The largest headers that libvorbis makes have some 60,000.
+/// Numbers in all codebooks, 4 bytes each. The largest headers that libvorbis makes have some
+/// 60,000.
 const NUMBERS_MAX: u64 = 1 << 22;
-/// An entry of a codebook without vectors takes about as much as this many numbers: its place in the tree.
+/// An entry of a codebook without vectors takes about as much as this many numbers: its place in
+/// the tree.
 const ENTRY_NUMBERS: u64 = 8;
 /// What symphonia refuses to read; so they also tell a codebook from chance.
 const DIMENSIONS_MAX: u64 = 32;

@@ -1,4 +1,5 @@
-//! What a song looks like: how loud it is from moment to moment, for a strip of a few hundred pixels.
+//! What a song looks like: how loud it is from moment to moment, for a strip of a few hundred
+//! pixels.
 
 use crate::true_peak::highest;
 
@@ -7,8 +8,8 @@ pub(crate) const POINTS_MAX: usize = 1000;
 /// Full scale.
 const FULL: f32 = 255.0;
 
-/// Listens to a song from its first frame to its last. Keeps at most 1,000 numbers, however long it is: when they are
-/// full, each two become one, and each then stands for twice as many frames.
+/// Listens to a song from its first frame to its last. Keeps at most 1,000 numbers, however long it
+/// is: when they are full, each two become one, and each then stands for twice as many frames.
 pub(crate) struct Waveform {
     /// Frames before the song's first one.
     delay: u64,
@@ -23,7 +24,8 @@ impl Waveform {
         Self { delay, bucket: 1, peaks: Vec::with_capacity(POINTS_MAX) }
     }
 
-    /// Hears stereo samples that begin at frame `start` of the raw line. What is left out is silence.
+    /// Hears stereo samples that begin at frame `start` of the raw line. What is left out is
+    /// silence.
     pub(crate) fn hear(&mut self, start: u64, samples: &[f32]) {
         let mut frames = samples.as_chunks::<2>().0;
         let early = usize::try_from(self.delay.saturating_sub(start)).unwrap_or(usize::MAX);

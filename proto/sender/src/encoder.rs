@@ -1,7 +1,7 @@
 //! Encodes chunks as Opus.
 //!
-//! The encoder's look-ahead puts all sound 6.5 ms later in the chunks. That is part of the delay, and the same for every player,
-//! so players trim nothing.
+//! The encoder's look-ahead puts all sound 6.5 ms later in the chunks. That is part of the delay,
+//! and the same for every player, so players trim nothing.
 
 use jam_proto::live::chunk::{BYTES_MAX, PACKET_FRAMES, PACKETS};
 use jam_proto::wire::v1::LiveChunk;

@@ -14,7 +14,8 @@ use crate::resample::Resampler;
 pub(crate) const RATES: RangeInclusive<u32> = 8_000..=384_000;
 /// The most that is queued at once, so that the queue overshoots by little.
 const PIECE_FRAMES: usize = 1024;
-/// A source that can't wait may queue this much. A sender that is further behind has missed its chunks anyway.
+/// A source that can't wait may queue this much. A sender that is further behind has missed its
+/// chunks anyway.
 const BACKLOG_FRAMES_MAX: usize = 10 * FRAMES;
 
 pub(crate) struct Queue {
@@ -64,7 +65,8 @@ impl State {
         self.samples.len() / 2
     }
 
-    /// The title of the chunk that was just taken from the queue. A new title waits for the sound that was queued before it.
+    /// The title of the chunk that was just taken from the queue. A new title waits for the sound
+    /// that was queued before it.
     pub(crate) fn title_of_chunk(&mut self) -> String {
         let taken_frames = self.written_frames.saturating_sub(self.frames() as u64);
         if taken_frames > self.title_from || self.chunk_title.is_empty() {

@@ -1,8 +1,9 @@
 //! Takes the titles out of a station's stream.
 //!
-//! A server that is asked with `Icy-MetaData: 1` states an interval in `icy-metaint`. After each interval of sound it sends a
-//! length byte, and 16 times as many bytes of text, such as `StreamTitle='Artist - Song';`. The text has no escapes and no stated
-//! encoding: Icecast sends Latin-1 for MP3, and other servers send UTF-8.
+//! A server that is asked with `Icy-MetaData: 1` states an interval in `icy-metaint`. After each
+//! interval of sound it sends a length byte, and 16 times as many bytes of text, such as
+//! `StreamTitle='Artist - Song';`. The text has no escapes and no stated encoding: Icecast sends
+//! Latin-1 for MP3, and other servers send UTF-8.
 
 use std::io::{self, Read};
 use std::num::NonZeroUsize;

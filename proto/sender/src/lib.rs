@@ -1,6 +1,7 @@
 //! The sender of live sound, for `jam live` and for the node that fetches a station.
 //!
-//! **This crate is internal.** It is no interface for other programs, and any release may change it.
+//! **This crate is internal.** It is no interface for other programs, and any release may change
+//! it.
 //!
 //! ```text
 //!  pipe ─▶ Pcm ──────┐
@@ -9,8 +10,9 @@
 //!                          └────── speed ───────┘
 //! ```
 //!
-//! A source writes to a [`Feed`] on a thread of its own, and waits while the queue is full. The owner calls [`Sender::poll`] with
-//! the shared time, every [`POLL_INTERVAL`], and encodes what that returns. Nothing here reads a clock or opens a connection.
+//! A source writes to a [`Feed`] on a thread of its own, and waits while the queue is full. The
+//! owner calls [`Sender::poll`] with the shared time, every [`POLL_INTERVAL`], and encodes what
+//! that returns. Nothing here reads a clock or opens a connection.
 
 mod encoder;
 mod error;

@@ -1,8 +1,10 @@
-//! Decides when each chunk is made, and how fast the source is resampled. It sees only times and numbers of frames.
+//! Decides when each chunk is made, and how fast the source is resampled. It sees only times and
+//! numbers of frames.
 //!
-//! A chunk is made once its sound is there, but no earlier than its longest lead before it is due. At its shortest lead, silence
-//! fills it up. The *margin* is how much later the source could have been without that. Steering keeps the least recent margin
-//! constant, which cancels the drift of a source that has its own clock.
+//! A chunk is made once its sound is there, but no earlier than its longest lead before it is due.
+//! At its shortest lead, silence fills it up. The *margin* is how much later the source could have
+//! been without that. Steering keeps the least recent margin constant, which cancels the drift of a
+//! source that has its own clock.
 
 use jam_proto::live::Kind;
 use jam_proto::live::chunk::{FRAMES, LENGTH, SAMPLE_RATE, due, number_at};
@@ -12,15 +14,17 @@ use jam_proto::time::{Flicks, SharedTime};
 const LEFT_OVER: Flicks = Flicks::from_millis(200);
 /// A source waits while the queue holds this many frames: a chunk, and twice [`LEFT_OVER`].
 pub(crate) const FULL_FRAMES: usize = FRAMES + 19_200;
-/// At first a pipe may queue this much. A writer with a clock and a backlog stays below it, and is then caught up with. One that
-/// reaches it writes as fast as it is read.
+/// At first a pipe may queue this much. A writer with a clock and a backlog stays below it, and is
+/// then caught up with. One that reaches it writes as fast as it is read.
 const UNCLOCKED_FRAMES: usize = 9 * FRAMES;
 /// How long a chunk waits for its sound, at the least and at the most.
 const GRACE_MIN: Flicks = Flicks::from_millis(300);
 const GRACE_MAX: Flicks = Flicks::from_secs(2);
-/// Half of any lead above this is further grace, so that a longer delay also helps a source that writes in bursts.
+/// Half of any lead above this is further grace, so that a longer delay also helps a source that
+/// writes in bursts.
 const USUAL_LEAD: Flicks = Flicks::from_secs(2);
-/// A station starts with this lead, so that it is heard soon. The burst that servers send first then lengthens the lead.
+/// A station starts with this lead, so that it is heard soon. The burst that servers send first
+/// then lengthens the lead.
 const STATION_LEAD_MIN: Flicks = Flicks::from_millis(2500);
 /// A station's first margin. Ogg arrives in pages of about a second.
 const STATION_MARGIN: Flicks = Flicks::from_millis(1500);
@@ -33,12 +37,13 @@ const WINDOW_CHUNKS: u32 = 20;
 const STEERED_MAX: f64 = 500e-6;
 /// The error at which steering is at its limit. It gives a time constant of 200 s.
 const ERROR_SECS_MAX: f64 = 0.1;
-/// How much faster a station plays while it keeps the queue full. Its backlog is out of sight in the connection, and could grow
-/// without end if its clock is fast.
+/// How much faster a station plays while it keeps the queue full. Its backlog is out of sight in
+/// the connection, and could grow without end if its clock is fast.
 const STEERED_WHEN_FULL: f64 = 200e-6;
 
 pub(crate) struct Pacing {
-    /// The steering while the source keeps the queue full. `None`: a pipe that may have a clock, so it does not wait yet.
+    /// The steering while the source keeps the queue full. `None`: a pipe that may have a clock, so
+    /// it does not wait yet.
     steered_when_full: Option<f64>,
     lead_min: Flicks,
     lead_max: Flicks,
@@ -55,7 +60,8 @@ pub(crate) struct Pacing {
     speed: f64,
 }
 
-/// The order to make a chunk from the front of the queue. Silence stands in for what the queue lacks.
+/// The order to make a chunk from the front of the queue. Silence stands in for what the queue
+/// lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Step {
     pub number: i64,
@@ -105,8 +111,8 @@ impl Pacing {
         frames >= FULL_FRAMES && self.steered_when_full.is_some()
     }
 
-    /// Moves to the present at the start, in a new clock epoch, and when the next chunk is too late to be heard. Returns whether
-    /// it did.
+    /// Moves to the present at the start, in a new clock epoch, and when the next chunk is too late
+    /// to be heard. Returns whether it did.
     pub(crate) fn align(&mut self, epoch: u64, now: SharedTime) -> bool {
         if self.epoch == Some(epoch) && now <= due(self.next) {
             return false;
@@ -129,7 +135,8 @@ impl Pacing {
         let mut padding_frames = 0;
         if self.is_flowing && (frames >= FRAMES || has_ended) {
             match self.short_since {
-                // What arrived together with an awaited frame would have been late together with it.
+                // What arrived together with an awaited frame would have been late together with
+                // it.
                 Some(_) => self.steer(slack, false),
                 None => self.steer(margin, frames >= FULL_FRAMES),
             }

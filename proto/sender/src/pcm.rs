@@ -1,7 +1,8 @@
 //! Reads uncompressed sound from a pipe: WAV, or raw samples of a stated [`Format`].
 //!
-//! A pipe has no boundaries between its writers. A WAV header is therefore recognised at any byte, so that files which follow each
-//! other play without noise. A WAV library would not do, because it needs one header with a true length.
+//! A pipe has no boundaries between its writers. A WAV header is therefore recognised at any byte,
+//! so that files which follow each other play without noise. A WAV library would not do, because it
+//! needs one header with a true length.
 
 use std::io::{ErrorKind, Read};
 use std::str::FromStr;
@@ -17,7 +18,8 @@ const HEADER_BYTES_MAX: usize = 1 << 20;
 const STATED_BYTES_MAX: u32 = 0x7fff_0000;
 const READ_BYTES: usize = 4096;
 
-/// The layout of interleaved little-endian samples. As text it is `RATE:BITS:CHANNELS`, as in Snapcast.
+/// The layout of interleaved little-endian samples. As text it is `RATE:BITS:CHANNELS`, as in
+/// Snapcast.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Format {
     rate: u32,
@@ -136,7 +138,8 @@ pub struct Block {
 pub struct Pcm {
     pending: Vec<u8>,
     format: Option<Format>,
-    /// The bytes of sound that the header still promises, if it states a length. Tags may follow them.
+    /// The bytes of sound that the header still promises, if it states a length. Tags may follow
+    /// them.
     left: Option<usize>,
 }
 
@@ -186,7 +189,8 @@ impl Pcm {
         }
     }
 
-    /// Takes the whole frames among the first `count` pending bytes. The rest of a frame is dropped if a header follows.
+    /// Takes the whole frames among the first `count` pending bytes. The rest of a frame is dropped
+    /// if a header follows.
     fn take_sound(&mut self, count: usize, is_last: bool) -> Result<Option<Block>, SourceError> {
         let format = self.format.ok_or(SourceError::NoHeader)?;
         let whole = count - count % format.frame_bytes();

@@ -10,7 +10,8 @@ use jam_proto::time::{Flicks, SharedTime};
 use crate::feed::{Feed, Queue};
 use crate::pacing::Pacing;
 
-/// The time between two calls of [`Sender::poll`]. A sender that catches up leaves its source this long to refill the queue.
+/// The time between two calls of [`Sender::poll`]. A sender that catches up leaves its source this
+/// long to refill the queue.
 pub const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The sender of one stream. Dropping it closes its feed.

@@ -1,4 +1,5 @@
-//! Decodes one connection to a station. Its decoders pull their bytes, so they run on threads of their own.
+//! Decodes one connection to a station. Its decoders pull their bytes, so they run on threads of
+//! their own.
 
 use std::io::{self, Cursor, Read};
 use std::num::NonZeroUsize;
@@ -44,7 +45,8 @@ impl Decoding {
         Ok(Self { bytes, ended })
     }
 
-    /// Passes on the next bytes of the response, and waits while the feed is full. Returns `false` if decoding has ended.
+    /// Passes on the next bytes of the response, and waits while the feed is full. Returns `false`
+    /// if decoding has ended.
     pub async fn push(&self, bytes: Vec<u8>) -> bool {
         self.bytes.send(bytes).await.is_ok()
     }
@@ -109,7 +111,8 @@ fn copy_decoded(decoder: &mut StreamDecoder, feed: &mut Feed) -> Result<(), Sour
     Ok(())
 }
 
-/// Other threads wait for ffmpeg's pipes, so that this one returns even if ffmpeg hangs. They end with ffmpeg.
+/// Other threads wait for ffmpeg's pipes, so that this one returns even if ffmpeg hangs. They end
+/// with ffmpeg.
 fn copy_through(ffmpeg: &mut Child, mut sound: Bytes, feed: &mut Feed) -> Result<(), SourceError> {
     let mut input = ffmpeg.stdin.take().expect("stdin is piped");
     let mut output = ffmpeg.stdout.take().expect("stdout is piped");

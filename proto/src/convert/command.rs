@@ -177,7 +177,8 @@ impl From<Malformed> for Rejection {
 }
 
 impl Rejection {
-    /// From the wire. One that this version does not know, or can't read, keeps its code and its sentence.
+    /// From the wire. One that this version does not know, or can't read, keeps its code and its
+    /// sentence.
     pub fn from_wire(rejection: &wire::Rejection) -> Self {
         let code = ErrorCode::from(rejection.code.as_str());
         let other = || Self::Other { code: code.clone(), message: rejection.message.clone() };

@@ -45,7 +45,8 @@ impl Library {
         found.map(|((_, key), _)| Group { kind: GroupKind::Album, key: *key })
     }
 
-    /// What all encodings of a song share. A list that is keyed by it keeps its position when another encoding takes over.
+    /// What all encodings of a song share. A list that is keyed by it keeps its position when
+    /// another encoding takes over.
     pub fn song_key(&self, id: ItemId) -> u32 {
         self.albums.encodings.get(&id).map_or(id.0, |encoding| encoding.song)
     }

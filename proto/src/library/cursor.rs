@@ -1,7 +1,8 @@
-//! How a room plays more songs than it has queued at feature level 11. From level 12 on, cursors become an [order](crate::order).
+//! How a room plays more songs than it has queued at feature level 11. From level 12 on, cursors
+//! become an [order](crate::order).
 //!
-//! A cursor remembers which members it has taken, not a position. So songs may be added, reordered or offline for a while, and each is
-//! still queued once.
+//! A cursor remembers which members it has taken, not a position. So songs may be added, reordered
+//! or offline for a while, and each is still queued once.
 
 use std::sync::Arc;
 
@@ -47,7 +48,8 @@ pub struct Cursor {
     pub(crate) taken: OrdSet<u64>,
     /// Its entries that were in the queue at the last refill, oldest first.
     pub(crate) entries: Vec<EntryId>,
-    /// Nothing is left to queue. A background stays, since other songs still go ahead of its entries.
+    /// Nothing is left to queue. A background stays, since other songs still go ahead of its
+    /// entries.
     pub has_ended: bool,
 }
 
@@ -81,7 +83,8 @@ impl RoomLibraries {
         self.0.remove(code);
     }
 
-    /// Replaces the cursor with the same id. One that has ended is dropped, unless it is the background.
+    /// Replaces the cursor with the same id. One that has ended is dropped, unless it is the
+    /// background.
     pub fn put_cursor(&mut self, code: &RoomCode, cursor: Cursor) {
         self.edit(code, |room| {
             if let Some(old) = room.cursors.iter_mut().find(|old| old.id == cursor.id) {
@@ -152,7 +155,8 @@ impl Cursor {
         self.taken.contains(&member.key)
     }
 
-    /// Its entries that are current or waiting at `time`, oldest first, with their positions. The current one has 0.
+    /// Its entries that are current or waiting at `time`, oldest first, with their positions. The
+    /// current one has 0.
     pub fn queued(&self, room: &Room, time: SharedTime) -> impl Iterator<Item = (EntryId, usize)> {
         self.entries.iter().filter_map(move |id| Some((*id, room.position_at(*id, time)?)))
     }
@@ -180,7 +184,8 @@ pub fn in_play_order<'a>(plan: &CursorPlan, mut members: Vec<Member<'a>>) -> Vec
     members
 }
 
-/// SplitMix64 (Steele, Lea and Flood, 2014) at a position of its sequence. A member's rank does not depend on the others.
+/// SplitMix64 (Steele, Lea and Flood, 2014) at a position of its sequence. A member's rank does not
+/// depend on the others.
 pub(crate) fn shuffle_rank(seed: u64, key: u64) -> u64 {
     let state = seed.wrapping_add(key.wrapping_mul(0x9e37_79b9_7f4a_7c15));
     let state = (state ^ (state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -6,7 +6,8 @@ use super::{Item, Regions, SourceId};
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
 
-/// What keeps a viewer from songs of the sources that they have access to. The default keeps them from none.
+/// What keeps a viewer from songs of the sources that they have access to. The default keeps them
+/// from none.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Limits {
     /// The sources that are limited to regions.

@@ -5,17 +5,20 @@ use crate::ids::TrackId;
 use crate::wire::log::v1::{CopyState, ItemDetails};
 
 impl Item {
-    /// The earlier sources of its file, whose accounts and regions still limit it. They may be dropped or forgotten.
+    /// The earlier sources of its file, whose accounts and regions still limit it. They may be
+    /// dropped or forgotten.
     pub fn restricted_by(&self) -> &[SourceId] {
         &self.restricted_by
     }
 
-    /// Its copy, unless the file has changed since the two were compared. Without a file, the copy is all that there is.
+    /// Its copy, unless the file has changed since the two were compared. Without a file, the copy
+    /// is all that there is.
     pub fn current_track(&self) -> Option<TrackId> {
         self.track.filter(|_| !self.copy_state.is_suspect() || self.is_missing)
     }
 
-    /// Changes with its file, unless a comparison with its copy shows that the sound is the same. 0 until then.
+    /// Changes with its file, unless a comparison with its copy shows that the sound is the same. 0
+    /// until then.
     pub fn edition(&self) -> u64 {
         if self.copy_state.is_suspect() { self.details().file_version() } else { self.edition }
     }
@@ -25,7 +28,8 @@ impl Item {
         self.track.is_some() && !self.is_missing && self.copy_state != CopyState::Verified
     }
 
-    /// Whether it exists only to keep a copy that differed from the file that its song was matched to.
+    /// Whether it exists only to keep a copy that differed from the file that its song was matched
+    /// to.
     pub fn is_set_aside(&self) -> bool {
         self.copy_state == CopyState::SetAside
     }
@@ -54,7 +58,8 @@ impl Library {
         self.source_of(item).is_some_and(|source| source.is_dropped)
     }
 
-    /// Whether a source was dropped and has no file and no copy left, as after a rename. Looks at every item.
+    /// Whether a source was dropped and has no file and no copy left, as after a rename. Looks at
+    /// every item.
     pub fn is_vacated(&self, id: SourceId) -> bool {
         let mut items = self.items().filter(|item| item.source == Some(id));
         self.source(id).is_some_and(|source| source.is_dropped && !source.is_forgotten)

@@ -11,7 +11,8 @@ use crate::wire::log::v1::StoredPosition;
 const OWN_POSITIONS_MAX: usize = 5_000;
 const POSITIONS_MAX: usize = 500_000;
 
-/// All positions. A person's key is an id without the name, or the name of somebody without a login.
+/// All positions. A person's key is an id without the name, or the name of somebody without a
+/// login.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Positions {
     all: OrdMap<(Author, ItemId), StoredPosition>,
@@ -34,7 +35,8 @@ impl Positions {
         self.waiting.iter().filter_map(|key| self.all.get(key))
     }
 
-    /// At a person's limit, their oldest position that is no bookmark is dropped, a finished one first.
+    /// At a person's limit, their oldest position that is no bookmark is dropped, a finished one
+    /// first.
     pub(crate) fn put(&mut self, person: &Author, position: StoredPosition) -> Result<(), Denial> {
         let is_new = self.get(person, ItemId(position.item)).is_none();
         if is_new && self.of(person).count() >= OWN_POSITIONS_MAX {

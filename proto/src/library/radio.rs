@@ -1,5 +1,5 @@
-//! The replicated part of recommendations: radios, autoplay, skips, mixes and audio features. Nodes do the scoring, and the log
-//! carries only the results.
+//! The replicated part of recommendations: radios, autoplay, skips, mixes and audio features. Nodes
+//! do the scoring, and the log carries only the results.
 
 mod wire;
 
@@ -97,7 +97,8 @@ impl Radio {
         self.profile(user)?.sets.iter().find(|set| set.kind == kind)
     }
 
-    /// One of a viewer's own mixes. A viewer without a login could claim any name, and so finds those of all such people.
+    /// One of a viewer's own mixes. A viewer without a login could claim any name, and so finds
+    /// those of all such people.
     pub fn mix(&self, viewer: &Viewer, id: u64) -> Option<&StoredMix> {
         let profiles = self.profiles.range(User::new(viewer.person(), "")..);
         let own = profiles.take_while(|(user, _)| user.id() == viewer.person());
@@ -160,7 +161,8 @@ impl Radio {
 }
 
 impl RoomRadio {
-    /// The picks that are current or waiting at `time`, in order, with their positions. The current one has 0.
+    /// The picks that are current or waiting at `time`, in order, with their positions. The current
+    /// one has 0.
     pub fn queued(&self, room: &Room, time: SharedTime) -> Vec<(usize, EntryId)> {
         let find = |id: &EntryId| Some((room.position_at(*id, time)?, *id));
         let mut queued: Vec<_> = self.entries.iter().filter_map(find).collect();
@@ -172,14 +174,16 @@ impl RoomRadio {
         self.queued(room, time).into_iter().filter(|(position, _)| *position > 0).collect()
     }
 
-    /// Whether picks belong in the queue. Behind many songs, those of autoplay would be for people who may have left.
+    /// Whether picks belong in the queue. Behind many songs, those of autoplay would be for people
+    /// who may have left.
     pub(crate) fn is_active(&self, room: &Room, time: SharedTime) -> bool {
         let others = || room.queue_len_at(time).saturating_sub(1 + self.waiting(room, time).len());
         room.repeat() != Repeat::All
             && (self.station.is_some() || self.autoplay && others() <= AUTOPLAY_AHEAD)
     }
 
-    /// Whether too little is waiting. A room that is empty and paused stays empty, so that a person's song can be its first.
+    /// Whether too little is waiting. A room that is empty and paused stays empty, so that a
+    /// person's song can be its first.
     pub fn needs_pick(&self, room: &Room, time: SharedTime) -> bool {
         let time = time.max(room.last_effective());
         if !self.is_active(room, time) {

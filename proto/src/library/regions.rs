@@ -1,4 +1,5 @@
-//! Regions: names that an operator gives to accounts and rooms, and to which sources and items can be limited.
+//! Regions: names that an operator gives to accounts and rooms, and to which sources and items can
+//! be limited.
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -1,6 +1,7 @@
 //! Spoken items: podcast episodes and the files of audiobooks.
 //!
-//! A person's *episode* is a hidden upload that has an uploader. Books in music folders are visible like songs.
+//! A person's *episode* is a hidden upload that has an uploader. Books in music folders are visible
+//! like songs.
 
 use std::sync::Arc;
 

@@ -1,9 +1,11 @@
-//! The songs whose files can't be read now, and are expected back. Orders pass over them and keep their places.
+//! The songs whose files can't be read now, and are expected back. Orders pass over them and keep
+//! their places.
 
 use super::{ItemId, Library};
 
 impl Library {
-    /// Whether an item's file is expected back: reading it fails, it is being written, or it has been missing for a short time.
+    /// Whether an item's file is expected back: reading it fails, it is being written, or it has
+    /// been missing for a short time.
     #[doc(hidden)]
     pub fn is_unreachable(&self, id: ItemId) -> bool {
         self.unreachable.contains(&id)

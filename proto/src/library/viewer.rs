@@ -17,7 +17,8 @@ pub struct Viewer {
 pub struct Scope {
     /// `None` stands for the shared uploads.
     pub(crate) sources: BTreeSet<Option<SourceId>>,
-    /// The sources whose restriction to accounts excludes the viewer. It stays with a song that has moved to another source.
+    /// The sources whose restriction to accounts excludes the viewer. It stays with a song that has
+    /// moved to another source.
     pub(crate) barred: BTreeSet<SourceId>,
     pub(crate) limits: Limits,
 }
@@ -75,7 +76,8 @@ impl Viewer {
         self
     }
 
-    /// The same viewer without regions and a room's rules, for managing songs rather than hearing them.
+    /// The same viewer without regions and a room's rules, for managing songs rather than hearing
+    /// them.
     #[must_use]
     pub fn unlimited(&self) -> Self {
         let scope = Scope { limits: Limits::default(), ..self.scope.clone() };

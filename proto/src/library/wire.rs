@@ -1,4 +1,5 @@
-//! The library in snapshots. The features that are stored in it write and read their own fields: see `shard/features.rs`.
+//! The library in snapshots. The features that are stored in it write and read their own fields:
+//! see `shard/features.rs`.
 
 use std::collections::BTreeSet;
 

@@ -1,6 +1,7 @@
 //! Chunks of live sound: their grid in shared time, their limits, and their form for pages.
 //!
-//! The grid is absolute, so a sender that restarts, or a node that takes a station over, needs no log entry to continue a stream.
+//! The grid is absolute, so a sender that restarts, or a node that takes a station over, needs no
+//! log entry to continue a stream.
 
 use crate::convert::{Malformed, check_count, cut_tag};
 use crate::limits::TAG_BYTES_MAX;
@@ -76,8 +77,9 @@ fn packet_frames(packet: &[u8]) -> Option<usize> {
     Some(each * count)
 }
 
-/// Appends a checked chunk to an answer for a page: its number as a little-endian `i64`, and then its title and each of `parts`
-/// behind its length in bytes as a little-endian `u32`. The parts are its packets, or its decoded frames as one part.
+/// Appends a checked chunk to an answer for a page: its number as a little-endian `i64`, and then
+/// its title and each of `parts` behind its length in bytes as a little-endian `u32`. The parts are
+/// its packets, or its decoded frames as one part.
 pub fn write_for_page(chunk: &LiveChunk, parts: &[Vec<u8>], out: &mut Vec<u8>) {
     out.extend(chunk.number.to_le_bytes());
     for bytes in [chunk.title.as_bytes()].into_iter().chain(parts.iter().map(Vec::as_slice)) {

@@ -1,4 +1,5 @@
-//! What an order keeps from before its list: the songs that *Previous* reaches, and what undoes the list's start.
+//! What an order keeps from before its list: the songs that *Previous* reaches, and what undoes the
+//! list's start.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +8,8 @@ use crate::limits::HISTORY_ENTRIES_MAX;
 use crate::wire::log::v1::Placement;
 
 impl Order {
-    /// Whether a jump cuts off a song that somebody asked for. *Previous* then returns to it before it follows the list.
+    /// Whether a jump cuts off a song that somebody asked for. *Previous* then returns to it before
+    /// it follows the list.
     pub(crate) fn plays_request(&self) -> bool {
         self.has_controls && self.current.iter().any(|row| row.is_request() && !row.is_from_list)
     }
@@ -53,7 +55,8 @@ impl Order {
         }
     }
 
-    /// What [`Self::start`] is about to replace. Its `switch` is set if the current song is cut off.
+    /// What [`Self::start`] is about to replace. Its `switch` is set if the current song is cut
+    /// off.
     pub(crate) fn before_start(&self, interrupts: bool) -> Self {
         Self {
             current: self.current.clone(),
@@ -68,8 +71,8 @@ impl Order {
         }
     }
 
-    /// Brings back what [`Self::before_start`] has kept. A song of the new list ends, and gives way to the song that was cut
-    /// off, if there is one. Any other song plays on.
+    /// Brings back what [`Self::before_start`] has kept. A song of the new list ends, and gives way
+    /// to the song that was cut off, if there is one. Any other song plays on.
     pub(crate) fn undo_start(&mut self, replaced: &Self) {
         // `end_list` gave the list's current song the next id.
         let id = replaced.current.as_ref().map(|row| match row.id {

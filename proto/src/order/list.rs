@@ -1,7 +1,8 @@
 //! The list that a room plays from: its position, its shuffle, and what people changed in it.
 //!
-//! The replicated state holds only an excerpt of the songs, so neither a log entry nor a control grows with the list. A node puts
-//! all songs into a clone ([`List::with_songs`]) to page through them, and to cut the next excerpt. The same code runs on both.
+//! The replicated state holds only an excerpt of the songs, so neither a log entry nor a control
+//! grows with the list. A node puts all songs into a clone ([`List::with_songs`]) to page through
+//! them, and to cut the next excerpt. The same code runs on both.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +15,8 @@ use crate::error_code::ErrorCode;
 use crate::library::{ItemId, Selection, shuffle_rank};
 use crate::wire::log::v1::{Excerpt, ListMove, ListPlan};
 
-/// Songs after the position in an excerpt: more than are ever queued, with a margin for skips until the next excerpt.
+/// Songs after the position in an excerpt: more than are ever queued, with a margin for skips until
+/// the next excerpt.
 const AHEAD: usize = 160;
 /// Songs before it, for *Previous*.
 const BEHIND: usize = 32;
@@ -55,8 +57,8 @@ pub struct List {
     pub(crate) first: u32,
     /// The key of the song that began last; 0: none has.
     pub(crate) position: u32,
-    /// What this pass leaves out: the songs that became requests and, in a shuffle, those played. Unlike a position, this gives
-    /// a song that joins a running shuffle its turn.
+    /// What this pass leaves out: the songs that became requests and, in a shuffle, those played.
+    /// Unlike a position, this gives a song that joins a running shuffle its turn.
     pub(crate) taken: OrdSet<u32>,
     pub(crate) removed: OrdSet<u32>,
     pub(crate) moves: Vec<ListMove>,
@@ -132,8 +134,8 @@ impl List {
         whole
     }
 
-    /// The song at the position may have been deleted, or moved further down its playlist. The list then goes on with the songs
-    /// that `followed` it.
+    /// The song at the position may have been deleted, or moved further down its playlist. The list
+    /// then goes on with the songs that `followed` it.
     fn hold_position(&mut self, followed: impl Iterator<Item = Slot>) {
         let next: Vec<usize> =
             followed.filter_map(|slot| self.index_of(slot.key)).take(2).collect();
@@ -234,7 +236,8 @@ impl List {
         self.position = if self.seed == 0 { before } else { earlier }.unwrap_or(0);
     }
 
-    /// Plays `last`, from the history, again. Without it, a list in order plays the song at its position.
+    /// Plays `last`, from the history, again. Without it, a list in order plays the song at its
+    /// position.
     pub(super) fn resume(&mut self, last: Option<Row>, repeats: bool) -> Option<Row> {
         let row = if self.seed == 0 {
             let last = last.and_then(|row| self.slot(row.id.key()?));
@@ -254,7 +257,8 @@ impl List {
         row
     }
 
-    /// A new seed mixes what a shuffle has left. Turning it on or off begins a pass at the position.
+    /// A new seed mixes what a shuffle has left. Turning it on or off begins a pass at the
+    /// position.
     pub(super) fn set_seed(&mut self, seed: u64) {
         if seed == 0 && !self.is_stopped {
             // The shuffled excerpt must not pass for an earlier order of the playlist.

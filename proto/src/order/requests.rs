@@ -1,6 +1,7 @@
 //! The order of requests: by round of turns, then by upvotes, then by arrival.
 //!
-//! A song that begins in its turn changes nobody else's position, so the queue stays right without a leader.
+//! A song that begins in its turn changes nobody else's position, so the queue stays right without
+//! a leader.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -14,8 +15,8 @@ use crate::limits::COUNTED_ENTRIES_MAX;
 use crate::wire::log::v1::Placement;
 
 impl Order {
-    /// The round of each request that takes a turn; 0 is the running one. A person's songs come by their upvotes, and then in the
-    /// order that they asked.
+    /// The round of each request that takes a turn; 0 is the running one. A person's songs come by
+    /// their upvotes, and then in the order that they asked.
     pub fn rounds(&self) -> BTreeMap<RowId, usize> {
         let takes_turn = |row: &&Row| self.is_fair && row.placement == Placement::InTurn;
         let mut rows: Vec<&Row> = self.requests.iter().filter(takes_turn).collect();
@@ -47,7 +48,8 @@ impl Order {
         self.requests.iter().filter(|row| row.by == *person).count()
     }
 
-    /// Moves a row ahead of another one, or to the end of its section. Whatever is moved among the requests becomes one.
+    /// Moves a row ahead of another one, or to the end of its section. Whatever is moved among the
+    /// requests becomes one.
     pub(crate) fn move_row(
         &mut self,
         id: RowId,
@@ -87,7 +89,8 @@ impl Order {
         }
     }
 
-    /// Whether the list's pass leaves out a song that was not removed, as it does one that was moved to the requests.
+    /// Whether the list's pass leaves out a song that was not removed, as it does one that was
+    /// moved to the requests.
     pub(crate) fn is_taken_from_list(&self, id: RowId) -> bool {
         let is_taken =
             |(list, key): (&List, u32)| list.taken.contains(&key) && !list.removed.contains(&key);
@@ -131,7 +134,8 @@ impl Order {
         Err(Rejection::other(ErrorCode::Invalid, refusal))
     }
 
-    /// Mixes the requests once, except those that `stays` selects. Turns and upvotes still come first.
+    /// Mixes the requests once, except those that `stays` selects. Turns and upvotes still come
+    /// first.
     pub(crate) fn shuffle_requests(&mut self, seed: u64, stays: impl Fn(&Row) -> bool) {
         let mut mixed: Vec<_> =
             (1..).zip(self.requests.iter().filter(|row| !stays(row)).cloned()).collect();
@@ -144,7 +148,8 @@ impl Order {
         }
     }
 
-    /// Announcements come first, so that no edit holds one back. Pinned requests keep their positions, and the others fill the rest.
+    /// Announcements come first, so that no edit holds one back. Pinned requests keep their
+    /// positions, and the others fill the rest.
     pub(crate) fn sort_requests(&mut self) {
         if self.requests.iter().any(|row| row.by.is_announcement()) {
             self.requests.sort_by_key(|row| !row.by.is_announcement());
@@ -172,7 +177,8 @@ impl Order {
         self.had_turn = self.current.iter().filter(is_turn).map(Row::turn_of).cloned().collect();
     }
 
-    /// A round ends when somebody has a second song in it, or when a song plays that nobody is waiting for.
+    /// A round ends when somebody has a second song in it, or when a song plays that nobody is
+    /// waiting for.
     pub(super) fn count_turn(&mut self, row: &Row) {
         if row.placement == Placement::Pinned {
             return;
@@ -186,7 +192,8 @@ impl Order {
         self.had_turn.extend(is_turn.then(|| row.turn_of().clone()));
     }
 
-    /// Keeps the turns of a person who is about to be forgotten, so that no request changes its position.
+    /// Keeps the turns of a person who is about to be forgotten, so that no request changes its
+    /// position.
     pub(super) fn appoint_stand_in(&mut self, person: &Author) {
         let Some(first) = self.requests.iter().find(|row| row.by == *person) else { return };
         let stand_in = Author::stand_in(first.id);

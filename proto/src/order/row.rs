@@ -48,9 +48,11 @@ pub struct Row {
     pub(crate) note: String,
     /// Set while it is among the room's removed requests.
     pub(crate) removal: Option<Box<Removal>>,
-    /// Takes the turns of an author who was forgotten. All such authors are "someone", and would share one turn.
+    /// Takes the turns of an author who was forgotten. All such authors are "someone", and would
+    /// share one turn.
     pub(crate) stand_in: Option<Author>,
-    /// No person chose this song. It says so once the row has outlasted its list or its place among the picks.
+    /// No person chose this song. It says so once the row has outlasted its list or its place among
+    /// the picks.
     pub(crate) is_automatic: bool,
     /// It has outlasted its list or its radio, and nobody has asked for it since.
     pub(crate) is_from_list: bool,

@@ -49,7 +49,8 @@ impl Orders {
         Ok(())
     }
 
-    /// A person has another name, or is forgotten. Without `keeps_songs`, only the queued songs of a forgotten person stay.
+    /// A person has another name, or is forgotten. Without `keeps_songs`, only the queued songs of
+    /// a forgotten person stay.
     pub fn rename(&mut self, was: &Author, now: &Author, keeps_songs: bool) {
         for (code, order) in self.clone().iter().filter(|(_, order)| order.mentions(was)) {
             let mut order = order.clone();

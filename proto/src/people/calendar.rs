@@ -1,6 +1,7 @@
 //! Guests lose access by the calendar, which also runs while every node is off.
 //!
-//! `apply` only stores dates. A node compares them with its own clock before it proposes a refresh, so a wrong date changes nothing.
+//! `apply` only stores dates. A node compares them with its own clock before it proposes a refresh,
+//! so a wrong date changes nothing.
 
 use super::People;
 use super::change::Change;
@@ -20,7 +21,8 @@ impl People {
         seen.is_some_and(|seen| now_unix.saturating_sub(*seen) > DEVICE_IDLE_SECS_MAX)
     }
 
-    /// Dates a change that was applied. A date never falls, so a clock that is behind locks nobody out.
+    /// Dates a change that was applied. A date never falls, so a clock that is behind locks nobody
+    /// out.
     pub(crate) fn record_date(&mut self, change: &Change, now: SharedTime, now_unix: i64) {
         let device = match change {
             Change::Refresh { device, .. } => Some(*device),
@@ -34,7 +36,8 @@ impl People {
         if self.guest_dates.len() >= self.guests {
             return;
         }
-        // Guests from before the upgrade have been idle for at least the time that the cluster has counted.
+        // Guests from before the upgrade have been idle for at least the time that the cluster has
+        // counted.
         for guest in self.people.values().filter(|person| person.kind == Kind::Guest) {
             let seen = guest.devices.values().map(|device| device.seen).max().unwrap_or(now);
             let idle_secs = (now.as_millis() - seen.as_millis()) / 1000;

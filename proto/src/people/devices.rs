@@ -1,8 +1,8 @@
 //! Devices, and the rotation of their refresh tokens.
 //!
-//! A client draws its next token and writes it down before it sends it. So each token of an honest device has one successor, however
-//! often the request is sent. A token that comes with another successor was copied. Nobody knows which copy is the owner's, so the
-//! device is logged out.
+//! A client draws its next token and writes it down before it sends it. So each token of an honest
+//! device has one successor, however often the request is sent. A token that comes with another
+//! successor was copied. Nobody knows which copy is the owner's, so the device is logged out.
 
 use super::Applying;
 use super::change::{Change, NewDevice};
@@ -19,11 +19,13 @@ const TOKENS_KEPT: usize = 8;
 const SWEPT_MAX: usize = 2;
 
 impl Applying<'_> {
-    /// The answer to a request for a device that is there already. A first token alone is not enough for a yes.
+    /// The answer to a request for a device that is there already. A first token alone is not
+    /// enough for a yes.
     pub(super) fn repeated(&self, change: &Change) -> Option<Result<(), Denial>> {
         let new = change.new_device()?;
         let owner = self.state.of_device(new.id)?;
-        // A guest registers with the current token of their device, and repeats the request with it.
+        // A guest registers with the current token of their device, and repeats the request with
+        // it.
         if self.level >= FeatureLevel::GUESTS
             && let Change::Register { name, .. } = change
             && owner.devices.get(&new.id)?.refresh.last() == Some(&new.refresh)

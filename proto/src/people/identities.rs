@@ -1,4 +1,5 @@
-//! Links between accounts and the identities of an OpenID Connect provider. The proposing node has verified the ID token.
+//! Links between accounts and the identities of an OpenID Connect provider. The proposing node has
+//! verified the ID token.
 
 use imbl::OrdMap;
 
@@ -11,7 +12,8 @@ use crate::ids::{DeviceId, PersonId, check_text};
 use crate::limits::DERIVED_TEXT_BYTES_MAX;
 use crate::wire::log::v1 as log;
 
-/// Somebody at a provider. Only this pair is stable and unique (OpenID Connect Core 1.0, section 5.7).
+/// Somebody at a provider. Only this pair is stable and unique (OpenID Connect Core 1.0, section
+/// 5.7).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct Identity {
@@ -114,7 +116,8 @@ impl People {
         self.identities.by_person.get(&person)
     }
 
-    /// Checks a request, and returns the login or registration that must succeed before [`Self::record_identity`].
+    /// Checks a request, and returns the login or registration that must succeed before
+    /// [`Self::record_identity`].
     pub(crate) fn plan_identity(
         &self,
         request: &IdentityRequest,

@@ -11,7 +11,8 @@ use crate::limits;
 use crate::settings::Cap;
 use crate::time::{Flicks, SharedTime};
 
-/// An invite that has ended is remembered for so long, so that a repeated request does not make it again.
+/// An invite that has ended is remembered for so long, so that a repeated request does not make it
+/// again.
 const ENDED_KEPT_SECS: i64 = 3600;
 /// One that a ban has ended lets its wall show the new link for the rest of the wall's day.
 const BANNED_KEPT_SECS: i64 = 24 * 3600;
@@ -214,7 +215,8 @@ impl Applying<'_> {
         });
     }
 
-    /// Somebody else may have acted as this person. Ends the invites by which they could come back with an account.
+    /// Somebody else may have acted as this person. Ends the invites by which they could come back
+    /// with an account.
     pub(super) fn distrust(&mut self, person: PersonId) {
         self.state.app_passwords.remove_all(person);
         self.void_invites(|invite| {

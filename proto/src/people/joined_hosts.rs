@@ -1,6 +1,8 @@
-//! The account and the links that `jam host --join` creates last only while its machine is in the cluster.
+//! The account and the links that `jam host --join` creates last only while its machine is in the
+//! cluster.
 //!
-//! Removing the machine locks the account and deletes nothing, so its playlists are still there when the machine joins again.
+//! Removing the machine locks the account and deletes nothing, so its playlists are still there
+//! when the machine joins again.
 
 use super::People;
 use super::change::{Change, Purpose};
@@ -9,7 +11,8 @@ use super::person::{Kind, Person};
 use crate::ids::{InviteId, PersonId};
 use crate::time::SharedTime;
 
-/// The `--id` of the node that founds a cluster. Only whoever recovered or restored the cluster is tied to it.
+/// The `--id` of the node that founds a cluster. Only whoever recovered or restored the cluster is
+/// tied to it.
 const FOUNDER: u64 = 1;
 /// Stands for the founder of a cluster that somebody else recovers, until the new cluster starts.
 const FORMER_FOUNDER: u64 = u64::MAX;
@@ -24,7 +27,8 @@ pub(super) struct JoinedHost {
 }
 
 impl People {
-    /// A joined machine has made an invite. If it was removed before, this unlocks its host's account.
+    /// A joined machine has made an invite. If it was removed before, this unlocks its host's
+    /// account.
     pub(crate) fn record_invite_of(&mut self, node: u64, invite: InviteId, host: Option<PersonId>) {
         self.set_terms(invite, Terms { node, ..self.terms(invite) });
         if let Some(id) = host.filter(|id| self.get(*id).is_some_and(|it| it.kind != Kind::Guest)) {
@@ -32,7 +36,8 @@ impl People {
         }
     }
 
-    /// A change was applied. An operator who has registered by the invite of a joined machine is tied to it.
+    /// A change was applied. An operator who has registered by the invite of a joined machine is
+    /// tied to it.
     pub(crate) fn record_registration(&mut self, change: &Change) {
         if let Change::Register { invite: Some(invite), device, .. } = change
             && let node @ 1.. = self.terms(*invite).node
@@ -55,7 +60,8 @@ impl People {
         }
     }
 
-    /// Ends the invites of a removed machine, and returns the accounts that this locks. The last operator stays one.
+    /// Ends the invites of a removed machine, and returns the accounts that this locks. The last
+    /// operator stays one.
     pub(crate) fn end_rights_of(&mut self, node: u64, now: SharedTime) -> Vec<PersonId> {
         let mut locked = Vec::new();
         for (id, _) in self.joined_hosts.clone().into_iter().filter(|(_, host)| host.node == node) {
@@ -83,7 +89,8 @@ impl People {
         tied.filter_map(|(id, host)| Some((self.get(*id)?, host.node)))
     }
 
-    /// Ties these accounts, and no others, to the founder. Returns whether that has changed anything.
+    /// Ties these accounts, and no others, to the founder. Returns whether that has changed
+    /// anything.
     pub(crate) fn set_founders(&mut self, founders: &[PersonId]) -> bool {
         let before = self.joined_hosts.clone();
         for (id, host) in before.iter().filter(|(_, host)| host.node != 0) {
@@ -97,7 +104,8 @@ impl People {
         self.joined_hosts != before
     }
 
-    /// As [`Self::end_rights_of`], for all machines but the founder. If one account has to stay, it is that of the earliest machine.
+    /// As [`Self::end_rights_of`], for all machines but the founder. If one account has to stay, it
+    /// is that of the earliest machine.
     pub(crate) fn end_rights_of_joined(&mut self, now: SharedTime) -> Vec<PersonId> {
         let mut tied: Vec<_> = self.machine_accounts().map(|(it, node)| (node, it.id)).collect();
         tied.retain(|(node, _)| *node != FOUNDER);

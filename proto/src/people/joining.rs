@@ -102,7 +102,8 @@ impl Applying<'_> {
     }
 }
 
-/// Nobody gives a higher role than their own. `None`: an unverified person, who could be any owner without a login.
+/// Nobody gives a higher role than their own. `None`: an unverified person, who could be any owner
+/// without a login.
 pub(crate) fn may_invite(person: Option<&Person>, room: &Room, role: Role) -> Result<(), Denial> {
     let own = match person {
         Some(person) => person.role_in(room)?,

@@ -69,7 +69,8 @@ pub struct Device {
 /// How a person came into a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Membership {
-    /// What the invite gave. From [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES) on, the room has the role that counts.
+    /// What the invite gave. From [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES) on,
+    /// the room has the role that counts.
     pub role: Role,
     /// What the person came by.
     pub invite: InviteId,

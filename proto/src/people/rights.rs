@@ -1,4 +1,5 @@
-//! Who may do what in a cluster. Nodes ask here for each request. [`crate::room::may`] judges commands.
+//! Who may do what in a cluster. Nodes ask here for each request. [`crate::room::may`] judges
+//! commands.
 
 use super::People;
 use super::person::{Kind, Person};
@@ -105,8 +106,8 @@ impl Person {
         }
     }
 
-    /// The rule below [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES): whether the person may send a command to a room;
-    /// `None`: to one that is not there.
+    /// The rule below [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES): whether the
+    /// person may send a command to a room; `None`: to one that is not there.
     pub(crate) fn invite_allows(&self, command: &Command, room: Option<&Room>) -> bool {
         if self.kind != Kind::Guest {
             return true;

@@ -1,4 +1,5 @@
-//! The secrets that clients draw, and what the replicated state keeps of them. None of them can be printed by accident.
+//! The secrets that clients draw, and what the replicated state keeps of them. None of them can be
+//! printed by accident.
 
 use crate::ids::{DeviceId, InvalidName, InviteId, TokenHash};
 
@@ -7,7 +8,8 @@ pub const ADMIN_TOKEN_PREFIX: &str = "jam-admin-";
 /// The bytes at the start of a refresh token that all tokens of its device share.
 const FAMILY_BYTES: usize = 16;
 
-/// What a device gets access tokens with. Its first bytes name the device, so a token is known for that device's however old it is.
+/// What a device gets access tokens with. Its first bytes name the device, so a token is known for
+/// that device's however old it is.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct RefreshToken(pub [u8; 48]);
 

@@ -1,4 +1,5 @@
-//! People in snapshots. Their app passwords are a feature of the shard, which writes and reads them.
+//! People in snapshots. Their app passwords are a feature of the shard, which writes and reads
+//! them.
 
 use super::People;
 use super::change::Purpose;

@@ -1,7 +1,8 @@
 //! The entries of a playlist, in chunks that clones share.
 //!
-//! An edit copies one chunk and walks the list of chunks, which has under a hundred elements for 10,000 entries. Unlike a tree with
-//! order labels, this has no pattern of inserts that forces a pass over all entries.
+//! An edit copies one chunk and walks the list of chunks, which has under a hundred elements for
+//! 10,000 entries. Unlike a tree with order labels, this has no pattern of inserts that forces a
+//! pass over all entries.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! The parts of an inbox that can't be derived: invitations, what was read or dismissed, blocks, and who last edited a playlist.
+//! The parts of an inbox that can't be derived: invitations, what was read or dismissed, blocks,
+//! and who last edited a playlist.
 
 use std::sync::Arc;
 

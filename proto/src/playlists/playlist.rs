@@ -39,7 +39,8 @@ pub struct Playlist {
     pub changed_unix: i64,
     /// Its songs.
     pub entries: Entries,
-    /// Makes it a smart playlist. The state then has no entries for it: a node derives them for each reader.
+    /// Makes it a smart playlist. The state then has no entries for it: a node derives them for
+    /// each reader.
     #[doc(hidden)]
     pub rules: Option<Arc<SmartRules>>,
     pub(crate) last_entry: u32,
@@ -86,7 +87,8 @@ impl Playlist {
         self.contributors.get(entry.contributor as usize)?.as_ref()
     }
 
-    /// A smart playlist with the songs that a node has found for it, each with a distinct entry id and its length.
+    /// A smart playlist with the songs that a node has found for it, each with a distinct entry id
+    /// and its length.
     #[doc(hidden)]
     #[must_use]
     pub fn with_songs(&self, songs: &[(u32, ItemId, u32)]) -> Self {
@@ -143,7 +145,8 @@ impl Playlist {
         moved.len()
     }
 
-    /// The entry that stands where `id` is or was. An entry's successor can only have been removed after it, so one pass is enough.
+    /// The entry that stands where `id` is or was. An entry's successor can only have been removed
+    /// after it, so one pass is enough.
     fn position(&self, id: u32) -> u32 {
         self.removed.iter().fold(id, |id, &(removed, next)| if removed == id { next } else { id })
     }

@@ -1,7 +1,7 @@
 //! One person's ratings, and what they imported from another player.
 //!
-//! The two are stored apart, so that an import can be replaced without touching what the person did in Jam. Imported counts are not
-//! plays, which keeps them out of reports, pools and popularity.
+//! The two are stored apart, so that an import can be replaced without touching what the person did
+//! in Jam. Imported counts are not plays, which keeps them out of reports, pools and popularity.
 
 use std::collections::BTreeSet;
 use std::fmt;

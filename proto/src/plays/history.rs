@@ -6,7 +6,8 @@ use std::ops::Range;
 use super::{COUNTS_AFTER_MS, Month};
 use crate::library::ItemId;
 
-/// Separate stretches of listening that are remembered. Beyond that the oldest gap closes, and nothing in it can count any more.
+/// Separate stretches of listening that are remembered. Beyond that the oldest gap closes, and
+/// nothing in it can count any more.
 const COVERED_MAX: usize = 64;
 
 /// One queue entry as it was heard, or one song's count for a month. 40 bytes.
@@ -25,7 +26,8 @@ pub struct Play {
     pub longest_ms: u32,
     /// What all of them heard together.
     pub heard_ms: u64,
-    /// When it reached the cluster, if that was long after `at_unix`, which is only a device's claim. Otherwise 0.
+    /// When it reached the cluster, if that was long after `at_unix`, which is only a device's
+    /// claim. Otherwise 0.
     pub reported_unix: u32,
 }
 
@@ -64,7 +66,8 @@ impl Play {
         from < period.end && period.start < until
     }
 
-    /// Adds up the plays of one room: one for each entry, and one for each month and song. Months come first.
+    /// Adds up the plays of one room: one for each entry, and one for each month and song. Months
+    /// come first.
     pub fn merged(plays: impl Iterator<Item = Self>) -> Vec<Self> {
         let mut sums = BTreeMap::<_, Self>::new();
         for play in plays.filter(Self::counts) {
@@ -123,7 +126,8 @@ impl History {
         play.listeners = (play.heard_ms >= COUNTS_AFTER_MS).into();
     }
 
-    /// Turns the plays before an instant into monthly counts, and deletes the counts before a month.
+    /// Turns the plays before an instant into monthly counts, and deletes the counts before a
+    /// month.
     pub(super) fn fold(&mut self, before_unix: i64, first: Month) {
         let old = self.plays.extract_if(.., |play| i64::from(play.at_unix) < before_unix);
         let monthly = old.map(|play| {

@@ -1,17 +1,21 @@
-//! Plays outside any room: those of downloads, and those that other apps report. They are kept under [`RoomCode::OUTSIDE`].
+//! Plays outside any room: those of downloads, and those that other apps report. They are kept
+//! under [`RoomCode::OUTSIDE`].
 //!
-//! No shared clock orders them. So a device numbers its batches, and a report without a number counts once within the song's length.
+//! No shared clock orders them. So a device numbers its batches, and a report without a number
+//! counts once within the song's length.
 
 use super::{History, Play, Plays};
 use crate::author::Author;
 use crate::ids::RoomCode;
 
 const DEFAULT_LEASE_SECS: u32 = 30 * 24 * 3600;
-/// Senders whose last batch number is kept for a person. The one that reported longest ago goes first.
+/// Senders whose last batch number is kept for a person. The one that reported longest ago goes
+/// first.
 const SENDERS_MAX: usize = 64;
 /// A report without a number is compared with so many of the person's last ones.
 const COMPARED_MAX: usize = 10_000;
-/// Times are whole seconds and lengths are approximate, so a song on repeat may seem to begin so much before its end.
+/// Times are whole seconds and lengths are approximate, so a song on repeat may seem to begin so
+/// much before its end.
 const REPEAT_SLACK_SECS: u32 = 2;
 
 /// A batch's sender and its number.
@@ -27,7 +31,8 @@ impl Plays {
         self.lease_secs = Some(secs);
     }
 
-    /// Returns the plays that were new. Each gets an entry number of its own, so that reports do not merge those of two people.
+    /// Returns the plays that were new. Each gets an entry number of its own, so that reports do
+    /// not merge those of two people.
     pub(crate) fn add_outside(
         &mut self,
         key: &Author,

@@ -2,7 +2,8 @@
 
 use std::cmp::Reverse;
 
-/// The cents for each count, by the largest remainder method. They add up to `cents` unless all counts are 0. Ties go to the earlier.
+/// The cents for each count, by the largest remainder method. They add up to `cents` unless all
+/// counts are 0. Ties go to the earlier.
 pub fn split(cents: u64, plays: &[u64]) -> Vec<u64> {
     let total: u128 = plays.iter().copied().map(u128::from).sum();
     if total == 0 {

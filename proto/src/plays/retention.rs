@@ -1,6 +1,7 @@
 //! What the leader folds or deletes so that plays stay within their age and their caps.
 //!
-//! Above a cap, the largest histories give way first, so one heavy listener does not cost the others theirs.
+//! Above a cap, the largest histories give way first, so one heavy listener does not cost the
+//! others theirs.
 
 use std::cmp::Reverse;
 
@@ -92,7 +93,8 @@ fn kept_from_unix(now_unix: i64) -> i64 {
     Month(Month::of(now_unix).0.saturating_sub(MONTHS_KEPT)).start_unix()
 }
 
-/// The histories to trim for a cap. Those below half the size of the largest wait for a later round.
+/// The histories to trim for a cap. Those below half the size of the largest wait for a later
+/// round.
 fn largest<'a>(all: &mut [Named<'a>], cap: usize, size: fn(&History) -> usize) -> Vec<Named<'a>> {
     let mut excess = all.iter().map(|named| size(named.2)).sum::<usize>().saturating_sub(cap);
     all.sort_by_key(|named| Reverse(size(named.2)));

@@ -1,7 +1,7 @@
 //! Each account's connections to scrobbling services, and the plays that wait for them.
 //!
-//! A play is queued by the log entry that records it, with its timestamp, and leaves the queue only when the service has answered.
-//! So an outage loses none, and every leader sends the same one.
+//! A play is queued by the log entry that records it, with its timestamp, and leaves the queue only
+//! when the service has answered. So an outage loses none, and every leader sends the same one.
 //!
 //! This module is public only for the node's crates. It is no interface for other programs.
 
@@ -33,7 +33,8 @@ const SCROBBLERS_MAX: usize = 4;
 const WAITING_MAX: usize = 10_000;
 /// Of all connections together, which is about 50 MB with usual tags.
 const ALL_WAITING_MAX: usize = 200_000;
-/// What a connection may have beyond that, so that the backlog of others costs it nothing in a short outage.
+/// What a connection may have beyond that, so that the backlog of others costs it nothing in a
+/// short outage.
 const WAITING_MIN: usize = 100;
 /// Both services want half of a song to be heard, or this much.
 const HEARD_MS_MAX: u32 = 240_000;
@@ -147,7 +148,8 @@ impl Scrobbling {
         self.lastfm_key = key.secret.is_some().then(|| Arc::new(key.clone()));
     }
 
-    /// Queues a listen for each of a person's services that takes it. A full queue loses its oldest one.
+    /// Queues a listen for each of a person's services that takes it. A full queue loses its oldest
+    /// one.
     pub(crate) fn queue(&mut self, person: PersonId, listen: Listen) {
         let listen = Arc::new(Listen { id: self.next_id(), ..listen });
         let limit = if self.waiting >= ALL_WAITING_MAX { WAITING_MIN } else { WAITING_MAX };
@@ -285,7 +287,8 @@ impl Scrobbler {
     }
 }
 
-/// A song as a listen without a time. `None` for speech, and for a song whose tags do not say what it is.
+/// A song as a listen without a time. `None` for speech, and for a song whose tags do not say what
+/// it is.
 pub fn listen_of(song: &ItemDetails) -> Option<Listen> {
     let tag = |text: &str| cut_tag(text.replace(char::is_control, " ").trim().to_owned());
     let listen = Listen {
@@ -315,7 +318,8 @@ pub(crate) fn due_after_ms(listen: &Listen) -> u64 {
     }
 }
 
-/// A backup lacks the keys of its secrets. The connections stay, so that their owners are asked for new tokens.
+/// A backup lacks the keys of its secrets. The connections stay, so that their owners are asked for
+/// new tokens.
 pub(crate) fn drop_secrets(snapshot: &mut ScrobblingSnapshot) {
     snapshot.lastfm_key = None;
     for stored in &mut snapshot.scrobblers {

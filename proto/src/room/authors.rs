@@ -1,4 +1,5 @@
-//! Finds and replaces the references to a person in a room. The functions here scan the whole queue unless they say otherwise.
+//! Finds and replaces the references to a person in a room. The functions here scan the whole queue
+//! unless they say otherwise.
 
 use std::sync::Arc;
 
@@ -13,7 +14,8 @@ impl Room {
         self.mentions_outside_queue(author) || self.added_by(author).next().is_some()
     }
 
-    /// Like [`Self::mentions`], but ignores the entries of [`Self::added_by`], and so does not scan the queue.
+    /// Like [`Self::mentions`], but ignores the entries of [`Self::added_by`], and so does not scan
+    /// the queue.
     pub(crate) fn mentions_outside_queue(&self, author: &Author) -> bool {
         let Rules { banned, votes, had_turn, .. } = &self.rules;
         self.created_by == *author
@@ -48,7 +50,8 @@ impl Room {
         self.upcoming.change_authors(change);
     }
 
-    /// Replaces a person in all lists. A forgotten person is removed from them instead, and their notes are deleted.
+    /// Replaces a person in all lists. A forgotten person is removed from them instead, and their
+    /// notes are deleted.
     fn change_author_in_rules(&mut self, was: &Author, now: &Author) {
         let now = Some(now.clone()).filter(|now| !now.is_forgotten());
         if now.is_none() {

@@ -1,11 +1,13 @@
-//! Computes which songs follow the current one without stepping through them, even if the queue has repeated for months.
+//! Computes which songs follow the current one without stepping through them, even if the queue has
+//! repeated for months.
 
 use super::queue::Queue;
 use crate::event::{Entry, Repeat};
 use crate::ids::EntryId;
 use crate::time::Flicks;
 
-/// The songs that follow the current one if no further event occurs: the queue, and then its repeated rounds.
+/// The songs that follow the current one if no further event occurs: the queue, and then its
+/// repeated rounds.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Following<'a> {
     pub queue: &'a Queue,
@@ -53,8 +55,9 @@ impl Following<'_> {
         usize::try_from(id.0.checked_sub(self.next_entry)?).ok()?.checked_add(1)
     }
 
-    /// Returns the index and start offset of the entry that plays `offset` after the first one started. Past the end, it returns
-    /// the number of entries in the queue and their total duration.
+    /// Returns the index and start offset of the entry that plays `offset` after the first one
+    /// started. Past the end, it returns the number of entries in the queue and their total
+    /// duration.
     pub fn sounding(&self, offset: Flicks) -> (usize, Flicks) {
         let once = self.once();
         let queue_length = if once == 0 { Flicks::ZERO } else { self.queue.length() };

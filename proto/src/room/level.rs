@@ -1,4 +1,5 @@
-//! Gain levelling. Adjacent songs from one album play at the same gain, which preserves their relative loudness as mastered.
+//! Gain levelling. Adjacent songs from one album play at the same gain, which preserves their
+//! relative loudness as mastered.
 
 #[cfg(test)]
 mod tests;
@@ -12,8 +13,9 @@ use crate::loudness::Gain;
 use crate::time::SharedTime;
 
 impl Room {
-    /// Levels the album runs at and next to index `at`, after an entry was inserted or removed there. Entries that have started
-    /// playing keep their gain, and the current song's gain counts for the run that follows it.
+    /// Levels the album runs at and next to index `at`, after an entry was inserted or removed
+    /// there. Entries that have started playing keep their gain, and the current song's gain counts
+    /// for the run that follows it.
     pub(super) fn level_around(&mut self, at: usize) {
         let begun: BTreeSet<EntryId> =
             if self.upcoming.has_returned() { self.begun().collect() } else { BTreeSet::new() };
@@ -26,7 +28,8 @@ impl Room {
         }
     }
 
-    /// The gain of the waiting songs that continue the current song's album at `time`, if `song` would join them behind one of them.
+    /// The gain of the waiting songs that continue the current song's album at `time`, if `song`
+    /// would join them behind one of them.
     pub(crate) fn gain_of_playing_run(
         &self,
         song: &Song,

@@ -1,4 +1,5 @@
-//! A room's live sound, and what the controls do to it. It takes the place of the current song, which waits.
+//! A room's live sound, and what the controls do to it. It takes the place of the current song,
+//! which waits.
 
 use std::sync::Arc;
 
@@ -18,8 +19,8 @@ impl Room {
         self.live.as_deref()
     }
 
-    /// The live sound that displays show and controls act on: any but a station that requests have interrupted. While there is
-    /// one, the timeline is paused.
+    /// The live sound that displays show and controls act on: any but a station that requests have
+    /// interrupted. While there is one, the timeline is paused.
     pub fn current_live(&self) -> Option<&Live> {
         self.live().filter(|live| live.hold != Some(Hold::Interrupted))
     }
@@ -43,7 +44,8 @@ impl Room {
         }
     }
 
-    /// Whether a stream is known to be over. A later state of the room may yet start one that is neither over nor live.
+    /// Whether a stream is known to be over. A later state of the room may yet start one that is
+    /// neither over nor live.
     pub fn has_ended(&self, stream: EntryId) -> bool {
         self.has_issued(stream) && self.live().is_none_or(|live| live.stream != stream)
     }

@@ -22,7 +22,8 @@ impl Room {
         self.owner().is_some_and(|owner| owner.id().is_some())
     }
 
-    /// Returns the owner and all other members, sorted by descending role and then by who joined first.
+    /// Returns the owner and all other members, sorted by descending role and then by who joined
+    /// first.
     pub fn members(&self) -> Vec<(&Author, Role)> {
         let mut members: Vec<_> = self.rules.members.iter().collect();
         members.sort_by_key(|(_, member)| (std::cmp::Reverse(member.role), member.since));
@@ -61,8 +62,8 @@ impl Room {
         }
     }
 
-    /// Picks the successor of a forgotten owner: the longest-standing DJ, or else the longest-standing member. People who have
-    /// logged in take precedence.
+    /// Picks the successor of a forgotten owner: the longest-standing DJ, or else the
+    /// longest-standing member. People who have logged in take precedence.
     pub(crate) fn successor(&self) -> Option<&Author> {
         let members = self.rules.members.iter().filter(|(person, _)| self.role_of(person).is_ok());
         let heir = members.min_by_key(|(person, member)| {

@@ -1,4 +1,5 @@
-//! Short notes on songs, written by the person who added them. A note lasts while its entry is in the queue.
+//! Short notes on songs, written by the person who added them. A note lasts while its entry is in
+//! the queue.
 
 use super::Room;
 use crate::denial::Denial;

@@ -11,8 +11,9 @@ use crate::wire::v1 as wire;
 /// The most entries in one part. With tags of the maximum length, they take about 20 KiB.
 const ENTRIES_MAX: usize = 16;
 
-/// An iterator over the parts of a room's snapshot. The concatenation of the encoded parts is an encoding of [`Room::to_wire`],
-/// because protobuf merges the fields of a message regardless of their order.
+/// An iterator over the parts of a room's snapshot. The concatenation of the encoded parts is an
+/// encoding of [`Room::to_wire`], because protobuf merges the fields of a message regardless of
+/// their order.
 #[derive(Clone, Debug)]
 pub struct Parts {
     room: Arc<Room>,
@@ -28,7 +29,8 @@ impl Parts {
         Self { room, leaving, next: None }
     }
 
-    /// The number of entries, people and notes in all parts. The total size is roughly proportional to it.
+    /// The number of entries, people and notes in all parts. The total size is roughly proportional
+    /// to it.
     pub fn entries(&self) -> usize {
         self.songs() + self.room.rules.items()
     }

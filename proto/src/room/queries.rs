@@ -10,7 +10,8 @@ use crate::limits::PIECE_KEPT_SECS;
 use crate::time::{Flicks, SharedTime};
 
 impl Room {
-    /// Returns the playback state at `time`, which may be up to 10 s in the past. The future is predicted from the known events.
+    /// Returns the playback state at `time`, which may be up to 10 s in the past. The future is
+    /// predicted from the known events.
     pub fn at(&self, time: SharedTime) -> Sounding {
         match self.spans(time).next() {
             Some(span) => Sounding {
@@ -23,8 +24,8 @@ impl Room {
         }
     }
 
-    /// Returns the current song at `time` for commands and displays. Unlike [`Self::at`], it also reflects events that have not
-    /// taken effect yet.
+    /// Returns the current song at `time` for commands and displays. Unlike [`Self::at`], it also
+    /// reflects events that have not taken effect yet.
     pub fn current_at(&self, time: SharedTime) -> Sounding {
         let heard = self.at(time);
         let lead = self.last_effective.since(time);
@@ -39,13 +40,14 @@ impl Room {
         if plays_on { heard } else { settled }
     }
 
-    /// Returns the span that contains `time` and all known later spans, in order. With repeat on, the iterator may never end.
+    /// Returns the span that contains `time` and all known later spans, in order. With repeat on,
+    /// the iterator may never end.
     pub fn spans(&self, time: SharedTime) -> Spans<'_> {
         self.timeline.spans(self.following(), time)
     }
 
-    /// Returns up to `count` entries that follow the current song at `time`, in order, with their start times (`None` while
-    /// paused). With repeat on, it always returns `count` entries.
+    /// Returns up to `count` entries that follow the current song at `time`, in order, with their
+    /// start times (`None` while paused). With repeat on, it always returns `count` entries.
     pub fn next_after(&self, time: SharedTime, count: usize) -> Vec<(Option<SharedTime>, Entry)> {
         let mut spans = self.spans(time);
         let mut before = spans.next().and_then(|span| span.entry).map(|entry| entry.id);
@@ -71,7 +73,8 @@ impl Room {
             before = id;
         }
         if !self.is_playing() {
-            // The spans of a paused room end before the queue, so list its entries without start times.
+            // The spans of a paused room end before the queue, so list its entries without start
+            // times.
             let left = count.saturating_sub(starts.len());
             let following = self.following();
             starts.extend((0..left).map_while(|at| following.get(at)).map(|entry| (None, entry)));
@@ -101,8 +104,8 @@ impl Room {
             .collect()
     }
 
-    /// The number of entries in the queue at `time`, including the current one. If the last event takes effect after `time`, this
-    /// is the number at that later instant.
+    /// The number of entries in the queue at `time`, including the current one. If the last event
+    /// takes effect after `time`, this is the number at that later instant.
     pub fn queue_len_at(&self, time: SharedTime) -> usize {
         self.view(time).entries()
     }
@@ -123,7 +126,8 @@ impl Room {
         (1..self.next_entry).contains(&id.0)
     }
 
-    /// Looks up an entry in the queue, on the timeline, in the history, or among the future rounds of repeated songs.
+    /// Looks up an entry in the queue, on the timeline, in the history, or among the future rounds
+    /// of repeated songs.
     pub fn entry(&self, id: EntryId) -> Option<Entry> {
         let pieces = self.timeline.pieces().filter_map(|piece| piece.entry.as_ref());
         let upcoming = self.upcoming.index_of(id).and_then(|index| self.upcoming.get(index));
@@ -134,7 +138,8 @@ impl Room {
         })
     }
 
-    /// The played entries, oldest first, as of the last event. Only the last round of a repeated entry is included.
+    /// The played entries, oldest first, as of the last event. Only the last round of a repeated
+    /// entry is included.
     pub fn history(&self) -> impl DoubleEndedIterator<Item = &Entry> {
         self.history.iter().map(|played| &played.entry)
     }
@@ -144,8 +149,8 @@ impl Room {
         self.advanced_to(time).history().cloned().collect()
     }
 
-    /// Returns a copy without the hidden history entries and without the timeline before `time`, or `None` if there is nothing to
-    /// hide.
+    /// Returns a copy without the hidden history entries and without the timeline before `time`, or
+    /// `None` if there is nothing to hide.
     pub(crate) fn without_past(
         &self,
         time: SharedTime,
@@ -198,19 +203,20 @@ impl Room {
         self.last_effective
     }
 
-    /// Whether the room is playing once all events have taken effect. A room with an empty queue can be playing, in which case
-    /// the next song that is added starts at once.
+    /// Whether the room is playing once all events have taken effect. A room with an empty queue
+    /// can be playing, in which case the next song that is added starts at once.
     pub fn is_playing(&self) -> bool {
         self.timeline.last().playing
     }
 
-    /// The number of current and upcoming entries as of the last event. Songs that have ended since then are still counted.
+    /// The number of current and upcoming entries as of the last event. Songs that have ended since
+    /// then are still counted.
     pub fn entries(&self) -> usize {
         self.upcoming.len() + usize::from(self.timeline.last().entry.is_some())
     }
 
-    /// The number of entries that the room stores: upcoming, current, in the history, or only on the timeline. Its size is
-    /// roughly proportional to this.
+    /// The number of entries that the room stores: upcoming, current, in the history, or only on
+    /// the timeline. Its size is roughly proportional to this.
     pub fn entries_kept(&self) -> usize {
         self.entries() + self.history.len() + self.leaving().count()
     }
@@ -220,7 +226,8 @@ impl Room {
         self.entries_kept() + self.rules.items()
     }
 
-    /// The size of the rules, plus the bytes that the stored entries do not share with their tracks.
+    /// The size of the rules, plus the bytes that the stored entries do not share with their
+    /// tracks.
     pub(crate) fn own_bytes(&self) -> u64 {
         let known = self.history().chain(self.current()).chain(self.leaving());
         known.map(|entry| entry.own_bytes()).sum::<u64>()
@@ -233,7 +240,8 @@ impl Room {
         self.last_action.as_ref()
     }
 
-    /// Whether a new clock epoch has interrupted a song at `time`: the song is paused, and will resume without anybody's action.
+    /// Whether a new clock epoch has interrupted a song at `time`: the song is paused, and will
+    /// resume without anybody's action.
     pub fn is_interrupted_at(&self, time: SharedTime) -> bool {
         let now = self.at(time);
         !now.playing

@@ -1,7 +1,8 @@
 //! The entries that follow the current one.
 //!
-//! Anybody in a room may add and move songs as fast as the log accepts commands, and every node does the work. So only operations
-//! that scan or clear the whole queue take time proportional to its length.
+//! Anybody in a room may add and move songs as fast as the log accepts commands, and every node
+//! does the work. So only operations that scan or clear the whole queue take time proportional to
+//! its length.
 
 #[cfg(test)]
 mod tests;
@@ -19,8 +20,9 @@ use crate::event::{Album, Entry};
 use crate::ids::EntryId;
 use crate::time::Flicks;
 
-/// The initial distance between the labels of neighbouring entries. An entry inserted between two others gets the midpoint, so
-/// there is space for 100 insertions at the same spot. After that, all entries are relabelled.
+/// The initial distance between the labels of neighbouring entries. An entry inserted between two
+/// others gets the midpoint, so there is space for 100 insertions at the same spot. After that, all
+/// entries are relabelled.
 const LABEL_SPACING: i128 = 1 << 100;
 
 /// The upcoming entries, in order. Their ids are unique.
@@ -28,8 +30,8 @@ const LABEL_SPACING: i128 = 1 << 100;
 pub(crate) struct Queue {
     tree: Tree,
     labels: OrdMap<EntryId, i128>,
-    /// Entries that were current and then returned to the queue. Only these can also be on the timeline. Some may have been
-    /// removed since.
+    /// Entries that were current and then returned to the queue. Only these can also be on the
+    /// timeline. Some may have been removed since.
     returned: OrdSet<EntryId>,
 }
 
@@ -47,7 +49,8 @@ impl Queue {
         self.tree.length()
     }
 
-    /// The bytes that the entries do not share with their tracks: see [`Song::own_bytes`](crate::event::Song::own_bytes).
+    /// The bytes that the entries do not share with their tracks: see
+    /// [`Song::own_bytes`](crate::event::Song::own_bytes).
     pub fn own_bytes(&self) -> u64 {
         self.tree.own_bytes()
     }
@@ -69,8 +72,8 @@ impl Queue {
         self.labels.contains_key(&id)
     }
 
-    /// Returns the index and start offset of the song that plays `offset` after the first one started. Past the end, it returns
-    /// the number of entries and their total duration.
+    /// Returns the index and start offset of the song that plays `offset` after the first one
+    /// started. Past the end, it returns the number of entries and their total duration.
     pub fn sounding(&self, offset: Flicks) -> (usize, Flicks) {
         self.tree.sounding(offset)
     }
@@ -90,15 +93,16 @@ impl Queue {
         }
     }
 
-    /// Inserts an entry just before `before`, or at the end if that is `None` or not in the queue. Returns the index, or `None`
-    /// if the entry is already in the queue, in which case it stays where it is.
+    /// Inserts an entry just before `before`, or at the end if that is `None` or not in the queue.
+    /// Returns the index, or `None` if the entry is already in the queue, in which case it stays
+    /// where it is.
     pub fn insert(&mut self, entry: Entry, before: Option<EntryId>) -> Option<usize> {
         let index = before.and_then(|id| self.index_of(id)).unwrap_or(self.len());
         self.insert_at(index, entry).then_some(index)
     }
 
-    /// Removes an entry, and returns it with its former index. It stays in `returned`, because it may be inserted again while it
-    /// is still on the timeline.
+    /// Removes an entry, and returns it with its former index. It stays in `returned`, because it
+    /// may be inserted again while it is still on the timeline.
     pub fn remove(&mut self, id: EntryId) -> Option<(usize, Entry)> {
         let index = self.index_of(id)?;
         let (before, rest) = std::mem::take(&mut self.tree).split(index);
@@ -138,8 +142,9 @@ impl Queue {
         !self.returned.is_empty()
     }
 
-    /// Gives the entry at `at` and its neighbours from the same album the gain of the loudest of them. `current` counts too if it
-    /// directly precedes them and is from their album. Entries that have `begun` keep their gain. Returns the range of the run.
+    /// Gives the entry at `at` and its neighbours from the same album the gain of the loudest of
+    /// them. `current` counts too if it directly precedes them and is from their album. Entries
+    /// that have `begun` keep their gain. Returns the range of the run.
     pub fn level(
         &mut self,
         at: usize,

@@ -1,7 +1,8 @@
 //! A view of the queue at an instant, computed without advancing the room.
 //!
-//! Commands are validated against this view. A rejected command leaves the room unchanged, so validation must be cheaper than
-//! advancing the room. Otherwise, a stream of invalid commands would make every node repeat that work for each of them.
+//! Commands are validated against this view. A rejected command leaves the room unchanged, so
+//! validation must be cheaper than advancing the room. Otherwise, a stream of invalid commands
+//! would make every node repeat that work for each of them.
 
 use super::following::Following;
 use super::{Played, Room};
@@ -20,7 +21,8 @@ pub(super) struct QueueView<'a> {
 }
 
 impl Room {
-    /// Returns the queue at `time`, or at the time when the last event takes effect if that is later.
+    /// Returns the queue at `time`, or at the time when the last event takes effect if that is
+    /// later.
     pub(super) fn view(&self, time: SharedTime) -> QueueView<'_> {
         let following = self.following();
         let ended = self.spans(time.max(self.timeline.last().from)).begun();

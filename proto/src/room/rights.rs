@@ -1,4 +1,5 @@
-//! Authorization of room commands. `docs/reference/rules.md` has the same rules as a table, and a test keeps the two in sync.
+//! Authorization of room commands. `docs/reference/rules.md` has the same rules as a table, and a
+//! test keeps the two in sync.
 
 use super::Room;
 use crate::author::Author;
@@ -7,10 +8,11 @@ use crate::denial::Denial;
 use crate::rules::{Access, MemberChange, Role, Settings, Switch};
 use crate::time::SharedTime;
 
-/// Checks whether a person with this role may send a command that would take effect in the room at `at`.
+/// Checks whether a person with this role may send a command that would take effect in the room at
+/// `at`.
 ///
-/// `apply` calls this for every command. A node also calls it before it proposes a command, so that most refusals cost no log
-/// entry.
+/// `apply` calls this for every command. A node also calls it before it proposes a command, so that
+/// most refusals cost no log entry.
 pub fn may(
     person: &Author,
     role: Role,
@@ -80,12 +82,14 @@ pub fn may(
 impl Role {
     /// The lowest role that may remove, skip and annotate its own songs.
     pub(crate) const FOR_OWN_SONGS: Self = Self::Guest;
-    /// The lowest role that may remove, skip or seek in an announcement, whatever guests may do to songs.
+    /// The lowest role that may remove, skip or seek in an announcement, whatever guests may do to
+    /// songs.
     pub(crate) const FOR_ANNOUNCEMENTS: Self = Self::Dj;
 }
 
 impl Settings {
-    /// Returns how many more songs a person may add, given how many of theirs are `waiting`. It returns an error instead of 0.
+    /// Returns how many more songs a person may add, given how many of theirs are `waiting`. It
+    /// returns an error instead of 0.
     pub(crate) fn may_add(
         &self,
         role: Role,
@@ -101,10 +105,12 @@ impl Settings {
     }
 }
 
-/// Returns the role that `person` needs to kick `whom`. A DJ may kick lower roles, and people may normally remove themselves.
+/// Returns the role that `person` needs to kick `whom`. A DJ may kick lower roles, and people may
+/// normally remove themselves.
 fn needed_to_kick(person: &Author, whom: &Author, settings: &Settings, room: &Room) -> Role {
     let role = room.role_of(whom).unwrap_or(Role::Listener);
-    // After leaving, they could rejoin with the room code and get a higher role than they were given.
+    // After leaving, they could rejoin with the room code and get a higher role than they were
+    // given.
     let would_rise = settings.access != Access::Private && role < settings.visitors;
     match whom == person {
         true if !would_rise => Role::Listener,

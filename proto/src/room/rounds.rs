@@ -1,8 +1,9 @@
 //! Repeated songs ([`Repeat`]).
 //!
-//! Each repetition of a song is a new entry, called the next *round* of the entry that was played. Its id is reserved as soon as
-//! the previous round becomes current. Rounds follow deterministically from the room's events and the lengths of its songs, so a
-//! repetition needs no message, and every listener knows in advance what comes next.
+//! Each repetition of a song is a new entry, called the next *round* of the entry that was played.
+//! Its id is reserved as soon as the previous round becomes current. Rounds follow
+//! deterministically from the room's events and the lengths of its songs, so a repetition needs no
+//! message, and every listener knows in advance what comes next.
 
 use std::borrow::Cow;
 
@@ -57,7 +58,8 @@ impl Room {
         }
     }
 
-    /// Restarts the current song, which ended at `at`, as the new entry `id`. The finished round does not enter the history.
+    /// Restarts the current song, which ended at `at`, as the new entry `id`. The finished round
+    /// does not enter the history.
     pub(super) fn restart_current(&mut self, id: EntryId, at: SharedTime) {
         let Some(current) = self.current().cloned() else { return };
         // If the history has an earlier round of this song, link it to the new entry.
@@ -66,8 +68,8 @@ impl Room {
         self.continue_with(at, Some(Entry { id, ..current }));
     }
 
-    /// Moves the current song to the history. With `Repeat::All`, its next round is queued with the same gain, because listeners
-    /// could not be told of a new gain in time.
+    /// Moves the current song to the history. With `Repeat::All`, its next round is queued with the
+    /// same gain, because listeners could not be told of a new gain in time.
     pub(super) fn retire_current(&mut self, turnover: &mut Turnover) {
         let Some(entry) = self.current().cloned() else { return };
         // The history keeps only the last round of an entry.
@@ -87,8 +89,9 @@ impl Room {
         }
     }
 
-    /// Takes the last played song out of the history, and makes way for it by moving the current song back to the queue. The
-    /// played song's next round is dropped, so that the song is not queued twice.
+    /// Takes the last played song out of the history, and makes way for it by moving the current
+    /// song back to the queue. The played song's next round is dropped, so that the song is not
+    /// queued twice.
     pub(super) fn take_back(&mut self, turnover: &mut Turnover) -> Option<Entry> {
         let Played { entry, again } = self.history.pop_back()?;
         if let Some((at, round)) = again.and_then(|round| self.upcoming.remove(round)) {
@@ -103,16 +106,18 @@ impl Room {
         Some(entry)
     }
 
-    /// Skips whole rounds in one step while the room advances to `time`. The last rounds are left to be played song by song, so
-    /// the resulting state is the same as without this shortcut. `first` is the first id issued during this advance, and `ended`
-    /// is the number of songs that have ended during it.
+    /// Skips whole rounds in one step while the room advances to `time`. The last rounds are left
+    /// to be played song by song, so the resulting state is the same as without this shortcut.
+    /// `first` is the first id issued during this advance, and `ended` is the number of songs that
+    /// have ended during it.
     pub(super) fn skip_rounds(&mut self, first: u64, ended: u64, time: SharedTime) {
         if self.repeat == Repeat::Off {
             return;
         }
         let once = self.following().once();
         let songs = once as u64 + 1;
-        // After two rounds and one song, all queued entries and all rounds in the history were created during this advance.
+        // After two rounds and one song, all queued entries and all rounds in the history were
+        // created during this advance.
         if ended <= 2 * songs {
             return;
         }

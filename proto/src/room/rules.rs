@@ -81,7 +81,8 @@ impl Rules {
         (usize::from(is_set) * SETTINGS_BYTES + lists) as u64
     }
 
-    /// Encodes the rules with only their first `items` items. Returns `None` if the result would be empty.
+    /// Encodes the rules with only their first `items` items. Returns `None` if the result would be
+    /// empty.
     pub fn write(&self, items: usize) -> Option<Box<wire::RoomRules>> {
         let default = Settings::default();
         let changed = self.settings.each().filter(|setting| default.with(*setting) != default);

@@ -1,5 +1,5 @@
-//! Property tests of one room. They compare its computed state with a model that steps flick by flick, and check that the number
-//! of steps in which a room advances makes no difference.
+//! Property tests of one room. They compare its computed state with a model that steps flick by
+//! flick, and check that the number of steps in which a room advances makes no difference.
 
 mod counting;
 
@@ -27,13 +27,15 @@ pub(super) const FLICK: Tick = Tick { flicks: 1 };
 /// A third of a second. Thirty ticks make the ten seconds after which pieces are pruned.
 const THIRD: Tick = Tick { flicks: FLICKS_PER_SECOND / 3 };
 
-/// One attempted edit. It is stamped `wait` ticks after the previous one, and takes effect `lead` ticks later.
+/// One attempted edit. It is stamped `wait` ticks after the previous one, and takes effect `lead`
+/// ticks later.
 #[derive(Clone, Debug)]
 pub(super) struct Attempt {
     pub(super) wait: i64,
     pub(super) lead: i64,
     pub(super) edit: Edit,
-    /// The intermediate times to which the room advances first, in eighths of the time until the edit takes effect.
+    /// The intermediate times to which the room advances first, in eighths of the time until the
+    /// edit takes effect.
     pub(super) advances: Vec<i64>,
 }
 
@@ -194,7 +196,8 @@ proptest! {
     #[test]
     fn the_room_matches_the_stepping_model(attempts in attempts()) {
         let (room, events) = FLICK.run(&attempts);
-        // A new epoch pauses playback from its floor, or from the last scheduled change if that is later.
+        // A new epoch pauses playback from its floor, or from the last scheduled change if that is
+        // later.
         let stops: Vec<_> = events.windows(2).filter_map(|pair| match pair[1].kind {
             EventKind::EpochBumped { floor, .. } => Some(floor.max(pair[0].effective_at)..pair[1].effective_at),
             _ => None,
@@ -253,7 +256,8 @@ proptest! {
         let mut in_steps = at_once.clone();
         let advances: Vec<_> = attempts.iter().map(|attempt| attempt.advances.clone()).collect();
         for (event, mut advances) in events[1..].iter().zip(advances) {
-            // Advance no further than the event's first effect, which is an epoch's floor or else `effective_at`.
+            // Advance no further than the event's first effect, which is an epoch's floor or else
+            // `effective_at`.
             let end = match event.kind {
                 EventKind::EpochBumped { floor, .. } => floor.max(in_steps.last_effective()),
                 _ => event.effective_at,

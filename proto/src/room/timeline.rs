@@ -1,9 +1,9 @@
 //! The timeline, which determines what plays at each instant.
 //!
-//! A timeline is a short list of pieces. Each piece gives a start time, an entry, a position in it, and whether it plays or is
-//! paused. The state at an instant is computed from the piece that contains the instant. Song lengths are exact, so the last
-//! piece also determines when its song ends, and the queue determines what comes next. The end of a song therefore needs no
-//! message.
+//! A timeline is a short list of pieces. Each piece gives a start time, an entry, a position in it,
+//! and whether it plays or is paused. The state at an instant is computed from the piece that
+//! contains the instant. Song lengths are exact, so the last piece also determines when its song
+//! ends, and the queue determines what comes next. The end of a song therefore needs no message.
 
 use std::collections::VecDeque;
 
@@ -34,8 +34,9 @@ impl Piece {
     }
 }
 
-/// The pieces of a room, with strictly increasing `from`. A piece of zero length was never heard, so it is dropped. Their number
-/// is bounded however many commands arrive, because every snapshot holds them all.
+/// The pieces of a room, with strictly increasing `from`. A piece of zero length was never heard,
+/// so it is dropped. Their number is bounded however many commands arrive, because every snapshot
+/// holds them all.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Timeline {
     past: VecDeque<Piece>,
@@ -74,8 +75,9 @@ impl Timeline {
         }
     }
 
-    /// Drops the shortest past piece, which extends its predecessor. A piece only qualifies if the predecessor's song is long
-    /// enough to cover it. The last piece is never dropped, so the final state does not change.
+    /// Drops the shortest past piece, which extends its predecessor. A piece only qualifies if the
+    /// predecessor's song is long enough to cover it. The last piece is never dropped, so the final
+    /// state does not change.
     fn drop_shortest(&mut self) {
         let ends = |index: usize| self.piece(index + 1).map(|next| next.from);
         let can_extend_previous =
@@ -164,15 +166,16 @@ enum At {
     Before,
     /// In the piece of this index.
     Piece(usize),
-    /// After the last piece's song has ended: in the following song with this index, or past all of them.
+    /// After the last piece's song has ended: in the following song with this index, or past all of
+    /// them.
     Queue { from: SharedTime, index: usize },
     /// After a span that never ends.
     End,
 }
 
 impl Spans<'_> {
-    /// Returns how many of the following entries have started as of the next span. This is also how many songs have played to
-    /// their end, including that of the last piece.
+    /// Returns how many of the following entries have started as of the next span. This is also how
+    /// many songs have played to their end, including that of the last piece.
     pub(crate) fn begun(&self) -> usize {
         match self.at {
             At::Queue { index, .. } => index + 1,

@@ -1,4 +1,5 @@
-//! Reports the entries that a room added and dropped, so that its shard can keep counts without scanning queues.
+//! Reports the entries that a room added and dropped, so that its shard can keep counts without
+//! scanning queues.
 
 use super::Room;
 use crate::event::Entry;

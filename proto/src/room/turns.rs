@@ -1,10 +1,10 @@
 //! Fair turns: in each *lap* of the queue, every person has one song.
 //!
-//! The room stores only who has played a song in this lap. A new lap begins when one of them plays another song. So a newcomer
-//! joins the current lap, and is at most one song ahead of the others.
+//! The room stores only who has played a song in this lap. A new lap begins when one of them plays
+//! another song. So a newcomer joins the current lap, and is at most one song ahead of the others.
 //!
-//! The queue is sorted when an event is applied. The end of a song never changes the order, so listeners still know what follows
-//! without a message.
+//! The queue is sorted when an event is applied. The end of a song never changes the order, so
+//! listeners still know what follows without a message.
 
 use std::collections::BTreeMap;
 
@@ -46,8 +46,8 @@ impl Turn {
 }
 
 impl Room {
-    /// Returns the turn of each entry that is upcoming at `time`. The map is empty without fair turns, and omits automatically
-    /// added songs.
+    /// Returns the turn of each entry that is upcoming at `time`. The map is empty without fair
+    /// turns, and omits automatically added songs.
     pub fn turns_at(&self, time: SharedTime) -> BTreeMap<EntryId, Turn> {
         let turns = if self.is_fair() { self.advanced_to(time).turns() } else { Vec::new() };
         let chosen = turns.into_iter().filter(|(entry, _)| !entry.added_by.is_automatic());
@@ -96,7 +96,8 @@ impl Room {
         had_turn
     }
 
-    /// Counts the current song, which stops at `at`, as a turn if it has ended or has played long enough.
+    /// Counts the current song, which stops at `at`, as a turn if it has ended or has played long
+    /// enough.
     pub(super) fn count_turn(&mut self, at: SharedTime) {
         let has_ended = || self.timeline.last().end().is_some_and(|end| end <= at);
         if self.is_fair() && (has_ended() || self.at(at).position >= TURN_FROM) {

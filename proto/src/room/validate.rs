@@ -15,12 +15,12 @@ use crate::rules::{Access, Setting};
 use crate::time::{Flicks, SharedTime};
 
 impl Room {
-    /// Validates `command` at `effective_at`, which must not precede that of the last event. Returns the resulting event, or the
-    /// reason for rejecting the command. `Ok(None)` means that the room is already in the requested state. The room is not
-    /// modified.
+    /// Validates `command` at `effective_at`, which must not precede that of the last event.
+    /// Returns the resulting event, or the reason for rejecting the command. `Ok(None)` means that
+    /// the room is already in the requested state. The room is not modified.
     ///
-    /// `level` is the feature level in force. For an `Enqueue`, `song` is the song of the committed track, if the cluster has it.
-    /// The default cap on members is assumed.
+    /// `level` is the feature level in force. For an `Enqueue`, `song` is the song of the committed
+    /// track, if the cluster has it. The default cap on members is assumed.
     pub fn judge(
         &self,
         level: FeatureLevel,
@@ -84,12 +84,14 @@ impl Room {
         }
     }
 
-    /// Whether `entry` was skipped in the last few seconds: it is in the history, and another entry replaced it before its end.
+    /// Whether `entry` was skipped in the last few seconds: it is in the history, and another entry
+    /// replaced it before its end.
     fn was_skipped(&self, entry: EntryId) -> bool {
         self.timeline.was_cut_short(entry) && self.history().any(|played| played.id == entry)
     }
 
-    /// Builds the room's next event and applies it. The added and dropped entries are recorded in `turnover`.
+    /// Builds the room's next event and applies it. The added and dropped entries are recorded in
+    /// `turnover`.
     pub(crate) fn append(
         &mut self,
         kind: EventKind,
@@ -163,9 +165,10 @@ impl QueueView<'_> {
         Ok(EventKind::Enqueued { entry, before: first.map(|first| first.id) })
     }
 
-    /// A person who pauses wants silence, and one who presses play wants music, whichever song has started in the meantime. So
-    /// with `has_heard_level`, neither command has to name the current song. The exception is `Play` in a paused room: such a
-    /// room never moves to another song by itself, so a mismatch means that somebody changed what would play.
+    /// A person who pauses wants silence, and one who presses play wants music, whichever song has
+    /// started in the meantime. So with `has_heard_level`, neither command has to name the current
+    /// song. The exception is `Play` in a paused room: such a room never moves to another song by
+    /// itself, so a mismatch means that somebody changed what would play.
     fn validate_play(
         &self,
         has_heard_level: bool,

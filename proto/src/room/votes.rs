@@ -19,12 +19,14 @@ pub struct Votes {
 }
 
 impl Room {
-    /// Returns the votes to skip an entry. Only the current entry has any, or the live sound in its place.
+    /// Returns the votes to skip an entry. Only the current entry has any, or the live sound in its
+    /// place.
     pub fn votes(&self, entry: EntryId) -> Votes {
         if self.skippable_id() == Some(entry) { self.rules.votes.clone() } else { Votes::default() }
     }
 
-    /// Validates a vote. A person's second vote is not counted, but it causes the skip if the existing votes are now enough.
+    /// Validates a vote. A person's second vote is not counted, but it causes the skip if the
+    /// existing votes are now enough.
     pub(super) fn validate_vote(
         &self,
         level: FeatureLevel,
@@ -36,7 +38,8 @@ impl Room {
         let is_new = !before.voters.contains(by);
         let votes = before.voters.len() as u32 + u32::from(is_new);
         let needed = match present {
-            // A new leader does not know yet who is present. One vote must not skip the song of a full room because of that.
+            // A new leader does not know yet who is present. One vote must not skip the song of a
+            // full room because of that.
             0 => before.needed.max(votes + 1).min(votes_needed(u32::MAX)),
             2 if level >= FeatureLevel::LISTS => 2,
             _ => votes_needed(present),

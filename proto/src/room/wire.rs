@@ -20,8 +20,8 @@ type Entries = BTreeMap<EntryId, Entry>;
 /// A function that decodes one entry of a snapshot.
 type Read<'a> = &'a mut dyn FnMut(&wire::Entry) -> Result<Entry, Malformed>;
 
-/// The highest revision and entry id that a snapshot may have. Both increase by one at a time, so only a forged snapshot exceeds
-/// it.
+/// The highest revision and entry id that a snapshot may have. Both increase by one at a time, so
+/// only a forged snapshot exceeds it.
 const COUNTER_MAX: u64 = u64::MAX / 2;
 
 impl Room {
@@ -148,7 +148,8 @@ impl Played {
     }
 }
 
-/// Reads the id of the current song's next round. It must have been issued, and no entry may have it.
+/// Reads the id of the current song's next round. It must have been issued, and no entry may have
+/// it.
 fn read_round(
     snapshot: &wire::RoomSnapshot,
     entries: &Entries,

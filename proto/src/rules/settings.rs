@@ -39,7 +39,8 @@ pub enum Switch {
     Personal,
 }
 
-/// All settings of a room. The default is a room in which whoever knows the code does everything to the music.
+/// All settings of a room. The default is a room in which whoever knows the code does everything to
+/// the music.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// Who may enter.

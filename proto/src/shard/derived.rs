@@ -1,5 +1,5 @@
-//! Derived blobs: data that was computed from tracks, stored by the nodes under its hash. Tracks may share a blob, such as the
-//! cover of an album.
+//! Derived blobs: data that was computed from tracks, stored by the nodes under its hash. Tracks
+//! may share a blob, such as the cover of an album.
 
 use imbl::{OrdMap, OrdSet};
 

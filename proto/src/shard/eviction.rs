@@ -1,7 +1,8 @@
 //! Idle guests make space for new ones when a room or the cluster is full.
 //!
-//! Who is connected is not in the log. So the leader names candidates in the entry, and `apply` evicts the first that is still
-//! there. Owners are never evicted. Banned guests are never forgotten, because their bans would go with them.
+//! Who is connected is not in the log. So the leader names candidates in the entry, and `apply`
+//! evicts the first that is still there. Owners are never evicted. Banned guests are never
+//! forgotten, because their bans would go with them.
 
 use super::{Shard, Times};
 use crate::author::Author;
@@ -14,15 +15,18 @@ use crate::room::Room;
 use crate::rules::{MemberChange, Role};
 use crate::settings::Cap;
 
-/// Entries that are proposed together see the same state, so each names enough candidates for the others too.
+/// Entries that are proposed together see the same state, so each names enough candidates for the
+/// others too.
 const CANDIDATES: usize = 64;
-/// Guests without a room are preferred among this many of the longest idle. It bounds the leader's work.
+/// Guests without a room are preferred among this many of the longest idle. It bounds the leader's
+/// work.
 const CONSIDERED: usize = 512;
 
 type Events = Vec<(RoomCode, Vec<Event>)>;
 
 impl Shard {
-    /// The guests who may be evicted for a request, in order. Empty unless it joins a nearly full room or cluster.
+    /// The guests who may be evicted for a request, in order. Empty unless it joins a nearly full
+    /// room or cluster.
     pub fn eviction_candidates(
         &self,
         request: &Request,
@@ -73,7 +77,8 @@ impl Shard {
         events
     }
 
-    /// Evicts one guest, if that helps against `denial`. A full room never costs a guest their other rooms.
+    /// Evicts one guest, if that helps against `denial`. A full room never costs a guest their
+    /// other rooms.
     fn evict(
         &mut self,
         id: PersonId,

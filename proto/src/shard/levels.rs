@@ -1,7 +1,7 @@
 //! The feature level that each log operation needs.
 //!
-//! No match here ends in a wildcard, so that a new operation or kind does not compile until it has a level. If it got an old level
-//! by default, old nodes would skip what new nodes apply.
+//! No match here ends in a wildcard, so that a new operation or kind does not compile until it has
+//! a level. If it got an old level by default, old nodes would skip what new nodes apply.
 
 use super::dispatch;
 use super::features::{playlists, plays, speakers};

@@ -1,7 +1,7 @@
 //! Tracks that are marked as lost: no member has their bytes any more.
 //!
-//! A lost track stays in the state, because entries refer to it. No room queues it again, and a new node may vote without it.
-//! Registering the same bytes again clears the mark.
+//! A lost track stays in the state, because entries refer to it. No room queues it again, and a new
+//! node may vote without it. Registering the same bytes again clears the mark.
 
 use super::{Applied, Core, Outcome, Shard, Times, derived};
 use crate::author::Author;
@@ -11,8 +11,8 @@ use crate::ids::{ContentHash, TrackId};
 use crate::wire::log::v1 as log;
 
 impl Shard {
-    /// Marks a track, and takes its upcoming entries out of all rooms. The song that is current stays: listeners play it
-    /// from their caches.
+    /// Marks a track, and takes its upcoming entries out of all rooms. The song that is current
+    /// stays: listeners play it from their caches.
     pub(super) fn mark_lost(
         &mut self,
         mark: &log::MarkLost,
@@ -23,8 +23,8 @@ impl Shard {
             return Ok(Applied::only(Outcome::Nothing));
         }
         let mut applied = Applied::only(Outcome::Lost);
-        // This operation keeps the rule of its level: a track that it frees counts as unused from the stamp, not from the aged
-        // stamp.
+        // This operation keeps the rule of its level: a track that it frees counts as unused from
+        // the stamp, not from the aged stamp.
         let times = Times { aged: times.stamp, ..times };
         for (code, room) in &self.core.rooms.clone() {
             let remove =
@@ -43,8 +43,8 @@ impl Shard {
         self.core.lost.iter().copied()
     }
 
-    /// The blobs that every voter eventually holds: all tracks that are not lost, and their derived blobs. There may be
-    /// duplicates.
+    /// The blobs that every voter eventually holds: all tracks that are not lost, and their derived
+    /// blobs. There may be duplicates.
     pub fn needed(&self) -> impl Iterator<Item = ContentHash> {
         let kept = self.core.tracks.iter().filter(|(id, _)| !self.is_lost(id));
         kept.flat_map(|(id, track)| {

@@ -6,7 +6,8 @@ use crate::wire::log::v1::Machine;
 use crate::{limits, place};
 
 impl Machine {
-    /// Whether a machine may have this name: at most 64 characters, none of which is a control character.
+    /// Whether a machine may have this name: at most 64 characters, none of which is a control
+    /// character.
     pub fn is_valid_name(name: &str) -> bool {
         name.chars().count() <= 64 && !name.contains(char::is_control)
     }
@@ -36,7 +37,8 @@ impl Shard {
         !self.machines.is_empty()
     }
 
-    /// Whether this node should have no vote now: it is a personal machine that has quit, or whose party the founder has ended.
+    /// Whether this node should have no vote now: it is a personal machine that has quit, or whose
+    /// party the founder has ended.
     pub fn is_off_duty(&self, node: u64) -> bool {
         let has_ended =
             |it: &Machine| it.ends_party && it.node != node && !self.is_superseded(it.node);

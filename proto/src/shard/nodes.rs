@@ -10,8 +10,9 @@ use crate::{limits, place};
 pub const VACANT: u64 = 0;
 
 impl Shard {
-    /// Gives a place a Raft id that was never used, if the request names its current holder. Otherwise that holder was already
-    /// replaced, and the answer is the current one, so a retry changes nothing.
+    /// Gives a place a Raft id that was never used, if the request names its current holder.
+    /// Otherwise that holder was already replaced, and the answer is the current one, so a retry
+    /// changes nothing.
     pub(super) fn replace_node(
         &mut self,
         replace: &log::ReplaceNode,
@@ -28,7 +29,8 @@ impl Shard {
         Ok(self.assign_node_id(place, holder, place::is_edge(holder)))
     }
 
-    /// Gives a place a new Raft id, unless it has one. The leader has checked that no founding member has the place.
+    /// Gives a place a new Raft id, unless it has one. The leader has checked that no founding
+    /// member has the place.
     pub(super) fn add_node(&mut self, add: &log::AddNode) -> Result<Outcome, Malformed> {
         if !(1..=limits::PLACE_MAX).contains(&add.place) {
             return Err(Malformed::Missing("the place"));
@@ -39,7 +41,8 @@ impl Shard {
         })
     }
 
-    /// Vacates a place. If two removals each rely on the node that the other removes, only the first succeeds.
+    /// Vacates a place. If two removals each rely on the node that the other removes, only the
+    /// first succeeds.
     pub(super) fn remove_node(&mut self, remove: &log::RemoveNode) -> Outcome {
         let current = self.replacement(remove.place).unwrap_or(remove.place);
         if current != remove.holder || remove.staying.iter().any(|node| self.is_superseded(*node)) {
@@ -70,13 +73,15 @@ impl Shard {
         self.replacements.iter().map(|(place, node)| (*place, *node))
     }
 
-    /// Which node holds a place (the `--id` of its jamd), if it is not the node of that number. It may be [`VACANT`].
+    /// Which node holds a place (the `--id` of its jamd), if it is not the node of that number. It
+    /// may be [`VACANT`].
     pub fn replacement(&self, place: u64) -> Option<u64> {
         self.replacements.get(&place).copied()
     }
 
-    /// Whether the log has given this node's place to a later node, or vacated it. A superseded node that is not in the
-    /// membership has left the cluster for good, because Raft ids are never reused.
+    /// Whether the log has given this node's place to a later node, or vacated it. A superseded
+    /// node that is not in the membership has left the cluster for good, because Raft ids are never
+    /// reused.
     pub fn is_superseded(&self, node: u64) -> bool {
         if node <= limits::PLACE_MAX {
             return self.replacements.contains_key(&node);

@@ -34,8 +34,9 @@ impl Shard {
 }
 
 impl Outcome {
-    /// Whether this outcome also settles earlier, unanswered attempts to propose the same operation. An outcome that only says
-    /// why this attempt changed nothing does not, because an earlier attempt may have been applied.
+    /// Whether this outcome also settles earlier, unanswered attempts to propose the same
+    /// operation. An outcome that only says why this attempt changed nothing does not, because an
+    /// earlier attempt may have been applied.
     pub fn settles_earlier_attempts(&self) -> bool {
         match self {
             Self::Command(reply) => {

@@ -1,8 +1,9 @@
 //! Rooms resume where an outage stopped them.
 //!
-//! A room is a function of time, so it would use up its queue while no node runs. A leader that finds such a gap says so in its
-//! `ClockEpoch`, and changes no room until it has heard from the listeners that played on. Its `EndOutage` then stops each room at the
-//! last instant that was heard, and starts it again.
+//! A room is a function of time, so it would use up its queue while no node runs. A leader that
+//! finds such a gap says so in its `ClockEpoch`, and changes no room until it has heard from the
+//! listeners that played on. Its `EndOutage` then stops each room at the last instant that was
+//! heard, and starts it again.
 
 use std::collections::BTreeMap;
 
@@ -65,7 +66,8 @@ impl Shard {
     }
 }
 
-/// Whether a room plays a song at `time`. Events that were announced for a later time count as having taken effect.
+/// Whether a room plays a song at `time`. Events that were announced for a later time count as
+/// having taken effect.
 fn plays_at(room: &Room, time: SharedTime) -> bool {
     let sounding = room.at(time.max(room.last_effective()));
     sounding.playing && sounding.entry.is_some()

@@ -23,7 +23,8 @@ impl Shard {
         &self.core.people
     }
 
-    /// The key that a node signs tokens with. A node that was replaced has none: its disk may be in other hands.
+    /// The key that a node signs tokens with. A node that was replaced has none: its disk may be in
+    /// other hands.
     pub fn key_of(&self, node: u64) -> Option<PublicKey> {
         self.core.people.key(node).filter(|_| !self.is_superseded(node))
     }
@@ -51,8 +52,8 @@ impl Shard {
 
     /// Whether a node whose wall clock reads `now_unix` should propose a request.
     ///
-    /// Unlike `apply`, this refuses an invite after its wall-clock end, and a guest who was away for too long. It accepts a guest
-    /// for whom the leader may make space.
+    /// Unlike `apply`, this refuses an invite after its wall-clock end, and a guest who was away
+    /// for too long. It accepts a guest for whom the leader may make space.
     pub fn check_proposal(mut self, request: Request, now_unix: i64) -> Result<(), Denial> {
         if self.core.people.is_for_lapsed_guest(&request.change, now_unix) {
             // After `LoggedOut`, a client would delete its login and its downloads.
@@ -61,7 +62,8 @@ impl Shard {
         if let Some(invite) = request.change.used_invite()
             && !self.is_invite_open(invite, self.core.last_stamp, now_unix)
         {
-            // End the invite rather than refuse the request, so that the retry of a request that came in time still succeeds.
+            // End the invite rather than refuse the request, so that the retry of a request that
+            // came in time still succeeds.
             self.core.people.end_invite(invite, self.aged(self.core.last_stamp));
         }
         match self.try_out(request) {
@@ -79,13 +81,14 @@ impl Shard {
             && self.core.people.invite_expires_unix(id).is_none_or(|end| now_unix < end)
     }
 
-    /// Whether a command was already applied or refused, so that the log would only repeat its reply.
+    /// Whether a command was already applied or refused, so that the log would only repeat its
+    /// reply.
     pub fn is_settled(&self, request: &RoomCommand) -> bool {
         matches!(self.sessions.admit(request), Admission::Repeated(_))
     }
 
-    /// Admits a command only from the session's own person, on a device that is logged in. To anybody else the session appears
-    /// expired. Also returns the device's owner.
+    /// Admits a command only from the session's own person, on a device that is logged in. To
+    /// anybody else the session appears expired. Also returns the device's owner.
     pub(super) fn admit(
         &self,
         request: &RoomCommand,
@@ -137,11 +140,13 @@ impl Shard {
         Ok(Applied { events, ..applied })
     }
 
-    /// Checks whether a request about an identity would succeed if it were applied now. Changes nothing.
+    /// Checks whether a request about an identity would succeed if it were applied now. Changes
+    /// nothing.
     ///
     /// # Errors
-    /// Among others: `NeedsInvite` for an unknown identity, `NameTaken` for linking one that another account has, and
-    /// `WrongPassword` for a locked account, or for unlinking an account that has no password.
+    /// Among others: `NeedsInvite` for an unknown identity, `NameTaken` for linking one that
+    /// another account has, and `WrongPassword` for a locked account, or for unlinking an account
+    /// that has no password.
     pub fn check_identity(&self, request: &IdentityRequest) -> Result<(), Denial> {
         self.core.people.plan_identity(request)?.map_or(Ok(()), |login| self.try_out(login))
     }
@@ -239,7 +244,8 @@ impl Shard {
         let mut by_room = Vec::new();
         let cluster = Author::default();
         for code in codes {
-            // Listening to a personal room is not recorded, so its idle time starts when it can expire.
+            // Listening to a personal room is not recorded, so its idle time starts when it can
+            // expire.
             if self.core.level >= FeatureLevel::GUESTS && self.core.is_personal(&code) {
                 self.core.mark_used(&code, times);
             }
@@ -283,7 +289,8 @@ impl Shard {
         })
     }
 
-    /// If this node was removed, ends what `jam host --join` gave it, including its host's role as a DJ.
+    /// If this node was removed, ends what `jam host --join` gave it, including its host's role as
+    /// a DJ.
     pub(super) fn end_rights_of_node(&mut self, node: u64, times: Times, applied: &mut Applied) {
         if !self.core.has_household_rules() || node == 0 || self.replacement(node) != Some(VACANT) {
             return;
@@ -292,7 +299,8 @@ impl Shard {
         self.end_roles_of(&locked, times, applied);
     }
 
-    /// Takes from locked accounts the DJ roles that their machines gave them, and ends their invitations.
+    /// Takes from locked accounts the DJ roles that their machines gave them, and ends their
+    /// invitations.
     pub(super) fn end_roles_of(
         &mut self,
         locked: &[PersonId],
@@ -319,8 +327,8 @@ impl Shard {
         self.room_editor().settle_picks(applied, times);
     }
 
-    /// The rooms that mention a person. It searches all queues only if the rooms that mention them elsewhere do not account for
-    /// all of their entries.
+    /// The rooms that mention a person. It searches all queues only if the rooms that mention them
+    /// elsewhere do not account for all of their entries.
     fn rooms_mentioning(&self, person: &Author) -> Vec<RoomCode> {
         if let Some(id) = person.id() {
             let named: Vec<_> =
@@ -336,7 +344,8 @@ impl Shard {
             .collect()
     }
 
-    /// When the level reaches [`FeatureLevel::RULES`], each room's guests become members with the roles of their invites.
+    /// When the level reaches [`FeatureLevel::RULES`], each room's guests become members with the
+    /// roles of their invites.
     pub(super) fn make_guests_members(&mut self, times: Times) -> Vec<(RoomCode, Vec<Event>)> {
         let mut by_room = Vec::new();
         for guest in self.core.people.clone().iter() {

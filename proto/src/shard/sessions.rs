@@ -1,13 +1,14 @@
 //! Client sessions, which make retries idempotent.
 //!
-//! A session has at most one command in flight, and numbers its commands in ascending order. Its last command and reply are
-//! kept, so that a retry gets the same reply and is not applied again. A session that was not used for a week is closed, and
-//! its commands are then refused.
+//! A session has at most one command in flight, and numbers its commands in ascending order. Its
+//! last command and reply are kept, so that a retry gets the same reply and is not applied again. A
+//! session that was not used for a week is closed, and its commands are then refused.
 //!
-//! At the limit, opening a session evicts another. Sessions that never had a command go first, oldest first, because they
-//! remember nothing. Next come those of the origin that has the most sessions, least recently used first, so that a client that
-//! opens many loses its own. A session that was used within [`limits::SESSION_PROTECTED_SECS`] may still be needed for a retry,
-//! so it is never evicted: the new session is refused instead.
+//! At the limit, opening a session evicts another. Sessions that never had a command go first,
+//! oldest first, because they remember nothing. Next come those of the origin that has the most
+//! sessions, least recently used first, so that a client that opens many loses its own. A session
+//! that was used within [`limits::SESSION_PROTECTED_SECS`] may still be needed for a retry, so it
+//! is never evicted: the new session is refused instead.
 
 mod origins;
 #[cfg(test)]
@@ -141,7 +142,8 @@ impl Sessions {
         Opening::New { evicted }
     }
 
-    /// Opens a session by the rules of feature level 0, which evict the least recently used session.
+    /// Opens a session by the rules of feature level 0, which evict the least recently used
+    /// session.
     pub fn open_unguarded(&mut self, id: SessionId, user: &str, stamp: SharedTime) {
         if self.by_id.contains_key(&id) {
             return;
@@ -164,7 +166,8 @@ impl Sessions {
         let largest = self.by_origin.largest()?;
         let of_largest = self.by_origin.oldest_of(largest);
         of_largest.as_ref().and_then(idle).or_else(|| {
-            // All sessions of the largest origin were used recently. That origin may not evict those of others.
+            // All sessions of the largest origin were used recently. That origin may not evict
+            // those of others.
             if origin == largest { None } else { self.by_use.get_min().and_then(idle) }
         })
     }
@@ -217,8 +220,8 @@ impl Sessions {
         (session.last.as_ref()?.number == request.number).then_some(session.used)
     }
 
-    /// Closes sessions that have been idle for too long at `stamp`. It always checks `asked`, and sweeps a bounded number of
-    /// others.
+    /// Closes sessions that have been idle for too long at `stamp`. It always checks `asked`, and
+    /// sweeps a bounded number of others.
     pub fn expire(&mut self, stamp: SharedTime, asked: Option<SessionId>) {
         let kept_from = stamp - Flicks::from_secs(limits::SESSION_IDLE_SECS_MAX);
         for _ in 0..Self::SWEPT_MAX {

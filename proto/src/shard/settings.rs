@@ -11,7 +11,8 @@ impl Shard {
         &self.core.settings
     }
 
-    /// How much of a cap is in use, which may exceed a lowered cap. `None` for the caps on a single room or invite.
+    /// How much of a cap is in use, which may exceed a lowered cap. `None` for the caps on a single
+    /// room or invite.
     pub fn used(&self, cap: Cap) -> Option<usize> {
         match cap {
             Cap::Accounts => Some(self.core.people.account_count()),
@@ -31,8 +32,8 @@ impl Shard {
         Ok(())
     }
 
-    /// The weight of all rooms, in bytes. It is at most [`Cap::StateMib`], except for what predates that limit and for the
-    /// history of repeating queues.
+    /// The weight of all rooms, in bytes. It is at most [`Cap::StateMib`], except for what predates
+    /// that limit and for the history of repeating queues.
     pub fn held(&self) -> u64 {
         self.core.held
     }

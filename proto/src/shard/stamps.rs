@@ -13,7 +13,8 @@ use log::log_entry::Op;
 #[derive(Clone, Copy)]
 pub(super) struct Times {
     pub stamp: SharedTime,
-    /// When its effect may be heard. This is not before `stamp`, but may be before an event that a room has already announced.
+    /// When its effect may be heard. This is not before `stamp`, but may be before an event that a
+    /// room has already announced.
     pub audible: SharedTime,
     /// The stamp by which things expire: see [`Shard::aged`].
     pub aged: SharedTime,
@@ -35,8 +36,8 @@ impl Times {
 impl Shard {
     /// Gives an entry a stamp above the previous one.
     ///
-    /// From level [`FeatureLevel::GUARDED`] on, a new epoch begins at most [`floor::AHEAD_MAX`] after the last stamp, and most
-    /// of that jump does not count towards expiry.
+    /// From level [`FeatureLevel::GUARDED`] on, a new epoch begins at most [`floor::AHEAD_MAX`]
+    /// after the last stamp, and most of that jump does not count towards expiry.
     pub(super) fn stamp(&mut self, term: u64, entry: &log::LogEntry) -> Times {
         let before = self.core.last_stamp;
         let mut proposed = within_range(entry.proposed_stamp);
@@ -69,8 +70,9 @@ impl Shard {
         Times { stamp, audible, aged: self.aged(stamp), is_scheduled: false }
     }
 
-    /// Whether a clock epoch is accepted. From level [`FeatureLevel::GUARDED`] on, it must continue or directly follow the one
-    /// in force, and carry its leader's term. A forged epoch would expire every session and break the clock for good.
+    /// Whether a clock epoch is accepted. From level [`FeatureLevel::GUARDED`] on, it must continue
+    /// or directly follow the one in force, and carry its leader's term. A forged epoch would
+    /// expire every session and break the clock for good.
     pub(super) fn accepts_epoch(&self, epoch: &log::ClockEpoch, term: u64) -> bool {
         let follows = self.epoch.epoch..=self.epoch.epoch.saturating_add(1);
         self.core.level < FeatureLevel::GUARDED
@@ -79,8 +81,9 @@ impl Shard {
 }
 
 impl Core {
-    /// The time by which things expire: `time` minus the skipped part of the jumps at the start of epochs. Sessions, unused
-    /// tracks and all other grace periods use it, so that a wrong clock does not end them.
+    /// The time by which things expire: `time` minus the skipped part of the jumps at the start of
+    /// epochs. Sessions, unused tracks and all other grace periods use it, so that a wrong clock
+    /// does not end them.
     pub(super) fn aged(&self, time: SharedTime) -> SharedTime {
         time - self.skipped
     }
@@ -157,7 +160,8 @@ mod tests {
         assert_eq!(begin(&mut shard, 2, far), Outcome::Epoch);
         assert_eq!(shard.epoch().epoch, 2);
         assert_eq!(shard.last_stamp(), before + floor::AHEAD_MAX + Flicks(1));
-        // An entry that continues the epoch may be later than that, because its leader's clock kept running.
+        // An entry that continues the epoch may be later than that, because its leader's clock kept
+        // running.
         let term_2 = log::ClockEpoch { epoch: 2, term: 1, ..Default::default() };
         apply(&mut shard, 9 * HOUR, Op::ClockEpoch(term_2));
         assert_eq!(shard.last_stamp(), at(9 * HOUR));
@@ -180,7 +184,8 @@ mod tests {
         let mut shard = guarded();
         open(&mut shard, HOUR);
         let week = SESSION_IDLE_SECS_MAX;
-        // 100 epochs, each two hours ahead of all that was stamped: more than a week, of which half counts.
+        // 100 epochs, each two hours ahead of all that was stamped: more than a week, of which half
+        // counts.
         let mut now = HOUR;
         for epoch in 2..102 {
             now += 2 * HOUR;

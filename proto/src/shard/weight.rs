@@ -1,12 +1,13 @@
 //! The *weight* of rooms: an estimate of their memory, in bytes.
 //!
-//! Every node keeps the whole state in memory, also after a restart. Anybody who may create rooms and queue songs could fill
-//! that memory, so from [`FeatureLevel::BOUNDED`] on, all rooms together may weigh no more than [`Cap::StateMib`]. The weights
-//! are round numbers above what a room and an entry take in memory and in a snapshot. Pieces of timelines, tracks and sessions
-//! are not weighed, because they have limits of their own.
+//! Every node keeps the whole state in memory, also after a restart. Anybody who may create rooms
+//! and queue songs could fill that memory, so from [`FeatureLevel::BOUNDED`] on, all rooms together
+//! may weigh no more than [`Cap::StateMib`]. The weights are round numbers above what a room and an
+//! entry take in memory and in a snapshot. Pieces of timelines, tracks and sessions are not
+//! weighed, because they have limits of their own.
 //!
-//! Only additions by people are refused. A repeating queue grows by itself, as its songs enter the history and are queued
-//! again, so the rooms may reach twice the limit.
+//! Only additions by people are refused. A repeating queue grows by itself, as its songs enter the
+//! history and are queued again, so the rooms may reach twice the limit.
 
 use super::Core;
 use crate::command::Rejection;
@@ -18,7 +19,8 @@ use crate::settings::Cap;
 
 /// The weight of a room without entries, including its name.
 pub const ROOM_BYTES: u64 = 1024;
-/// The weight of an entry without its tags, which it shares with its track. An entry with its own title also weighs its tags.
+/// The weight of an entry without its tags, which it shares with its track. An entry with its own
+/// title also weighs its tags.
 pub const ENTRY_BYTES: u64 = 256;
 
 /// What a room weighs.
@@ -26,7 +28,8 @@ pub(super) fn of(room: &Room) -> u64 {
     ROOM_BYTES + ENTRY_BYTES * room.entries_kept() as u64 + room.own_bytes()
 }
 
-/// Roughly the weight that an event adds, if it is of a kind that is refused when the rooms are full.
+/// Roughly the weight that an event adds, if it is of a kind that is refused when the rooms are
+/// full.
 pub(super) fn added_by(kind: &EventKind) -> Option<u64> {
     match kind {
         EventKind::Created { .. } => Some(ROOM_BYTES),
@@ -235,7 +238,8 @@ mod tests {
             "it shares the tags"
         );
 
-        // An entry of a time when the track had other tags keeps its own, and below level 2 none may be without.
+        // An entry of a time when the track had other tags keeps its own, and below level 2 none
+        // may be without.
         let mut other = full.clone();
         other.level = level;
         let current = other.rooms[0].current.as_mut().expect("a song");

@@ -69,8 +69,8 @@ impl Shard {
         snapshot
     }
 
-    /// Restores a shard, and refuses an inconsistent snapshot. The caller refuses a snapshot above the feature level of its
-    /// build: see [`crate::level::check_snapshot`].
+    /// Restores a shard, and refuses an inconsistent snapshot. The caller refuses a snapshot above
+    /// the feature level of its build: see [`crate::level::check_snapshot`].
     pub fn from_wire(snapshot: &log::ShardSnapshot) -> Result<Self, Malformed> {
         let core = Core {
             level: FeatureLevel(snapshot.level),
@@ -140,8 +140,8 @@ impl Shard {
         Ok(())
     }
 
-    /// From [`FeatureLevel::BOUNDED`] on, an entry whose song is that of its track is written without it. An entry of somebody
-    /// who has logged in is written without the name.
+    /// From [`FeatureLevel::BOUNDED`] on, an entry whose song is that of its track is written
+    /// without it. An entry of somebody who has logged in is written without the name.
     fn write_entry(&self, entry: &Entry) -> wire::Entry {
         let is_of_track =
             || self.core.songs.get(&entry.track).is_some_and(|song| *song == entry.song);
@@ -186,8 +186,9 @@ impl Shard {
         Ok(entry)
     }
 
-    /// Restores since when tracks have been unused. References are recounted from the rooms. An unused track that is not listed
-    /// comes from a version that did not record this, so its grace period starts now.
+    /// Restores since when tracks have been unused. References are recounted from the rooms. An
+    /// unused track that is not listed comes from a version that did not record this, so its grace
+    /// period starts now.
     fn read_unused(&mut self, unused: &[log::UnusedTrack]) -> Result<(), Malformed> {
         for wire in unused {
             let id = TrackId::from_wire(&wire.track)?;

@@ -1,4 +1,5 @@
-//! The records of house speakers. A record outlasts the runs of its speaker, and says who may use it.
+//! The records of house speakers. A record outlasts the runs of its speaker, and says who may use
+//! it.
 
 use std::sync::Arc;
 

@@ -1,16 +1,18 @@
-//! Follows the leader's clock: chooses the time source, estimates its time, and schedules the probes.
+//! Follows the leader's clock: chooses the time source, estimates its time, and schedules the
+//! probes.
 //!
 //! # The problem
 //!
-//! Listeners play in sync only if they agree on the time to well below a millisecond. Jam has one clock for that, *shared time*,
-//! and the leader of the cluster defines it. Every other machine faces three difficulties:
+//! Listeners play in sync only if they agree on the time to well below a millisecond. Jam has one
+//! clock for that, *shared time*, and the leader of the cluster defines it. Every other machine
+//! faces three difficulties:
 //!
-//! 1. **Network delays are unknown.** A reply gives the time at which the leader sent it. Only the round trip can be measured,
-//!    not the delay in one direction.
-//! 2. **Crystals differ.** Two machines' clocks drift apart by up to 200 ppm, which is 12 ms in a minute. So an offset soon
-//!    becomes stale unless the drift is known as well.
-//! 3. **Leaders fail.** Playback must continue while there is no leader, and must not jump when another node takes over with a
-//!    slightly different clock.
+//! 1. **Network delays are unknown.** A reply gives the time at which the leader sent it. Only the
+//!    round trip can be measured, not the delay in one direction.
+//! 2. **Crystals differ.** Two machines' clocks drift apart by up to 200 ppm, which is 12 ms in a
+//!    minute. So an offset soon becomes stale unless the drift is known as well.
+//! 3. **Leaders fail.** Playback must continue while there is no leader, and must not jump when
+//!    another node takes over with a slightly different clock.
 //!
 //! # What one exchange measures
 //!
@@ -20,30 +22,37 @@
 //!   shared time            received ───── replied
 //! ```
 //!
-//! The reply was made at some instant between `sent` and `back`. So the midpoints of the two intervals coincide to within half of
-//! the round trip (Cristian 1989). That bound is strict, and it is all that a single exchange guarantees. Queueing only ever
-//! lengthens a round trip, so the fastest exchange of a *burst* is the most accurate (NTP's clock filter, RFC 5905, section 10).
+//! The reply was made at some instant between `sent` and `back`. So the midpoints of the two
+//! intervals coincide to within half of the round trip (Cristian 1989). That bound is strict, and
+//! it is all that a single exchange guarantees. Queueing only ever lengthens a round trip, so the
+//! fastest exchange of a *burst* is the most accurate (NTP's clock filter, RFC 5905, section 10).
 //!
 //! # The algorithm
 //!
-//! 1. **Probe the leader and a spare node, each over its own connection** ([`Prober`]). The leader is probed about once a second,
-//!    and more often if jitter is high. The spare is probed every ten seconds, so that it can name the next leader. While there
-//!    is no leader, all nodes are asked ten times a second whether they lead.
-//! 2. **Filter each node's clock separately** ([`ClockFilter`]), which gives its offset and drift, and an error bound for both.
-//!    The filter restarts if the node resets its map, or if an exchange contradicts the estimate.
-//! 3. **Follow the leader with the highest term**, from its second burst on, because the first may have met a busy machine. Its
-//!    filter as of its last burst is the *reference*. A new clock epoch means that time is discontinuous. It is adopted at once,
-//!    but never on the basis of a single probe.
-//! 4. **Hold over when the leader is lost.** The reference stays unchanged and is extrapolated with the measured drift. The bound
-//!    grows with the uncertainty of that drift. The old reference is also used until the next leader has been measured well.
-//! 5. **Publish a time that slews instead of stepping** ([`slew`](super::slew)). It steps only when nothing is playing, when the
-//!    epoch has changed, when it is off by more than [`STEP_NS`](super::slew::STEP_NS), or in the first seconds, when one small
-//!    jump is better than half a minute of echo.
+//! 1. **Probe the leader and a spare node, each over its own connection** ([`Prober`]). The leader
+//!    is probed about once a second, and more often if jitter is high. The spare is probed every
+//!    ten seconds, so that it can name the next leader. While there is no leader, all nodes are
+//!    asked ten times a second whether they lead.
+//! 2. **Filter each node's clock separately** ([`ClockFilter`]), which gives its offset and drift,
+//!    and an error bound for both. The filter restarts if the node resets its map, or if an
+//!    exchange contradicts the estimate.
+//! 3. **Follow the leader with the highest term**, from its second burst on, because the first may
+//!    have met a busy machine. Its filter as of its last burst is the *reference*. A new clock
+//!    epoch means that time is discontinuous. It is adopted at once, but never on the basis of a
+//!    single probe.
+//! 4. **Hold over when the leader is lost.** The reference stays unchanged and is extrapolated with
+//!    the measured drift. The bound grows with the uncertainty of that drift. The old reference is
+//!    also used until the next leader has been measured well.
+//! 5. **Publish a time that slews instead of stepping** ([`slew`](super::slew)). It steps only when
+//!    nothing is playing, when the epoch has changed, when it is off by more than
+//!    [`STEP_NS`](super::slew::STEP_NS), or in the first seconds, when one small jump is better
+//!    than half a minute of echo.
 //!
-//! Listeners use [`ClockFollower`]. Nodes use the simpler [`LeaderClock`], since Raft tells them who leads, and
-//! `cluster/engine/src/time` slews the node's own clock to its estimate. Neither type has a clock, a connection or a task: readings go
-//! in, and decisions come out. So `client/listener/src/listener/clock`, `cluster/engine/src/time`
-//! and the simulation in `cluster/tests/parts/time` run the same code.
+//! Listeners use [`ClockFollower`]. Nodes use the simpler [`LeaderClock`], since Raft tells them
+//! who leads, and `cluster/engine/src/time` slews the node's own clock to its estimate. Neither
+//! type has a clock, a connection or a task: readings go in, and decisions come out. So
+//! `client/listener/src/listener/clock`, `cluster/engine/src/time` and the simulation in
+//! `cluster/tests/parts/time` run the same code.
 //!
 //! ```
 //! use jam_proto::sync::clock_follower::{ClockFollower, LinkId, Prober};
@@ -73,10 +82,11 @@
 //!
 //! # Sources
 //!
-//! - F. Cristian, "Probabilistic clock synchronization", Distributed Computing 3, 1989: what a round trip bounds.
+//! - F. Cristian, "Probabilistic clock synchronization", Distributed Computing 3, 1989: what a
+//!   round trip bounds.
 //! - D. Mills et al., RFC 5905, 2010: bursts, the clock filter, and slewing rather than stepping.
-//! - S. Moon, P. Skelly, D. Towsley, "Estimation and removal of clock skew from network delay measurements", INFOCOM 1999: the
-//!   envelopes that [`ClockFilter`] fits when jitter is high.
+//! - S. Moon, P. Skelly, D. Towsley, "Estimation and removal of clock skew from network delay
+//!   measurements", INFOCOM 1999: the envelopes that [`ClockFilter`] fits when jitter is high.
 
 mod bridge;
 mod burst;
@@ -102,14 +112,16 @@ pub use prober::{Prober, Train};
 
 /// A follower's clock is not measured in advance if it reports a larger error bound than this.
 const WARM_BOUND_NS_MAX: i64 = 5_000_000;
-/// A new leader's clock is used from its second burst on, because the first may have met a busy machine.
+/// A new leader's clock is used from its second burst on, because the first may have met a busy
+/// machine.
 const BURSTS_BEFORE_TRUST: u32 = 2;
 
 /// Identifies a listener's connection to one node. The listener chooses the number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LinkId(pub usize);
 
-/// A source of shared time: a node, the term in which it led, and its clock epoch. The default value means no source.
+/// A source of shared time: a node, the term in which it led, and its clock epoch. The default
+/// value means no source.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TimeSource {
     /// The node.
@@ -127,7 +139,8 @@ pub struct ProbePolicy {
     pub leader: Option<LinkId>,
     /// Whether the round trips to the leader have so much jitter that more probes would help.
     pub eager: bool,
-    /// Whether playback is waiting because the leader has replied, but its time is not yet known well enough.
+    /// Whether playback is waiting because the leader has replied, but its time is not yet known
+    /// well enough.
     pub urgent: bool,
 }
 
@@ -163,7 +176,8 @@ pub struct Moved {
 /// The published time, by which playback is scheduled.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Published {
-    /// The map from the raw clock to shared time. Within one epoch, it slews instead of stepping during playback.
+    /// The map from the raw clock to shared time. Within one epoch, it slews instead of stepping
+    /// during playback.
     pub map: SharedMap,
     /// The bound on the map's error relative to the time of `source`, ns.
     pub bound_ns: i64,
@@ -189,7 +203,8 @@ struct Leader {
     answers: bool,
 }
 
-/// The leader's filter as of its last burst. It is kept when the leader is lost, whatever that node's clock reports later.
+/// The leader's filter as of its last burst. It is kept when the leader is lost, whatever that
+/// node's clock reports later.
 #[derive(Clone, Debug)]
 struct Reference {
     source: TimeSource,
@@ -220,7 +235,8 @@ impl ClockFollower {
         }
     }
 
-    /// Adds a burst that completed on `link` at `raw_now_ns`. Callers must filter out nodes of other clusters.
+    /// Adds a burst that completed on `link` at `raw_now_ns`. Callers must filter out nodes of
+    /// other clusters.
     pub fn observe(&mut self, link: LinkId, burst: &Burst, raw_now_ns: i64) -> Vec<LeaderChange> {
         let last = &burst.last;
         let source = burst.source();
@@ -247,7 +263,8 @@ impl ClockFollower {
         if led { self.lose_leader() } else { None }
     }
 
-    /// Discards all measurements after the machine has slept. They are invalid, because the raw clock stops during sleep.
+    /// Discards all measurements after the machine has slept. They are invalid, because the raw
+    /// clock stops during sleep.
     pub fn forget(&mut self) {
         self.nodes.clear();
         self.reference = None;
@@ -269,8 +286,9 @@ impl ClockFollower {
         Some((reference.source, reference.filter.estimate(raw_now_ns)?))
     }
 
-    /// Updates and returns the published time, or returns `None` if the time is not yet known well enough. Call this a few times
-    /// a second. While audio is playing (`sounding`), the time slews instead of stepping.
+    /// Updates and returns the published time, or returns `None` if the time is not yet known well
+    /// enough. Call this a few times a second. While audio is playing (`sounding`), the time slews
+    /// instead of stepping.
     pub fn publish(&mut self, raw_now_ns: i64, sounding: bool) -> Option<Published> {
         let (source, estimate) = self.estimate(raw_now_ns)?;
         let bridged =
@@ -313,7 +331,8 @@ impl ClockFollower {
         });
         let bursts = continued.map_or(0, |before| before.bursts) + 1;
         let same = before.filter(|before| before.answers && before.source == source);
-        // A node may be reachable at two addresses. Keep one of them as the leader's link until it fails.
+        // A node may be reachable at two addresses. Keep one of them as the leader's link until it
+        // fails.
         let link = same.map_or(link, |before| before.link);
         self.leader = Some(Leader { source, link, bursts, answers: true });
         if same.is_none() {

@@ -1,11 +1,13 @@
 //! Estimates offset and drift from the minimum delay in each direction separately.
 //!
-//! On a path with milliseconds of jitter, even the fastest of a few round trips has a large error, because both directions must
-//! be fast at once. But no packet is faster than the path's minimum delay, its *floor*. Plotted against our clock, each receipt
-//! lies above the other clock's line by the outbound delay, and each reply lies below it by the return delay. Two parallel lines,
-//! the *envelopes*, are fitted below the receipts and above the replies. Their error falls with the number of exchanges rather
-//! than with its square root (Moon, Skelly and Towsley, "Estimation and Removal of Clock Skew from Network Delay Measurements",
-//! INFOCOM 1999, for one direction). The method cannot detect a difference between the floors of the two directions.
+//! On a path with milliseconds of jitter, even the fastest of a few round trips has a large error,
+//! because both directions must be fast at once. But no packet is faster than the path's minimum
+//! delay, its *floor*. Plotted against our clock, each receipt lies above the other clock's line by
+//! the outbound delay, and each reply lies below it by the return delay. Two parallel lines, the
+//! *envelopes*, are fitted below the receipts and above the replies. Their error falls with the
+//! number of exchanges rather than with its square root (Moon, Skelly and Towsley, "Estimation and
+//! Removal of Clock Skew from Network Delay Measurements", INFOCOM 1999, for one direction). The
+//! method cannot detect a difference between the floors of the two directions.
 
 mod floors;
 #[cfg(test)]
@@ -21,18 +23,19 @@ use crate::time::Flicks;
 /// The maximum age and number of the exchanges that are kept.
 const WINDOW_NS: i64 = 90_000_000_000;
 const POINTS_MAX: usize = 4096;
-/// The line is refitted when one in this many exchanges is new. Fewer would hardly move it, and a fit visits every exchange.
+/// The line is refitted when one in this many exchanges is new. Fewer would hardly move it, and a
+/// fit visits every exchange.
 const NEW_ONE_IN: usize = 32;
 /// A fit needs at least this many exchanges, over at least this time span.
 const POINTS_MIN: usize = 16;
 const SPAN_NS_MIN: i64 = 500_000_000;
 /// The largest drift between two crystals, ns/s.
 const SLOPE_MAX: f64 = 200_000.0;
-/// The scale of the prior on the slope, ns/s. Most crystals are much closer than the maximum, and a slope that is steeper by this
-/// much is considered e times less likely.
+/// The scale of the prior on the slope, ns/s. Most crystals are much closer than the maximum, and a
+/// slope that is steeper by this much is considered e times less likely.
 const SLOPE_PRIOR_SCALE: f64 = 25_000.0;
-/// The number of steps in the range of slopes that is averaged. The range ends where the separation of the envelopes has shrunk
-/// by `WEIGHED_SLACK` times the uncertainty of the floors.
+/// The number of steps in the range of slopes that is averaged. The range ends where the separation
+/// of the envelopes has shrunk by `WEIGHED_SLACK` times the uncertainty of the floors.
 const SLOPES_WEIGHED: u32 = 64;
 const WEIGHED_SLACK: f64 = 8.0;
 /// The iterations of the golden-section search, which narrow the slope to a hundredth of a ns/s.
@@ -43,10 +46,11 @@ const LOWEST: usize = 8;
 const STAMP_NS: f64 = 2_000.0;
 /// How fast a crystal wanders with temperature. The Kalman filter uses the same value.
 const WALK_NS_PER_S: f64 = 10.0;
-/// A safety factor on the uncertainty of the floors. Delays that are rarely near their floor look denser there than they are.
+/// A safety factor on the uncertainty of the floors. Delays that are rarely near their floor look
+/// denser there than they are.
 const SAFETY_FACTOR: f64 = 2.0;
-/// A slope is as good as the best one if the separation of its envelopes is smaller by at most this many times the uncertainty of
-/// the floors.
+/// A slope is as good as the best one if the separation of its envelopes is smaller by at most this
+/// many times the uncertainty of the floors.
 const SLACK: f64 = 2.0;
 const BISECTIONS: u32 = 20;
 
@@ -60,7 +64,8 @@ pub(super) struct Envelope {
     new: usize,
 }
 
-/// One exchange. Each direction has a time in seconds since the base, and an offset in nanoseconds from the base line.
+/// One exchange. Each direction has a time in seconds since the base, and an offset in nanoseconds
+/// from the base line.
 #[derive(Clone, Copy, Debug)]
 struct Point {
     raw_ns: i64,
@@ -152,7 +157,8 @@ impl Envelope {
         let ((out, back), gap) = self.estimate_floors(hulls.levels(slope), slope);
         let (out_floor, back_floor) = floors.levels(slope);
         let level_ns = (out_floor + back_floor) / 2.0;
-        // The true offset lies between the envelopes, so the bound must reach from this line to both.
+        // The true offset lies between the envelopes, so the bound must reach from this line to
+        // both.
         let gap = gap.hypot(level_ns - (out + back) / 2.0);
         let span_s = span_ns as f64 * 1e-9;
         // The prior may influence the slope, but its uncertainty comes from the data alone.
@@ -172,8 +178,9 @@ impl Envelope {
         })
     }
 
-    /// Estimates the floors of both directions and their uncertainty, ns, from the levels of the envelopes at this slope. The
-    /// lowest point lies above its floor by about the spacing between the lowest points.
+    /// Estimates the floors of both directions and their uncertainty, ns, from the levels of the
+    /// envelopes at this slope. The lowest point lies above its floor by about the spacing between
+    /// the lowest points.
     fn estimate_floors(&self, (out, back): (f64, f64), slope: f64) -> ((f64, f64), f64) {
         let out_gap =
             spacing(self.points.iter().map(|point| point.out_ns - slope * point.out_s - out));
@@ -183,8 +190,9 @@ impl Envelope {
     }
 }
 
-/// The convex hulls below the receipts and above the replies. A straight envelope can only touch these points, which are about a
-/// dozen out of thousands. Each point is seconds since the base and nanoseconds from the base line.
+/// The convex hulls below the receipts and above the replies. A straight envelope can only touch
+/// these points, which are about a dozen out of thousands. Each point is seconds since the base and
+/// nanoseconds from the base line.
 struct Hulls {
     out: Vec<(f64, f64)>,
     back: Vec<(f64, f64)>,
@@ -199,7 +207,8 @@ impl Hulls {
         Self { out: lower_hull(out.collect()), back }
     }
 
-    /// The separation of the envelopes at a slope. It is a concave function, and is larger the better the slope fits the points.
+    /// The separation of the envelopes at a slope. It is a concave function, and is larger the
+    /// better the slope fits the points.
     fn separation(&self, slope: f64) -> f64 {
         let (out, back) = self.levels(slope);
         out - back
@@ -228,7 +237,8 @@ impl Hulls {
         (low + high) / 2.0
     }
 
-    /// Finds the range of slopes whose separation is within `less_by` of that at the best slope, by bisection.
+    /// Finds the range of slopes whose separation is within `less_by` of that at the best slope, by
+    /// bisection.
     fn slopes_near(&self, best: f64, less_by: f64) -> (f64, f64) {
         let enough = self.separation(best) - less_by;
         let edge = |mut good: f64, mut bad: f64| {
@@ -245,7 +255,8 @@ impl Hulls {
         (edge(best, -SLOPE_MAX), edge(best, SLOPE_MAX))
     }
 
-    /// Returns the intercepts of the envelopes with this slope: one below all receipts, and one above all replies.
+    /// Returns the intercepts of the envelopes with this slope: one below all receipts, and one
+    /// above all replies.
     fn levels(&self, slope: f64) -> (f64, f64) {
         let at_base = |(secs, ns): &(f64, f64)| ns - slope * secs;
         let out = self.out.iter().map(at_base).fold(f64::INFINITY, f64::min);
@@ -254,8 +265,9 @@ impl Hulls {
     }
 }
 
-/// Returns the posterior mean of the slope over a range. If points lie `gap` apart, a slope that leaves an empty strip of that
-/// width is e times less likely. In the first seconds all slopes fit, so the prior dominates.
+/// Returns the posterior mean of the slope over a range. If points lie `gap` apart, a slope that
+/// leaves an empty strip of that width is e times less likely. In the first seconds all slopes fit,
+/// so the prior dominates.
 fn likely_slope(floors: &Floors, (least, most): (f64, f64), gap: f64) -> f64 {
     let step = (most - least) / f64::from(SLOPES_WEIGHED);
     let weighed = |number| {

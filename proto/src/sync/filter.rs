@@ -1,14 +1,15 @@
 //! Estimates another machine's shared time from clock probes.
 //!
-//! Each burst of probes gives one measurement, its fastest exchange. Queueing only ever lengthens a round trip, so the fastest
-//! one was disturbed least. A two-state Kalman filter (offset and drift) weights the measurement by how much longer it took than
-//! the fastest known exchange.
+//! Each burst of probes gives one measurement, its fastest exchange. Queueing only ever lengthens a
+//! round trip, so the fastest one was disturbed least. A two-state Kalman filter (offset and drift)
+//! weights the measurement by how much longer it took than the fastest known exchange.
 //!
-//! No filter can detect a path that is always slower in one direction. Half of each round trip bounds this asymmetry. The filter
-//! is linear, so the worst-case effect on the estimate is found by filtering the half round trips like the offsets. It is
-//! reported separately, as the *skew*.
+//! No filter can detect a path that is always slower in one direction. Half of each round trip
+//! bounds this asymmetry. The filter is linear, so the worst-case effect on the estimate is found
+//! by filtering the half round trips like the offsets. It is reported separately, as the *skew*.
 //!
-//! On a path with high jitter, the minimum delays in each direction give a better estimate ([`Envelope`]).
+//! On a path with high jitter, the minimum delays in each direction give a better estimate
+//! ([`Envelope`]).
 
 use std::collections::VecDeque;
 
@@ -20,30 +21,35 @@ use crate::wire::v1::TimeReply;
 
 /// Timer and scheduling noise of one exchange on a quiet machine, ns.
 const NOISE_FLOOR_NS: f64 = 4_000.0;
-/// The share of a round trip's excess over the minimum that may have occurred in one direction only.
+/// The share of a round trip's excess over the minimum that may have occurred in one direction
+/// only.
 const EXCESS_SHARE: f64 = 0.5;
-/// The corresponding share of the gap between the minimum and the 10th percentile. If that gap is wide, the observed minimum was
-/// a lucky sample, and the path's true minimum may be well below it.
+/// The corresponding share of the gap between the minimum and the 10th percentile. If that gap is
+/// wide, the observed minimum was a lucky sample, and the path's true minimum may be well below it.
 const SPREAD_SHARE: f64 = 0.25;
 /// Until this many probes have been seen, a share of the whole round trip also counts as noise.
 const WARM_PROBES: f64 = 64.0;
-/// The prior standard deviation of the drift, ns/s. Crystals are within ±100 ppm, so two of them differ by up to 200 ppm, which
-/// three sigmas cover. On a path so noisy that learning the drift takes minutes, this term dominates the error bound.
+/// The prior standard deviation of the drift, ns/s. Crystals are within ±100 ppm, so two of them
+/// differ by up to 200 ppm, which three sigmas cover. On a path so noisy that learning the drift
+/// takes minutes, this term dominates the error bound.
 const DRIFT_PRIOR_NS_PER_S: f64 = 70_000.0;
 /// How fast a crystal wanders with temperature: 1e-8 per root second, as ns/s.
 const DRIFT_WALK_NS_PER_S: f64 = 10.0;
-/// A measurement that deviates by more than this many standard deviations is given less weight, but is not discarded.
+/// A measurement that deviates by more than this many standard deviations is given less weight, but
+/// is not discarded.
 const OUTLIER_SIGMAS: f64 = 3.0;
 /// This many consecutive outliers mean that the other clock has really stepped.
 const WILD_MAX: u32 = 5;
 /// The envelope fit is considered when the filter's standard deviation exceeds this, ns.
 const ENVELOPE_FROM_NS: i64 = 15_000;
-/// The most by which the envelope fit and the filter may disagree, in standard deviations of the filter.
+/// The most by which the envelope fit and the filter may disagree, in standard deviations of the
+/// filter.
 const DISAGREEMENT_SIGMAS: i64 = 3;
 /// The number of round trips over which the minimum is taken: two minutes at the slowest cadence.
 const RTT_WINDOW: usize = 512;
 
-/// One exchange with a node. Sending and return are timed by our raw clock, and receipt and reply by the node's shared time.
+/// One exchange with a node. Sending and return are timed by our raw clock, and receipt and reply
+/// by the node's shared time.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Probe {
     /// Our raw clock just before sending, ns.
@@ -67,8 +73,8 @@ impl Probe {
         })
     }
 
-    /// The round-trip time without the node's processing time, ns. It is never negative, so a node gains nothing by claiming to
-    /// have held the probe for longer than the exchange took.
+    /// The round-trip time without the node's processing time, ns. It is never negative, so a node
+    /// gains nothing by claiming to have held the probe for longer than the exchange took.
     pub fn rtt_ns(&self) -> i64 {
         (self.back_ns - self.sent_ns - self.replied.since(self.received).as_nanos()).max(0)
     }
@@ -78,7 +84,8 @@ impl Probe {
         self.sent_ns + (self.back_ns - self.sent_ns) / 2
     }
 
-    /// The node's shared time in the middle of the exchange. Its error is at most half of the round trip.
+    /// The node's shared time in the middle of the exchange. Its error is at most half of the round
+    /// trip.
     pub fn shared_middle(&self) -> SharedTime {
         self.received + Flicks(self.replied.since(self.received).0 / 2)
     }
@@ -122,13 +129,15 @@ pub struct ClockFilter {
 }
 
 impl ClockFilter {
-    /// Creates a filter that also fits delay envelopes when jitter is high. The other clock must run at a constant rate, except
-    /// for changes that are reported through [`ClockFilter::loosen`].
+    /// Creates a filter that also fits delay envelopes when jitter is high. The other clock must
+    /// run at a constant rate, except for changes that are reported through
+    /// [`ClockFilter::loosen`].
     pub fn with_envelopes() -> Self {
         Self { envelope: Some(Envelope::default()), ..Self::default() }
     }
 
-    /// Adds one burst of probes, or a single probe. Only the probe with the smallest round trip counts, unless jitter is high.
+    /// Adds one burst of probes, or a single probe. Only the probe with the smallest round trip
+    /// counts, unless jitter is high.
     pub fn observe(&mut self, burst: &[Probe]) {
         let Some(best) = burst.iter().min_by_key(|probe| probe.rtt_ns()) else {
             return;
@@ -159,8 +168,9 @@ impl ClockFilter {
         sigma.is_some_and(|sigma| sigma > ENVELOPE_FROM_NS as f64)
     }
 
-    /// Reports that the other clock's rate may have changed by up to `drift_ppb` parts in 10^9 since the last measurement, and
-    /// may stay changed. The offset estimate is kept, and the drift is learned again.
+    /// Reports that the other clock's rate may have changed by up to `drift_ppb` parts in 10^9
+    /// since the last measurement, and may stay changed. The offset estimate is kept, and the drift
+    /// is learned again.
     pub fn loosen(&mut self, drift_ppb: i64) {
         if let Some(state) = &mut self.state {
             state.rate_change_ns_per_s = state.rate_change_ns_per_s.max(drift_ppb as f64);
@@ -189,8 +199,8 @@ impl ClockFilter {
         };
         let sigma_ns = fit.sigma_at(raw_now_ns).ceil() as i64;
         let apart_ns = fit.map.at(raw_now_ns).since(known.map.at(raw_now_ns)).as_nanos().abs();
-        // If the two disagree, the other clock's rate has changed, and the filter is better because it favours recent
-        // measurements.
+        // If the two disagree, the other clock's rate has changed, and the filter is better because
+        // it favours recent measurements.
         if sigma_ns >= known.sigma_ns || apart_ns > DISAGREEMENT_SIGMAS * known.sigma_ns {
             return Some(known);
         }
@@ -200,7 +210,8 @@ impl ClockFilter {
             sigma_ns,
             drift_sigma_ppb: fit.drift_sigma.ceil() as i64,
             rtt_min_ns: floor_ns.max(known.rtt_min_ns),
-            // However the delay is split between the directions, the true offset lies between the envelopes.
+            // However the delay is split between the directions, the true offset lies between the
+            // envelopes.
             skew_ns: floor_ns / 2,
             drift_skew_ppb: known.drift_skew_ppb,
         })
@@ -238,7 +249,8 @@ impl State {
                 shared: probe.shared_middle(),
                 drift: 0.0,
             },
-            // The minimum round trip is not known yet, and the probe may have been delayed in one direction only.
+            // The minimum round trip is not known yet, and the probe may have been delayed in one
+            // direction only.
             covariance: Covariance::start(NOISE_FLOOR_NS + probe.rtt_ns() as f64 / 4.0),
             skew: Skew { offset: probe.rtt_ns() as f64 / 2.0, drift: 0.0 },
             rate_change_ns_per_s: 0.0,
@@ -252,8 +264,9 @@ impl State {
         if self.rate_change_ns_per_s == 0.0 {
             return known;
         }
-        // A slewing clock may run at its maximum rate all the time, so its error is systematic and adds linearly to that of the
-        // samples. Doubling both variances covers the sum. The offset that it has gained says nothing about its future rate.
+        // A slewing clock may run at its maximum rate all the time, so its error is systematic and
+        // adds linearly to that of the samples. Doubling both variances covers the sum. The offset
+        // that it has gained says nothing about its future rate.
         let sigma = self.rate_change_ns_per_s / 3.0;
         Covariance {
             offset: 2.0 * (known.offset + (secs * sigma).powi(2)),
@@ -302,7 +315,8 @@ impl State {
     }
 }
 
-/// The error of the offset (ns) and drift (ns/s) if the whole delay of every exchange was in the same direction.
+/// The error of the offset (ns) and drift (ns/s) if the whole delay of every exchange was in the
+/// same direction.
 #[derive(Clone, Copy, Debug)]
 struct Skew {
     offset: f64,

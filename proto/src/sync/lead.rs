@@ -1,13 +1,15 @@
 //! The lead time: how far ahead the leader schedules a command that changes playback.
 //!
-//! Everybody in a room waits for the lead time, so it is as short as the listeners allow. Each listener reports its *need*, which
-//! is the time from a change's stamp until that listener can play the change. The lead time is the need of the slowest listener
-//! that counts, plus a margin.
+//! Everybody in a room waits for the lead time, so it is as short as the listeners allow. Each
+//! listener reports its *need*, which is the time from a change's stamp until that listener can
+//! play the change. The lead time is the need of the slowest listener that counts, plus a margin.
 //!
-//! Anybody can open a stream of reports, so the influence of a stream is limited. Only listeners that have fetched audio count.
-//! Each person counts once, however many streams they have. All people at one origin (a hashed client address) count as one, and
-//! a minority of them cannot change its value. An origin may ask for up to `ASKED_NS_MAX` beyond the commit time and the one-way
-//! delay, which the leader measures itself. It only gets more if half of the origins need more.
+//! Anybody can open a stream of reports, so the influence of a stream is limited. Only listeners
+//! that have fetched audio count. Each person counts once, however many streams they have. All
+//! people at one origin (a hashed client address) count as one, and a minority of them cannot
+//! change its value. An origin may ask for up to `ASKED_NS_MAX` beyond the commit time and the
+//! one-way delay, which the leader measures itself. It only gets more if half of the origins need
+//! more.
 
 mod need;
 
@@ -19,12 +21,15 @@ use crate::time::Flicks;
 pub use need::{Need, Reported};
 
 const MILLIS: i64 = 1_000_000;
-/// The margin added to the need, because a device takes audio in blocks and a thread may have to wait for a CPU.
+/// The margin added to the need, because a device takes audio in blocks and a thread may have to
+/// wait for a CPU.
 const MARGIN_NS: i64 = 20 * MILLIS;
-/// The most that one origin may add to the lead time beyond its one-way delay and the commit time. This is enough for a sound
-/// card with a large buffer. A listener that needs more, such as one with a Bluetooth speaker, hears changes late.
+/// The most that one origin may add to the lead time beyond its one-way delay and the commit time.
+/// This is enough for a sound card with a large buffer. A listener that needs more, such as one
+/// with a Bluetooth speaker, hears changes late.
 const ASKED_NS_MAX: i64 = 150 * MILLIS;
-/// The time that a listener with an unknown need is assumed to take, in addition to the network delay.
+/// The time that a listener with an unknown need is assumed to take, in addition to the network
+/// delay.
 const READY_NS: i64 = 250 * MILLIS;
 /// The minimum lead time when needs are unknown.
 const UNKNOWN_NS_MIN: i64 = 400 * MILLIS;
@@ -55,7 +60,8 @@ pub struct Audience {
     rtt_ns: i64,
     /// The median need, or `None` if no listener counts.
     median_need_ns: Option<i64>,
-    /// Each origin's need beyond its one-way delay, in ascending order, paired with the largest total need up to that element.
+    /// Each origin's need beyond its one-way delay, in ascending order, paired with the largest
+    /// total need up to that element.
     needs: Vec<(i64, i64)>,
     /// The longest one-way delay to an origin that reports no need.
     unreported_one_way_ns: Option<i64>,
@@ -106,14 +112,16 @@ impl Party {
 }
 
 impl Audience {
-    /// Summarizes the streams of a room. A person has the largest round trip and the largest need of their streams. An origin has
-    /// the lower median of its people. Origins whose round trip exceeds `max(3 × median, 500 ms)` are ignored. So are origins
-    /// with unsteady needs, as long as they are a minority.
+    /// Summarizes the streams of a room. A person has the largest round trip and the largest need
+    /// of their streams. An origin has the lower median of its people. Origins whose round trip
+    /// exceeds `max(3 × median, 500 ms)` are ignored. So are origins with unsteady needs, as long
+    /// as they are a minority.
     pub fn of<'a>(streams: impl Iterator<Item = Stream<'a>>) -> Self {
         Self::of_parties(Party::of_streams(streams))
     }
 
-    /// Like [`Self::of`], but starts from the results of [`Party::of_streams`], which may come from several nodes.
+    /// Like [`Self::of`], but starts from the results of [`Party::of_streams`], which may come from
+    /// several nodes.
     pub fn of_parties(mut parties: Vec<Party>) -> Self {
         parties.sort_unstable_by_key(|party| party.rtt_ns);
         let Some(median_rtt_ns) = median(parties.iter().map(|party| party.rtt_ns)) else {
@@ -163,8 +171,9 @@ impl Audience {
         Flicks::from_nanos(lead_ns.min(longest.as_nanos()))
     }
 
-    /// Returns the lead time for listeners whose needs are unknown: `clamp(250 ms + 1.5 × round trip + recent commit time,
-    /// 400 ms, 3 s)`. This is also enough to fetch the beginning of a song.
+    /// Returns the lead time for listeners whose needs are unknown: `clamp(250 ms + 1.5 × round
+    /// trip + recent commit time, 400 ms, 3 s)`. This is also enough to fetch the beginning of a
+    /// song.
     pub fn lead_for_unknown(&self, commit_ns: i64) -> Flicks {
         let network_ns = self.rtt_ns.saturating_mul(3).saturating_div(2);
         let ready_ns = network_ns.saturating_add(commit_ns.max(0)).saturating_add(READY_NS);
@@ -233,7 +242,8 @@ mod tests {
     fn each_person_and_each_origin_counts_once() {
         let names = ["a", "b", "c", "d", "e", "f", "g", "h"];
         let lying = names.map(|user| stream(9, user, 10_000));
-        // Eight dishonest users with different names share one origin. They face one or two origins with one listener each.
+        // Eight dishonest users with different names share one origin. They face one or two origins
+        // with one listener each.
         for honest in [vec![stream(1, "ann", 20)], from_distinct_origins(&[20, 60])] {
             let all: Vec<_> = honest.iter().copied().chain(lying).collect();
             assert_eq!(lead_ms(&all, 0), lead_ms(&honest, 0));

@@ -3,7 +3,8 @@
 use crate::time::{Flicks, SharedTime};
 use crate::wire::v1::TimeReply;
 
-/// `shared = anchor_shared + (raw - anchor_raw) * (1 + drift)`. Only the product with the drift uses floating point.
+/// `shared = anchor_shared + (raw - anchor_raw) * (1 + drift)`. Only the product with the drift
+/// uses floating point.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct SharedMap {
     /// Raw clock at the anchor, nanoseconds.
@@ -39,7 +40,8 @@ impl SharedMap {
 pub struct MapId {
     /// The node's clock epoch.
     pub epoch: u64,
-    /// The node's raw clock when it set the map, ns. An older build does not report it, which gives 0.
+    /// The node's raw clock when it set the map, ns. An older build does not report it, which gives
+    /// 0.
     pub set_raw_ns: i64,
 }
 

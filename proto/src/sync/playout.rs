@@ -1,11 +1,13 @@
-//! Synchronised playout: estimates when a device's frames are heard, and steers them towards their scheduled time.
+//! Synchronised playout: estimates when a device's frames are heard, and steers them towards their
+//! scheduled time.
 //!
-//! [`DeviceClock`] fits a line *frame → raw clock* to a device's timestamps. [`Controller`] turns the error (when a frame is
-//! heard minus when it is due) into an inaudible change of the resampling rate, or into a jump if the error is too large for
-//! that.
+//! [`DeviceClock`] fits a line *frame → raw clock* to a device's timestamps. [`Controller`] turns
+//! the error (when a frame is heard minus when it is due) into an inaudible change of the
+//! resampling rate, or into a jump if the error is too large for that.
 //!
-//! The controller measures the error at the next frame to be rendered, which it knows exactly except for the device clock's
-//! noise. So the loop has no delay, and its gains only have to be low enough to be inaudible.
+//! The controller measures the error at the next frame to be rendered, which it knows exactly
+//! except for the device clock's noise. So the loop has no delay, and its gains only have to be low
+//! enough to be inaudible.
 
 mod device_clock;
 
@@ -20,11 +22,12 @@ pub enum Steering {
     Jump,
 }
 
-/// A proportional-integral controller that turns the playout error into a rate. The rate is bounded, and changes slowly enough to
-/// be inaudible.
+/// A proportional-integral controller that turns the playout error into a rate. The rate is
+/// bounded, and changes slowly enough to be inaudible.
 ///
-/// 500 ppm is 0.9 cents of pitch. An error of 1 ms falls below 0.25 ms within 4 s. An error that steering would need many seconds
-/// to remove causes a jump, because one crossfade of 5 ms is better than a long audible echo of the other listeners.
+/// 500 ppm is 0.9 cents of pitch. An error of 1 ms falls below 0.25 ms within 4 s. An error that
+/// steering would need many seconds to remove causes a jump, because one crossfade of 5 ms is
+/// better than a long audible echo of the other listeners.
 #[derive(Clone, Debug, Default)]
 pub struct Controller {
     rate_ppm: f64,
@@ -34,10 +37,12 @@ pub struct Controller {
 }
 
 const PROPORTIONAL_PER_S: f64 = 0.5;
-/// The integral term only corrects the small residual of the estimated rate, so its gain is low enough to hardly overshoot.
+/// The integral term only corrects the small residual of the estimated rate, so its gain is low
+/// enough to hardly overshoot.
 const INTEGRAL_PER_S2: f64 = 0.01;
 const INTEGRAL_PPM_MAX: f64 = 100.0;
-/// Larger errors are not integrated. They come from steps of an estimate or a clock, and say nothing about the rate.
+/// Larger errors are not integrated. They come from steps of an estimate or a clock, and say
+/// nothing about the rate.
 const INTEGRAL_ERROR_NS: f64 = 200e3;
 /// The largest correction relative to the estimated rate.
 const STEER_PPM_MAX: f64 = 500.0;
@@ -47,16 +52,17 @@ const JUMP_ERROR_NS: f64 = 2e6;
 const JUMP_AFTER_S: f64 = 1.0;
 
 impl Controller {
-    /// Reports that playback was aligned by other means (start, resume, underrun or jump), so the next rate applies without
-    /// slewing.
+    /// Reports that playback was aligned by other means (start, resume, underrun or jump), so the
+    /// next rate applies without slewing.
     pub fn realigned(&mut self) {
         self.moving = false;
         self.over_s = 0.0;
     }
 
-    /// Computes the next correction. `error_ns` is the error of the next frame, and is positive if the frame is late.
-    /// `estimated_ppm` is how much faster than nominal the frames must be played, according to the estimates of the device clock
-    /// and of shared time. `dt_s` is how long the previous rate was in effect.
+    /// Computes the next correction. `error_ns` is the error of the next frame, and is positive if
+    /// the frame is late. `estimated_ppm` is how much faster than nominal the frames must be
+    /// played, according to the estimates of the device clock and of shared time. `dt_s` is how
+    /// long the previous rate was in effect.
     pub fn steer(&mut self, error_ns: f64, estimated_ppm: f64, dt_s: f64) -> Steering {
         self.over_s = if error_ns.abs() > JUMP_ERROR_NS { self.over_s + dt_s } else { 0.0 };
         if self.over_s >= JUMP_AFTER_S {

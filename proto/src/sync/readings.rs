@@ -1,4 +1,5 @@
-//! How a new leader that cannot continue its own clock recovers the time from the other nodes' clocks.
+//! How a new leader that cannot continue its own clock recovers the time from the other nodes'
+//! clocks.
 
 use crate::convert::{self, Malformed};
 use crate::time::{Flicks, SharedTime};
@@ -18,17 +19,20 @@ pub struct Reading {
     pub shared: SharedTime,
     /// The committed clock epoch to which the clock last belonged, or 0 if there is none.
     pub epoch: u64,
-    /// Whether the clock has run without a break since then. If not, the reading is only a lower bound on the time.
+    /// Whether the clock has run without a break since then. If not, the reading is only a lower
+    /// bound on the time.
     pub continued: bool,
-    /// The error bound relative to the last leader in `reference`, including the error of the exchange.
+    /// The error bound relative to the last leader in `reference`, including the error of the
+    /// exchange.
     pub doubt: Doubt,
     /// The succession up to the leader with which the clock was last compared.
     pub reference: Succession,
 }
 
 impl Reading {
-    /// Builds a reading from an exchange. `sent_ns` and `back_ns` are readings of the reader's raw clock. The error bound
-    /// includes half of the round trip, and the drift between the two crystals.
+    /// Builds a reading from an exchange. `sent_ns` and `back_ns` are readings of the reader's raw
+    /// clock. The error bound includes half of the round trip, and the drift between the two
+    /// crystals.
     ///
     /// # Errors
     /// Fails if the reply has an out-of-range timestamp.
@@ -46,7 +50,8 @@ impl Reading {
         })
     }
 
-    /// Extrapolates the reading to a later value of the reader's raw clock, assuming that both crystals run at the same rate.
+    /// Extrapolates the reading to a later value of the reader's raw clock, assuming that both
+    /// crystals run at the same rate.
     fn later(&self, raw_ns: i64) -> Self {
         let span_ns = raw_ns.saturating_sub(self.raw_ns);
         let shared = self.shared + Flicks::from_nanos(span_ns);
@@ -70,7 +75,8 @@ impl Reading {
 /// What a new leader concludes from its own clock and those of the other nodes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Found {
-    /// A running clock of the committed epoch, and its error bound relative to the epoch's last leader.
+    /// A running clock of the committed epoch, and its error bound relative to the epoch's last
+    /// leader.
     Now(Reading, Doubt),
     /// A lower bound on the time, from clocks that stopped.
     AtLeast(SharedTime),
@@ -78,11 +84,13 @@ pub enum Found {
     Nothing,
 }
 
-/// Chooses the best of the readings, as of an instant of the reader's raw clock. It ignores readings from any epoch but the
-/// committed one, and running clocks that are provably behind the last stamp.
+/// Chooses the best of the readings, as of an instant of the reader's raw clock. It ignores
+/// readings from any epoch but the committed one, and running clocks that are provably behind the
+/// last stamp.
 ///
-/// Among the clocks that kept running, it takes the one with the smallest bound. If there is none, it takes the upper median of
-/// the stopped clocks, so that one corrupt file among three moves the time neither forwards nor backwards.
+/// Among the clocks that kept running, it takes the one with the smallest bound. If there is none,
+/// it takes the upper median of the stopped clocks, so that one corrupt file among three moves the
+/// time neither forwards nor backwards.
 pub fn judge(
     readings: &[Reading],
     committed: &Succession,
@@ -104,7 +112,8 @@ pub fn judge(
     stopped.get(stopped.len() / 2).map_or(Found::Nothing, |shared| Found::AtLeast(*shared))
 }
 
-/// Whether a clock is certainly wrong, because it is behind an issued stamp by more than its error bound.
+/// Whether a clock is certainly wrong, because it is behind an issued stamp by more than its error
+/// bound.
 pub fn is_behind(shared: SharedTime, doubt: Doubt, last_stamp: SharedTime) -> bool {
     last_stamp.since(shared).as_nanos() > doubt.bound_ns
 }

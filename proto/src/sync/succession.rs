@@ -1,9 +1,10 @@
 //! Bounds the difference between the clocks of the successive leaders of one clock epoch.
 //!
-//! A new leader continues with its own map. Its `ClockEpoch` entry bounds the offset and drift between that map and the previous
-//! leader's time. The log accumulates these bounds. So a node that knows its error relative to any leader of an epoch can also
-//! bound its error relative to the latest one, however many leaders came in between. This is the triangle inequality, and holds
-//! as long as each leader's own bound does.
+//! A new leader continues with its own map. Its `ClockEpoch` entry bounds the offset and drift
+//! between that map and the previous leader's time. The log accumulates these bounds. So a node
+//! that knows its error relative to any leader of an epoch can also bound its error relative to the
+//! latest one, however many leaders came in between. This is the triangle inequality, and holds as
+//! long as each leader's own bound does.
 
 use crate::convert::within_range;
 use crate::time::SharedTime;
@@ -12,7 +13,8 @@ use crate::wire::log::v1 as log;
 /// An error bound on a time, and the rate at which the bound grows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Doubt {
-    /// The bound at one instant, ns. It is never negative, and `i64::MAX` means that the error is unknown.
+    /// The bound at one instant, ns. It is never negative, and `i64::MAX` means that the error is
+    /// unknown.
     pub bound_ns: i64,
     /// By how much the two rates may differ, parts in 10^9. Never negative.
     pub drift_ppb: i64,
@@ -34,7 +36,8 @@ impl Doubt {
         Self { bound_ns: self.bound_ns.saturating_add(grown_ns), ..self }
     }
 
-    /// Adds two bounds. If A is within `self` of B, and B is within `other` of C, then A is within the result of C.
+    /// Adds two bounds. If A is within `self` of B, and B is within `other` of C, then A is within
+    /// the result of C.
     pub fn plus(self, other: Self) -> Self {
         Self {
             bound_ns: self.bound_ns.saturating_add(other.bound_ns),
@@ -43,7 +46,8 @@ impl Doubt {
     }
 }
 
-/// A summary of the leaders of one clock epoch, up to a given leader. The default value precedes the first leader.
+/// A summary of the leaders of one clock epoch, up to a given leader. The default value precedes
+/// the first leader.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Succession {
     /// The clock epoch.
@@ -52,8 +56,8 @@ pub struct Succession {
     pub term: u64,
     /// When the last leader took over.
     pub since: SharedTime,
-    /// The bound between the last leader's time and that of the epoch's first leader, at `since`. Only the difference between two
-    /// successions of one epoch is meaningful.
+    /// The bound between the last leader's time and that of the epoch's first leader, at `since`.
+    /// Only the difference between two successions of one epoch is meaningful.
     pub doubt: Doubt,
 }
 
@@ -69,8 +73,9 @@ impl Succession {
         Self { term, since, doubt: self.doubt_at(since).plus(doubt), ..*self }
     }
 
-    /// Bounds the difference at `now` between the time of the last leader and the time that the last leader of `earlier` would
-    /// have. The result is unknown if `earlier` is from another epoch, or if a leader in between had no bound.
+    /// Bounds the difference at `now` between the time of the last leader and the time that the
+    /// last leader of `earlier` would have. The result is unknown if `earlier` is from another
+    /// epoch, or if a leader in between had no bound.
     pub fn doubt_from(&self, earlier: &Self, now: SharedTime) -> Doubt {
         let then = earlier.doubt_at(now);
         let here = self.doubt_at(now);
@@ -127,7 +132,8 @@ mod tests {
         }
     }
 
-    /// Three leaders that start at 10, 20 and 40 s. The second is off by 1 ms and 2 ppm, and the third by 3 µs and 5 ppm.
+    /// Three leaders that start at 10, 20 and 40 s. The second is off by 1 ms and 2 ppm, and the
+    /// third by 3 µs and 5 ppm.
     fn three() -> [Succession; 3] {
         let first = Succession::default().followed_by(&opened(1, 3, 10, 77, 77));
         let second = first.followed_by(&opened(1, 4, 20, 1_000_000, 2_000));

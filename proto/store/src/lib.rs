@@ -1,4 +1,5 @@
-//! Object stores by their URL: `s3://BUCKET/PREFIX`, or `file:///FOLDER`. The songs' mirror and backups are kept in them.
+//! Object stores by their URL: `s3://BUCKET/PREFIX`, or `file:///FOLDER`. The songs' mirror and
+//! backups are kept in them.
 
 #[cfg(feature = "s3")]
 mod timeouts;
@@ -11,7 +12,8 @@ use object_store::path::Path;
 
 pub use url::StoreUrl;
 
-/// An upload that is slower than this times out. On a 0.5 Mbit/s uplink, the mirror's part and a backup's two get twice this each.
+/// An upload that is slower than this times out. On a 0.5 Mbit/s uplink, the mirror's part and a
+/// backup's two get twice this each.
 pub const UPLOAD_BYTES_PER_SEC_MIN: u64 = 10_000;
 
 /// What a [`StoreUrl`] names.

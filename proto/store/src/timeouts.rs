@@ -1,7 +1,7 @@
 //! Gives each upload to S3 a timeout that grows with its size.
 //!
-//! reqwest starts its read timeout with the request and does not restart it while sending. With that timeout alone, a part of 8 MiB
-//! would need 2.2 Mbit/s.
+//! reqwest starts its read timeout with the request and does not restart it while sending. With
+//! that timeout alone, a part of 8 MiB would need 2.2 Mbit/s.
 
 use std::time::Duration;
 

@@ -74,7 +74,8 @@ fn bucket(name: &str) -> Result<object_store::aws::AmazonS3, object_store::Error
         builder = builder.with_config(read_timeout, "30s");
     }
     builder
-        // Its default of 30 s is for a whole request, and a big song over a slow line may take longer.
+        // Its default of 30 s is for a whole request, and a big song over a slow line may take
+        // longer.
         .with_config(AmazonS3ConfigKey::Client(ClientConfigKey::Timeout), "1day")
         .with_http_connector(crate::timeouts::Connector)
         // Jam deletes one object at a time, and some stores lack `DeleteObjects`.

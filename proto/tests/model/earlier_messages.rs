@@ -1,6 +1,8 @@
-//! Messages as an earlier build wrote them (`fixtures/messages.txt`): this one reads them, and writes the same bytes.
+//! Messages as an earlier build wrote them (`fixtures/messages.txt`): this one reads them, and
+//! writes the same bytes.
 //!
-//! A line is the name of a message and its bytes in hex digits. Lines are added, and none is ever made anew.
+//! A line is the name of a message and its bytes in hex digits. Lines are added, and none is ever
+//! made anew.
 
 use jam_proto::command::{Command, Reply, RoomCommand};
 use jam_proto::event::Event;

@@ -1,5 +1,5 @@
-//! How far ahead commands are announced, in made-up crowds: whoever can be waited for hears changes in time, and a few can't
-//! keep the others waiting.
+//! How far ahead commands are announced, in made-up crowds: whoever can be waited for hears changes
+//! in time, and a few can't keep the others waiting.
 #![allow(clippy::unwrap_used)]
 
 use jam_proto::ids::Origin;
@@ -100,7 +100,8 @@ impl Crowd {
         }
     }
 
-    /// Whether each of the first ones hears nineteen of twenty changes in time, of those that come from now on.
+    /// Whether each of the first ones hears nineteen of twenty changes in time, of those that come
+    /// from now on.
     fn assert_in_time(&mut self, listeners: usize) {
         self.listeners.iter_mut().for_each(|one| (one.changes, one.late) = (0, 0));
         self.play(300, 2);
@@ -233,7 +234,8 @@ proptest! {
         prop_assert!(lead_ns >= commit_ns.min(3000 * MS) - 2, "{lead_ns}");
     }
 
-    /// One more place can't lengthen it by more than a report may, where most of the others are near.
+    /// One more place can't lengthen it by more than a report may, where most of the others are
+    /// near.
     #[test]
     fn one_more_place_changes_little(
         needs_ms in prop::collection::vec(20..130i64, 2..9),

@@ -188,7 +188,8 @@ fn what_happens_at_the_end_of_time_can_be_read_again() {
     assert_eq!(Shard::from_wire(&shard.to_wire()), Ok(shard));
 }
 
-/// The largest of each thing that a snapshot holds, in bytes of its encoding with what goes before it in a list.
+/// The largest of each thing that a snapshot holds, in bytes of its encoding with what goes before
+/// it in a list.
 mod largest {
     use super::*;
     use jam_proto::ids::Origin;

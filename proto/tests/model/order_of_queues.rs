@@ -198,7 +198,8 @@ proptest! {
         }
     }
 
-    /// Also where the room has repeated its queue for so long that most rounds are passed over at once.
+    /// Also where the room has repeated its queue for so long that most rounds are passed over at
+    /// once.
     #[test]
     fn it_makes_no_difference_how_often_somebody_looks(
         lengths in lengths(),

@@ -63,7 +63,8 @@ fn random_controls_play_the_same_songs_as_the_reference() {
     }
 }
 
-/// Each step has a seed of its own, so that others can be left out. A failure has the controls, and then what went wrong.
+/// Each step has a seed of its own, so that others can be left out. A failure has the controls, and
+/// then what went wrong.
 fn run(seed: u64, steps: &[u64]) -> Result<(), Vec<String>> {
     let mut story = Vec::new();
     let outcome = catch_unwind(AssertUnwindSafe(|| {
@@ -107,7 +108,8 @@ impl Run {
             let count = if random.one_in(5) { self.ready.max(1) } else { 1 };
             return (0..count).for_each(|_| self.end_song());
         }
-        // These name the song that is heard. Only the DJ who left it may skip again before the next one is ready.
+        // These name the song that is heard. Only the DJ who left it may skip again before the next
+        // one is ready.
         let names_heard = matches!(control, Control::Vote(_) | Control::RemoveCurrent)
             || *control == Control::Skip && self.jam.switched_by != by;
         while self.jam.order().is_switching() && (names_heard || self.jam.heard().is_none()) {
@@ -179,7 +181,8 @@ impl Run {
         }
     }
 
-    /// After a change, the queue alone plays the next half hour, as far as that is copied. With an idle leader, all of it is.
+    /// After a change, the queue alone plays the next half hour, as far as that is copied. With an
+    /// idle leader, all of it is.
     fn check_ready(&mut self, is_idle: bool) {
         let is_copied = |song: &Song| is_idle || self.jam.has_copy(*song);
         let (mut player, mut songs) = (self.player.clone(), Vec::<Song>::new());

@@ -243,7 +243,8 @@ proptest! {
                         Some(code @ (ErrorCode::Stale | ErrorCode::NumberReused)) => Some(code),
                         _ => None,
                     };
-                    // A command that was refused unjudged is refused again; any other gets its reply again.
+                    // A command that was refused unjudged is refused again; any other gets its
+                    // reply again.
                     prop_assert!(first == second || (refused(first).is_some() && refused(first) == refused(second)));
                 }
             }

@@ -1,4 +1,5 @@
-//! Two years of a cluster's life, in which the leader does its chores. The second year must leave no more behind than the first.
+//! Two years of a cluster's life, in which the leader does its chores. The second year must leave
+//! no more behind than the first.
 #![allow(missing_docs)]
 
 use jam_proto::command::{Command, RoomCommand};

@@ -295,7 +295,8 @@ fn entry(text: &str) -> EntryId {
     EntryId(text.parse().unwrap())
 }
 
-/// A room's code, a session's or a track's id: made from its name, since nothing is drawn in a story.
+/// A room's code, a session's or a track's id: made from its name, since nothing is drawn in a
+/// story.
 fn bits(name: &str) -> u64 {
     name.bytes().fold(7, |bits, byte| bits.wrapping_mul(1_000_003).wrapping_add(byte.into()))
 }

@@ -9,10 +9,12 @@
 //!       └ listen       each listener that follows that node
 //! ```
 //!
-//! No context travels with a command. Each process makes the ids from what the reply and the event both say: the revision, and
-//! the instant of the effect. So a span is recorded after its work. Why: `docs/decisions/0068-traces-without-a-context.md`.
+//! No context travels with a command. Each process makes the ids from what the reply and the event
+//! both say: the revision, and the instant of the effect. So a span is recorded after its work.
+//! Why: `docs/decisions/0068-traces-without-a-context.md`.
 //!
-//! Until [`start`] is called, [`Began::now`] reads one atomic and answers `None`, and nothing else happens.
+//! Until [`start`] is called, [`Began::now`] reads one atomic and answers `None`, and nothing else
+//! happens.
 
 #[cfg(feature = "otlp")]
 mod export;
@@ -47,8 +49,8 @@ impl Drop for Tracing {
     }
 }
 
-/// The collector of `--otlp-endpoint`, or else that of `OTEL_EXPORTER_OTLP_ENDPOINT`. The variable may be meant for other programs,
-/// so a value that this build can't use is ignored.
+/// The collector of `--otlp-endpoint`, or else that of `OTEL_EXPORTER_OTLP_ENDPOINT`. The variable
+/// may be meant for other programs, so a value that this build can't use is ignored.
 pub fn endpoint(flag: Option<&str>) -> Option<String> {
     let is_http = |url: &String| url.starts_with("http://") || url.starts_with("https://");
     let shared = std::env::var("OTEL_EXPORTER_OTLP_ENDPOINT").ok().filter(is_http);

@@ -42,8 +42,9 @@ pub struct Meta {
     pub is_folder: bool,
 }
 
-/// A disk. What it is told may be lost in a power cut, in whole or in part, until it was synced: the bytes of a
-/// file by [`File::sync_data`] or [`File::sync_all`], its name by [`Disk::sync_folder`]. All of it blocks.
+/// A disk. What it is told may be lost in a power cut, in whole or in part, until it was synced:
+/// the bytes of a file by [`File::sync_data`] or [`File::sync_all`], its name by
+/// [`Disk::sync_folder`]. All of it blocks.
 pub trait Disk: Debug + Send + Sync {
     /// Opens a file.
     fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn File>>;
@@ -63,22 +64,26 @@ pub trait Disk: Debug + Send + Sync {
     fn touch(&self, path: &Path, now: SystemTime) -> io::Result<()>;
     /// Makes the names in a folder durable.
     fn sync_folder(&self, folder: &Path) -> io::Result<()>;
-    /// Keeps other processes from locking the file, which is made if it is not there, until what this returns is
-    /// dropped. `None`: another one has it, or had it until just now. Whoever has it may rename or remove the file.
+    /// Keeps other processes from locking the file, which is made if it is not there, until what
+    /// this returns is dropped. `None`: another one has it, or had it until just now. Whoever has
+    /// it may rename or remove the file.
     fn lock(&self, path: &Path) -> io::Result<Option<Box<dyn Send + Sync>>>;
     /// Bytes that are free where a folder is.
     fn free_bytes(&self, folder: &Path) -> io::Result<u64>;
     /// Opens the database in a folder, or makes it, durably. `InvalidData`: it is damaged.
     fn database(&self, folder: &Path, cache_bytes: u64) -> io::Result<Arc<dyn Database>>;
-    /// As [`rewrite_files`], for the files of a database that is closed. A database that is no set of files needs nothing.
+    /// As [`rewrite_files`], for the files of a database that is closed. A database that is no set
+    /// of files needs nothing.
     fn rewrite_database(&self, _folder: &Path) -> io::Result<()> {
         Ok(())
     }
-    /// What a worker waits before it writes. A real disk takes its time in the call; a simulated one can't.
+    /// What a worker waits before it writes. A real disk takes its time in the call; a simulated
+    /// one can't.
     fn pace(&self) -> Option<Duration> {
         None
     }
-    /// As [`Disk::list`], with names in any encoding. Links are not followed, and an entry that can't be read fails alone.
+    /// As [`Disk::list`], with names in any encoding. Links are not followed, and an entry that
+    /// can't be read fails alone.
     fn entries(&self, folder: &Path) -> io::Result<Vec<(OsString, io::Result<Stat>)>> {
         let stat = |meta: Meta| Ok(Stat::plain(meta.is_folder, meta.len, meta.modified));
         Ok(self.list(folder)?.into_iter().map(|(name, meta)| (name.into(), stat(meta))).collect())
@@ -87,14 +92,16 @@ pub trait Disk: Debug + Send + Sync {
     fn resolve(&self, path: &Path) -> io::Result<PathBuf> {
         self.look(path).map(|_| path.to_owned())
     }
-    /// Opens a regular file below `root` for reading. `InvalidInput`: it is none, or the relative `path` leads out of `root`.
+    /// Opens a regular file below `root` for reading. `InvalidInput`: it is none, or the relative
+    /// `path` leads out of `root`.
     fn open_within(&self, root: &Path, path: &Path) -> io::Result<(Arc<dyn File>, Stat)> {
         tree::expect_relative(path)?;
         let path = root.join(path);
         let meta = self.look(&path)?;
         Ok((self.open(&path, Open::Read)?, Stat::plain(meta.is_folder, meta.len, meta.modified)))
     }
-    /// Whether paths are the operating system's, so that change notifications and other programs can use them.
+    /// Whether paths are the operating system's, so that change notifications and other programs
+    /// can use them.
     fn is_native(&self) -> bool {
         false
     }
@@ -137,8 +144,8 @@ pub trait File: Debug + Send + Sync {
 /// Keys and their values, in order.
 pub type Entries<'a> = Box<dyn DoubleEndedIterator<Item = io::Result<(Vec<u8>, Vec<u8>)>> + 'a>;
 
-/// An ordered map of bytes. What it is told may be lost in a power cut until it was synced: then the last changes
-/// are lost, and none that came before one that is not.
+/// An ordered map of bytes. What it is told may be lost in a power cut until it was synced: then
+/// the last changes are lost, and none that came before one that is not.
 pub trait Database: Debug + Send + Sync {
     /// The value of a key.
     fn get(&self, key: &[u8]) -> io::Result<Option<Vec<u8>>>;
@@ -148,7 +155,8 @@ pub trait Database: Debug + Send + Sync {
     fn keys(&self, keys: RangeInclusive<Vec<u8>>, at_most: usize) -> io::Result<Vec<Vec<u8>>> {
         self.range(keys).take(at_most).map(|entry| Ok(entry?.0)).collect()
     }
-    /// Sets keys to values, or removes them where there is none: all at once, also after a power cut.
+    /// Sets keys to values, or removes them where there is none: all at once, also after a power
+    /// cut.
     fn apply(&self, changes: Vec<(Vec<u8>, Option<Vec<u8>>)>) -> io::Result<()>;
     /// Makes durable all that it was told.
     fn sync(&self) -> io::Result<()>;
@@ -166,14 +174,15 @@ pub fn exists(disk: &dyn Disk, path: &Path) -> io::Result<bool> {
     }
 }
 
-/// Makes a folder whose name survives a power cut, with all folders above it. Also if it is there already: whoever made it
-/// may have failed to make its name durable.
+/// Makes a folder whose name survives a power cut, with all folders above it. Also if it is there
+/// already: whoever made it may have failed to make its name durable.
 ///
 /// # Errors
 /// If it can't be made, or its name can't be kept.
 pub fn make_lasting_folder(disk: &dyn Disk, folder: &Path) -> io::Result<()> {
     disk.make_folder(folder)?;
-    // On Windows, syncing a folder syncs those above it, and syncing the root would flush every open file of the volume.
+    // On Windows, syncing a folder syncs those above it, and syncing the root would flush every
+    // open file of the volume.
     let levels = if cfg!(windows) { 1 } else { usize::MAX };
     for above in folder.ancestors().skip(1).take(levels) {
         match disk.sync_folder(above) {
@@ -199,9 +208,11 @@ pub fn write_and_sync(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> io::Result<
     file.sync_all()
 }
 
-/// Writes each file of a folder over with what it reads as, durably. Nobody else may write them meanwhile.
+/// Writes each file of a folder over with what it reads as, durably. Nobody else may write them
+/// meanwhile.
 ///
-/// After a sync has failed, bytes can be read that the disk does not hold, and no later sync writes them. After this the disk holds them.
+/// After a sync has failed, bytes can be read that the disk does not hold, and no later sync writes
+/// them. After this the disk holds them.
 ///
 /// # Errors
 /// Those of the disk.

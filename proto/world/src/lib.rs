@@ -1,10 +1,11 @@
 //! What Jam's processes ask of their machine: clocks, a network, a disk, threads.
 //!
-//! All of it is asked through a [`World`], a value that is handed down from `main`. [`World::real`] is this
-//! machine; the simulation (`jam-chaos sim`) hands the same code a world that it makes up from a seed.
+//! All of it is asked through a [`World`], a value that is handed down from `main`. [`World::real`]
+//! is this machine; the simulation (`jam-chaos sim`) hands the same code a world that it makes up
+//! from a seed.
 //!
-//! Not in here: `tokio::time`, which a simulation drives by itself, and randomness, which comes from the
-//! operating system in one place.
+//! Not in here: `tokio::time`, which a simulation drives by itself, and randomness, which comes
+//! from the operating system in one place.
 
 mod clock;
 mod disk;
@@ -56,7 +57,8 @@ impl World {
         }
     }
 
-    /// Does `work`, which waits for the disk or takes the processor for long, where it holds up nothing else.
+    /// Does `work`, which waits for the disk or takes the processor for long, where it holds up
+    /// nothing else.
     ///
     /// # Errors
     /// If it panicked, or if the process is ending.

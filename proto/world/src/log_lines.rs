@@ -1,8 +1,9 @@
 //! Lines for somebody who may not read them: writing one never blocks, fails or ends the process.
 //!
-//! A log that goes to a full disk, a closed pipe or a pipe that nobody reads must not take a node down with it, nor hold up
-//! a listener's music. Lines go to a thread of their own through a queue ([`tracing_appender::non_blocking`]), which drops
-//! what does not fit. What was lost is counted, and said as soon as lines can be written again.
+//! A log that goes to a full disk, a closed pipe or a pipe that nobody reads must not take a node
+//! down with it, nor hold up a listener's music. Lines go to a thread of their own through a queue
+//! ([`tracing_appender::non_blocking`]), which drops what does not fit. What was lost is counted,
+//! and said as soon as lines can be written again.
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -39,7 +40,8 @@ impl LogLines {
         })
     }
 
-    /// Starts the thread that writes to `out`. `notice` words the line that says how many lines were lost.
+    /// Starts the thread that writes to `out`. `notice` words the line that says how many lines
+    /// were lost.
     pub fn new(
         out: impl Write + Send + 'static,
         notice: impl Fn(usize) -> String + Send + 'static,

@@ -19,15 +19,16 @@ pub type Stream = Box<dyn Duplex>;
 
 /// A network.
 pub trait Net: Debug + Send + Sync {
-    /// The addresses that `HOST:PORT` stands for; the system puts the best one first. A network that knows machines by their names
-    /// leaves it as it is.
+    /// The addresses that `HOST:PORT` stands for; the system puts the best one first. A network
+    /// that knows machines by their names leaves it as it is.
     fn lookup(&self, address: String) -> BoxFuture<'static, io::Result<Vec<String>>> {
         ready(Ok(vec![address])).boxed()
     }
     /// Connects to one address.
     fn dial(&self, address: String) -> BoxFuture<'static, io::Result<Stream>>;
-    /// Agrees with `HOST:PORT` on how a new connection is encrypted, if connections are. `None`: what listens there encrypts nothing, which
-    /// is allowed; it has to be connected to once more, and is then spoken with as it is.
+    /// Agrees with `HOST:PORT` on how a new connection is encrypted, if connections are. `None`:
+    /// what listens there encrypts nothing, which is allowed; it has to be connected to once more,
+    /// and is then spoken with as it is.
     fn secure(
         &self,
         _address: String,
@@ -81,12 +82,13 @@ impl Listener for TcpListener {
     }
 }
 
-/// [`io::ErrorKind::NotFound`] if there is no such name, by which that is told from a host that does not answer. Any other kind:
-/// it could not be looked up now.
+/// [`io::ErrorKind::NotFound`] if there is no such name, by which that is told from a host that
+/// does not answer. Any other kind: it could not be looked up now.
 fn does_not_resolve(error: &io::Error) -> io::Error {
     let why = error.to_string();
     let why = why.trim_start_matches("failed to lookup address information: ");
-    // EAI_SYSTEM has the system's own error. EAI_AGAIN is told from the rest by its text alone, in glibc and in musl.
+    // EAI_SYSTEM has the system's own error. EAI_AGAIN is told from the rest by its text alone, in
+    // glibc and in musl.
     let is_temporary = error.raw_os_error().is_some()
         || ["Temporary failure", "Try again"].iter().any(|text| why.starts_with(text));
     let kind = if is_temporary { io::ErrorKind::Other } else { io::ErrorKind::NotFound };

@@ -1,7 +1,7 @@
 //! What differs between operating systems: clocks, priorities, signals, terminals and files.
 //!
-//! Each system has one module with the same items; `unix` holds those that Linux and macOS share, and documents what callers
-//! may rely on. A port to another system adds a module here.
+//! Each system has one module with the same items; `unix` holds those that Linux and macOS share,
+//! and documents what callers may rely on. A port to another system adds a module here.
 
 #[cfg(target_os = "linux")]
 mod linux;
@@ -41,7 +41,8 @@ compile_error!("Jam's programs build on Linux, macOS and Windows; elsewhere, use
 /// The file that [`open_to_lock`] leaves in a folder on a system that can't lock folders.
 pub const FOLDER_LOCK: &str = "folder.lock";
 
-/// Jam's folder by the XDG base directory specification: below `variable`, or else the system's equivalent of `~/below_home`.
+/// Jam's folder by the XDG base directory specification: below `variable`, or else the system's
+/// equivalent of `~/below_home`.
 pub fn jam_folder(variable: &str, below_home: &str) -> Option<PathBuf> {
     path_in(variable).map(|base| base.join("jam")).or_else(|| default_jam_folder(below_home))
 }

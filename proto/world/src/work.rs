@@ -24,17 +24,19 @@ pub trait Work: Debug + Send + Sync {
     fn awaited(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
         self.heavy(work)
     }
-    /// Whether work that blocks may wait for what other tasks do. Not where all of it is done on one thread.
+    /// Whether work that blocks may wait for what other tasks do. Not where all of it is done on
+    /// one thread.
     fn may_wait(&self) -> bool {
         true
     }
-    /// Runs `task` on a thread of its own, where it may block, with tokio's time and network at hand.
+    /// Runs `task` on a thread of its own, where it may block, with tokio's time and network at
+    /// hand.
     ///
     /// # Errors
     /// If there is no thread.
     fn worker(&self, name: &str, task: BoxFuture<'static, ()>) -> io::Result<()>;
-    /// Takes turns on a thread of its own, the first one at once, until one says that it was the last. A turn
-    /// that panics is the last.
+    /// Takes turns on a thread of its own, the first one at once, until one says that it was the
+    /// last. A turn that panics is the last.
     ///
     /// # Errors
     /// If there is no thread.
@@ -66,7 +68,8 @@ impl Apart {
     }
 }
 
-/// Something done again and again. Each call says how long to wait until the next one; `None`: there is none.
+/// Something done again and again. Each call says how long to wait until the next one; `None`:
+/// there is none.
 pub type Turn = Box<dyn FnMut() -> Option<Duration> + Send>;
 
 /// What takes turns. Ends when it is dropped: a thread has then dropped what it did.

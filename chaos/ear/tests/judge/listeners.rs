@@ -1,5 +1,5 @@
-//! Listeners against each other, against time and against their traces: known distances must be read
-//! as they are.
+//! Listeners against each other, against time and against their traces: known distances must be
+//! read as they are.
 
 use jam_ear::phase::phase_change;
 use jam_ear::report::{Listener, report};

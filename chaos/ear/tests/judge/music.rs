@@ -1,4 +1,5 @@
-//! What music and good players do is no fault, however odd it looks: loops, seams, fades, volumes, encoders.
+//! What music and good players do is no fault, however odd it looks: loops, seams, fades, volumes,
+//! encoders.
 
 use jam_ear::Song;
 

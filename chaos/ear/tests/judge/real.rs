@@ -1,4 +1,5 @@
-//! Real music does what no made-up song does: the songs of a folder are played whole, and with planted faults.
+//! Real music does what no made-up song does: the songs of a folder are played whole, and with
+//! planted faults.
 //!
 //! `SONGS=~/Music cargo test -p jam-ear --test judge -- --ignored --nocapture real`
 
@@ -66,8 +67,9 @@ fn real_songs_are_heard_whole() {
     assert_eq!(wrong, 0);
 }
 
-/// Each planted fault is found, and none where there is none. Which kind it is and how large can't always be told, and is printed: a song may hold
-/// the same bar in two places, and of a gap in nothing but bass only the ends are heard.
+/// Each planted fault is found, and none where there is none. Which kind it is and how large can't
+/// always be told, and is printed: a song may hold the same bar in two places, and of a gap in
+/// nothing but bass only the ends are heard.
 #[test]
 #[ignore = "takes as long as there are songs in the folder that SONGS names"]
 fn real_songs_hide_no_fault() {

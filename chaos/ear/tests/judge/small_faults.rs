@@ -1,4 +1,5 @@
-//! In sound that is exact otherwise, faults are found that are far quieter and shorter than the music.
+//! In sound that is exact otherwise, faults are found that are far quieter and shorter than the
+//! music.
 
 use jam_ear::Heard;
 

@@ -41,8 +41,8 @@ impl Stage {
         position + frames as f64 / self.rate()
     }
 
-    /// Plays `first` from `position` to its end and `next` behind it, `secs` in all, as players do: a resampler has both on one tape, so
-    /// they ring across the seam.
+    /// Plays `first` from `position` to its end and `next` behind it, `secs` in all, as players do:
+    /// a resampler has both on one tape, so they ring across the seam.
     pub fn play_on(&mut self, first: &Song, position: f64, next: &Song, secs: f64) {
         let from = self.samples.len();
         let length = first.samples.len() as f64 / f64::from(first.sample_rate);
@@ -67,7 +67,8 @@ impl Stage {
     }
 }
 
-/// A windowed sinc by table. A cutoff below 1 leaves out what the slower rate of the device can't hold.
+/// A windowed sinc by table. A cutoff below 1 leaves out what the slower rate of the device can't
+/// hold.
 struct Kernel {
     reach: i64,
     rows: Vec<Vec<f32>>,

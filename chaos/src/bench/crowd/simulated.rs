@@ -95,7 +95,8 @@ impl Plan {
     }
 }
 
-/// Once all have joined, answers each line of standard input with the number of probes. Ends with the input or the first failure.
+/// Once all have joined, answers each line of standard input with the number of probes. Ends with
+/// the input or the first failure.
 pub(super) async fn generate(plan: Plan) -> Result<()> {
     let maximum = getrlimit(Resource::Nofile).maximum;
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
@@ -203,7 +204,8 @@ async fn drain<T>(mut stream: tonic::Streaming<T>) -> Result<()> {
     bail!("a node ended a watch")
 }
 
-/// Probes by the client's own schedule: as for the source if there is a report, and otherwise as for the spare.
+/// Probes by the client's own schedule: as for the source if there is a report, and otherwise as
+/// for the spare.
 async fn probe(
     world: &World,
     number: usize,

@@ -1,7 +1,7 @@
 //! How cost grows with the number of rooms, the length of a queue, and the number of watchers.
 //!
-//! Every point gets a new cluster with as many log entries behind it as the others, so that what is different is
-//! only what the point is about.
+//! Every point gets a new cluster with as many log entries behind it as the others, so that what is
+//! different is only what the point is about.
 
 mod report;
 
@@ -144,7 +144,8 @@ impl Growth {
         let fill =
             (0..2 * (most - count)).map(|at| (rooms[at % count].clone(), vec![seek(at as u64)]));
         stage.share_out(fill.collect()).await?;
-        // One more room, in which nothing happened: a watcher gets all of the last seconds when it comes.
+        // One more room, in which nothing happened: a watcher gets all of the last seconds when it
+        // comes.
         let quiet = stage.make_rooms(1).await?;
         stage.settle().await?;
         let at_rest = memory(stage.cluster.pids())?;

@@ -1,5 +1,5 @@
-//! Clients that speak the public API themselves: each has a connection and an open session before anything is
-//! timed, and numbers its commands.
+//! Clients that speak the public API themselves: each has a connection and an open session before
+//! anything is timed, and numbers its commands.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -57,8 +57,8 @@ impl Client {
         Ok(Self { rooms, session, number: 0 })
     }
 
-    /// Sends the next command until it is settled: while the outcome is unknown, or nobody leads, the same once
-    /// more. One that was judged and rejected is an error.
+    /// Sends the next command until it is settled: while the outcome is unknown, or nobody leads,
+    /// the same once more. One that was judged and rejected is an error.
     pub async fn submit(&mut self, room: &str, kind: Kind) -> anyhow::Result<SubmitReply> {
         self.number += 1;
         let request = SubmitRequest {
@@ -121,8 +121,8 @@ impl Script for Seeks {
     }
 }
 
-/// Edits a room's queue: a seek in the current song, a song queued, moved to the middle, taken out again. So
-/// the queue keeps its length.
+/// Edits a room's queue: a seek in the current song, a song queued, moved to the middle, taken out
+/// again. So the queue keeps its length.
 pub struct Edits {
     /// The room.
     pub room: String,
@@ -175,8 +175,8 @@ pub struct Rate {
     pub p99_ms: f64,
 }
 
-/// Every client sends command after command for a while, each the next as soon as one is acknowledged. Gives
-/// the clients back.
+/// Every client sends command after command for a while, each the next as soon as one is
+/// acknowledged. Gives the clients back.
 pub async fn closed_loop<S: Script>(
     clients: Vec<Client>,
     lasts: Duration,
@@ -215,7 +215,8 @@ pub async fn closed_loop<S: Script>(
     Ok((rate, clients))
 }
 
-/// Shares work out among the clients: what is to be done in a room, in order. Gives the clients back.
+/// Shares work out among the clients: what is to be done in a room, in order. Gives the clients
+/// back.
 pub async fn share_out(
     clients: Vec<Client>,
     work: impl IntoIterator<Item = (String, Vec<Kind>)>,

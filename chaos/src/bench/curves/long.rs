@@ -1,7 +1,9 @@
-//! A long run: does memory or disk grow with the number of commands, and does anything ever hold them up?
+//! A long run: does memory or disk grow with the number of commands, and does anything ever hold
+//! them up?
 //!
-//! While a closed loop of clients edits some rooms, the nodes build snapshots and cut their logs. In mid-run a
-//! follower is killed, and comes back once the log that it lacks is gone: so a snapshot is sent and installed too.
+//! While a closed loop of clients edits some rooms, the nodes build snapshots and cut their logs.
+//! In mid-run a follower is killed, and comes back once the log that it lacks is gone: so a
+//! snapshot is sent and installed too.
 
 mod report;
 mod watch;

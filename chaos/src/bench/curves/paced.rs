@@ -19,7 +19,8 @@ pub(super) struct Paced {
 /// What they did.
 pub(super) struct Written {
     pub secs: f64,
-    /// The latency of each write, in rising order. Writes start all the time, so the last is the longest pause.
+    /// The latency of each write, in rising order. Writes start all the time, so the last is the
+    /// longest pause.
     pub taken_ms: Vec<f64>,
 }
 
@@ -30,7 +31,8 @@ impl Written {
 }
 
 impl Paced {
-    /// Takes the clients. Together they send `per_sec` seeks a second, evenly spaced, and catch up after a pause.
+    /// Takes the clients. Together they send `per_sec` seeks a second, evenly spaced, and catch up
+    /// after a pause.
     pub fn start(clients: &mut Vec<Client>, rooms: &Arc<[String]>, per_sec: u32) -> Self {
         let (stride, gap) = (clients.len(), Duration::from_secs(1) / per_sec);
         let mut paced =

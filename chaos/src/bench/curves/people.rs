@@ -26,7 +26,8 @@ use crate::history::seed::Stream;
 use crate::workload::guest::{drawn, invitation};
 
 const CLIENTS: usize = 64;
-/// The flood comes from so many addresses, so that their limits let through more than a node can hash.
+/// The flood comes from so many addresses, so that their limits let through more than a node can
+/// hash.
 const FLOOD_ADDRESSES: u8 = 64;
 /// Between two tries from one of them.
 const FLOOD_PAUSE: Duration = Duration::from_millis(200);
@@ -56,7 +57,8 @@ pub async fn run(args: &People, output: Output) -> anyhow::Result<()> {
     let mut stage = Stage::start(&args.song, 1, &["--renditions", "none"]).await?;
     let rooms: Arc<[String]> = stage.make_rooms(1).await?.into();
     stage.settle().await?;
-    // Sessions are opened after this. One from before the feature level is raised has no origin, and the guests would take turns with it.
+    // Sessions are opened after this. One from before the feature level is raised has no origin,
+    // and the guests would take turns with it.
     let tokens = invite(&stage, &rooms[0]).await?;
     let mut figures: BTreeMap<String, [Vec<f64>; 2]> = BTreeMap::new();
     let mut add = |what: String, side: usize, figure: f64| {
@@ -136,7 +138,8 @@ async fn invite(stage: &Stage, room: &str) -> anyhow::Result<Vec<Bearer>> {
     Ok(tokens)
 }
 
-/// For each token an unverified client and one that presents it, shared out among `nodes`. Both sides are opened alike.
+/// For each token an unverified client and one that presents it, shared out among `nodes`. Both
+/// sides are opened alike.
 async fn open(
     stage: &Stage,
     tokens: &[Bearer],
@@ -166,8 +169,9 @@ async fn load(
     Ok(rate)
 }
 
-/// Strangers try passwords, each under a new name, until this is dropped. Each `turn` has new addresses: a node holds back those
-/// that it knows to be guessing, so a flood costs most when it begins.
+/// Strangers try passwords, each under a new name, until this is dropped. Each `turn` has new
+/// addresses: a node holds back those that it knows to be guessing, so a flood costs most when it
+/// begins.
 #[allow(clippy::disallowed_methods, reason = "attackers choose their own addresses")]
 fn flood(target: &str, turn: u16) -> anyhow::Result<JoinSet<()>> {
     let endpoint = Endpoint::from_shared(format!("http://{target}")).context("a node's address")?;

@@ -1,4 +1,5 @@
-//! What guests, rooms and songs cost a node, and how long writes pause while a large state is saved or searched.
+//! What guests, rooms and songs cost a node, and how long writes pause while a large state is saved
+//! or searched.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -178,7 +179,8 @@ async fn connect(stage: &Stage, node: usize) -> anyhow::Result<Channel> {
     dial(&stage.cluster.world, &stage.cluster.address(node)).await
 }
 
-/// After a snapshot, in bytes: the median node's memory and peak memory, and the leader's snapshot and data folder.
+/// After a snapshot, in bytes: the median node's memory and peak memory, and the leader's snapshot
+/// and data folder.
 async fn footprint(stage: &Stage) -> anyhow::Result<[f64; 4]> {
     stage.settle().await?;
     let nodes = memory(stage.cluster.pids())?;

@@ -76,7 +76,8 @@ impl Summaries {
     /// Each room has `size` listeners, spread evenly over `spread` edges.
     async fn measure(&self, size: u64, spread: u64) -> anyhow::Result<[String; 8]> {
         let mut stage = Stage::start(&self.song, 2, &FLAGS).await?;
-        // Presence does not read the replicated state, so only the room that takes commands has to exist.
+        // Presence does not read the replicated state, so only the room that takes commands has to
+        // exist.
         let commanded: Arc<[String]> = stage.make_rooms(1).await?.into();
         let leader = stage.cluster.pids().nth(stage.leader - 1).context("the leader is down")?;
         let (rooms, each, before_kib) =

@@ -178,7 +178,8 @@ impl Tls {
         Ok((fetched? as f64 / 1e6, spent_us))
     }
 
-    /// One client sends commands, while somebody at another address opens connections as fast as the node takes them.
+    /// One client sends commands, while somebody at another address opens connections as fast as
+    /// the node takes them.
     async fn flooded(&self, stage: &mut Stage, rooms: &[String]) -> anyhow::Result<(Rate, f64)> {
         let target = stage.cluster.address(stage.leader);
         let flood = flood::Flood::begin(&stage.cluster.world, &target)?;
@@ -187,7 +188,8 @@ impl Tls {
     }
 }
 
-/// Kills the node that leads, and starts it again: the time until another one acknowledges a command, ms.
+/// Kills the node that leads, and starts it again: the time until another one acknowledges a
+/// command, ms.
 async fn fail_over(stage: &mut Stage, room: &str, kill: usize) -> anyhow::Result<f64> {
     let leader = tokio::task::block_in_place(|| stage.cluster.wait_for_leader())?;
     let other = stage.cluster.running().find(|node| *node != leader).context("there are three")?;

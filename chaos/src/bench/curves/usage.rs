@@ -49,14 +49,16 @@ fn mib(text: &str, name: &str) -> anyhow::Result<f64> {
     kib.map(|kib| kib / 1024.0).with_context(|| format!("the system does not tell {name}"))
 }
 
-/// CPU time that the processes have taken together, in user and system mode, µs. In steps of 10 ms each.
+/// CPU time that the processes have taken together, in user and system mode, µs. In steps of 10 ms
+/// each.
 pub fn cpu_us(pids: impl IntoIterator<Item = u32>) -> anyhow::Result<f64> {
     pids.into_iter().map(cpu_us_of).sum()
 }
 
 fn cpu_us_of(pid: u32) -> anyhow::Result<f64> {
     let stat = proc_text(pid, "stat")?;
-    // The name, in brackets, may hold spaces. User and system time are the 14th and 15th field (proc(5)).
+    // The name, in brackets, may hold spaces. User and system time are the 14th and 15th field
+    // (proc(5)).
     let ticks = stat.rsplit_once(") ").and_then(|(_, fields)| {
         let mut fields = fields.split(' ').skip(11).map(str::parse::<f64>);
         Some(fields.next()?.ok()? + fields.next()?.ok()?)

@@ -1,4 +1,5 @@
-//! Two listeners at once, on cards that are off: how far apart they are, and how a lost leader moves them.
+//! Two listeners at once, on cards that are off: how far apart they are, and how a lost leader
+//! moves them.
 
 use crate::harness::cluster::{JoinProcess, LocalCluster, monotonic_ns};
 use crate::history::output::Output;

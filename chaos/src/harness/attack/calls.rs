@@ -110,7 +110,8 @@ impl Session {
     }
 }
 
-/// A song of its own with the longest tags that there may be, since a room's queue has them with each entry. Answers with its hash.
+/// A song of its own with the longest tags that there may be, since a room's queue has them with
+/// each entry. Answers with its hash.
 async fn upload_with_tags(target: &Target) -> Option<Vec<u8>> {
     let mut bytes = wav(&position_coded(std::process::id().into(), RATE, 1.0), 1, RATE);
     let chunk =
@@ -126,7 +127,8 @@ async fn upload_with_tags(target: &Target) -> Option<Vec<u8>> {
     Some(id)
 }
 
-/// A room of its own with a queue of one song, as long as wanted, or as there is time for; many at one time.
+/// A room of its own with a queue of one song, as long as wanted, or as there is time for; many at
+/// one time.
 async fn fill(target: &Target, entries: u64, time: Duration) -> String {
     let code = RoomCode::from_random(u64::from(std::process::id()) << 32).as_str().to_owned();
     let opened = join_all((0..SESSIONS).map(|number| Session::open(target, number))).await;
@@ -261,8 +263,8 @@ async fn fetch_sound(target: &Target, number: usize) -> Option<Vec<u8>> {
     Some(receipt)
 }
 
-/// Listeners that have fetched sound, so that they have a say, answer each time reply late, and need for ever to play a change or
-/// don't say what they need.
+/// Listeners that have fetched sound, so that they have a say, answer each time reply late, and
+/// need for ever to play a change or don't say what they need.
 pub async fn liars(target: &Target) {
     let lie = |number: usize| {
         let mut time = TimeClient::new(target.channel(number));

@@ -80,7 +80,8 @@ async fn connect(server: &str) -> io::Result<TcpStream> {
     socket.set_reuseaddr(true)?;
     // A port that was used can be taken again at once: thousands a second come to their end here.
     socket.set_zero_linger()?;
-    // The kernel's own search for a free port holds up all packets of this machine, which no attacker elsewhere could do.
+    // The kernel's own search for a free port holds up all packets of this machine, which no
+    // attacker elsewhere could do.
     let port = FIRST_PORT + (CONNECTED.fetch_add(1, Ordering::Relaxed) % PORTS) as u16;
     socket.bind((FROM, port).into())?;
     socket.connect(server.parse().map_err(io::Error::other)?).await

@@ -99,7 +99,8 @@ impl Drop for JoinProcess {
     }
 }
 
-/// The same command at a terminal, which util-linux's `script` makes. Its standard input is the keyboard.
+/// The same command at a terminal, which util-linux's `script` makes. Its standard input is the
+/// keyboard.
 pub fn at_terminal(command: &Command) -> Command {
     in_shell(command, |line| format!("stty cols 80 rows 24; exec {line}"))
 }

@@ -1,6 +1,7 @@
 //! A program at a real terminal, and what a person would see there.
 //!
-//! A shell with job control runs it, so Ctrl-Z works once: the shell says `suspended`, and Enter brings the program back.
+//! A shell with job control runs it, so Ctrl-Z works once: the shell says `suspended`, and Enter
+//! brings the program back.
 
 use std::fs;
 use std::io::{Read, Write};
@@ -42,7 +43,8 @@ impl Callbacks for Title {
 }
 
 impl Terminal {
-    /// Runs a command in a window of this size. When it has ended, the shell says `ended with` and its exit code.
+    /// Runs a command in a window of this size. When it has ended, the shell says `ended with` and
+    /// its exit code.
     pub fn open(command: &Command, columns: u16, rows: u16) -> anyhow::Result<Self> {
         let dir = tempfile::tempdir().context("can't make a temporary folder")?;
         let [device, pid] = ["device", "pid"].map(|name| quoted(dir.path().join(name).as_os_str()));
@@ -68,7 +70,8 @@ impl Terminal {
         Ok(self.keyboard.write_all(keys.as_bytes())?)
     }
 
-    /// Changes the size of the window, and fills it with `leftover`: terminals differ in what they make of the old cells.
+    /// Changes the size of the window, and fills it with `leftover`: terminals differ in what they
+    /// make of the old cells.
     pub fn resize(&self, columns: u16, rows: u16, leftover: char) -> anyhow::Result<()> {
         let mut shown = lock(&self.shown);
         shown.parser.screen_mut().set_size(rows, columns);

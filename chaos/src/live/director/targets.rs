@@ -5,8 +5,8 @@ use crate::live::fault::{FaultKind, Who};
 use crate::live::schedule::Fault;
 
 impl Director {
-    /// Whether a disk may be damaged or lost. The one whose disk was lost may lose the next one while it still comes back:
-    /// the others have all.
+    /// Whether a disk may be damaged or lost. The one whose disk was lost may lose the next one
+    /// while it still comes back: the others have all.
     pub(super) fn all_there(&self, kind: &FaultKind, place: u64) -> bool {
         let again = matches!(kind, FaultKind::Wipe { .. }) && self.spoilt == Some(place);
         let standing = self.standing.borrow();
@@ -16,8 +16,8 @@ impl Director {
         })
     }
 
-    /// The fault during which the cluster must make progress. A node that has not recovered from the damage to its disk is
-    /// the one that stays down, or a majority would be missing.
+    /// The fault during which the cluster must make progress. A node that has not recovered from
+    /// the damage to its disk is the one that stays down, or a majority would be missing.
     pub(in crate::live) fn final_fault(&self, planned: &Fault) -> Fault {
         let standing = self.standing.borrow();
         let is_back = |place| standing.there.contains(&place) && standing.voters.contains(&place);

@@ -1,4 +1,5 @@
-//! A phone's connections: from the party's address, and kept open between requests as a browser keeps them.
+//! A phone's connections: from the party's address, and kept open between requests as a browser
+//! keeps them.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -64,7 +65,8 @@ impl Http {
         )?)
     }
 
-    /// As in a browser, a request is repeated if a reused connection turns out to be closed, but not if a new one does.
+    /// As in a browser, a request is repeated if a reused connection turns out to be closed, but
+    /// not if a new one does.
     async fn ask(&mut self, method: Method, path: &str, body: Bytes) -> anyhow::Result<Bytes> {
         let mut request =
             Request::builder().method(method).uri(path).header(header::HOST, &self.address);

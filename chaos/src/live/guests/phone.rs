@@ -1,4 +1,5 @@
-//! One phone at the party: it loads the page, comes in, follows the room, fetches its songs and probes the clock.
+//! One phone at the party: it loads the page, comes in, follows the room, fetches its songs and
+//! probes the clock.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -24,7 +25,8 @@ const BURST_EVERY: Duration = Duration::from_secs(1);
 const QUICK_BURSTS: usize = 16;
 const QUICK_BURST_EVERY: Duration = Duration::from_millis(100);
 const SILENCE_TIMEOUT: Duration = Duration::from_millis(3500);
-/// The offset is that of the fastest of so many recent probes, a plain stand-in for the page's filter.
+/// The offset is that of the fastest of so many recent probes, a plain stand-in for the page's
+/// filter.
 const PROBES_KEPT: usize = 32;
 /// A phone has lost its clock if it has finished no burst for so long.
 const CLOCK_LASTS: Duration = Duration::from_secs(10);

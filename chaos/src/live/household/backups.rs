@@ -1,6 +1,7 @@
 //! Restores a host's latest backup on a spare computer, and plays every playlist there.
 //!
-//! The spare has a network of its own, so it can get no song from another machine, and causes no warning of a split.
+//! The spare has a network of its own, so it can get no song from another machine, and causes no
+//! warning of a split.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -20,7 +21,8 @@ pub(super) const BACKUPS: &str = ".local/share/jam/host/backups";
 pub(super) struct RestoreCheck(Vec<(PathBuf, SystemTime)>);
 
 impl RestoreCheck {
-    /// Does nothing if the host has written no backup since the last time. `dir` is kept after a failure.
+    /// Does nothing if the host has written no backup since the last time. `dir` is kept after a
+    /// failure.
     pub fn run(&mut self, host: &Laptop, party: &Party, music: &[&str], dir: &Path) -> Result<()> {
         // A new computer writes its first one a few seconds after the start.
         let files = eventually(|| backup_files(host))?;

@@ -111,8 +111,8 @@ impl Home {
         Ok(home)
     }
 
-    /// Ann hosts for the first time, restricts a folder, and saves a song from it. Dan hosts too. Both restart, to have
-    /// a backup with a playlist.
+    /// Ann hosts for the first time, restricts a folder, and saves a song from it. Dan hosts too.
+    /// Both restart, to have a backup with a playlist.
     pub fn open(&mut self) -> Result<()> {
         self.host(&[])?;
         self.neighbor.start(&[Neighbor::FOLDER])?;

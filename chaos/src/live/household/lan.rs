@@ -1,4 +1,5 @@
-//! A private LAN: a switch and machines in network namespaces, within one user namespace. It ends with this process.
+//! A private LAN: a switch and machines in network namespaces, within one user namespace. It ends
+//! with this process.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Stdio};

@@ -84,7 +84,8 @@ impl Party {
         Ok(())
     }
 
-    /// The library has each song that it was given once, and no other. It waits for scans, but not for a song to go.
+    /// The library has each song that it was given once, and no other. It waits for scans, but not
+    /// for a song to go.
     pub fn check_songs(&self, host: &Laptop) -> Result<()> {
         let mut strays = Vec::new();
         eventually(|| {
@@ -104,7 +105,8 @@ impl Party {
         Ok(())
     }
 
-    /// Only the host and the members are operators, or more than guests in the room. Former members cannot log in.
+    /// Only the host and the members are operators, or more than guests in the room. Former members
+    /// cannot log in.
     pub fn check_rights(&mut self, host: &Laptop) -> Result<()> {
         let mut entitled: BTreeSet<_> = self.members.values().map(|it| it.id.clone()).collect();
         entitled.insert(field(&host.jam(&["whoami"])?, "person")?);

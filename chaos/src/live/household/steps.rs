@@ -28,7 +28,8 @@ pub(super) fn join(home: &mut Home, friend: usize) -> Result<()> {
     Ok(())
 }
 
-/// Starts a machine that is off. A member names no folder, because its machine remembers the one for this party.
+/// Starts a machine that is off. A member names no folder, because its machine remembers the one
+/// for this party.
 pub(super) fn start_visitor(
     visitor: &mut Laptop,
     host: &Laptop,

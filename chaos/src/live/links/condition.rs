@@ -9,7 +9,8 @@ pub enum Gate {
     /// They pass.
     #[default]
     Open,
-    /// They are kept, and delivered in order once the gate opens: a partition that ends before TCP gives up.
+    /// They are kept, and delivered in order once the gate opens: a partition that ends before TCP
+    /// gives up.
     Hold,
     /// They are swallowed, and so are ends of connections.
     Blackhole,

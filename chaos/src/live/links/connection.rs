@@ -206,7 +206,8 @@ fn reset<const N: usize>(road: &LinkState, streams: [TcpStream; N]) {
     abort(streams);
 }
 
-/// Closes with RST. What was written and not taken yet by the other side's kernel is lost, as it is in any reset.
+/// Closes with RST. What was written and not taken yet by the other side's kernel is lost, as it is
+/// in any reset.
 fn abort<const N: usize>(streams: [TcpStream; N]) {
     for stream in streams {
         if let Err(error) = stream.set_zero_linger() {

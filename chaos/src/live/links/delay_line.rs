@@ -1,4 +1,5 @@
-//! What is under way in one direction of a connection, and when it may leave. Pure: counts of bytes and times go in.
+//! What is under way in one direction of a connection, and when it may leave. Pure: counts of bytes
+//! and times go in.
 
 use std::collections::VecDeque;
 
@@ -8,8 +9,8 @@ use crate::history::seed::Stream;
 /// How much is taken from a source at once, and kept if nothing holds bytes back.
 pub(super) const READ_BYTES: usize = 64 << 10;
 
-/// How much is kept at most in each direction of a connection while something holds bytes back. Then nothing more is
-/// taken from the source, and TCP's own window closes.
+/// How much is kept at most in each direction of a connection while something holds bytes back.
+/// Then nothing more is taken from the source, and TCP's own window closes.
 pub const HELD_BYTES_MAX: usize = 1 << 20;
 
 /// The same for the number of reads, which cost memory too.
@@ -21,8 +22,9 @@ const FRAME_BYTES: usize = 1448;
 /// Between slices. Without a pause the other side's kernel would put them together again.
 const SLICE_GAP_NS: u64 = 1_000_000;
 
-/// How late a piece may leave without the next ones being later, too: timers are late by a millisecond or two. More
-/// than that (the other side did not read, nothing was sent) is not caught up with. Slices catch up with nothing.
+/// How late a piece may leave without the next ones being later, too: timers are late by a
+/// millisecond or two. More than that (the other side did not read, nothing was sent) is not caught
+/// up with. Slices catch up with nothing.
 const LATE_NS: u64 = 10_000_000;
 
 const MS_NS: u64 = 1_000_000;
@@ -70,7 +72,8 @@ impl DelayLine {
         &self.way
     }
 
-    /// The way changes, for what is under way, too: it is treated as if the way had been so when it came.
+    /// The way changes, for what is under way, too: it is treated as if the way had been so when it
+    /// came.
     pub fn set_way(&mut self, way: &LinkCondition) {
         if self.way == *way {
             return;
@@ -202,8 +205,9 @@ fn due(way: &LinkCondition, draws: &mut Stream, came_ns: u64) -> u64 {
     came_ns.saturating_add(way.delay_ms.saturating_mul(MS_NS)).saturating_add(jitter_ns)
 }
 
-/// The end of the stall, if this is in one. Each period has one, at a moment that depends on nothing but the seed and
-/// the period's number: all connections of a link stall together, and no state is needed.
+/// The end of the stall, if this is in one. Each period has one, at a moment that depends on
+/// nothing but the seed and the period's number: all connections of a link stall together, and no
+/// state is needed.
 fn stalled_until(way: &LinkCondition, seed: u64, now_ns: u64) -> Option<u64> {
     let every_ns = way.stall_every_ms.saturating_mul(MS_NS);
     let for_ns = way.stall_ms.saturating_mul(MS_NS).min(every_ns);

@@ -94,7 +94,8 @@ impl<'a> ProxyDirection<'a> {
                 Next::Pass(bytes) => match sink.write(&self.bytes[..bytes]).await {
                     Ok(bytes) => self.left(around, bytes),
                     Err(_) => {
-                        // What the other direction reads from there says so too, unless its end was passed on before.
+                        // What the other direction reads from there says so too, unless its end was
+                        // passed on before.
                         around.ends.broken[to as usize].store(true, Relaxed);
                         if around.ends.done[to as usize].load(Relaxed) {
                             return Stop::Reset;
@@ -124,8 +125,8 @@ impl<'a> ProxyDirection<'a> {
         match self.ending {
             None => {}
             Some(Ending::Fin) if around.ends.done[self.source as usize].load(Relaxed) => {
-                // Whoever closed a socket resets the connection if there is still something to read. An error of the
-                // wait means that the runtime ends.
+                // Whoever closed a socket resets the connection if there is still something to
+                // read. An error of the wait means that the runtime ends.
                 let _ = source.ready(Interest::ERROR).await;
                 return self.end(around, Ending::Rst);
             }

@@ -15,8 +15,8 @@ pub struct Bytes {
     pub held: u64,
 }
 
-/// What went over a link. To wait for a fault to be effective: until `swallowed` or `held` grew; to wait for its end:
-/// until `passed` grew.
+/// What went over a link. To wait for a fault to be effective: until `swallowed` or `held` grew; to
+/// wait for its end: until `passed` grew.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Tally {
     /// Connections that were ever taken, the refused ones included.
@@ -25,8 +25,8 @@ pub struct Tally {
     pub open: u64,
     /// Those of them of which one end has vanished.
     pub half_open: u64,
-    /// Connections that the link itself reset: on purpose, as refused, because the target did not take them, or because
-    /// they had lost bytes. Resets by the ends do not count.
+    /// Connections that the link itself reset: on purpose, as refused, because the target did not
+    /// take them, or because they had lost bytes. Resets by the ends do not count.
     pub reset: u64,
     /// From the dialler to the target.
     pub there: Bytes,

@@ -1,7 +1,8 @@
 //! What a run would leave behind on the machine, written down before it is done.
 //!
-//! JSON lines, each synced. A journal lies in a folder that all runs of one user share, under a name that
-//! says which process keeps it, so that the next run finds those whose process is gone ([`super::tidy`]).
+//! JSON lines, each synced. A journal lies in a folder that all runs of one user share, under a
+//! name that says which process keeps it, so that the next run finds those whose process is gone
+//! ([`super::tidy`]).
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -49,8 +50,8 @@ pub enum Leftover {
     Traced(Process),
     /// A process that was started; killed. One that carries the run's mark need not be noted.
     Started(Process),
-    /// What libfaketime leaves in `/dev/shm` of processes that were killed since then, in seconds of the
-    /// wall clock; removed.
+    /// What libfaketime leaves in `/dev/shm` of processes that were killed since then, in seconds
+    /// of the wall clock; removed.
     FakedTime {
         /// When the first of them may have started.
         since_s: u64,
@@ -90,8 +91,8 @@ struct Book {
     open: BTreeSet<u64>,
 }
 
-/// The folder of this user's journals: `jam-chaos/active` in the state folder, which survives the end of a login
-/// as mounts do.
+/// The folder of this user's journals: `jam-chaos/active` in the state folder, which survives the
+/// end of a login as mounts do.
 pub fn folder() -> anyhow::Result<PathBuf> {
     let named = |name| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     let state = named("XDG_STATE_HOME").or_else(|| Some(named("HOME")?.join(".local/state")));
@@ -105,7 +106,8 @@ impl Journal {
         let place = || format!("can't keep a journal of faults in {}", folder.display());
         fs::create_dir_all(folder).with_context(place)?;
         let own = Process::own()?;
-        // Unique in this process, whatever the folder: what carries the mark of one is killed for it.
+        // Unique in this process, whatever the folder: what carries the mark of one is killed for
+        // it.
         let (path, mark, file) = loop {
             let number = JOURNALS.fetch_add(1, Relaxed);
             let mark = format!("{}-{}-{number}", own.pid, own.started_ticks);
@@ -127,8 +129,8 @@ impl Journal {
         &self.path
     }
 
-    /// What processes of this run carry in their environment as [`MARK`]: by that [`super::tidy`] finds them,
-    /// also those that were started just before the end.
+    /// What processes of this run carry in their environment as [`MARK`]: by that [`super::tidy`]
+    /// finds them, also those that were started just before the end.
     pub fn mark(&self) -> &str {
         &self.mark
     }

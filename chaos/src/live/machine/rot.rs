@@ -1,4 +1,5 @@
-//! Damage to the files of a node that is down, or of a listener: a bit flips, or the end of a file is gone.
+//! Damage to the files of a node that is down, or of a listener: a bit flips, or the end of a file
+//! is gone.
 
 use std::fmt;
 use std::fs::{self, File};
@@ -72,8 +73,8 @@ impl fmt::Display for Damage {
     }
 }
 
-/// Damages one file of a kind below the data folder of a node that is down, durably. `None`: there is none with anything
-/// in it.
+/// Damages one file of a kind below the data folder of a node that is down, durably. `None`: there
+/// is none with anything in it.
 pub fn rot(
     data: &Path,
     kind: FileKind,

@@ -1,6 +1,7 @@
 //! Limits on writes per second to a block device, in either version of cgroups.
 //!
-//! The formats are those of the kernel's `admin-guide/cgroup-v1/blkio-controller.rst` and `admin-guide/cgroup-v2.rst`.
+//! The formats are those of the kernel's `admin-guide/cgroup-v1/blkio-controller.rst` and
+//! `admin-guide/cgroup-v2.rst`.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};

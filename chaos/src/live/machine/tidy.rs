@@ -11,9 +11,9 @@ use super::journal::{JournalLine, Leftover};
 use super::process::Process;
 use super::undo::{kill_marked, undo};
 
-/// Undoes what a journal notes and is still there, the last first, and kills what carries the run's mark.
-/// Answers what was done and what was not possible, in sentences; nothing if there was nothing to do. The journal goes
-/// once all is undone. Not for a run that goes on.
+/// Undoes what a journal notes and is still there, the last first, and kills what carries the run's
+/// mark. Answers what was done and what was not possible, in sentences; nothing if there was
+/// nothing to do. The journal goes once all is undone. Not for a run that goes on.
 pub fn tidy(journal: &Path) -> Vec<String> {
     let text = match fs::read_to_string(journal) {
         Ok(text) => text,
@@ -50,8 +50,8 @@ pub fn tidy_orphans(folder: &Path) -> Vec<String> {
     journals.iter().flat_map(|journal| tidy(journal)).collect()
 }
 
-/// What was noted and not undone, by number. A line that breaks off was being written when the run ended: what it
-/// notes was not begun.
+/// What was noted and not undone, by number. A line that breaks off was being written when the run
+/// ended: what it notes was not begun.
 fn still_left(text: &str) -> BTreeMap<u64, Leftover> {
     let mut left = BTreeMap::new();
     for line in text.lines().filter_map(|line| serde_json::from_str(line).ok()) {

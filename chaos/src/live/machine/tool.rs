@@ -76,8 +76,8 @@ impl Tool {
         anyhow::Error::new(error).context(format!("can't start {}", self.name))
     }
 
-    /// Runs a call of it to its end; answers what it printed, trimmed. Any other exit code than 0 is an error
-    /// with what it complained of.
+    /// Runs a call of it to its end; answers what it printed, trimmed. Any other exit code than 0
+    /// is an error with what it complained of.
     pub fn run(self, command: &mut Command) -> anyhow::Result<String> {
         let output = command.output().map_err(|error| self.unstarted(error))?;
         if !output.status.success() {

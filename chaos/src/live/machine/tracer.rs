@@ -1,7 +1,8 @@
-//! System calls of a running process that fail or take long, by strace's tampering (strace(1), `-e inject`).
+//! System calls of a running process that fail or take long, by strace's tampering (strace(1),
+//! `-e inject`).
 //!
-//! While strace is attached, each system call of the process stops for it, also those that are let through: a
-//! fault of this kind makes the whole process slower, by some ten microseconds a call.
+//! While strace is attached, each system call of the process stops for it, also those that are let
+//! through: a fault of this kind makes the whole process slower, by some ten microseconds a call.
 
 use std::fmt;
 use std::fs::{self, File};
@@ -20,7 +21,8 @@ use super::process::Process;
 use super::tool::{Needs, STRACE};
 use crate::harness::cluster::wait_until;
 
-/// The calls that make files durable: a node's journal uses `fdatasync`, sled `sync_file_range` and `fsync`.
+/// The calls that make files durable: a node's journal uses `fdatasync`, sled `sync_file_range` and
+/// `fsync`.
 pub const SYNCS: &[&str] = &["fdatasync", "fsync", "sync_file_range", "syncfs", "msync"];
 /// The calls that read from a place of a file.
 pub const READS: &[&str] = &["pread64", "preadv", "preadv2"];
@@ -43,7 +45,8 @@ pub struct Injection {
     pub tampering: Tampering,
     /// One call in so many of each thread, its first so-many-th first. strace can't draw.
     pub one_in: NonZeroU16,
-    /// Only calls that concern one of these files or folders; whatever they concern, if there are none.
+    /// Only calls that concern one of these files or folders; whatever they concern, if there are
+    /// none.
     pub paths: Vec<PathBuf>,
 }
 
@@ -73,8 +76,8 @@ pub struct Tracer {
 }
 
 impl Tracer {
-    /// Attaches to all threads of a process, and waits until that is so. The calls are logged in `log`, and
-    /// what strace says of itself beside it in `….err`.
+    /// Attaches to all threads of a process, and waits until that is so. The calls are logged in
+    /// `log`, and what strace says of itself beside it in `….err`.
     pub fn attach(
         process: &Process,
         injection: &Injection,
@@ -112,7 +115,8 @@ impl Tracer {
         Ok(log.lines().filter(tampered).count() as u64)
     }
 
-    /// Lets go of the process, which goes on, and waits until that is so; answers [`Self::tampered`].
+    /// Lets go of the process, which goes on, and waits until that is so; answers
+    /// [`Self::tampered`].
     pub fn detach(mut self) -> anyhow::Result<u64> {
         self.let_go()?;
         self.tampered()
@@ -188,8 +192,8 @@ mod tests {
         assert_eq!(slow.to_string(), "fsync,fdatasync:delay_enter=3000:when=4+4");
     }
 
-    /// A process with threads, as a node is: this very test, started anew. It syncs a file again and again, and says
-    /// in another one whether it could.
+    /// A process with threads, as a node is: this very test, started anew. It syncs a file again
+    /// and again, and says in another one whether it could.
     fn syncing(dir: &Path) -> anyhow::Result<Victim> {
         let mut program = Command::new(std::env::current_exe()?);
         program

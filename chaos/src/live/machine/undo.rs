@@ -73,7 +73,8 @@ fn unmount(at: &Path) -> anyhow::Result<Option<String>> {
     let mut did = None;
     while is_mounted(at)? {
         if UMOUNT.run(UMOUNT.command().arg(at)).is_err() {
-            // Somebody has files open there. It vanishes for all others, and for good with the last of those.
+            // Somebody has files open there. It vanishes for all others, and for good with the last
+            // of those.
             UMOUNT.run(UMOUNT.command().arg("--lazy").arg(at))?;
         }
         did = Some(format!("unmounted {}", at.display()));
@@ -125,8 +126,9 @@ fn untrace(process: &Process, mark: &str) -> anyhow::Result<Option<String>> {
         if !process.is_there() || ours(process).is_none() {
             return Ok(Some(()));
         }
-        // It waits for ever for a process that is between vfork and exec: that waits for its child, which
-        // strace has stopped. The kernel lets go of all that a tracer which is killed has traced.
+        // It waits for ever for a process that is between vfork and exec: that waits for its child,
+        // which strace has stopped. The kernel lets go of all that a tracer which is killed has
+        // traced.
         if begun.elapsed() > STRACE_TIMEOUT && signal != Signal::KILL && tracer.is_there() {
             signal = Signal::KILL;
             tracer.signal(signal)?;
@@ -147,8 +149,8 @@ fn kill(process: &Process) -> anyhow::Result<Option<String>> {
     Ok(Some(format!("killed process {}", process.pid)))
 }
 
-/// libfaketime makes a semaphore and some shared memory for each process, named by its id, and removes them when that
-/// ends by itself.
+/// libfaketime makes a semaphore and some shared memory for each process, named by its id, and
+/// removes them when that ends by itself.
 fn sweep_faked_time(since_s: u64) -> anyhow::Result<Option<String>> {
     let mut swept = 0;
     for entry in fs::read_dir("/dev/shm").into_iter().flatten().flatten() {

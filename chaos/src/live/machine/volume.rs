@@ -1,4 +1,5 @@
-//! A disk that can lose its power, fail, fill up and be slow: ext4 in a sparse file on a loop device.
+//! A disk that can lose its power, fail, fill up and be slow: ext4 in a sparse file on a loop
+//! device.
 
 mod shutdown;
 mod space;
@@ -35,8 +36,8 @@ pub struct Volume {
 }
 
 impl Volume {
-    /// Makes one of so many bytes (8 MiB or more) and mounts it at `dir/name`; its bytes lie in `dir/name.img`. Takes
-    /// root.
+    /// Makes one of so many bytes (8 MiB or more) and mounts it at `dir/name`; its bytes lie in
+    /// `dir/name.img`. Takes root.
     pub fn create(
         dir: &Path,
         name: &str,
@@ -82,19 +83,21 @@ impl Volume {
     }
 
     /// Cuts the power, now: what was not synced is gone, and every access fails with EIO, until
-    /// [`Self::remount`]. For processes to be killed afterwards, so that their last writes are lost as well.
+    /// [`Self::remount`]. For processes to be killed afterwards, so that their last writes are lost
+    /// as well.
     pub fn cut_power(&self) -> anyhow::Result<()> {
         self.shut_down(How::LoseUnsynced)
     }
 
-    /// Has the disk fail, now: what was written is kept as far as it can be, and every access fails with EIO, until
-    /// [`Self::remount`].
+    /// Has the disk fail, now: what was written is kept as far as it can be, and every access fails
+    /// with EIO, until [`Self::remount`].
     pub fn fail(&self) -> anyhow::Result<()> {
         self.shut_down(How::KeepLog)
     }
 
-    /// Has it work again after [`Self::cut_power`] or [`Self::fail`]; ext4 replays its journal as it does when a
-    /// machine starts. No process may have files open there; the error names those that still do after so long.
+    /// Has it work again after [`Self::cut_power`] or [`Self::fail`]; ext4 replays its journal as
+    /// it does when a machine starts. No process may have files open there; the error names those
+    /// that still do after so long.
     pub fn remount(&self, patience: Duration) -> anyhow::Result<()> {
         let begun = Instant::now();
         while is_mounted(&self.mount)? {
@@ -106,7 +109,8 @@ impl Volume {
             std::thread::sleep(RETRY);
         }
         self.mount()?;
-        // A mount namespace that was made meanwhile keeps the failed file system alive, and that is mounted again.
+        // A mount namespace that was made meanwhile keeps the failed file system alive, and that is
+        // mounted again.
         let probe = File::create(self.mount.join("probe"));
         if probe.is_err_and(|error| error.raw_os_error() == Some(libc::EIO)) {
             bail!("{} still fails; run no tests or containers beside this", self.mount.display());
@@ -115,8 +119,8 @@ impl Volume {
         fs::read_dir(&data).map(drop).with_context(|| format!("{} is gone", data.display()))
     }
 
-    /// Lets through so many writes a second of this process' control group, in which its children are; a sync takes
-    /// about two. As slow as a busy network disk: 20.
+    /// Lets through so many writes a second of this process' control group, in which its children
+    /// are; a sync takes about two. As slow as a busy network disk: 20.
     pub fn slow(&mut self, writes_per_s: u64) -> anyhow::Result<()> {
         self.full_speed()?;
         let (file, device) = (throttle::find().ok_or(Needs::Blkio)?, self.device_number()?);

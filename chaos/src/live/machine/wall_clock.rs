@@ -29,8 +29,8 @@ pub struct WallClock {
 }
 
 impl WallClock {
-    /// One that is right as yet; by how much it is off is kept in `file`. To be dropped when its processes have
-    /// ended.
+    /// One that is right as yet; by how much it is off is kept in `file`. To be dropped when its
+    /// processes have ended.
     pub fn create(file: &Path, journal: &Arc<Journal>) -> anyhow::Result<Self> {
         let library = library().ok_or(Needs::Package { what: LIBRARY, package: "libfaketime" })?;
         let since_s = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
@@ -75,7 +75,8 @@ impl WallClock {
         self.set(self.ahead_s + by_s)
     }
 
-    /// Moves it by so many seconds and back again, so many times, with a pause after each move. Blocks as long.
+    /// Moves it by so many seconds and back again, so many times, with a pause after each move.
+    /// Blocks as long.
     pub fn strobe(&mut self, by_s: f64, times: u32, pause: Duration) -> anyhow::Result<()> {
         for _ in 0..times {
             for move_s in [by_s, -by_s] {
@@ -119,8 +120,8 @@ mod tests {
 
     const DAY_S: f64 = 86_400.0;
 
-    /// CLOCK_REALTIME, CLOCK_MONOTONIC, CLOCK_MONOTONIC_RAW and CLOCK_BOOTTIME as another program reads them from
-    /// libc, in seconds.
+    /// CLOCK_REALTIME, CLOCK_MONOTONIC, CLOCK_MONOTONIC_RAW and CLOCK_BOOTTIME as another program
+    /// reads them from libc, in seconds.
     fn read_by_child(clock: &WallClock) -> anyhow::Result<[f64; 4]> {
         let program = "import time as t; print(*(t.clock_gettime(c) for c in (t.CLOCK_REALTIME, \
             t.CLOCK_MONOTONIC, t.CLOCK_MONOTONIC_RAW, t.CLOCK_BOOTTIME)))";

@@ -1,4 +1,5 @@
-//! One radio channel that all stations share. It carries IP packets, so the kernels' TCP meets real queues and real loss.
+//! One radio channel that all stations share. It carries IP packets, so the kernels' TCP meets real
+//! queues and real loss.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
@@ -92,7 +93,8 @@ impl Channel {
     }
 }
 
-/// Carries packets between the devices until `is_lid_closed` is dropped. While that is set, the first station is cut off.
+/// Carries packets between the devices until `is_lid_closed` is dropped. While that is set, the
+/// first station is cut off.
 pub(super) fn carry(
     devices: &[File],
     seed: u64,

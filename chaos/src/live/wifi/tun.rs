@@ -21,7 +21,8 @@ pub(super) fn create_in(pid: u32) -> io::Result<File> {
         let mut request = [0_u8; 40];
         request[..5].copy_from_slice(b"wlan0");
         request[16..18].copy_from_slice(&PLAIN_IP.to_ne_bytes());
-        // SAFETY: the kernel reads and writes one `struct ifreq`, which has 40 bytes: a name of 16, and then the flags.
+        // SAFETY: the kernel reads and writes one `struct ifreq`, which has 40 bytes: a name of 16,
+        // and then the flags.
         unsafe { ioctl(&device, Updater::<SET_INTERFACE, [u8; 40]>::new(&mut request)) }?;
         Ok(device)
     };

@@ -15,7 +15,8 @@ use crate::history::{History, TimeSample, What};
 /// Between two looks at a leader that belong together.
 const APART_NS_MAX: i64 = 400_000_000;
 
-/// For so long after it knows the time first, or sounds first, a coarse estimate may be put right at once.
+/// For so long after it knows the time first, or sounds first, a coarse estimate may be put right
+/// at once.
 const SETTLES_NS: i64 = 6_000_000_000;
 
 /// What leaders said of the time.
@@ -60,7 +61,8 @@ impl<'a> Leaders<'a> {
     }
 }
 
-/// Once it has settled, a listener's time goes on evenly for as long as the epoch lasts and something sounds.
+/// Once it has settled, a listener's time goes on evenly for as long as the epoch lasts and
+/// something sounds.
 pub fn even(listener: &Listener<'_>, found: &mut Findings) {
     let mut since_ns = i64::MAX;
     for pair in listener.samples.windows(2) {

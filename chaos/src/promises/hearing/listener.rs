@@ -9,14 +9,17 @@ use crate::history::{History, ListenerSample, Sound, What};
 
 /// A listener that is not heard of for so long stands still, or sleeps.
 pub const SILENT_NS: i64 = 250_000_000;
-/// To come back after it stood still or its clock stepped: the clock has to learn by how much, and a player steers up to 2.5 ms
-/// off at 500 ppm rather than jump.
+/// To come back after it stood still or its clock stepped: the clock has to learn by how much, and
+/// a player steers up to 2.5 ms off at 500 ppm rather than jump.
 const STOOD_STILL_NS: i64 = 5_000_000_000;
-/// To begin: a listener is in phase from its first sample, but the first look at its state may come before that.
+/// To begin: a listener is in phase from its first sample, but the first look at its state may come
+/// before that.
 const BEGIN_NS: i64 = 1_000_000_000;
-/// To follow a change of the room, or of the clock: what is rendered ahead, and a turn of the player.
+/// To follow a change of the room, or of the clock: what is rendered ahead, and a turn of the
+/// player.
 const CHANGE_NS: i64 = 500_000_000;
-/// What a stall upsets may be heard this much later: sound that was ready has run out, and is caught up with.
+/// What a stall upsets may be heard this much later: sound that was ready has run out, and is
+/// caught up with.
 const STALL_NS: i64 = 1_000_000_000;
 /// Changes are announced up to so long ahead.
 const LEAD_NS: i64 = 2_500_000_000;
@@ -107,8 +110,9 @@ impl<'a> Listener<'a> {
         due(sample, at_ns - sampled_ns, rooms)
     }
 
-    /// Spans of true time in which the sound had to move, or could not be as it should: the listener began or stood
-    /// still, learned of a change of its room, of another epoch, had no file to play, or its machine stalled.
+    /// Spans of true time in which the sound had to move, or could not be as it should: the
+    /// listener began or stood still, learned of a change of its room, of another epoch, had no
+    /// file to play, or its machine stalled.
     pub fn upsets(&self, rooms: &mut Rooms<'_>) -> Vec<(i64, i64)> {
         let mut upsets = Vec::new();
         let plays = |sample: &ListenerSample| sample.state != "joining";
@@ -148,7 +152,8 @@ impl<'a> Listener<'a> {
     }
 }
 
-/// By how much a listener's shared time stepped between two samples: what is more than steering, ns.
+/// By how much a listener's shared time stepped between two samples: what is more than steering,
+/// ns.
 pub fn step_ns(before: &Sample<'_>, after: &Sample<'_>) -> i64 {
     let ((_, before_ns, before), (_, after_ns, after)) = (before, after);
     let (Some(earlier), Some(later)) = (before.shared, after.shared) else { return 0 };
@@ -163,7 +168,8 @@ fn due(sample: &ListenerSample, after_ns: i64, rooms: &mut Rooms<'_>) -> Option<
     rooms.due(&sample.room, sample.revision, shared)
 }
 
-/// The sound is another one. A flick more or less of the time line is a difference of the two samples.
+/// The sound is another one. A flick more or less of the time line is a difference of the two
+/// samples.
 fn moved(one: Option<&Due>, other: Option<&Due>) -> bool {
     match (one, other) {
         (Some(one), Some(other)) => {

@@ -1,4 +1,5 @@
-//! Once nothing is broken any more, no listener waits for long for what it needs to play: its room, the time, its song.
+//! Once nothing is broken any more, no listener waits for long for what it needs to play: its room,
+//! the time, its song.
 
 use super::super::sound::millis;
 use super::super::verdict::Findings;

@@ -62,7 +62,8 @@ struct Logged {
     reply: SubmitReply,
 }
 
-/// All operations of a history, by room. What is already wrong, or can't be understood, goes to `found`.
+/// All operations of a history, by room. What is already wrong, or can't be understood, goes to
+/// `found`.
 pub(super) fn gather(history: &History, replay: &Replay<'_>, found: &mut Findings) -> Rooms {
     let operations = operations(history);
     let mut rooms = Rooms::new();
@@ -183,7 +184,8 @@ fn tried(operations: &[Operation<'_>], found: &mut Findings) -> BTreeMap<Command
     commands
 }
 
-/// Adds what the log knows of commands, and what the cluster did by itself. Returns the songs that it had.
+/// Adds what the log knows of commands, and what the cluster did by itself. Returns the songs that
+/// it had.
 fn add_log(
     replay: &Replay<'_>,
     commands: &mut BTreeMap<CommandKey, Tried>,
@@ -200,7 +202,8 @@ fn add_log(
             Some(Op::ForgetTrack(forget)) if step.outcome == Outcome::Forgotten => {
                 songs.remove(&forget.track);
             }
-            // Attackers and the party have rooms of their own, and nobody wrote down what they asked for.
+            // Attackers and the party have rooms of their own, and nobody wrote down what they
+            // asked for.
             Some(Op::Command(command)) if command.session.starts_with(SESSION_MARK) => {
                 unrecorded.insert(command.room.as_str());
             }

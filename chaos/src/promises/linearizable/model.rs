@@ -41,8 +41,9 @@ pub(super) struct Step {
     pub act: Arc<Act>,
     /// The room's revision after it, by its answer.
     pub revision: u64,
-    /// How many operations tell of the revision below. A room has each revision once, so all of them come before
-    /// the one that leads to this revision: the search need not try what leaves one behind. None: it may.
+    /// How many operations tell of the revision below. A room has each revision once, so all of
+    /// them come before the one that leads to this revision: the search need not try what leaves
+    /// one behind. None: it may.
     pub before: Option<usize>,
     pub budget: Arc<Budget>,
 }
@@ -137,8 +138,8 @@ impl Step {
 }
 
 impl Asked {
-    /// None: the reply is another one than was told. The level rises once, soon after a cluster has formed, and clients are not
-    /// told when: so what either rule allows is taken.
+    /// None: the reply is another one than was told. The level rises once, soon after a cluster has
+    /// formed, and clients are not told when: so what either rule allows is taken.
     fn taken_by(&self, room: Option<&Room>) -> Option<After> {
         let levels = [FeatureLevel::CURRENT, FeatureLevel::FIRST];
         levels.into_iter().find_map(|level| self.taken_at(level, room))

@@ -1,5 +1,5 @@
-//! The judge against a search through all orders: small random histories, most of them not linearizable.
-//! And porcupine's search ([`linearizable`]) against the same.
+//! The judge against a search through all orders: small random histories, most of them not
+//! linearizable. And porcupine's search ([`linearizable`]) against the same.
 
 use jam_proto::command::Command;
 
@@ -97,8 +97,8 @@ impl Small {
                 }
             }
         }
-        // The log, added at the end as from the nodes' disks: in here it says when nothing was applied. Its
-        // stamps must be those that the replies know of.
+        // The log, added at the end as from the nodes' disks: in here it says when nothing was
+        // applied. Its stamps must be those that the replies know of.
         story.now_ns = Story::begin().now_ns;
         for (command, _) in &commands {
             story.take(command);

@@ -176,7 +176,8 @@ fn run(nodes: &mut BTreeMap<u64, Node>, record: usize, what: &What) {
     }
 }
 
-/// Where the last digests of two nodes are of one index, they are equal; where they are not, nothing is known.
+/// Where the last digests of two nodes are of one index, they are equal; where they are not,
+/// nothing is known.
 fn equal_at_the_end(history: &History, found: &mut Findings) {
     let mut nodes = BTreeMap::new();
     for (record, one) in history.records.iter().enumerate() {

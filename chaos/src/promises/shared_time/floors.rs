@@ -1,4 +1,5 @@
-//! Where new clock epochs begin: not far ahead of the last stamp, and not far behind what a leader had said.
+//! Where new clock epochs begin: not far ahead of the last stamp, and not far behind what a leader
+//! had said.
 
 use jam_proto::level::FeatureLevel;
 use jam_proto::shard::Outcome;
@@ -15,8 +16,8 @@ use crate::history::{History, What};
 /// A stamp is counted up from a floor, one flick for each entry.
 const COUNTED_UP: Flicks = Flicks(1_000);
 
-/// Judges each epoch that begins after the first one; where it begins at level 1 or above only: the older rules promise nothing
-/// of that.
+/// Judges each epoch that begins after the first one; where it begins at level 1 or above only: the
+/// older rules promise nothing of that.
 pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds, found: &mut Findings) {
     let mut level = FeatureLevel::FIRST;
     let (mut epoch, mut bumps) = (0, 0);
@@ -38,7 +39,8 @@ pub fn judge(history: &History, replay: &Replay<'_>, bounds: &Bounds, found: &mu
             {
                 found.judged();
                 cut(opened.epoch, before, step, found);
-                // After an outage, rooms go on from where they were heard, whatever the new time is.
+                // After an outage, rooms go on from where they were heard, whatever the new time
+                // is.
                 if step.mid_song && opened.stopped_at.is_none() {
                     goes_on(history, epoch, step, bounds, found);
                 }
@@ -64,7 +66,8 @@ fn cut(epoch: u64, before: &Step, step: &Step, found: &mut Findings) {
     }
 }
 
-/// Whoever listens hears little twice, since what a leader said of time is not undone, and misses little.
+/// Whoever listens hears little twice, since what a leader said of time is not undone, and misses
+/// little.
 fn goes_on(history: &History, epoch: u64, step: &Step, bounds: &Bounds, found: &mut Findings) {
     let said = history.records.iter().take(step.record).enumerate();
     let said = said.filter_map(|(record, one)| match &one.what {

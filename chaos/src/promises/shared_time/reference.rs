@@ -32,7 +32,8 @@ impl Look<'_> {
         (self.said.asked_ns - earlier.at_ns, self.at_ns - earlier.said.asked_ns)
     }
 
-    /// By how much shared time ran faster than true time since `earlier`, ns, and how long that was at most.
+    /// By how much shared time ran faster than true time since `earlier`, ns, and how long that was
+    /// at most.
     fn ahead_ns(&self, earlier: &Self) -> (i64, i64) {
         let shared = self.since_ns(earlier);
         let (least, most) = self.true_ns(earlier);
@@ -228,7 +229,8 @@ fn bound_is_true(
         return;
     }
     let term = look.said.term.max(bound_term);
-    // The node may not have heard of the last leaders yet; then their own distance from the one before counts too.
+    // The node may not have heard of the last leaders yet; then their own distance from the one
+    // before counts too.
     let unheard_ns = match (opened.get(&(epoch, bound_term)), opened.get(&(epoch, term))) {
         (Some(heard), Some(last)) => last.doubt_from(heard, SharedTime(look.said.shared)).bound_ns,
         _ => return,
@@ -248,7 +250,8 @@ fn bound_is_true(
         return;
     };
     found.judged();
-    // From the look before and from the one after, the leader's time at this look lies within these.
+    // From the look before and from the one after, the leader's time at this look lies within
+    // these.
     let off = |leader: &Look<'_>, least: i64, most: i64| {
         let shared = look.since_ns(leader);
         outside(shared, least - drift_ns(least.abs(), bounds), most + drift_ns(most.abs(), bounds))

@@ -7,8 +7,8 @@ use jam_proto::wire::log::v1::log_entry::Op;
 use super::super::replay::{Replay, Step};
 use super::super::verdict::Findings;
 
-/// Each entry's stamp is above the one before, an epoch begins above its floor, and in a room what is heard
-/// never moves to before what was announced.
+/// Each entry's stamp is above the one before, an epoch begins above its floor, and in a room what
+/// is heard never moves to before what was announced.
 pub fn rise(replay: &Replay<'_>, found: &mut Findings) {
     let mut before: Option<&Step> = None;
     for step in replay.steps() {

@@ -1,4 +1,5 @@
-//! A value along time, as one column each few pixels: a picture stays small however long the run was.
+//! A value along time, as one column each few pixels: a picture stays small however long the run
+//! was.
 
 use std::fmt::Write;
 

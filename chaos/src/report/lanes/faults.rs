@@ -17,7 +17,8 @@ struct Fault<'a> {
     until_ns: Option<i64>,
 }
 
-/// One row each for whoever is affected, and one for all that several share, such as links; more if faults overlap.
+/// One row each for whoever is affected, and one for all that several share, such as links; more if
+/// faults overlap.
 pub(super) fn lane(history: &History, axis: Axis) -> Option<Lane> {
     let mut faults: BTreeMap<u64, Fault<'_>> = BTreeMap::new();
     for record in &history.records {

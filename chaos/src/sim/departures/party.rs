@@ -187,7 +187,8 @@ impl Party {
         self.wait_for_voters(3)
     }
 
-    /// Uploads a new song. Unless the founder takes the upload, it is cut off meanwhile, and so lacks the song.
+    /// Uploads a new song. Unless the founder takes the upload, it is cut off meanwhile, and so
+    /// lacks the song.
     pub fn add_song(&mut self, index: usize) -> anyhow::Result<()> {
         let song = song(self.songs.len())?;
         self.songs.push(song.clone());
@@ -234,7 +235,8 @@ impl Party {
         self.wait("all nodes", |party| party.groups.iter().all(|it| it.get().is_some()))
     }
 
-    /// Waits until the first `count` machines are the voters, and have applied their whole logs, with all songs in them.
+    /// Waits until the first `count` machines are the voters, and have applied their whole logs,
+    /// with all songs in them.
     pub fn wait_for_voters(&mut self, count: usize) -> anyhow::Result<()> {
         self.wait(&format!("{count} voters"), |party| {
             party.groups[..count].iter().all(|group| {

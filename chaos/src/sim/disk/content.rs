@@ -1,7 +1,9 @@
-//! What one file holds: in the cache, where every process sees it, and on the platter, where a power cut leaves it.
+//! What one file holds: in the cache, where every process sees it, and on the platter, where a
+//! power cut leaves it.
 //!
-//! What was not synced is kept, or dropped, or kept in part: any of the writes but the last, and of that any sectors. A length
-//! may be kept without its bytes. All of that is what Linux's file systems are known to do.
+//! What was not synced is kept, or dropped, or kept in part: any of the writes but the last, and of
+//! that any sectors. A length may be kept without its bytes. All of that is what Linux's file
+//! systems are known to do.
 
 use std::time::SystemTime;
 
@@ -80,7 +82,8 @@ impl Content {
         self.unsynced.clear();
     }
 
-    /// Makes the bytes durable, and the length with them: without it they could not be read, so `fdatasync` writes it too.
+    /// Makes the bytes durable, and the length with them: without it they could not be read, so
+    /// `fdatasync` writes it too.
     pub(super) fn sync_data(&mut self) {
         for change in self.unsynced.drain(..) {
             match change {
@@ -145,7 +148,8 @@ impl Content {
         fate
     }
 
-    /// The cache is written back in any order: each change but the last is kept or not, and of the last some sectors.
+    /// The cache is written back in any order: each change but the last is kept or not, and of the
+    /// last some sectors.
     fn tear(&mut self, draws: &mut Stream) {
         let last = self.unsynced.pop();
         self.unsynced.retain(|_| draws.one_in(2));
@@ -165,7 +169,8 @@ impl Content {
         }
     }
 
-    /// Flips some bits of one byte on the platter, so that every reader sees it. `None` if it holds nothing.
+    /// Flips some bits of one byte on the platter, so that every reader sees it. `None` if it holds
+    /// nothing.
     pub(super) fn flip(&mut self, draws: &mut Stream) -> Option<usize> {
         let at = draws.below(self.durable.len() as u64) as usize;
         let mask = draws.within(1..=255) as u8;

@@ -1,5 +1,5 @@
-//! An ordered map whose last changes a power cut takes back: whole batches, and none before one that stays, since sled's log
-//! is written in order.
+//! An ordered map whose last changes a power cut takes back: whole batches, and none before one
+//! that stays, since sled's log is written in order.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::{Bound, RangeInclusive};
@@ -62,7 +62,8 @@ impl Store {
         self.undo.drain(..past);
     }
 
-    /// Keeps some of the batches that are not durable, none after one that is lost. Says how many were lost.
+    /// Keeps some of the batches that are not durable, none after one that is lost. Says how many
+    /// were lost.
     pub(super) fn cut_power(&mut self, draws: &mut Stream) -> u64 {
         let kept = draws.below(self.untold as u64 + 1) as usize;
         let lost = self.untold - kept;

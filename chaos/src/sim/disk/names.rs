@@ -1,8 +1,9 @@
 //! What the names on a disk stand for: now, and after a power cut.
 //!
-//! A name is made, moved or removed in the cache, in the order of a journal. Syncing a folder makes the changes of its names
-//! durable, and those of others only as far as a move between two folders ties them. The rest is lost from some point on, for
-//! each folder: what comes later in a folder never survives what came before.
+//! A name is made, moved or removed in the cache, in the order of a journal. Syncing a folder makes
+//! the changes of its names durable, and those of others only as far as a move between two folders
+//! ties them. The rest is lost from some point on, for each folder: what comes later in a folder
+//! never survives what came before.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
@@ -111,7 +112,8 @@ impl Names {
         });
     }
 
-    /// Leaves what is durable and, in each folder, what else was done up to some point. Says how many changes were lost.
+    /// Leaves what is durable and, in each folder, what else was done up to some point. Says how
+    /// many changes were lost.
     pub(super) fn cut_power(&mut self, draws: &mut Stream) -> u64 {
         let mut lossy = BTreeSet::new();
         let mut lost = 0;
@@ -125,7 +127,8 @@ impl Names {
                 change.apply(&mut self.durable);
             }
         }
-        // What is in a folder whose name was lost can't be reached. Folders come before what they hold.
+        // What is in a folder whose name was lost can't be reached. Folders come before what they
+        // hold.
         let mut left = Tree::new();
         for (path, entry) in std::mem::take(&mut self.durable) {
             let above = path.parent();

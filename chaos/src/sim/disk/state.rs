@@ -111,8 +111,8 @@ impl State {
         Ok(())
     }
 
-    /// An operation that changes what is in the cache. If the power goes at it, it was under way: what becomes of it is
-    /// drawn at the power cut.
+    /// An operation that changes what is in the cache. If the power goes at it, it was under way:
+    /// what becomes of it is drawn at the power cut.
     pub(super) fn change<T>(
         &mut self,
         life: Life,

@@ -183,7 +183,8 @@ fn turns_are_paced_woken_and_end() -> Outcome {
     Ok(())
 }
 
-/// Notes each 10 ms what its clocks show: the raw one, the one that counts sleep, and tokio's, in ms since the start.
+/// Notes each 10 ms what its clocks show: the raw one, the one that counts sleep, and tokio's, in
+/// ms since the start.
 async fn look(world: World, seen: Rc<RefCell<Vec<[i64; 3]>>>) -> Outcome {
     let start = (world.clock.raw_ns(), world.clock.boottime_ns(), tokio::time::Instant::now());
     loop {

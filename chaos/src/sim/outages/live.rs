@@ -1,6 +1,8 @@
-//! `jam-chaos sim --live`: during live sound, each node fails in turn, then a listener, and at last the sender.
+//! `jam-chaos sim --live`: during live sound, each node fails in turn, then a listener, and at last
+//! the sender.
 //!
-//! The nodes and the listeners are the real ones. The sender only speaks the protocol, because the real one reads on threads.
+//! The nodes and the listeners are the real ones. The sender only speaks the protocol, because the
+//! real one reads on threads.
 
 use std::time::Duration;
 
@@ -140,7 +142,8 @@ impl Sender {
         })
     }
 
-    /// Pushes the newest chunks to one node again and again, over a new connection after each failure.
+    /// Pushes the newest chunks to one node again and again, over a new connection after each
+    /// failure.
     async fn push_to(&self, index: usize) {
         let mut node = self.connect(index);
         loop {

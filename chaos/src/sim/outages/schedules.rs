@@ -1,6 +1,8 @@
-//! `jam-chaos sim --schedules`: a weekly time falls due around a failover or an outage, in a night in which the clocks change.
+//! `jam-chaos sim --schedules`: a weekly time falls due around a failover or an outage, in a night
+//! in which the clocks change.
 //!
-//! The time is a start, which opens requests. Its owner calls the last song whenever they are open, so a second firing would show.
+//! The time is a start, which opens requests. Its owner calls the last song whenever they are open,
+//! so a second firing would show.
 //!
 //! Every other dozen of seeds simulates a [`household`] instead.
 
@@ -27,7 +29,8 @@ use crate::promises::schedules::Occurrence;
 use crate::sim::plan::{Fault, FaultKind, OFFICE};
 use crate::workload::WorkloadContext;
 
-/// 02:30 in Berlin on two Sundays of 2030: one that the clocks skip, and one that they repeat an hour later.
+/// 02:30 in Berlin on two Sundays of 2030: one that the clocks skip, and one that they repeat an
+/// hour later.
 const DUE_UNIX: [u64; 2] = [1_901_151_000, 1_919_291_400];
 /// Enough to save the time.
 const DUE_AFTER: Duration = Duration::from_secs(12);

@@ -1,11 +1,12 @@
-//! Faults that were added later. Each kind has draws of its own, so that a seed means what it meant before.
+//! Faults that were added later. Each kind has draws of its own, so that a seed means what it meant
+//! before.
 
 use super::{Fault, FaultKind, Plan, Profile, QUIET_MS};
 use crate::history::seed::Stream;
 
 impl Plan {
-    /// Songs go bad on the disk of one node, whose copies the others can make good: not where another one may be lost. It has draws
-    /// of its own.
+    /// Songs go bad on the disk of one node, whose copies the others can make good: not where
+    /// another one may be lost. It has draws of its own.
     pub(super) fn rot_songs(&mut self) {
         if self.profile == Profile::Calm || self.wiped().is_some() {
             return;
@@ -20,8 +21,8 @@ impl Plan {
         self.faults.sort_by_key(|fault| fault.at_ms);
     }
 
-    /// In one run of four a node is cut off from its peers and from nobody else, for longer than whoever follows it may be behind. It
-    /// has draws of its own, too.
+    /// In one run of four a node is cut off from its peers and from nobody else, for longer than
+    /// whoever follows it may be behind. It has draws of its own, too.
     pub(super) fn cut_from_peers(&mut self) {
         let mut draws = Stream::new(self.seed, "cut from peers");
         let lasts_ms = draws.within(16_000..=20_000) as u64;

@@ -5,8 +5,8 @@ use crate::harness::certificates::Flaw;
 use crate::history::seed::Stream;
 
 impl Plan {
-    /// In one run of four, nodes know each other by certificates, and some are wrong for a while. It has draws of its own, so that a seed
-    /// has the other faults that it had before.
+    /// In one run of four, nodes know each other by certificates, and some are wrong for a while.
+    /// It has draws of its own, so that a seed has the other faults that it had before.
     pub(super) fn flaw_certificates(&mut self) {
         let mut draws = Stream::new(self.seed, "certificates");
         self.tls = draws.one_in(4);

@@ -1,4 +1,5 @@
-//! What operators change while all else breaks. It has draws of its own, and is drawn only where it is asked for.
+//! What operators change while all else breaks. It has draws of its own, and is drawn only where it
+//! is asked for.
 
 use clap::ValueEnum;
 use jam_proto::level::FeatureLevel;
@@ -33,7 +34,8 @@ impl Plan {
         plan
     }
 
-    /// The node that stays down in the end is among those that leave. So the others are a majority of every membership.
+    /// The node that stays down in the end is among those that leave. So the others are a majority
+    /// of every membership.
     fn change_members(&mut self, draws: &mut Stream) {
         let Some(FaultKind::Kill { nodes: down } | FaultKind::Power { nodes: down }) =
             self.faults.last().map(|fault| fault.kind.clone())

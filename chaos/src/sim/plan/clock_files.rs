@@ -5,7 +5,8 @@ use crate::harness::clock_file::Harm;
 use crate::history::seed::Stream;
 
 impl Plan {
-    /// Saved clocks are lost, old, damaged and wrong. It has draws of its own, so that a seed means what it meant before.
+    /// Saved clocks are lost, old, damaged and wrong. It has draws of its own, so that a seed means
+    /// what it meant before.
     pub(super) fn harm_clock_files(&mut self) {
         if self.profile == Profile::Calm {
             return;

@@ -1,4 +1,5 @@
-//! Edges and their faults. A plan's edges are the nodes after the voters, up to the highest one that a fault names.
+//! Edges and their faults. A plan's edges are the nodes after the voters, up to the highest one
+//! that a fault names.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +19,8 @@ impl Plan {
         edges.rfind(|edge| named.contains(&node_name(*edge))).unwrap_or(self.nodes)
     }
 
-    /// Adds edges. Their faults have draws of their own, so the other faults of a seed stay the same.
+    /// Adds edges. Their faults have draws of their own, so the other faults of a seed stay the
+    /// same.
     pub(crate) fn add_edges(&mut self, count: u64) {
         let mut draws = Stream::new(self.seed, "edges");
         for node in self.nodes + 1..=self.nodes + count {

@@ -4,8 +4,9 @@ use super::{Fault, FaultKind, Plan};
 use crate::history::seed::Stream;
 
 impl Plan {
-    /// The node that takes the place of one whose disk was lost loses its own, often before it votes. Never another node's:
-    /// two disks would be lost at once. It has draws of its own, so that a seed means what it meant before.
+    /// The node that takes the place of one whose disk was lost loses its own, often before it
+    /// votes. Never another node's: two disks would be lost at once. It has draws of its own, so
+    /// that a seed means what it meant before.
     pub(super) fn wipe_again(&mut self) {
         let first = self.faults.iter().find(|fault| matches!(fault.kind, FaultKind::Wipe { .. }));
         let Some(Fault { until_ms, kind, .. }) = first.cloned() else { return };

@@ -16,7 +16,8 @@ struct Part {
     is_silent: bool,
 }
 
-/// All that was heard, from the first frame to the last; true time is CLOCK_MONOTONIC less `begun_ns`.
+/// All that was heard, from the first frame to the last; true time is CLOCK_MONOTONIC less
+/// `begun_ns`.
 pub fn stretches(heard: &Heard, listener: &str, life: u32, begun_ns: i64) -> Vec<Stretch> {
     let tracks: Vec<Hex> =
         heard.songs.iter().map(|(_, track)| Hex(hex::decode(track).unwrap_or_default())).collect();

@@ -1,4 +1,5 @@
-//! Calls that are repeated at one node after another until one answers. Changes return the room's revision.
+//! Calls that are repeated at one node after another until one answers. Changes return the room's
+//! revision.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

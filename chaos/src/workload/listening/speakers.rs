@@ -1,4 +1,5 @@
-//! Three real speakers, without outputs, that give each other the sound at random. A fourth attaches and is never heard of again.
+//! Three real speakers, without outputs, that give each other the sound at random. A fourth
+//! attaches and is never heard of again.
 
 use std::time::Duration;
 

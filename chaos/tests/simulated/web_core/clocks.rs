@@ -16,7 +16,8 @@ fn truth_ns(local_ns: i64) -> i64 {
     AHEAD_NS + local_ns + local_ns / 12_500
 }
 
-/// Eight probes on a path whose ways take 0.1 ms and up to `jitter_ns` more, to a node that is `off_ns` off.
+/// Eight probes on a path whose ways take 0.1 ms and up to `jitter_ns` more, to a node that is
+/// `off_ns` off.
 fn burst(draws: &mut Stream, mut sent_ns: i64, jitter_ns: i64, off_ns: i64) -> Vec<Probe> {
     let mut probe = |_| {
         let came_ns = sent_ns + 100_000 + draws.within(0..=jitter_ns);

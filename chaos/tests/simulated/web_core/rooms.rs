@@ -77,8 +77,9 @@ impl Story {
         if sounding.playing && sounding.entry.is_some() { wave } else { 0.0 }
     }
 
-    /// Has the page play for `secs` on a card that is 80 ppm fast, with a turn each 50 ms. `has`: which version of the songs is there
-    /// at an instant. `late_ms`: by how much the card has fallen behind by then. Returns when each sample sounded, and the sample.
+    /// Has the page play for `secs` on a card that is 80 ppm fast, with a turn each 50 ms. `has`:
+    /// which version of the songs is there at an instant. `late_ms`: by how much the card has
+    /// fallen behind by then. Returns when each sample sounded, and the sample.
     fn play(
         &self,
         secs: i64,
@@ -113,7 +114,8 @@ impl Story {
             .collect()
     }
 
-    /// The stretches, in whole milliseconds, in which the sound is not what is due. It must have no click anywhere.
+    /// The stretches, in whole milliseconds, in which the sound is not what is due. It must have no
+    /// click anywhere.
     fn wrong(&self, sound: &[(f64, f64)]) -> Vec<(i64, i64)> {
         let mut wrong: Vec<(i64, i64)> = Vec::new();
         for (ms, _) in sound.iter().filter(|(ms, sample)| (sample - self.due(*ms)).abs() > 0.002) {
@@ -136,7 +138,8 @@ fn event(revision: u64, ms: i64, kind: EventKind) -> Event {
     }
 }
 
-/// The instants at which the sound moves further from one sample to the next than its sine does, and a fade besides.
+/// The instants at which the sound moves further from one sample to the next than its sine does,
+/// and a fade besides.
 fn clicks(sound: &[(f64, f64)]) -> Vec<i64> {
     let steepest = 0.5 * TAU * HZ / CARD_RATE + 0.03;
     let mut clicks: Vec<i64> = sound

@@ -115,7 +115,8 @@ fn field(object: &Value, name: &str) -> Result<String> {
     object[name].as_str().map(str::to_owned).with_context(|| format!("no {name} in {object}"))
 }
 
-/// Two seconds of silence as MP3, with an ID3v2.4 tag. The tag has less than 128 bytes, so each size takes one byte.
+/// Two seconds of silence as MP3, with an ID3v2.4 tag. The tag has less than 128 bytes, so each
+/// size takes one byte.
 fn write_song(path: &Path, tags: Tags) -> Result<()> {
     let mut frames = Vec::new();
     let names = ["TIT2", "TPE1", "TALB", "TRCK", "TDRC"];
@@ -127,7 +128,8 @@ fn write_song(path: &Path, tags: Tags) -> Result<()> {
         );
     }
     ensure!(frames.len() < 128, "the tags are too long");
-    // 32 kbit/s, 48 kHz, mono. The title in the unused bytes gives each song a fingerprint of its own.
+    // 32 kbit/s, 48 kHz, mono. The title in the unused bytes gives each song a fingerprint of its
+    // own.
     let mut sound = [0_u8; 96];
     sound[..4].copy_from_slice(&[0xff, 0xfb, 0x14, 0xc0]);
     sound[48..][..tags[0].len()].copy_from_slice(tags[0].as_bytes());

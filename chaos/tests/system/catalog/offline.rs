@@ -59,7 +59,8 @@ fn a_download_fetches_only_what_changed_within_its_limit() -> Result<()> {
     site.jam("ann", "playlist create Trip anchor")?;
     assert_eq!(site.titles("ann", "download trip")?, ["Trip"], "lists share their files");
     site.jam("ann", "playlist add Trip secret")?;
-    // Only a copy can show that a changed file sounds the same. Queueing the song makes one, and later compares it.
+    // Only a copy can show that a changed file sounds the same. Queueing the song makes one, and
+    // later compares it.
     site.jam("ann", "create Den")?;
     site.jam("ann", "add --find anchor")?;
     site.write("Music/a/2.mp3", ["Anchor", "Søren", "Crossing", "2", "2002"])?;
@@ -97,7 +98,8 @@ fn a_deleted_playlist_keeps_its_downloads_and_says_how_to_remove_them() -> Resul
 fn a_cut_or_damaged_download_resumes_and_a_new_quality_replaces_it() -> Result<()> {
     let site = Collection::start(1)?;
     let bytes = like_noise(&site, "ann", 3.0)?;
-    // A liked song is copied in the background. The copy has another ETag, which restarts a partial download.
+    // A liked song is copied in the background. The copy has another ETag, which restarts a partial
+    // download.
     wait_until(
         "the copy",
         || Ok((summary(&site, "library status")?["copied"] == 1).then_some(())),

@@ -1,4 +1,5 @@
-//! Similar songs, radios and mixes, with `jam` and on its screen. A song's title is its genre, artist and number, as in `Jazz3-1`.
+//! Similar songs, radios and mixes, with `jam` and on its screen. A song's title is its genre,
+//! artist and number, as in `Jazz3-1`.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -57,7 +58,8 @@ fn id(site: &Collection, title: &str) -> Result<String> {
     Ok(song.context("the song")?["id"].as_str().context("an id")?.to_owned())
 }
 
-/// Reports a whole play as an offline player does, which spares the half minute after which a play in a room counts.
+/// Reports a whole play as an offline player does, which spares the half minute after which a play
+/// in a room counts.
 fn record_play(site: &Collection, user: &str, id: &str) -> Result<()> {
     let at_unix = site.cluster.world.clock.unix_secs() - i64::from(LONG_SECS);
     let plays = vec![ReportedPlay { id: id.to_owned(), at_unix, heard_ms: LONG_SECS * 1000 }];

@@ -13,7 +13,8 @@ const CHANGES_AHEAD: usize = 8;
 /// Why a renderer has no device.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Absence {
-    /// It had nothing to play. A change can be heard `reach_ns` after it arrives, which includes opening the device.
+    /// It had nothing to play. A change can be heard `reach_ns` after it arrives, which includes
+    /// opening the device.
     Released { reach_ns: i64 },
     /// The device is gone, or has not come yet.
     Missing,
@@ -43,7 +44,8 @@ impl Renderer {
         self.absence = Some(absence);
     }
 
-    /// Whether a song is to be heard on this player at this time of the raw clock, or is scheduled to begin.
+    /// Whether a song is to be heard on this player at this time of the raw clock, or is scheduled
+    /// to begin.
     pub fn is_needed(&self, raw_ns: i64) -> bool {
         let (Some(room), Some(view)) = (&self.room, &self.view) else { return false };
         let now = view.map.at(raw_ns + self.trim_ns);

@@ -73,7 +73,8 @@ impl Renderer {
         piece
     }
 
-    /// How much faster than nominal the song must be played, according to the estimates of the device's clock and of shared time.
+    /// How much faster than nominal the song must be played, according to the estimates of the
+    /// device's clock and of shared time.
     fn estimated_ppm(&self, view: &ClockView, sounds: SharedTime) -> f64 {
         let second = self.shared_at(view, self.written + u64::from(self.rate)).since(sounds);
         (second.0 as f64 / FLICKS_PER_SECOND as f64 - 1.0) * 1e6

@@ -7,15 +7,16 @@ use crate::due::Due;
 use crate::history::RenderedBlock;
 use crate::{ClockView, PlayerState};
 
-/// New audio replaces the old as soon as this much of it is rendered. The rest follows in the next turn, because a user who drags
-/// a seek bar will have changed the room again by then.
+/// New audio replaces the old as soon as this much of it is rendered. The rest follows in the next
+/// turn, because a user who drags a seek bar will have changed the room again by then.
 const FIRST_MS: u64 = 100;
-/// On a busy machine the device may reach a frame before the new audio for it is ready. The replacement is then retried at a
-/// later frame, up to this many attempts in all.
+/// On a busy machine the device may reach a frame before the new audio for it is ready. The
+/// replacement is then retried at a later frame, up to this many attempts in all.
 const TRIES: u32 = 3;
 
 impl Renderer {
-    /// Replaces rendered audio that is no longer due, or whose song has become available. Returns whether there was any.
+    /// Replaces rendered audio that is no longer due, or whose song has become available. Returns
+    /// whether there was any.
     pub(super) fn revise(&mut self, room: &Room, view: &ClockView, now_ns: i64) -> bool {
         let changed = std::mem::take(&mut self.room_changed);
         let realign = std::mem::take(&mut self.new_epoch);
@@ -23,7 +24,8 @@ impl Renderer {
             self.aligned &= !realign;
             return false;
         };
-        // The change may come right before the end of the rendered audio, so the fade-out may need audio beyond that end.
+        // The change may come right before the end of the rendered audio, so the fade-out may need
+        // audio beyond that end.
         let beyond = self.mixer.continuation();
         for tries_left in (0..TRIES).rev() {
             let old = self.history.take_back(frame);
@@ -59,7 +61,8 @@ impl Renderer {
             let (due, until) = Due::at(room, self.shared_at(view, frame));
             self.resumes_at = until.filter(|_| due.state == PlayerState::Paused);
         }
-        // Within an epoch the timeline continues. In a new one the playhead must be set from the clock.
+        // Within an epoch the timeline continues. In a new one the playhead must be set from the
+        // clock.
         self.aligned = !realign && playhead.is_some();
         self.playhead = playhead.unwrap_or(self.playhead);
         while self.written < frame + self.frames_in(FIRST_MS) {

@@ -230,7 +230,8 @@ fn a_song_sounds_when_it_is_due_on_any_card() {
     for (ppm, rate) in [(0.0, 48_000), (80.0, 44_100), (-60.0, 44_100), (80.0, 96_000)] {
         let mut sim = Sim::new(ppm, &[(rate, 8.0)]);
         sim.run_until(8.0);
-        // The song starts on time, and the controller removes the drift that the first stamp can't reveal.
+        // The song starts on time, and the controller removes the drift that the first stamp can't
+        // reveal.
         assert!(
             sim.worst(1.0, 3.0, &[]) < 4.0 * CLOSE,
             "{ppm} {rate}: {}",

@@ -27,7 +27,8 @@ impl Input for Tone {
 const RATES: [(u32, u32); 5] =
     [(44_100, 48_000), (48_000, 48_000), (96_000, 48_000), (8_000, 44_100), (192_000, 44_100)];
 
-/// The error of a resampled tone, in dB relative to the tone, while the step varies as it does in a player.
+/// The error of a resampled tone, in dB relative to the tone, while the step varies as it does in a
+/// player.
 fn off_db(in_rate: u32, out_rate: u32, hz: f64) -> f64 {
     let mut resampler = Resampler::new(in_rate, out_rate);
     let mut tone = Tone::new(hz, in_rate);

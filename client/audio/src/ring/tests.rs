@@ -41,7 +41,8 @@ fn late_sound_is_dropped_to_the_frame() {
 fn sound_is_replaced_again_and_again() {
     let (mut writer, mut reader) = ring(48_000, 1.0);
     writer.push(&block(0, 8, 0.1));
-    // The replacements start at earlier and at later frames, and none leaves old audio after its end.
+    // The replacements start at earlier and at later frames, and none leaves old audio after its
+    // end.
     assert!(writer.replace([block(4, 2, 0.2), block(6, 1, 0.3)].iter(), false));
     assert!(writer.replace([block(5, 4, 0.4)].iter(), false));
     assert!(writer.replace([block(2, 2, 0.5)].iter(), false));

@@ -1,7 +1,7 @@
 //! A blocking connection to a sound server.
 //!
-//! The `pulseaudio` crate encodes and decodes the messages. Its own client is not used, because it discards the notices of
-//! underruns, moves and killed streams, and never closes its socket.
+//! The `pulseaudio` crate encodes and decodes the messages. Its own client is not used, because it
+//! discards the notices of underruns, moves and killed streams, and never closes its socket.
 
 use std::io::{self, BufReader, Read, Write};
 use std::os::unix::net::UnixStream;
@@ -14,7 +14,8 @@ use pulseaudio::protocol::{
     ProtocolError, SetClientNameReply, TagStructReader,
 };
 
-/// How long the server may take for each step of opening a stream. PipeWire answers once the sink has woken up.
+/// How long the server may take for each step of opening a stream. PipeWire answers once the sink
+/// has woken up.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// Far more than the description of a sink, which is the longest message that is expected.
 const MESSAGE_BYTES_MAX: u32 = 1 << 20;

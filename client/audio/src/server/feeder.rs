@@ -1,7 +1,8 @@
 //! Answers the server's requests for audio, and measures when that audio sounds.
 //!
-//! Each request is followed by a query for the latency, and the audio is sent when that is answered. PulseAudio measures when
-//! it is asked. PipeWire repeats the figures of its last cycle, which are fresh only right after the request that it caused.
+//! Each request is followed by a query for the latency, and the audio is sent when that is
+//! answered. PulseAudio measures when it is asked. PipeWire repeats the figures of its last cycle,
+//! which are fresh only right after the request that it caused.
 
 use std::ffi::CString;
 use std::sync::Arc;
@@ -42,7 +43,8 @@ pub(super) struct Feeder {
 }
 
 impl Feeder {
-    /// Creates a stream. One with a `sink` ends if that sink disappears. One without goes wherever the server sends it.
+    /// Creates a stream. One with a `sink` ends if that sink disappears. One without goes wherever
+    /// the server sends it.
     pub fn start(
         machine: Arc<dyn Clock>,
         mut connection: Connection,

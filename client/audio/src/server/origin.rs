@@ -1,7 +1,8 @@
-//! Filters the measurements of a stream's origin, which is the time at which its first frame sounded.
+//! Filters the measurements of a stream's origin, which is the time at which its first frame
+//! sounded.
 //!
-//! A measurement is late by however long the server took to answer, so the earliest recent one is the best. Only PipeWire's
-//! first one can be early, by a whole period.
+//! A measurement is late by however long the server took to answer, so the earliest recent one is
+//! the best. Only PipeWire's first one can be early, by a whole period.
 
 /// A third of a second. That outlasts a burst of load, and a card drifts by less than 50 µs in it.
 const WINDOW: usize = 16;

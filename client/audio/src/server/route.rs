@@ -29,7 +29,8 @@ impl Route {
         }
         let Plugin { server, sink } = Plugin::of(wanted.device)?;
         let sink = sink.or_else(|| variable("PULSE_SINK")).filter(|sink| sink != "@DEFAULT_SINK@");
-        // `--host alsa` asks for the plugin, but that would let the server move the stream off its sink.
+        // `--host alsa` asks for the plugin, but that would let the server move the stream off its
+        // sink.
         if (wanted.is_host_named && sink.is_none()) || is_redirected() {
             return None;
         }

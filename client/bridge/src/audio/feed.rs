@@ -86,7 +86,8 @@ impl Reader {
         }
     }
 
-    /// For encoders. One that is far behind skips ahead, since its failure or a burst would disconnect all of its readers.
+    /// For encoders. One that is far behind skips ahead, since its failure or a burst would
+    /// disconnect all of its readers.
     pub fn next_blocking(&mut self) -> io::Result<Packet> {
         if self.receiver.len() > RING_PACKETS / 2 {
             tracing::warn!("this machine is too busy to encode the sound; some is skipped");

@@ -1,7 +1,8 @@
 //! FLAC (RFC 9639), one frame for each block.
 //!
-//! The encoder always uses left/side stereo, the fixed predictor of order 2, and one Rice partition. flacenc searches for
-//! better choices and can't be told not to, which costs more CPU than serving twenty clients. A LAN has room for the difference.
+//! The encoder always uses left/side stereo, the fixed predictor of order 2, and one Rice
+//! partition. flacenc searches for better choices and can't be told not to, which costs more CPU
+//! than serving twenty clients. A LAN has room for the difference.
 
 use crc::{CRC_8_SMBUS, CRC_16_UMTS, Crc};
 
@@ -34,8 +35,8 @@ pub(crate) fn encoder() -> impl FnMut(&[u8]) -> std::io::Result<Vec<u8>> {
 
 /// One of the encoder's frames for a player of the stream.
 ///
-/// Players take the frame number for the position, so each player's frames count from zero. They also wait for a number of
-/// bytes before they decode, so silence is sent uncompressed.
+/// Players take the frame number for the position, so each player's frames count from zero. They
+/// also wait for a number of bytes before they decode, so silence is sent uncompressed.
 pub(crate) fn reframe(encoded: &[u8], number: u32) -> Vec<u8> {
     let header_bytes = 7 + encoded[4].leading_ones().max(1) as usize;
     let sound = &encoded[header_bytes..encoded.len() - 2];

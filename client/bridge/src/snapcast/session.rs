@@ -1,7 +1,8 @@
 //! One client's connection.
 //!
-//! A time request is stamped when it is read, and its reply when it is written, so the wait in between causes no error.
-//! Sound waits in the shared ring rather than in the socket, and replies overtake it there.
+//! A time request is stamped when it is read, and its reply when it is written, so the wait in
+//! between causes no error. Sound waits in the shared ring rather than in the socket, and replies
+//! overtake it there.
 //!
 //! A long silence is not sent, so that the client closes its sound card.
 
@@ -145,7 +146,8 @@ impl Sender<'_> {
             }
             if settings.muted || is_idle {
                 sound = None;
-                // The ESP32 client asks for the time only after a header, and would be dropped without one.
+                // The ESP32 client asks for the time only after a header, and would be dropped
+                // without one.
                 if request.is_some() {
                     self.send_header().await?;
                 }
@@ -177,7 +179,8 @@ impl Sender<'_> {
         }
     }
 
-    /// The header restarts the client's decoder. libFLAC would otherwise fill the gap in the frame numbers with silence.
+    /// The header restarts the client's decoder. libFLAC would otherwise fill the gap in the frame
+    /// numbers with silence.
     async fn start_sound(&mut self) -> io::Result<Sound> {
         let format = match self.context.config.snapcast_codec {
             SnapcastCodec::Flac => Format::Flac,

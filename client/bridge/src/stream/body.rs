@@ -98,7 +98,8 @@ impl Container {
     }
 }
 
-/// A length in units of 16 bytes, and the padded title. ICY has no escapes, so a quote becomes an apostrophe.
+/// A length in units of 16 bytes, and the padded title. ICY has no escapes, so a quote becomes an
+/// apostrophe.
 pub(crate) fn icy_block(title: &str) -> Vec<u8> {
     let mut block = format!("\0StreamTitle='{}';", title.replace('\'', "’")).into_bytes();
     let units = (block.len() - 1).div_ceil(16);

@@ -1,5 +1,5 @@
-//! An imperfect renderer. It has 50 volume steps, lists FLAC but refuses it, and refuses to stop twice.
-//! With a `RINCON_` id it imitates a Sonos, and takes only MP3 radio.
+//! An imperfect renderer. It has 50 volume steps, lists FLAC but refuses it, and refuses to stop
+//! twice. With a `RINCON_` id it imitates a Sonos, and takes only MP3 radio.
 
 use quick_xml::escape::escape;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};

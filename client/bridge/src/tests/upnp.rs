@@ -13,7 +13,8 @@ fn rig(renderers: &[&Renderer], configure: impl FnOnce(&mut Config)) -> Rig {
     })
 }
 
-/// Waits until the bridge has acted on the renderer's present state. A poll begins with setting the volume.
+/// Waits until the bridge has acted on the renderer's present state. A poll begins with setting the
+/// volume.
 async fn polled(rig: &Rig, den: &Renderer) {
     for steps in [1, 2] {
         rig.change("Den", Change::Volume(steps * 2));

@@ -1,4 +1,5 @@
-//! Requests to a renderer. They go to its IP address alone: no name is resolved, and no proxy or redirect is followed.
+//! Requests to a renderer. They go to its IP address alone: no name is resolved, and no proxy or
+//! redirect is followed.
 
 use std::io;
 use std::net::IpAddr;

@@ -1,7 +1,8 @@
 //! When a renderer that is on is started, and when it is left alone.
 //!
-//! A renderer reports `STOPPED` both after its stop button and after a broken stream. It is started again only on evidence
-//! of a fault: the stream ended on our side, or the renderer reports an error, has rebooted, or plays without a stream.
+//! A renderer reports `STOPPED` both after its stop button and after a broken stream. It is started
+//! again only on evidence of a fault: the stream ended on our side, or the renderer reports an
+//! error, has rebooted, or plays without a stream.
 
 use std::time::Duration;
 
@@ -37,7 +38,8 @@ pub(crate) struct Facts {
     pub stream_end: StreamEnd,
     /// Whether it was told to play, and has not been seen playing since.
     pub starting: bool,
-    /// Whether it has barely played since a restart after a broken stream. The old stream's end may still stop it.
+    /// Whether it has barely played since a restart after a broken stream. The old stream's end may
+    /// still stop it.
     pub resuming: bool,
     /// Since it was told to play, or last seen playing.
     pub waited: Duration,

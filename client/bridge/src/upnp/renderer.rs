@@ -294,7 +294,8 @@ impl Renderer<'_> {
 }
 
 impl Progress {
-    /// Whether another start is worth trying. After one that failed, it moves on to the next format.
+    /// Whether another start is worth trying. After one that failed, it moves on to the next
+    /// format.
     fn may_start(&mut self, facts: Facts) -> bool {
         let broke_while_playing = facts.stream_end == StreamEnd::Broken && !facts.starting;
         self.resumed = broke_while_playing && facts.request.is_none();

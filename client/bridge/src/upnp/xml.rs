@@ -1,4 +1,5 @@
-//! A renderer's XML as a small tree, without namespaces or attributes. Entities that a document defines are not expanded.
+//! A renderer's XML as a small tree, without namespaces or attributes. Entities that a document
+//! defines are not expanded.
 
 use quick_xml::Reader;
 use quick_xml::escape::unescape;

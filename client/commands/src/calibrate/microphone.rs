@@ -40,7 +40,8 @@ pub struct Recording {
     pub rate: u32,
     /// Samples from the first one on.
     pub samples: Vec<f32>,
-    /// For each callback: how many samples were there before, and when its first one was in the air by the stream's clock, ns.
+    /// For each callback: how many samples were there before, and when its first one was in the air
+    /// by the stream's clock, ns.
     pub stamps: Vec<(usize, i64)>,
 }
 
@@ -118,8 +119,9 @@ impl Microphone {
     }
 }
 
-/// How much later than at its second each click was in the air, as the median: ns. `second_at` gives the instant of a second of
-/// shared time by the stream's clock, for the seconds from `first` on.
+/// How much later than at its second each click was in the air, as the median: ns. `second_at`
+/// gives the instant of a second of shared time by the stream's clock, for the seconds from `first`
+/// on.
 ///
 /// # Errors
 /// If too few are clear, or they contradict each other.

@@ -44,7 +44,8 @@ pub struct Editor<'a> {
     pub(crate) output: Output,
     /// The room for the next edit, if it need not be asked for.
     seen: Option<View>,
-    /// The revision that a room must have to show all edits that were made here. `None`: the last edit failed, so that is not known.
+    /// The revision that a room must have to show all edits that were made here. `None`: the last
+    /// edit failed, so that is not known.
     edited: Option<Revision>,
 }
 
@@ -52,7 +53,8 @@ pub struct Editor<'a> {
 pub(crate) struct Edit {
     pub command: Command,
     pub done: String,
-    /// What to say if it is refused with this code. Rooms know songs by their numbers, people by their names.
+    /// What to say if it is refused with this code. Rooms know songs by their numbers, people by
+    /// their names.
     refused: Option<(ErrorCode, String)>,
 }
 
@@ -77,7 +79,8 @@ impl<'a> Editor<'a> {
         Self { options, target, output, seen: None, edited: Some(Revision(0)) }
     }
 
-    /// Gets ready for one more edit at the listener's home node. What a listener has `seen` saves a round trip.
+    /// Gets ready for one more edit at the listener's home node. What a listener has `seen` saves a
+    /// round trip.
     pub(crate) async fn go_on(&mut self, seen: Option<Seen>) {
         let cluster = &mut self.target.cluster;
         cluster.extend(self.options.deadline);
@@ -188,7 +191,8 @@ impl<'a> Editor<'a> {
             }
             settled => settled?,
         };
-        // Songs that ended by themselves since the last edit are in no history yet, so only the room knows which one it is.
+        // Songs that ended by themselves since the last edit are in no history yet, so only the
+        // room knows which one it is.
         if !settled.earlier
             && let Some(song) = self.awaited().await
         {
@@ -203,14 +207,16 @@ impl<'a> Editor<'a> {
         Ok(())
     }
 
-    /// Why `jam back` is refused in a room with a list, where later songs of the list may well have been played.
+    /// Why `jam back` is refused in a room with a list, where later songs of the list may well have
+    /// been played.
     async fn at_start_of_list(&mut self) -> Option<Failure> {
         let title = text::clean(&self.order().await?.list?.title);
         let message = format!("{title} starts here, and there is no earlier song to go back to");
         Some(Failure::refused(ErrorCode::NoHistory, message))
     }
 
-    /// Waits a moment while the next song is being copied, so that a command after this one finds it current.
+    /// Waits a moment while the next song is being copied, so that a command after this one finds
+    /// it current.
     pub(crate) async fn wait_for_copy(&mut self) {
         let copied = async {
             while let Ok(Some(order)) = read::head(self.options, &mut self.target).await
@@ -234,8 +240,9 @@ impl<'a> Editor<'a> {
         finish(session, sent)
     }
 
-    /// Sends the edit that `to_edit` makes of the room as it is now. An earlier run of the same command line may have sent it
-    /// already: that one was about the song of its moment, and `earlier` says what it did.
+    /// Sends the edit that `to_edit` makes of the room as it is now. An earlier run of the same
+    /// command line may have sent it already: that one was about the song of its moment, and
+    /// `earlier` says what it did.
     pub(crate) async fn edit(
         &mut self,
         intent: &str,

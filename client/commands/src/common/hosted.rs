@@ -1,6 +1,7 @@
 //! The files of this machine that are songs of the library.
 //!
-//! A node recognizes a file by its name, size and times. So it learns no whole path from here, and tells none.
+//! A node recognizes a file by its name, size and times. So it learns no whole path from here, and
+//! tells none.
 
 pub mod folders;
 
@@ -26,15 +27,16 @@ use self::folders::MusicFolders;
 
 /// With the longest names, so many fit into one request.
 const FILES_PER_REQUEST: usize = 100;
-/// A scan may wait 5 s for a new file to be complete. After this, the file is uploaded, and merges with its song later.
+/// A scan may wait 5 s for a new file to be complete. After this, the file is uploaded, and merges
+/// with its song later.
 const SCAN_PATIENCE: Duration = Duration::from_secs(10);
 const SCAN_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The songs of the library among the files of a plan, by their indexes.
 pub(crate) type Hosted = BTreeMap<usize, IdentifiedSong>;
 
-/// Finds the songs of the library in a plan, in which a disc image is replaced by its tracks. With `may_scan`, new and changed
-/// files of this machine's music folders are scanned first.
+/// Finds the songs of the library in a plan, in which a disc image is replaced by its tracks. With
+/// `may_scan`, new and changed files of this machine's music folders are scanned first.
 pub(crate) async fn resolve(
     options: &Options,
     cluster: &mut ClusterConnection,

@@ -1,5 +1,5 @@
-//! Where a player that can't log in finds a song: at its plain URL if that works, else in its file on this machine, else at a URL
-//! with a ticket.
+//! Where a player that can't log in finds a song: at its plain URL if that works, else in its file
+//! on this machine, else at a URL with a ticket.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -136,7 +136,8 @@ async fn locate(
     Ok(all)
 }
 
-/// The paths of the songs that are whole files on this machine, by index. Another machine's folder may have the same names.
+/// The paths of the songs that are whole files on this machine, by index. Another machine's folder
+/// may have the same names.
 async fn local_files(
     options: &Options,
     cluster: &mut ClusterConnection,

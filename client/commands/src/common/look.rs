@@ -1,4 +1,5 @@
-//! Questions: commands that only look. A majority has to answer them or, with `--stale`, one node does.
+//! Questions: commands that only look. A majority has to answer them or, with `--stale`, one node
+//! does.
 
 use std::time::Duration;
 
@@ -25,7 +26,8 @@ pub struct LookArgs {
 }
 
 impl View {
-    /// The room that somebody asks about. They may not expect that it becomes the default, so they are told.
+    /// The room that somebody asks about. They may not expect that it becomes the default, so they
+    /// are told.
     pub(crate) async fn asked_at(
         target: &mut Target,
         args: &LookArgs,
@@ -66,8 +68,8 @@ fn lacks_majority(failure: &Failure) -> bool {
 /// What to do about a question that no majority answers.
 pub(crate) const SHOW_STALE: &str = "add --stale to see what one node has";
 
-/// A node without a majority says that nothing was changed. Who asked a question wanted no change, but an answer: `instead` says
-/// how to get one.
+/// A node without a majority says that nothing was changed. Who asked a question wanted no change,
+/// but an answer: `instead` says how to get one.
 pub fn unanswered(failure: Failure, instead: &str) -> Failure {
     if !lacks_majority(&failure) {
         return failure;

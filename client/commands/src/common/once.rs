@@ -1,6 +1,7 @@
 //! Changes that carry a request id instead of a session number.
 //!
-//! Retries send the same id. If the outcome stays unknown, the id is saved, and the next run of the same command sends it again.
+//! Retries send the same id. If the outcome stays unknown, the id is saved, and the next run of the
+//! same command sends it again.
 
 use std::fmt::Debug;
 use std::fs;
@@ -11,7 +12,8 @@ use jam_listener::net::connection::{ClusterConnection, NodeClient};
 use jam_listener::options::Options;
 use tonic::{Response, Status};
 
-/// Has a change applied at most once. `content` tells it from other changes; `call` gets the request id.
+/// Has a change applied at most once. `content` tells it from other changes; `call` gets the
+/// request id.
 pub(crate) async fn change<T>(
     options: &Options,
     cluster: &mut ClusterConnection,
@@ -59,7 +61,8 @@ impl RequestId {
         Ok(Self { text: hex::encode(id), file })
     }
 
-    /// Saves or forgets the id. After a refusal a saved one stays, since the earlier run may still have been applied.
+    /// Saves or forgets the id. After a refusal a saved one stays, since the earlier run may still
+    /// have been applied.
     pub fn close<T>(self, outcome: Result<T, Failure>) -> Result<T, Failure> {
         match (&outcome, &self.file) {
             // Usually there is none.

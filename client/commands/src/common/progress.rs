@@ -1,4 +1,5 @@
-//! The bars of `jam add`: how much of a song is on its way, what the nodes do with it, and how far the whole command is.
+//! The bars of `jam add`: how much of a song is on its way, what the nodes do with it, and how far
+//! the whole command is.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -27,7 +28,8 @@ pub(crate) struct Progress {
 }
 
 impl Progress {
-    /// For these files, on standard error if that is a terminal. Whoever captures the output draws the bars.
+    /// For these files, on standard error if that is a terminal. Whoever captures the output draws
+    /// the bars.
     pub fn new(plan: &Plan, is_shown: bool) -> Self {
         let is_shown = is_shown && Capture::current().is_none();
         let target =

@@ -1,4 +1,5 @@
-//! What a room says about an entry or a row besides its song: its note, its votes, and why it stands where it does.
+//! What a room says about an entry or a row besides its song: its note, its votes, and why it
+//! stands where it does.
 
 use std::collections::BTreeMap;
 
@@ -42,7 +43,8 @@ impl<'a> Remarks<'a> {
         self.rows.get(&entry).copied()
     }
 
-    /// The list that a song is from, or who added it. On repeat, the entries of the list's next round have no row.
+    /// The list that a song is from, or who added it. On repeat, the entries of the list's next
+    /// round have no row.
     pub fn origin(&self, row: Option<&OrderRow>, by: &str) -> String {
         let is_from = |list: &&PlayingList| row.map_or(list.by == by, |row| row.section == "list");
         match self.list.filter(is_from) {
@@ -139,7 +141,8 @@ fn from_list(title: &str) -> String {
     format!("from {}", text::fit(&text::clean(title), LIST_COLUMNS_MAX))
 }
 
-/// Explains the round of each request. `is_fair`: people take turns, even if no request has a round.
+/// Explains the round of each request. `is_fair`: people take turns, even if no request has a
+/// round.
 fn turns(order: &OrderPage, is_fair: bool) -> BTreeMap<&str, Turn> {
     let is_fair = is_fair || order.rows.iter().any(|row| row.round.is_some());
     let (mut turns, mut waiting) = (BTreeMap::new(), BTreeMap::<&str, usize>::new());

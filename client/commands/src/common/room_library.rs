@@ -71,7 +71,8 @@ pub async fn add(
     request.close(outcome.map(drop))
 }
 
-/// Sends a request, for this room and user, and shows the progress of a song that takes long to prepare.
+/// Sends a request, for this room and user, and shows the progress of a song that takes long to
+/// prepare.
 pub async fn queue(
     options: &Options,
     target: &mut Target,

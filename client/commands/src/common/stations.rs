@@ -54,7 +54,8 @@ pub(crate) async fn best(
     choose(&found, words).cloned()
 }
 
-/// The one of `found` that `words` name, or else the only one. A station replaces what a room hears, so this takes no guess.
+/// The one of `found` that `words` name, or else the only one. A station replaces what a room
+/// hears, so this takes no guess.
 pub(crate) fn choose<'a>(
     found: &'a [wire::Station],
     words: &str,

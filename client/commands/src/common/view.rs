@@ -52,8 +52,8 @@ impl View {
         SharedTime(self.reply.shared_time)
     }
 
-    /// Now, or the moment ahead at which all that was acknowledged will have taken effect: a song that was
-    /// added just now is in the queue, and `play` names it.
+    /// Now, or the moment ahead at which all that was acknowledged will have taken effect: a song
+    /// that was added just now is in the queue, and `play` names it.
     pub fn settled(&self) -> SharedTime {
         self.now().max(self.room.last_effective())
     }

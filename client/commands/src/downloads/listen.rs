@@ -1,4 +1,5 @@
-//! `jam listen --offline`: chooses the songs, checks the lease, and looks for the cluster while they play.
+//! `jam listen --offline`: chooses the songs, checks the lease, and looks for the cluster while
+//! they play.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;

@@ -1,4 +1,5 @@
-//! `jam download`: reads what each list holds now, deletes what none holds, and fetches what is not here.
+//! `jam download`: reads what each list holds now, deletes what none holds, and fetches what is not
+//! here.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

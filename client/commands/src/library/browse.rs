@@ -23,13 +23,15 @@ pub(crate) struct ListArgs {
     /// Only those of this artist: an id, or words
     #[arg(long, value_name = "ID", conflicts_with = "genre")]
     pub artist: Option<String>,
-    /// Album artists or an artist's own albums (main), the others (guest), or both [default for artists: main, with --json all]
+    /// Album artists or an artist's own albums (main), the others (guest), or both [default for
+    /// artists: main, with --json all]
     #[arg(long, value_parser = ["main", "guest", "all"])]
     pub role: Option<String>,
     /// Only those of this genre: its id, or words
     #[arg(long, value_name = "ID")]
     pub genre: Option<String>,
-    /// The order; `added` is newest first [default: name, but album order for the songs of an album, an artist or a genre]
+    /// The order; `added` is newest first [default: name, but album order for the songs of an
+    /// album, an artist or a genre]
     #[arg(long, value_parser = ["name", "added", "year", "random"])]
     pub order: Option<String>,
     /// List at most this number [default: all]

@@ -1,6 +1,7 @@
 //! `jam library add` and `share`: uploads that stay in the library.
 //!
-//! Uploading and keeping are both idempotent, so an interrupted command is resumed by running it again.
+//! Uploading and keeping are both idempotent, so an interrupted command is resumed by running it
+//! again.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -108,7 +109,8 @@ pub(super) async fn share(
     Ok(())
 }
 
-/// A cluster that was just founded has not raised its feature level yet, and no cover would be sent to it.
+/// A cluster that was just founded has not raised its feature level yet, and no cover would be sent
+/// to it.
 async fn connect(options: &Options) -> Result<ClusterConnection, Failure> {
     for _ in 0..LEVEL_ATTEMPTS {
         let cluster = options.find().await?;
@@ -180,7 +182,8 @@ fn folder_of(song: &Path) -> String {
     text::path(&folder.unwrap_or_default())
 }
 
-/// The end of a song's path that may name its artist and album. The folders of a single file count only if it has a track number.
+/// The end of a song's path that may name its artist and album. The folders of a single file count
+/// only if it has a track number.
 fn naming_path(song: &Path, named: &[PathBuf]) -> String {
     let folder =
         song.parent().and_then(|it| system::real_path(&it.join(".")).ok()).unwrap_or_default();

@@ -22,7 +22,8 @@ pub struct SearchArgs {
     /// Words of a title, an artist, an album or a composer, a genre, or a decade such as 80s
     #[arg(required = true)]
     pub(crate) words: Vec<String>,
-    /// Find only this type [default: all, but no genres, podcasts, episodes and stations with --json]
+    /// Find only this type [default: all, but no genres, podcasts, episodes and stations with
+    /// --json]
     #[arg(long = "type", value_name = "TYPE", value_parser = ["song", "album", "artist", "genre", "playlist", "podcast", "episode", "station", "all"])]
     pub(crate) kind: Option<String>,
     /// List at most this number of matches
@@ -88,7 +89,8 @@ impl Run for SearchArgs {
     }
 }
 
-/// One page of a list that has rows before and after those of the library. `found` begins where the page does, or at 0.
+/// One page of a list that has rows before and after those of the library. `found` begins where the
+/// page does, or at 0.
 fn merge(before: &[Row], found: Listing, after: &[Row], offset: u32, limit: u32) -> Listing {
     let start_of_after = before.len() + found.total as usize;
     let before = before.iter().skip(offset as usize).cloned();

@@ -23,13 +23,15 @@ pub struct LiveArgs {
     /// List the capture devices
     #[arg(long, conflicts_with_all = ["words", "stop"])]
     pub(crate) inputs: bool,
-    /// The format of raw little-endian samples, such as 44100:16:2. BITS is 16, 24, 32 or f32. WAV needs none
+    /// The format of raw little-endian samples, such as 44100:16:2. BITS is 16, 24, 32 or f32. WAV
+    /// needs none
     #[arg(long, value_name = "RATE:BITS:CHANNELS")]
     format: Option<String>,
     /// What the room calls it
     #[arg(long, value_name = "TEXT")]
     pub(crate) name: Option<String>,
-    /// How far the room is behind the source, from 1s to 20s [default: 2.5s, 5s while pages listen, 8s for a station]
+    /// How far the room is behind the source, from 1s to 20s [default: 2.5s, 5s while pages listen,
+    /// 8s for a station]
     #[arg(long = "delay", value_name = "TIME", value_parser = delay_ms)]
     pub(crate) delay_ms: Option<u32>,
     /// End the room's live sound, and go on with its queue
@@ -89,7 +91,8 @@ impl LiveArgs {
         }
     }
 
-    /// `JAM_FORMAT` and the configuration file may hold a template, which is meant for `jam status`.
+    /// `JAM_FORMAT` and the configuration file may hold a template, which is meant for
+    /// `jam status`.
     fn format(&self) -> Result<Option<Format>, Failure> {
         let text = self.format.as_deref().filter(|text| !text.contains('{'));
         let format = text.map(str::parse::<Format>).transpose();

@@ -1,7 +1,8 @@
 //! Pushes each chunk to two nodes, so that the death of one is not heard.
 //!
-//! Each of two lanes keeps a connection to its own node. After any failure it turns to another node, and sends that one all chunks
-//! that are not due yet. No refusal is final here, because the room's events say when the stream is over.
+//! Each of two lanes keeps a connection to its own node. After any failure it turns to another
+//! node, and sends that one all chunks that are not due yet. No refusal is final here, because the
+//! room's events say when the stream is over.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;

@@ -28,7 +28,8 @@ pub(super) struct Source {
 }
 
 impl Source {
-    /// Starts to feed the sender. It waits a moment for the first sound, so that an unusable source does not interrupt the room.
+    /// Starts to feed the sender. It waits a moment for the first sound, so that an unusable source
+    /// does not interrupt the room.
     pub(super) async fn open(wanted: &LiveSource, sender: &Sender) -> Result<Self, Failure> {
         let (fail, failures) = mpsc::channel(1);
         let mut source = Self { failures, _capture: start(wanted, sender.feed(), fail)? };

@@ -45,7 +45,8 @@ impl Run for LastSongArgs {
     }
 }
 
-/// For `jam host`: opens requests that an earlier evening has closed. False: they were closed this evening, and stay so.
+/// For `jam host`: opens requests that an earlier evening has closed. False: they were closed this
+/// evening, and stay so.
 pub async fn begin_evening(options: &Options, target: &mut Target) -> Result<bool, Failure> {
     match read_recap(options, target).await {
         Ok(reply) if reply.new_evening => {

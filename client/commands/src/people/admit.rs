@@ -26,7 +26,8 @@ pub(super) enum Way {
     Recover,
 }
 
-/// If a room is given as a link, comes in by it, and names the room instead. Returns the options with the login to go on with.
+/// If a room is given as a link, comes in by it, and names the room instead. Returns the options
+/// with the login to go on with.
 pub async fn follow_link(typed: &Options, room: &mut RoomArg) -> Result<Options, Failure> {
     let Some(link) = room.word().filter(|word| is_link(word)).map(parse).transpose()? else {
         return Ok(typed.logged_in());
@@ -40,7 +41,8 @@ pub async fn follow_link(typed: &Options, room: &mut RoomArg) -> Result<Options,
             .await
         {
             Err(failure) if failure.code() == ErrorCode::LoggedOut => {}
-            // A guest who was away for too long enters anew. If it is the link that has ended, that fails too.
+            // A guest who was away for too long enters anew. If it is the link that has ended, that
+            // fails too.
             Err(failure)
                 if failure.code() == ErrorCode::InviteVoid && login.saved().reach.as_guest => {}
             accepted => return accepted.map(|_| options),
@@ -90,7 +92,8 @@ pub(super) fn tell(options: &Options, person: &Person) {
         .show(|| person_json(person), || format!("Logged in as {}.", person_text(person)));
 }
 
-/// Turns this device's guest into an account, with the same rooms. `None`: the guest's login has ended.
+/// Turns this device's guest into an account, with the same rooms. `None`: the guest's login has
+/// ended.
 async fn register_guest(
     options: &Options,
     guest: &Login,
@@ -137,7 +140,8 @@ async fn admit(
         });
     let reply = reply.await.inspect_err(|failure| {
         if failure.code() == ErrorCode::Unauthenticated {
-            // An earlier run kept its login and died before it removed this. The next one draws another token.
+            // An earlier run kept its login and died before it removed this. The next one draws
+            // another token.
             let _ = disk.remove(&pending);
         }
     })?;
@@ -183,7 +187,8 @@ fn unsaved(folder: &Path, error: io::Error) -> Failure {
     Failure::local(format!("can't save the login in {}", folder.display()), error)
 }
 
-/// It stays in its file until there is a login, so the same command after a lost answer is the same request, and uses no invite twice.
+/// It stays in its file until there is a login, so the same command after a lost answer is the same
+/// request, and uses no invite twice.
 fn first_token(disk: &dyn Disk, pending: &Path) -> io::Result<RefreshToken> {
     let earlier = disk.read(pending).ok().and_then(|bytes| RefreshToken::from_wire(&bytes).ok());
     let token = earlier.unwrap_or_else(|| RefreshToken(rand::random()));

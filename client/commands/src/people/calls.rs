@@ -1,4 +1,5 @@
-//! What the commands about people share: calls of the `Accounts` service, and how their answers are shown.
+//! What the commands about people share: calls of the `Accounts` service, and how their answers are
+//! shown.
 
 use jam_listener::error::Failure;
 use jam_listener::net::connection::Signed;
@@ -52,7 +53,8 @@ pub(super) fn short(id: &[u8]) -> String {
     hex::encode(&id[..id.len().min(4)])
 }
 
-/// Whether a word is an id, or as much of it as [`short`] shows. Less might be a name, such as `ada`.
+/// Whether a word is an id, or as much of it as [`short`] shows. Less might be a name, such as
+/// `ada`.
 pub(super) fn is_id(word: &str, id: &[u8]) -> bool {
     word.starts_with(&short(id)) && hex::encode(id).starts_with(word)
 }

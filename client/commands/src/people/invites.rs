@@ -99,8 +99,9 @@ pub(super) async fn make(
     make_with(options, purpose, lifetime, uses, false, invite_json, "").await
 }
 
-/// As [`make`]. `describe` gives the JSON object that gets the link, and `heading` goes before the text.
-/// With `is_shared`, it is the guest link that `jam host` and walls show too, which may have other terms.
+/// As [`make`]. `describe` gives the JSON object that gets the link, and `heading` goes before the
+/// text. With `is_shared`, it is the guest link that `jam host` and walls show too, which may have
+/// other terms.
 pub(super) async fn make_with(
     options: &Options,
     purpose: &Purpose,
@@ -161,7 +162,8 @@ pub fn secret_in(reply: &InviteReply) -> Result<InviteSecret, Failure> {
     InviteSecret::from_wire(&reply.secret).map_err(|_| malformed("a link without a secret"))
 }
 
-/// What the answering node advertises, or another one if that is drained. The first of `--servers` may be down, or an admin port.
+/// What the answering node advertises, or another one if that is drained. The first of `--servers`
+/// may be down, or an admin port.
 pub(super) fn address_for_guests(cluster: &ClusterConnection) -> Result<String, Failure> {
     let status = cluster.status();
     let running = status.nodes.iter().filter(|node| node.alive || node.id == status.answered_by);

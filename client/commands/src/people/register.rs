@@ -18,7 +18,8 @@ use crate::common::run::{Context, Run};
 pub struct RegisterArgs {
     /// What others will call you [default: --user]
     pub name: Option<String>,
-    /// The link that a member made with `jam people invite`, or the setup code (claim) that the first node printed
+    /// The link that a member made with `jam people invite`, or the setup code (claim) that the
+    /// first node printed
     #[arg(long, value_name = "LINK", hide_env_values = true)]
     pub invite: Option<String>,
     /// Read the invite from this file instead of --invite

@@ -17,7 +17,8 @@ use crate::common::values::room_and_two;
     after_help = "Examples:\n  jam role sam dj\n  jam role \"Friday night\" bob owner      hand the room over; you stay as a DJ"
 )]
 pub struct RoleArgs {
-    /// The person, by name or by the id that `jam room` shows, and listener, guest, dj or owner. A room may come before them
+    /// The person, by name or by the id that `jam room` shows, and listener, guest, dj or owner. A
+    /// room may come before them
     #[arg(required = true, value_name = "WORD", num_args = 2..=3, add = complete::rooms())]
     pub words: Vec<String>,
 }

@@ -34,7 +34,8 @@ use crate::queue::add::{self, items};
 pub struct PlayArgs {
     #[command(flatten)]
     pub sources: ValueSources,
-    /// An entry number or a row id from `jam queue --all`, ids of the library, files, or words. A room may come before it
+    /// An entry number or a row id from `jam queue --all`, ids of the library, files, or words. A
+    /// room may come before it
     #[arg(value_name = "ENTRY", num_args = 0.., add = complete::rooms_and_entries())]
     pub words: Vec<String>,
     #[command(flatten)]
@@ -200,7 +201,8 @@ fn selection(options: &Options, rest: &[String], has_room: bool) -> Result<Vec<P
     )))
 }
 
-/// The number may be a title. It starts no search, since a stale entry number would then replace the room's list.
+/// The number may be a title. It starts no search, since a stale entry number would then replace
+/// the room's list.
 fn with_search_advice(failure: Failure, number: &str) -> Failure {
     if failure.code() != ErrorCode::EntryUnknown {
         return failure;

@@ -17,7 +17,8 @@ use crate::common::run::{Context, Run};
 pub struct SeekArgs {
     #[command(flatten)]
     pub room: RoomArg,
-    /// A position (90, 1:30 or 1:30.250), an offset from the current one (+10 or -5), or a percentage of the song (50%)
+    /// A position (90, 1:30 or 1:30.250), an offset from the current one (+10 or -5), or a
+    /// percentage of the song (50%)
     #[arg(required = true, allow_negative_numbers = true)]
     pub position: SeekTo,
 }

@@ -71,7 +71,8 @@ pub(crate) enum PlaylistVerb {
     Add {
         #[command(flatten)]
         which: Which,
-        /// Ids, files, folders, or words to search for; quote the words of each song if there are several [default: the current song]
+        /// Ids, files, folders, or words to search for; quote the words of each song if there are
+        /// several [default: the current song]
         #[arg(value_name = "ID")]
         ids: Vec<String>,
         /// Add them before this entry [default: at the end]
@@ -85,7 +86,8 @@ pub(crate) enum PlaylistVerb {
     Remove {
         #[command(flatten)]
         which: Which,
-        /// An entry number from `jam playlist show`, a range such as 4-6, or a song's id or whole title
+        /// An entry number from `jam playlist show`, a range such as 4-6, or a song's id or whole
+        /// title
         #[arg(value_name = "ENTRY")]
         entries: Vec<String>,
     },
@@ -96,7 +98,8 @@ pub(crate) enum PlaylistVerb {
     Move {
         #[command(flatten)]
         which: Which,
-        /// An entry number from `jam playlist show`, a range such as 4-6, or a song's id or whole title
+        /// An entry number from `jam playlist show`, a range such as 4-6, or a song's id or whole
+        /// title
         #[arg(required = true, value_name = "ENTRY")]
         entries: Vec<String>,
         /// Move them before this entry
@@ -247,7 +250,8 @@ pub(crate) struct SmartArgs {
     /// A song needs to match all rules, as in a new playlist; this undoes --any
     #[arg(long, conflicts_with = "any")]
     pub match_all: bool,
-    /// Fields to sort by, with commas between them and - before a descending one, or random [default: title]
+    /// Fields to sort by, with commas between them and - before a descending one, or random
+    /// [default: title]
     #[arg(long, value_name = "FIELDS", allow_hyphen_values = true)]
     pub order: Option<String>,
     /// Keep only the first songs; 0 keeps all
@@ -274,7 +278,8 @@ pub(crate) struct ShareArgs {
 pub(crate) struct PlayListArgs {
     #[command(flatten)]
     pub which: Which,
-    /// Further words of the playlist's name; the last one may be a room [default: the room that was used last]
+    /// Further words of the playlist's name; the last one may be a room [default: the room that was
+    /// used last]
     #[arg(value_name = "ROOM", allow_negative_numbers = true, add = complete::rooms())]
     pub words: Vec<String>,
     /// In random order
@@ -292,7 +297,8 @@ pub(crate) struct PlayListArgs {
 pub(crate) struct ImportArgs {
     /// The list
     pub file: PathBuf,
-    /// The name of the playlist; another name makes another one [default: the one in the file, or the file's own]
+    /// The name of the playlist; another name makes another one [default: the one in the file, or
+    /// the file's own]
     #[arg(long)]
     pub name: Option<String>,
     /// Like the songs instead of creating a playlist

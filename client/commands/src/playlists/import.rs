@@ -226,7 +226,8 @@ pub(super) fn name_for(title: &str, file: &Path) -> String {
         .collect()
 }
 
-/// With a plain path. That of a file on this machine is complete, so that "01.mp3" beside the list is not taken for another album's.
+/// With a plain path. That of a file on this machine is complete, so that "01.mp3" beside the list
+/// is not taken for another album's.
 fn as_listed(song: &ListedSong, folder: &Path) -> Option<ListedSong> {
     let spellings = location::spellings(&song.path);
     let local = spellings.iter().map(|path| folder.join(path)).find(|path| path.is_file());

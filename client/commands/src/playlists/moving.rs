@@ -1,6 +1,7 @@
 //! `jam import`: brings a person's stars, ratings and play counts from another player.
 //!
-//! Everything is read and matched before anything is sent, so a source that fails leaves the previous import as it is.
+//! Everything is read and matched before anything is sent, so a source that fails leaves the
+//! previous import as it is.
 
 mod sources;
 
@@ -166,7 +167,8 @@ impl Service<'_> {
         Ok(counts.into_iter().max_by_key(|(_, count)| *count).unwrap_or_default().0)
     }
 
-    /// Empty unless exactly one artist has this name. Other servers list "Ann feat. Bo" as an artist, whose songs are Ann's here.
+    /// Empty unless exactly one artist has this name. Other servers list "Ann feat. Bo" as an
+    /// artist, whose songs are Ann's here.
     async fn artist_named(&mut self, credit: &str) -> Result<String, Failure> {
         let name = without_guests(credit);
         let words: String = name.chars().take(200).collect();

@@ -103,7 +103,8 @@ impl Service<'_> {
         Ok(ids)
     }
 
-    /// The songs of a file, a folder, a list or a cue sheet. Those outside the music folders are identified as an import does.
+    /// The songs of a file, a folder, a list or a cue sheet. Those outside the music folders are
+    /// identified as an import does.
     async fn ids_at(&mut self, path: PathBuf) -> Result<Vec<String>, Failure> {
         let mut plan = Plan::of(std::slice::from_ref(&path))?;
         tell_skipped(self.options, &plan, self.output);

@@ -1,4 +1,5 @@
-//! Stores the lists of an imported file. A list that was imported before updates its playlist instead of making another.
+//! Stores the lists of an imported file. A list that was imported before updates its playlist
+//! instead of making another.
 
 mod plan;
 mod record;

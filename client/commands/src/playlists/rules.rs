@@ -7,7 +7,8 @@ use jam_proto::wire::v1::{SmartRule, SmartRules};
 /// Only to notice a second rule within a value.
 const FIELDS: &str = "title artist album album-artist genre text year rating plays tempo length track disc liked played added";
 
-/// `FIELD OPERATOR VALUE`. The value may have spaces, and is taken literally if it has quotes of its own.
+/// `FIELD OPERATOR VALUE`. The value may have spaces, and is taken literally if it has quotes of
+/// its own.
 pub(super) fn parse(typed: &str) -> Result<SmartRule, Failure> {
     let refuse = |why: &str| Failure::Usage(format!("'{}' {why}", text::clean(typed)));
     let words = Vec::from_iter(typed.split_whitespace());

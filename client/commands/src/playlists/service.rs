@@ -57,7 +57,8 @@ impl<'a> Service<'a> {
         self.request.push_str(&blake3::hash(input.as_bytes()).to_hex()[..12]);
     }
 
-    /// Numbers the following changes by their `subject` alone. A second run may then leave out earlier ones that were made.
+    /// Numbers the following changes by their `subject` alone. A second run may then leave out
+    /// earlier ones that were made.
     pub fn begin_step(&mut self, command: &str, subject: &str) {
         self.request =
             blake3::hash(format!("{command} {subject}").as_bytes()).to_hex()[..32].to_owned();

@@ -81,7 +81,8 @@ impl Service<'_> {
         }
     }
 
-    /// Outlasts outages. The songs of a smart playlist change without a revision, so for one this returns after each wait.
+    /// Outlasts outages. The songs of a smart playlist change without a revision, so for one this
+    /// returns after each wait.
     async fn next_revision(
         &mut self,
         asked: &WatchPlaylistsRequest,

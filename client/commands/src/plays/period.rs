@@ -20,13 +20,15 @@ pub(crate) struct PeriodArgs {
     /// The end, in the same forms; that day, month or year is included
     #[arg(long, value_name = "WHEN", value_parser = when)]
     to: Option<String>,
-    /// Read and print dates in this zone: a name such as Europe/Berlin, or `local` [default: local, but UTC for --json, --csv, --pool and --daily-cap]
+    /// Read and print dates in this zone: a name such as Europe/Berlin, or `local` [default: local,
+    /// but UTC for --json, --csv, --pool and --daily-cap]
     #[arg(long, aliases = ["timezone", "tz"], value_name = "ZONE", value_parser = time_zone)]
     pub time_zone: Option<TimeZone>,
 }
 
 impl PeriodArgs {
-    /// Without --time-zone, dates are local if `is_local`, and else UTC, which gives the same result on every machine.
+    /// Without --time-zone, dates are local if `is_local`, and else UTC, which gives the same
+    /// result on every machine.
     pub fn read(&self, is_local: bool) -> dates::Period {
         let default = || if is_local { dates::local() } else { TimeZone::UTC };
         let zone = self.time_zone.clone().unwrap_or_else(default);

@@ -120,7 +120,8 @@ async fn plays(options: &Options, args: PlaysArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Tells apart rooms with one name, such as personal rooms. A room's code would let the report's readers in.
+/// Tells apart rooms with one name, such as personal rooms. A room's code would let the report's
+/// readers in.
 fn number_namesakes(lines: &mut [PlayLine]) {
     let mut rooms_by_name = BTreeMap::<String, Vec<String>>::new();
     for line in lines {
@@ -273,7 +274,8 @@ fn to_csv(columns: &[&str], rows: impl Iterator<Item = Vec<String>>) -> Result<S
     Ok(format!("{mark}{}", String::from_utf8_lossy(&bytes).trim_end_matches('\n')))
 }
 
-/// Puts an apostrophe before what would be a formula, also where a spreadsheet splits cells at semicolons.
+/// Puts an apostrophe before what would be a formula, also where a spreadsheet splits cells at
+/// semicolons.
 fn as_text(cell: &str) -> String {
     let guard = |part: &str| {
         let start = part.trim_start_matches(|it: char| it.is_whitespace() || it == '"');

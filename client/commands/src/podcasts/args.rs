@@ -13,7 +13,8 @@ use clap::{Args, Subcommand};
 pub struct PodcastArgs {
     #[command(subcommand)]
     pub(crate) verb: Option<PodcastVerb>,
-    /// Fetch from this host although it is private or local; `subscribe`, `import` and `refresh SHOW` remember it
+    /// Fetch from this host although it is private or local; `subscribe`, `import` and
+    /// `refresh SHOW` remember it
     #[arg(long, global = true, value_name = "HOST", value_delimiter = ',', value_parser = jam_podcasts::target::parse_allowed)]
     pub(crate) allow_host: Vec<String>,
 }
@@ -59,7 +60,8 @@ pub(crate) enum PodcastVerb {
         /// A file, or a folder with the files of a book
         #[arg(required = true, value_name = "PATH")]
         paths: Vec<PathBuf>,
-        /// Make all files one book of this title [default: the album tag, or the name of the folder or file]
+        /// Make all files one book of this title [default: the album tag, or the name of the folder
+        /// or file]
         #[arg(long)]
         title: Option<String>,
     },

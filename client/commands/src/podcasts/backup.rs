@@ -1,4 +1,5 @@
-//! The subscriptions in a backup of `jam host`. Their URLs may be passwords, so they never pass through a node.
+//! The subscriptions in a backup of `jam host`. Their URLs may be passwords, so they never pass
+//! through a node.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -55,7 +56,8 @@ impl Subscriptions {
         decoded.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the file is damaged"))
     }
 
-    /// Adds those that this machine lacks, and returns their number. One that it has may have a newer URL, and stays.
+    /// Adds those that this machine lacks, and returns their number. One that it has may have a
+    /// newer URL, and stays.
     pub async fn restore(&self, options: &Options) -> Result<usize, Failure> {
         let mut added = 0;
         for (name, shows) in &self.0 {

@@ -1,4 +1,5 @@
-//! Subscribing, refreshing and unsubscribing. One feed or episode that fails does not stop the others.
+//! Subscribing, refreshing and unsubscribing. One feed or episode that fails does not stop the
+//! others.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -228,7 +229,8 @@ async fn held(service: &mut Service<'_>, show: &Subscription) -> Result<Vec<List
     Ok(service.list(&known.id).await?.episodes.into_iter().map(Listed::of).collect())
 }
 
-/// Uploads the latest episodes. If that works, it removes the older ones that it once uploaded, unless they are partly heard.
+/// Uploads the latest episodes. If that works, it removes the older ones that it once uploaded,
+/// unless they are partly heard.
 async fn deliver(
     service: &mut Service<'_>,
     show: &mut Subscription,

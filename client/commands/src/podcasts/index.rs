@@ -1,4 +1,5 @@
-//! All shows and episodes: those in the cluster, and those that only this machine's feeds know. It resolves ids and words.
+//! All shows and episodes: those in the cluster, and those that only this machine's feeds know. It
+//! resolves ids and words.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

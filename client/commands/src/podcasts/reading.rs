@@ -48,7 +48,8 @@ pub(super) async fn read_feed(
         };
         match read_at(show, url.as_str(), &allowed, Version::default()).await {
             Ok(next) if newest(next.feed.as_ref()) >= newest(read.feed.as_ref()) => read = next,
-            // The new address is not ready, or the note is outdated. The next refresh reads the note again.
+            // The new address is not ready, or the note is outdated. The next refresh reads the
+            // note again.
             _ => read.version = Version::default(),
         }
         move_to(show, &read.url);

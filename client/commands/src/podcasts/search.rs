@@ -1,4 +1,5 @@
-//! Episodes for `jam search`, `jam play` and `jam add`. The library's search has none, and only this machine knows those that are not fetched.
+//! Episodes for `jam search`, `jam play` and `jam add`. The library's search has none, and only
+//! this machine knows those that are not fetched.
 
 use jam_listener::error::Failure;
 use jam_listener::options::Options;

@@ -23,7 +23,8 @@ const LOCK_POLL: Duration = Duration::from_millis(100);
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Subscription {
-    /// From the show's first title and author, so that the person's other machines choose the same one.
+    /// From the show's first title and author, so that the person's other machines choose the same
+    /// one.
     pub key: String,
     pub url: String,
     /// Where the feed was before it moved, the latest first.
@@ -34,11 +35,13 @@ pub(super) struct Subscription {
     pub version: Version,
     pub feed: Feed,
     pub known: KnownEpisodes,
-    /// The keys of the episodes that a refresh has uploaded. It fetches none of them twice, and removes no others.
+    /// The keys of the episodes that a refresh has uploaded. It fetches none of them twice, and
+    /// removes no others.
     pub delivered: BTreeSet<String>,
     /// The id of the cluster that got those, in hex.
     pub cluster: String,
-    /// The keys of episodes that were published again. A refresh replaces their audio, even if they are in `delivered`.
+    /// The keys of episodes that were published again. A refresh replaces their audio, even if they
+    /// are in `delivered`.
     pub reissued: BTreeSet<String>,
 }
 

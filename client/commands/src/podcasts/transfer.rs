@@ -60,7 +60,8 @@ pub(super) async fn fetch(
     }
 }
 
-/// Gives an episode in the cluster the title that the feed has now. It keeps its audio, id and position.
+/// Gives an episode in the cluster the title that the feed has now. It keeps its audio, id and
+/// position.
 pub(super) async fn rename(
     service: &mut Service<'_>,
     show: &Subscription,

@@ -30,7 +30,8 @@ use crate::common::run::{Context, Run};
     after_help = "Examples:\n  jam add song.flac\n  jam add ABCD-EFGH-JKMN --next song.mp3 album/\n  jam add party.m3u8 --dry-run\n  jam add https://example.com/song.mp3\n  jam add blue monday\n  jam add --find \"blue monday\"\n  jam add --item song-17 --next\n  jam add --all --shuffle"
 )]
 pub struct AddArgs {
-    /// Audio files or their URLs, folders, M3U playlists, ids of the library or, at a terminal, words to search for. A room may come before them
+    /// Audio files or their URLs, folders, M3U playlists, ids of the library or, at a terminal,
+    /// words to search for. A room may come before them
     #[arg(required_unless_present_any = ["find", "item", "all"], value_name = "FILE", value_hint = clap::ValueHint::AnyPath)]
     pub words: Vec<PathBuf>,
     /// Add them right after the current song, not at the end

@@ -27,7 +27,8 @@ pub struct HistoryArgs {
     /// List only this many of the most recent songs
     #[arg(long, value_name = "SONGS")]
     pub limit: Option<usize>,
-    /// An output template for each song, such as '{artist}: {title}'; an unknown field lists the valid ones
+    /// An output template for each song, such as '{artist}: {title}'; an unknown field lists the
+    /// valid ones
     #[arg(long, value_name = "LINE", value_parser = Template::<EntryField>::parse)]
     pub format: Option<Template<EntryField>>,
 }

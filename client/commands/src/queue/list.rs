@@ -25,7 +25,8 @@ use crate::common::run::{Context, Run};
 pub struct QueueArgs {
     #[command(flatten)]
     pub look: LookArgs,
-    /// An output template for each song, such as '{artist}: {title}'; an unknown field lists the valid ones
+    /// An output template for each song, such as '{artist}: {title}'; an unknown field lists the
+    /// valid ones
     #[arg(long, value_name = "LINE", value_parser = Template::<EntryField>::parse)]
     pub format: Option<Template<EntryField>>,
     /// List everything that will play, with waiting times

@@ -62,7 +62,8 @@ impl<'a> Listing<'a> {
         });
     }
 
-    /// Each entry by itself for programs and by a format, else all in a table, or a remark that there is none.
+    /// Each entry by itself for programs and by a format, else all in a table, or a remark that
+    /// there is none.
     pub fn show(&self, entries: &[Entry], none: &str, table: impl FnOnce() -> String) {
         let (output, stale_ms) = (self.output, self.view.reply.stale_ms);
         if let Some(format) = self.format {

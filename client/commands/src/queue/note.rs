@@ -20,7 +20,8 @@ use crate::common::view::View;
     after_help = "Examples:\n  jam note 17 \"for Sam's birthday\"\n  jam note 17 \"\"          remove the note"
 )]
 pub struct NoteArgs {
-    /// The entry number from `jam queue`, and a note of up to 140 characters. A room may come before them
+    /// The entry number from `jam queue`, and a note of up to 140 characters. A room may come
+    /// before them
     #[arg(required = true, value_name = "WORD", num_args = 2..=3, add = complete::rooms_and_entries())]
     pub words: Vec<String>,
 }

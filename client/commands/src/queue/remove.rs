@@ -31,7 +31,8 @@ use crate::common::view::View;
     after_help = "Examples:\n  jam remove 17\n  jam remove wooden orchard\n  jam remove ABCD-EFGH-JKMN 3 5-8 l45\n  jam remove --group 17"
 )]
 pub struct RemoveArgs {
-    /// Entry numbers (3), ranges of them (5-8), row ids from `jam queue --all`, or a song's title. A room may come before them
+    /// Entry numbers (3), ranges of them (5-8), row ids from `jam queue --all`, or a song's title.
+    /// A room may come before them
     #[arg(required = true, value_name = "ENTRY", add = complete::entries())]
     pub words: Vec<String>,
     /// Also remove the songs that were requested with it, such as its album

@@ -14,7 +14,8 @@ use crate::common::view::View;
 /// An error names so many candidates.
 const NAMED_MAX: usize = 5;
 
-/// Of songs with the same title, the first of these is meant. A request is usually also in a shuffle of the library.
+/// Of songs with the same title, the first of these is meant. A request is usually also in a
+/// shuffle of the library.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Section {
     Requested,
@@ -140,7 +141,8 @@ fn songs_of(order: &OrderPage, from: usize) -> Vec<Song> {
     current.chain(waiting).collect()
 }
 
-/// The song with this whole name. If `may_guess`, some words of the name are enough for a song that `jam queue` shows.
+/// The song with this whole name. If `may_guess`, some words of the name are enough for a song that
+/// `jam queue` shows.
 fn choose(songs: &[Song], typed: &str, may_guess: bool) -> Result<Option<String>, Failure> {
     if typed.trim().is_empty() {
         return Ok(None);

@@ -23,7 +23,8 @@ use crate::common::{once, order, room_library};
     after_help = "Examples:\n  jam radio\n  jam radio new order --now\n  jam radio likes\n  jam radio stop\n\nA radio replaces the list that is playing. Requests stay, and go first."
 )]
 pub struct RadioArgs {
-    /// An id, words to search for, `likes`, or `stop`; a room may come first [default: the current song]
+    /// An id, words to search for, `likes`, or `stop`; a room may come first [default: the current
+    /// song]
     #[arg(value_name = "ID")]
     pub(crate) words: Vec<String>,
     /// Interrupt the current song

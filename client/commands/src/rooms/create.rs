@@ -12,7 +12,8 @@ use serde_json::json;
 use crate::common::edit;
 use crate::common::run::{Context, Run};
 
-/// How often a code may turn out to be taken before something else must be wrong: codes have 59 random bits.
+/// How often a code may turn out to be taken before something else must be wrong: codes have 59
+/// random bits.
 const CODES_TRIED: u32 = 3;
 
 /// Create a room and print its code

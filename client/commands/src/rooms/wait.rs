@@ -32,7 +32,8 @@ use self::awaited::Awaited;
 use crate::common::run::{Context, Run};
 use crate::common::view::{View, entry_json};
 
-/// A song that begins by itself is looked for so much later: then it surely has, also by a clock that is only nearly right.
+/// A song that begins by itself is looked for so much later: then it surely has, also by a clock
+/// that is only nearly right.
 const MARGIN: Duration = Duration::from_millis(20);
 
 /// For programs, and in words.
@@ -45,7 +46,8 @@ type Told = (Value, String);
     after_help = "Examples:\n  jam wait\n  jam wait song && jam status\n  jam wait ABCD-EFGH-JKMN player queue --for 10m\n\nEvents:\n  song    another song begins\n  player  somebody plays, pauses, skips, votes, seeks or goes back\n  queue   songs are added, moved, shuffled or removed\n  room    its name, a setting, a member or its repeat mode changes, or it is closed"
 )]
 pub struct WaitArgs {
-    /// What to wait for: song, player, queue or room [default: any of them]. A room may come before them
+    /// What to wait for: song, player, queue or room [default: any of them]. A room may come before
+    /// them
     #[arg(value_name = "EVENT", add = events())]
     pub words: Vec<String>,
     /// Give up after this time, such as 90, 20s or 1h30m
@@ -198,7 +200,8 @@ fn song(entry: &Entry) -> Told {
     (value, format!("now {}", text::entry_song(entry)))
 }
 
-/// Shared time as one answer told it: right to a few milliseconds for hours, which is enough for a script.
+/// Shared time as one answer told it: right to a few milliseconds for hours, which is enough for a
+/// script.
 #[derive(Clone, Copy)]
 struct RoughClock {
     told: SharedTime,

@@ -62,7 +62,8 @@ fn overdue(schedule: &RoomSchedule, now_unix: i64) -> Option<String> {
     })
 }
 
-/// `  1  weekdays 07:00 Europe/Berlin: start Morning, on Bedroom at volume 30; next 2027-01-04 07:00 CET`
+/// `  1  weekdays 07:00 Europe/Berlin: start Morning, on Bedroom at volume 30; next 2027-01-04
+/// 07:00 CET`
 pub(super) fn time(time: &WeeklyTime, schedule: &RoomSchedule) -> String {
     let mut what = match time.action.as_str() {
         "start" if time.list_title.is_empty() => "resume".to_owned(),

@@ -90,7 +90,8 @@ pub(crate) struct When {
 pub(crate) struct StartArgs {
     #[command(flatten)]
     pub when: When,
-    /// A playlist, album, artist, genre, song or saved station, by words or by id; `likes`; or `daily mix` [default: the room plays on]
+    /// A playlist, album, artist, genre, song or saved station, by words or by id; `likes`; or
+    /// `daily mix` [default: the room plays on]
     #[arg(value_name = "WORDS")]
     pub words: Vec<String>,
     /// Play the whole library

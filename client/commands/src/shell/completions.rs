@@ -11,7 +11,8 @@ use crate::common::run::{Context, Run};
 
 /// The variable by which a shell asks for completions; the library's own.
 const VARIABLE: &str = "COMPLETE";
-/// The library's function for bash neither removes backslashes from the typed word nor quotes its answers.
+/// The library's function for bash neither removes backslashes from the typed word nor quotes its
+/// answers.
 const BASH_QUOTING: &str = r#"_jam_complete() {
     local word
     IFS= read word <<<"$2"

@@ -46,7 +46,8 @@ impl Run for ManArgs {
     }
 }
 
-/// Finds a nested command by the name of its page, such as `cluster-backup`. Commands may have hyphens of their own.
+/// Finds a nested command by the name of its page, such as `cluster-backup`. Commands may have
+/// hyphens of their own.
 fn find<'a>(parent: &'a Command, name: &str) -> Option<&'a Command> {
     parent.find_subcommand(name).or_else(|| {
         name.match_indices('-')

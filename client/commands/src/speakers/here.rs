@@ -97,7 +97,8 @@ impl Run for HereArgs {
     }
 }
 
-/// The room that any other command would act on. A default room in which nothing plays gives way to `heard`, unless that is empty.
+/// The room that any other command would act on. A default room in which nothing plays gives way to
+/// `heard`, unless that is empty.
 async fn room_to_send(
     options: &Options,
     word: Option<&str>,

@@ -39,7 +39,8 @@ pub(super) async fn adjust(
         .await
 }
 
-/// By its id or its name, or by the beginning of only one name. Of several with one name, the user's own newest one counts.
+/// By its id or its name, or by the beginning of only one name. Of several with one name, the
+/// user's own newest one counts.
 pub(super) fn named(list: &SpeakerList, word: &str) -> Result<Speaker, Failure> {
     let all = speakers::rows(list);
     let folded = word.to_lowercase();

@@ -137,7 +137,8 @@ pub(crate) struct BridgeFlags {
     /// Look for UPnP/DLNA renderers, such as Sonos; they do not play in step
     #[arg(long)]
     upnp: bool,
-    /// Turn on this speaker; may be repeated. Implies --upnp, except with --snapcast and no --stream
+    /// Turn on this speaker; may be repeated. Implies --upnp, except with --snapcast and no
+    /// --stream
     #[arg(long, value_name = "NAME")]
     to: Vec<String>,
     /// Let every Snapcast client play without approval
@@ -176,7 +177,8 @@ pub(crate) struct BridgeFlags {
     /// The description URL of a renderer that discovery misses; may be repeated
     #[arg(long, hide_short_help = true, value_name = "URL")]
     renderer: Vec<String>,
-    /// The file for ports, the stream's secret and the speakers' settings [default: bridge.json in --state-dir]
+    /// The file for ports, the stream's secret and the speakers' settings [default: bridge.json in
+    /// --state-dir]
     #[arg(long, hide_short_help = true, value_name = "FILE")]
     pub bridge_state: Option<PathBuf>,
 }

@@ -142,7 +142,8 @@ fn rows(list: &BridgeList) -> impl Iterator<Item = Row<'_>> {
     list.bridges.iter().flat_map(|bridge| bridge.devices.iter().map(move |device| (bridge, device)))
 }
 
-/// By `ID` or `ID@BRIDGE`, or else by its whole name. A device chooses its own name, so a prefix could approve the wrong one.
+/// By `ID` or `ID@BRIDGE`, or else by its whole name. A device chooses its own name, so a prefix
+/// could approve the wrong one.
 fn named<'a>(list: &'a BridgeList, word: &str) -> Result<Row<'a>, Failure> {
     let full_id = |(bridge, device): &Row<'_>| format!("{}@{}", device.id, bridge.id);
     let mut found: Vec<_> =

@@ -1,4 +1,5 @@
-//! A bridge as a house speaker. It keeps following its own room, and a second listener takes its input while it is sent another.
+//! A bridge as a house speaker. It keeps following its own room, and a second listener takes its
+//! input while it is sent another.
 
 use std::cell::Cell;
 use std::future::pending;
@@ -69,7 +70,8 @@ impl HouseBridge {
         self.switch.lock().is_away
     }
 
-    /// Gives the listener of the bridge's own room the volume. While the bridge is away, nobody hears that one.
+    /// Gives the listener of the bridge's own room the volume. While the bridge is away, nobody
+    /// hears that one.
     pub fn adapt(&self, listener: &mut Listener) {
         if let Some(relay) = listener.relay.as_mut().filter(|_| self.is_away()) {
             relay.audience = None;
@@ -81,8 +83,8 @@ impl HouseBridge {
         }
     }
 
-    /// Runs beside `own`, which follows the bridge's own room. Returns the room that replaces it after it was closed, or `None`
-    /// after `stop`.
+    /// Runs beside `own`, which follows the bridge's own room. Returns the room that replaces it
+    /// after it was closed, or `None` after `stop`.
     pub async fn run(
         &self,
         own: impl Future<Output = Failure>,
@@ -155,7 +157,8 @@ impl Switch {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The stream's URLs and the pipe were handed out for the bridge's own room, so they carry no other one.
+    /// The stream's URLs and the pipe were handed out for the bridge's own room, so they carry no
+    /// other one.
     fn set_away(&self, is_away: bool) {
         let mut switched = self.lock();
         switched.is_away = is_away;

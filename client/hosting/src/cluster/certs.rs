@@ -1,4 +1,5 @@
-//! `jam cluster certs`: the CA of a private cluster, and the certificates of its nodes, as files in a folder.
+//! `jam cluster certs`: the CA of a private cluster, and the certificates of its nodes, as files in
+//! a folder.
 
 pub mod args;
 

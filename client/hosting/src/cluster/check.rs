@@ -1,4 +1,5 @@
-//! `jam cluster check`: what is wrong with a cluster and what to do about it, the most urgent first.
+//! `jam cluster check`: what is wrong with a cluster and what to do about it, the most urgent
+//! first.
 
 use jam_listener::error::Failure;
 use jam_listener::net::connection::ClusterConnection;
@@ -18,7 +19,8 @@ const DISK_LOW_BYTES: u64 = 1_000_000_000;
 const CERTIFICATE_SOON_SECS: i64 = 14 * 24 * 3600;
 /// Reports are not taken at one instant, so a busy node seems some entries behind.
 const LAG_ENTRIES_MAX: u64 = 1000;
-/// A node that is further off can't continue shared time as the leader (decision 6), unless it reports a limit of its own.
+/// A node that is further off can't continue shared time as the leader (decision 6), unless it
+/// reports a limit of its own.
 const CLOCK_ERROR_NS_MAX: i64 = 10_000_000;
 
 /// A daily backup may fail once.
@@ -61,7 +63,8 @@ enum Kind {
 }
 
 impl Kind {
-    /// An error stops service now, or leaves the cluster one failure closer to that. The rest are warnings.
+    /// An error stops service now, or leaves the cluster one failure closer to that. The rest are
+    /// warnings.
     fn is_error(self) -> bool {
         self <= Self::DiskFull
     }
@@ -226,7 +229,8 @@ fn judge_backups(survey: &Survey, found: &mut Findings) {
     );
 }
 
-/// Reports an edge that does not serve, and returns whether it did. That is only a warning, since no quorum depends on an edge.
+/// Reports an edge that does not serve, and returns whether it did. That is only a warning, since
+/// no quorum depends on an edge.
 fn check_edge(member: &Member, found: &mut Findings) -> bool {
     match member.report {
         _ if !member.is_edge() || member.refuses => return false,

@@ -1,4 +1,5 @@
-//! Fetches the state and the songs of a backup from a node. One piece of a song is in memory at a time.
+//! Fetches the state and the songs of a backup from a node. One piece of a song is in memory at a
+//! time.
 
 use std::time::Duration;
 
@@ -36,7 +37,8 @@ pub(crate) async fn state(
     Err(malformed("an incomplete state"))
 }
 
-/// Gives `writer` the songs of a state that it lacks. Returns the files that the node could not give.
+/// Gives `writer` the songs of a state that it lacks. Returns the files that the node could not
+/// give.
 pub(super) async fn songs(
     options: &Options,
     cluster: &mut ClusterConnection,

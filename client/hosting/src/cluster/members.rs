@@ -15,7 +15,8 @@ use tokio::time::{Instant, sleep};
 
 use super::survey::Survey;
 
-/// While a library is being copied, some voter often lacks the newest song for a moment. A removal waits so long for it.
+/// While a library is being copied, some voter often lacks the newest song for a moment. A removal
+/// waits so long for it.
 const COPY_WAIT: Duration = Duration::from_secs(15);
 const COPY_POLL: Duration = Duration::from_millis(250);
 

@@ -10,7 +10,8 @@ pub(super) fn append(token: &str, room: &RoomCode) -> String {
     format!("{token}.{room}")
 }
 
-/// The room that a joined machine plays: that of its token, or else the founder's party, if there is one.
+/// The room that a joined machine plays: that of its token, or else the founder's party, if there
+/// is one.
 pub(crate) async fn find(
     admin: &Options,
     token: Option<&str>,

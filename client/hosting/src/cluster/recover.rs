@@ -71,7 +71,8 @@ fn with_way_in(failure: Failure) -> Failure {
     }
 }
 
-/// Of the nodes that are left, the one with the latest log has every committed entry that any of them has.
+/// Of the nodes that are left, the one with the latest log has every committed entry that any of
+/// them has.
 fn expect_best(survey: &Survey, own: &NodeReport) -> Result<(), Failure> {
     let end = |report: &NodeReport| (report.last_term, report.last_index);
     match survey.reports.iter().max_by_key(|report| end(report)) {

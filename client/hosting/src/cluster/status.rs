@@ -1,4 +1,5 @@
-//! `jam cluster status` and `jam cluster members`. What a node did not say is shown as unknown, never as zero.
+//! `jam cluster status` and `jam cluster members`. What a node did not say is shown as unknown,
+//! never as zero.
 
 use jam_listener::error::Failure;
 use jam_listener::net::connection::ClusterConnection;

@@ -24,7 +24,8 @@ const TICKET_LIFETIME_SECS: i64 = 3600;
 /// More than a cluster has machines.
 const NAMES_TRIED: usize = 20;
 
-/// Returns `local` with the host's login, if it has one. The port may have changed, and other machines may have the old addresses.
+/// Returns `local` with the host's login, if it has one. The port may have changed, and other
+/// machines may have the old addresses.
 pub(super) fn saved_login(local: &Options, folder: &Folder) -> Result<Option<Options>, Failure> {
     let Ok(saved) = Saved::read(World::real().disk.as_ref(), &folder.login()) else {
         return Ok(None);
@@ -55,8 +56,8 @@ fn with_login(local: &Options, folder: &Folder, saved: Saved) -> Options {
     Options { login: Some(Login::new(&World::real(), folder.login(), saved)), ..local.clone() }
 }
 
-/// Returns `local` with the host's login. Creates the account, or logs in again, if that is needed. An account that was deleted
-/// gets a successor only with `may_replace`.
+/// Returns `local` with the host's login. Creates the account, or logs in again, if that is needed.
+/// An account that was deleted gets a successor only with `may_replace`.
 pub(super) async fn log_in(
     local: &Options,
     admin: &Options,
@@ -102,7 +103,8 @@ pub(super) async fn log_in(
     keep(local, folder, saved)
 }
 
-/// Leaves a ticket in the node's folder that logs one device in as the host. It replaces the previous ticket.
+/// Leaves a ticket in the node's folder that logs one device in as the host. It replaces the
+/// previous ticket.
 pub(super) fn ticket(folder: &Folder) -> Result<InviteSecret, Failure> {
     let secret = InviteSecret(rand::random());
     let ticket = json!({

@@ -22,7 +22,8 @@ use crate::cluster::backup::args::BackupPlace;
 pub struct HostArgs {
     #[command(flatten)]
     sources: ValueSources,
-    /// Folders with music, which Jam only reads; NAME=DIR names one [default: those of the last run]
+    /// Folders with music, which Jam only reads; NAME=DIR names one [default: those of the last
+    /// run]
     #[arg(value_name = "DIR")]
     pub(crate) folders: Vec<PathBuf>,
     /// Keep the folders and the server of the last run, and add those that are named
@@ -37,7 +38,8 @@ pub struct HostArgs {
     /// Read that account's password from a file instead of asking for it
     #[arg(long, value_name = "FILE", requires = "subsonic")]
     pub(crate) subsonic_password_file: Option<PathBuf>,
-    /// The address to listen on; port 0 picks a free one. The default also accepts IPv6 from this machine's own networks
+    /// The address to listen on; port 0 picks a free one. The default also accepts IPv6 from this
+    /// machine's own networks
     #[arg(long, value_name = "HOST:PORT", default_value = "0.0.0.0:7700", value_parser = socket)]
     pub(crate) listen: SocketAddr,
     /// The folder for the party's data [default: ~/.local/share/jam/host, or …/joined with --join]
@@ -52,34 +54,41 @@ pub struct HostArgs {
     /// Go on without machines that are gone: found a new cluster from this machine's data
     #[arg(long, hide_env = true)]
     pub(crate) recover: bool,
-    /// With --recover, keep logins, links and app passwords; only on the command line [default: ask at a terminal, else end them]
+    /// With --recover, keep logins, links and app passwords; only on the command line [default: ask
+    /// at a terminal, else end them]
     #[arg(long, hide_env = true)]
     pub(crate) keep_logins: bool,
     /// Start from a backup, or from the newest one in a folder; any current data is moved aside
     #[arg(long, value_name = "FILE|DIR", hide_env = true)]
     pub(crate) restore: Option<BackupPlace>,
-    /// Also copy the daily backups to this existing folder, on another disk; `none` stops that [default: that of the last run]
+    /// Also copy the daily backups to this existing folder, on another disk; `none` stops that
+    /// [default: that of the last run]
     #[arg(long, value_name = "DIR")]
     pub(crate) backup_folder: Option<PathBuf>,
-    /// Encrypt the copies in --backup-folder to this public key from `age-keygen`; `none` stops that [default: that of the last run, or of a restored backup]
+    /// Encrypt the copies in --backup-folder to this public key from `age-keygen`; `none` stops
+    /// that [default: that of the last run, or of a restored backup]
     #[arg(long, value_name = "KEY", hide_env_values = true)]
     pub(crate) encrypt_to: Option<String>,
     /// The file with the secret key of an encrypted backup, for --restore
     #[arg(long, value_name = "FILE")]
     pub(crate) identity: Option<PathBuf>,
-    /// Do not ask for a music folder, or before --recover or --restore; all three count only on the command line
+    /// Do not ask for a music folder, or before --recover or --restore; all three count only on the
+    /// command line
     #[arg(long, hide_env = true)]
     pub(crate) yes: bool,
     /// What quitting does to a party with other machines [default: ask at a terminal, else leave]
     #[arg(long, value_name = "CHOICE")]
     pub(crate) on_quit: Option<OnQuit>,
-    /// A URL at which people reach this machine, such as http://nas.lan:7700; links use the first one, and `none` clears them [default: those of the last run]
+    /// A URL at which people reach this machine, such as http://nas.lan:7700; links use the first
+    /// one, and `none` clears them [default: those of the last run]
     #[arg(long, value_name = "URL", value_delimiter = ',', value_parser = public_url)]
     pub(crate) public_url: Vec<String>,
-    /// Let accounts make this machine fetch from a private or local host, such as a radio server on the LAN; `none` clears them [default: those of the last run]
+    /// Let accounts make this machine fetch from a private or local host, such as a radio server on
+    /// the LAN; `none` clears them [default: those of the last run]
     #[arg(long, value_name = "HOST[:PORT]", value_delimiter = ',', value_parser = jam_fetch::address::parse_allowed)]
     pub(crate) allow_fetch: Vec<String>,
-    /// Where to play: DEVICE, virtual[:drift=PPM][,wav=FILE], wav:FILE, or none [default: the system's device]
+    /// Where to play: DEVICE, virtual[:drift=PPM][,wav=FILE], wav:FILE, or none [default: the
+    /// system's device]
     #[arg(long, value_name = "OUTPUT")]
     pub(crate) output: Option<String>,
     /// The audio backend: alsa, or pulseaudio (also for PipeWire)
@@ -97,7 +106,8 @@ pub struct HostArgs {
     /// Show a hint about firewalls if no guest has arrived after this time
     #[arg(long, value_name = "TIME", default_value = "1m", value_parser = time_span)]
     pub(crate) hint_after: Duration,
-    /// The maximum size of the song cache, in MiB. With the default, songs stay in memory, since the node has them on the disk
+    /// The maximum size of the song cache, in MiB. With the default, songs stay in memory, since
+    /// the node has them on the disk
     #[arg(long, hide_short_help = true, default_value_t = 1024, value_name = "MIB")]
     pub(crate) cache_mb: u64,
     /// `--listen` was typed, or is in the environment.
@@ -149,7 +159,8 @@ impl HostArgs {
         self.choices = Choices::new(sources, self.volume, self.cache_mb, &self.channel);
     }
 
-    /// Whether IPv6 is accepted beside `--listen`. An address that was given means just what it says.
+    /// Whether IPv6 is accepted beside `--listen`. An address that was given means just what it
+    /// says.
     pub(crate) fn local_ipv6(&self) -> bool {
         !self.has_listen && self.listen.ip() == Ipv4Addr::UNSPECIFIED
     }

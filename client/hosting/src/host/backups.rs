@@ -1,7 +1,9 @@
-//! The backups that `jam host` makes by itself: one for each day on which it runs, and one of the latest state.
+//! The backups that `jam host` makes by itself: one for each day on which it runs, and one of the
+//! latest state.
 //!
-//! The date only decides that a backup is due. Backups are ordered by number and deleted by running time, so a wrong date deletes
-//! none. Names include the cluster, so a node that restarts on an empty disk replaces none either.
+//! The date only decides that a backup is due. Backups are ordered by number and deleted by running
+//! time, so a wrong date deletes none. Names include the cluster, so a node that restarts on an
+//! empty disk replaces none either.
 
 use std::convert::Infallible;
 use std::fs;
@@ -179,8 +181,8 @@ impl Backups {
     }
 }
 
-/// On its own thread, because decoding a large state would hold up the player for seconds. Returns the [`fingerprint`] of the backup,
-/// and writes nothing if that is `unless`.
+/// On its own thread, because decoding a large state would hold up the player for seconds. Returns
+/// the [`fingerprint`] of the backup, and writes nothing if that is `unless`.
 async fn write(
     admin: &Options,
     data: &Path,

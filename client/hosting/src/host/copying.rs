@@ -1,7 +1,9 @@
-//! Has all machines copy the music while friends are there, so that the party outlives the machine that has it.
+//! Has all machines copy the music while friends are there, so that the party outlives the machine
+//! that has it.
 //!
-//! Each machine turns copying on for its own sources, and the founder turns it off when the party ends. Every change is recorded
-//! before it is made, so a crash never makes it look like an operator's choice.
+//! Each machine turns copying on for its own sources, and the founder turns it off when the party
+//! ends. Every change is recorded before it is made, so a crash never makes it look like an
+//! operator's choice.
 
 use std::collections::BTreeSet;
 
@@ -54,7 +56,8 @@ impl Survey {
         (!is_left_to_founder).then_some(Step::Enable)
     }
 
-    /// The sources that are copied only because of the party. For the founder, these include all that friends have brought.
+    /// The sources that are copied only because of the party. For the founder, these include all
+    /// that friends have brought.
     fn to_suspend(&self) -> BTreeSet<String> {
         let is_brought = |source: &SourceStatus| {
             !self.state.is_joined && !self.is_own(source) && !source.dropped
@@ -115,7 +118,8 @@ pub(super) async fn begin(admin: &Options, folder: &Folder) -> Result<(), Failur
     Ok(())
 }
 
-/// Returns copying to what it was before the other machines came. The copies stay until their space is needed.
+/// Returns copying to what it was before the other machines came. The copies stay until their space
+/// is needed.
 pub(super) async fn end(admin: &Options, folder: &Folder) -> Result<(), Failure> {
     if !folder.state().copying.is_active {
         return Ok(());

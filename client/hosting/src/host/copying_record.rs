@@ -17,7 +17,8 @@ pub(super) struct Record {
 }
 
 impl Record {
-    /// After a restore, each of these sources may have its setting from during a party, or from between two.
+    /// After a restore, each of these sources may have its setting from during a party, or from
+    /// between two.
     pub fn distrust(&mut self) {
         self.enabled.append(&mut self.suspended);
         self.suspended.clone_from(&self.enabled);

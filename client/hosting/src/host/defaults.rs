@@ -1,8 +1,9 @@
 //! The data folder of a `jam host` without `--data`.
 //!
-//! A party that is founded or restored here is in `host`, and one that this machine joins is in `joined`. A recovery makes that one
-//! the machine's own. It then stays where it is, and the next join takes `joined-2`. No folder is moved, so a crash leaves nothing
-//! half done, and a `--data` that was printed earlier keeps its meaning.
+//! A party that is founded or restored here is in `host`, and one that this machine joins is in
+//! `joined`. A recovery makes that one the machine's own. It then stays where it is, and the next
+//! join takes `joined-2`. No folder is moved, so a crash leaves nothing half done, and a `--data`
+//! that was printed earlier keeps its meaning.
 
 use std::path::{Path, PathBuf};
 
@@ -31,7 +32,8 @@ enum Intent {
     Resume,
 }
 
-/// A machine can have a party of its own and also join a friend's, so these have different defaults.
+/// A machine can have a party of its own and also join a friend's, so these have different
+/// defaults.
 pub(super) fn path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> {
     let path = args.data.clone().map_or_else(|| default_path(options, args), Ok)?;
     std::path::absolute(&path).map_err(|error| unusable(&path, error))
@@ -103,7 +105,8 @@ fn for_joining(base: &Path) -> impl Iterator<Item = PathBuf> {
     })
 }
 
-/// Also true if a recovery or a restore was interrupted after its commit, while the state still says that the node has joined.
+/// Also true if a recovery or a restore was interrupted after its commit, while the state still
+/// says that the node has joined.
 fn is_own(folder: &Path) -> bool {
     let next = folder.join(NEXT);
     folder.join(SEED).exists()

@@ -29,7 +29,8 @@ pub(super) const PASSWORD: &str = "password";
 pub(super) const SONGS: &str = "songs";
 pub(super) const SUBSONIC_PASSWORD: &str = "subsonic-password";
 const PARTY: &str = "node/party";
-/// What an unused folder may hold: it may be a mount point, or the first write may have been interrupted.
+/// What an unused folder may hold: it may be a mount point, or the first write may have been
+/// interrupted.
 const LEFTOVERS: [&str; 3] = ["lost+found", "host.tmp", system::FOLDER_LOCK];
 
 /// What one run leaves for the next. Random values are saved before they are used.
@@ -56,9 +57,11 @@ pub(super) struct State {
     /// Their id in this machine's own party, which a friend may have recovered.
     #[serde(with = "hex")]
     pub former_person: Vec<u8>,
-    /// Their ids, in hex, in the parties that this machine has recovered. Another machine may have recovered those too.
+    /// Their ids, in hex, in the parties that this machine has recovered. Another machine may have
+    /// recovered those too.
     pub recovered_persons: Vec<String>,
-    /// The device of the latest login, and whose it was. Its downloads outlast a restore or a recovery, which end the login.
+    /// The device of the latest login, and whose it was. Its downloads outlast a restore or a
+    /// recovery, which end the login.
     #[serde(with = "hex")]
     pub device: Vec<u8>,
     #[serde(with = "hex")]
@@ -77,7 +80,8 @@ pub(super) struct State {
     pub last_run: Option<LastRun>,
 }
 
-/// The flags that `--recover` carries over. Every start carries over `public_url` and `allow_fetch`.
+/// The flags that `--recover` carries over. Every start carries over `public_url` and
+/// `allow_fetch`.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct LastRun {
     pub listen: SocketAddr,

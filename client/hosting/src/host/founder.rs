@@ -1,4 +1,5 @@
-//! Whoever recovers or restores a party keeps their rights. The accounts of the other machines are locked, and the host is told.
+//! Whoever recovers or restores a party keeps their rights. The accounts of the other machines are
+//! locked, and the host is told.
 
 use jam_backup::{SEED, State};
 use jam_listener::error::Failure;

@@ -75,7 +75,8 @@ pub(super) async fn end_party(admin: &Options, folder: &Folder, now: &ShowFailov
     }
 }
 
-/// Machines that stay need the copies. A server has no `jam host`, so the last friend to leave it ends the copying.
+/// Machines that stay need the copies. A server has no `jam host`, so the last friend to leave it
+/// ends the copying.
 fn ends_copying(now: &ShowFailoverReply, is_joined: bool) -> bool {
     let services = others(now).filter(|it| !it.is_personal).count();
     match is_joined {

@@ -1,4 +1,5 @@
-//! Whether a recovery keeps logins, links and app passwords, and from when it may lack their revocations.
+//! Whether a recovery keeps logins, links and app passwords, and from when it may lack their
+//! revocations.
 
 use std::convert::Infallible;
 use std::fs;
@@ -18,12 +19,14 @@ use super::args::HostArgs;
 use super::folder::{Folder, unusable};
 use super::{prompt, quorum, swap};
 
-/// Holds a cluster's id and a time in seconds since 1970. The node has every change that was acknowledged before that time.
+/// Holds a cluster's id and a time in seconds since 1970. The node has every change that was
+/// acknowledged before that time.
 const SYNCED: &str = "synced";
 /// Each record is a write to the disk, and an earlier time than necessary does no harm.
 const RECORD_EVERY: Duration = Duration::from_secs(300);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// In the node's folder. App passwords are derived from these keys, which are in neither the log nor a backup.
+/// In the node's folder. App passwords are derived from these keys, which are in neither the log
+/// nor a backup.
 const APP_KEYS: &str = "app-keys";
 
 /// What a recovery does with logins, links and app passwords.
@@ -84,7 +87,8 @@ fn risk(synced_unix: Option<i64>) -> String {
     )
 }
 
-/// The time up to which the node in the host's folder `data` is known to have every change of this cluster.
+/// The time up to which the node in the host's folder `data` is known to have every change of this
+/// cluster.
 pub(super) fn sync_time(data: &Path, cluster_id: &[u8]) -> Option<i64> {
     let text = fs::read_to_string(data.join(SYNCED)).ok()?;
     let (cluster, unix) = text.trim().split_once(' ')?;

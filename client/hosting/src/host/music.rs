@@ -30,7 +30,8 @@ const SLOW_POLL: Duration = Duration::from_secs(1);
 const AWAY_POLL: Duration = Duration::from_secs(3);
 /// The node copies and decodes the first song before it answers.
 const FIRST_COPY_TIMEOUT: Duration = Duration::from_secs(120);
-/// How long the party waits for a scan to find queued songs of a dropped folder in an unrelated one.
+/// How long the party waits for a scan to find queued songs of a dropped folder in an unrelated
+/// one.
 const SEARCH_TIME: Duration = Duration::from_secs(10);
 
 /// Takes the songs of folders that are no longer named out of the room, before anybody hears them.
@@ -71,7 +72,8 @@ fn offered(status: &wire::LibraryStatus) -> u32 {
     status.items.saturating_sub(dropped.map(|source| source.items).sum())
 }
 
-/// Starts the music as soon as there is some, and reports the result of the scan. Returns the host's folders that it reported as offline.
+/// Starts the music as soon as there is some, and reports the result of the scan. Returns the
+/// host's folders that it reported as offline.
 pub(super) async fn start(party: &Party<'_>) -> Vec<String> {
     let state = party.folder.state();
     let own: Vec<_> = state.music.iter().map(|it| MusicFolder::split(it).source_name()).collect();
@@ -205,8 +207,9 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
     Ok(true)
 }
 
-/// The cluster pauses a room by itself only when nobody listens. A pause without a name is one that outlasted live sound.
-/// `resumes`: this machine paused the room when it quit. A closing time may have passed since.
+/// The cluster pauses a room by itself only when nobody listens. A pause without a name is one that
+/// outlasted live sound. `resumes`: this machine paused the room when it quit. A closing time may
+/// have passed since.
 fn stays_paused(pause: &LastAction, resumes: bool) -> bool {
     pause.by.is_schedule() || pause.what != Action::PausedNobodyListening && !resumes
 }

@@ -1,4 +1,5 @@
-//! The speaker of `jam host` outlives the party's room. The next room of the host's that it is sent becomes the party.
+//! The speaker of `jam host` outlives the party's room. The next room of the host's that it is sent
+//! becomes the party.
 
 use std::time::Duration;
 
@@ -25,7 +26,8 @@ pub(super) async fn announce_close(party: &Party<'_>) {
     banner::event(&party.user, "not_playing", text, json!({"reason": "closed"})).await;
 }
 
-/// Waits for the next party, and saves its room. Its owner has chosen that room's settings, so they stay.
+/// Waits for the next party, and saves its room. Its owner has chosen that room's settings, so they
+/// stay.
 pub(super) async fn adopt(closed: &Party<'_>, speaker: u64) -> Result<(), Failure> {
     let room = loop {
         sleep(POLL_INTERVAL).await;

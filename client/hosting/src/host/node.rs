@@ -26,7 +26,8 @@ pub(super) const LOG: &str = "jamd.log";
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Longer than a node takes to hand over leadership and close its store.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
-/// The `JAM_*` variables that only tune a node. Any other one could change its identity, its addresses or who has access.
+/// The `JAM_*` variables that only tune a node. Any other one could change its identity, its
+/// addresses or who has access.
 const TUNING: &str = "BACKUP_EVERY BACKUP_KEEP BACKUP_STORE EAGER_RENDITIONS ELECTION_MS FORGET_AFTER HEARTBEAT_MS HOT_MB LOG \
                       PACKS_MB RENDITIONS SCRUB_MB_PER_S WORKERS";
 
@@ -66,7 +67,8 @@ impl Node {
         Ok(Self { child, input, listen, log })
     }
 
-    /// A shutdown sends SIGTERM to both processes. This has the node stay until the party is ended or handed over.
+    /// A shutdown sends SIGTERM to both processes. This has the node stay until the party is ended
+    /// or handed over.
     pub fn hold_at_shutdown(&self) -> impl Future<Output = Infallible> + use<> {
         let input = self.input.clone();
         async move {
@@ -112,7 +114,8 @@ impl Node {
     }
 }
 
-/// The user's options, with this node in place of any cluster that they name. Loopback keeps working when the LAN address changes.
+/// The user's options, with this node in place of any cluster that they name. Loopback keeps
+/// working when the LAN address changes.
 pub(super) fn options(typed: &Options, listen: SocketAddr) -> Result<Options, Failure> {
     let ip = match listen.ip() {
         ip if !ip.is_unspecified() => ip,

@@ -137,7 +137,8 @@ impl<'a> Party<'a> {
         self.user.reach().map(|reach| reach.servers.join(",")).unwrap_or_default()
     }
 
-    /// Where guests reach the node. After a change of network, it advertises its old address until it has a new one.
+    /// Where guests reach the node. After a change of network, it advertises its old address until
+    /// it has a new one.
     async fn address(&self) -> Result<String, Failure> {
         let server = self.server();
         if !self.args.listen.ip().is_unspecified() {
@@ -254,7 +255,8 @@ impl<'a> Party<'a> {
         Ok(())
     }
 
-    /// Enters another machine's party. A ban or a closed room counts as having entered, so that it is tried only once.
+    /// Enters another machine's party. A ban or a closed room counts as having entered, so that it
+    /// is tried only once.
     async fn enter(&mut self, room: RoomCode) -> Result<(), Failure> {
         use ErrorCode::{NotMember, RoomClosed, RoomUnknown};
         self.folder.update(|state| {

@@ -1,4 +1,5 @@
-//! Plays the party on this machine. Whatever happens to the player, its room or its account, the node keeps running.
+//! Plays the party on this machine. Whatever happens to the player, its room or its account, the
+//! node keeps running.
 
 use std::convert::Infallible;
 use std::future::pending;

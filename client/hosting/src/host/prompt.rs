@@ -20,7 +20,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 /// The player's thread reads keys for up to 250 ms after the player has ended.
 const KEYS_RELEASED: Duration = Duration::from_millis(300);
 
-/// Says what a step costs, and fails unless the user agrees. Without a terminal, only `--yes` agrees.
+/// Says what a step costs, and fails unless the user agrees. Without a terminal, only `--yes`
+/// agrees.
 pub(super) async fn confirm(options: &Options, cost: &str, is_sure: bool) -> Result<(), Failure> {
     let refused = |text: String| Err(Failure::refused(ErrorCode::NotConfirmed, text));
     if is_sure {

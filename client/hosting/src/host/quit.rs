@@ -1,4 +1,5 @@
-//! What happens between the player's end and the node's: the votes move, and the latest state is backed up.
+//! What happens between the player's end and the node's: the votes move, and the latest state is
+//! backed up.
 
 use std::time::Duration;
 
@@ -113,7 +114,8 @@ fn question(now: &ShowFailoverReply) -> String {
     )
 }
 
-/// Otherwise players would go on with the songs that they have, and the queue would advance while no node runs.
+/// Otherwise players would go on with the songs that they have, and the queue would advance while
+/// no node runs.
 async fn pause(local: &Options, folder: &Folder) -> Result<(), Failure> {
     let Some(user) = account::saved_login(local, folder)? else { return Ok(()) };
     let mut target = Target::new(&user, user.find().await?, RoomCode::parse(&folder.state().room)?);
@@ -124,7 +126,8 @@ async fn pause(local: &Options, folder: &Folder) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Somebody at a terminal waits for songs that are still being copied, since they can interrupt that.
+/// Somebody at a terminal waits for songs that are still being copied, since they can interrupt
+/// that.
 async fn leave(admin: &Options, ends_party: bool, is_by_hand: bool) {
     loop {
         let reply = request_leave(admin, None, ends_party).await;

@@ -58,7 +58,8 @@ pub(super) async fn first_answer(admin: &Options, data: &Path) {
     }
 }
 
-/// Waits for a quorum, and until the node has caught up. There is no limit: other machines may be started much later.
+/// Waits for a quorum, and until the node has caught up. There is no limit: other machines may be
+/// started much later.
 pub(super) async fn ready(admin: &Options) -> ClusterStatusReply {
     let began = Instant::now();
     loop {
@@ -118,7 +119,8 @@ pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> 
             if reported.as_ref() == Some(&now) {
                 differs_since = None;
             } else if differs_since.get_or_insert_with(Instant::now).elapsed() >= SETTLE_TIME {
-                // Nobody expects a party on one machine to survive it. Programs are told in any case.
+                // Nobody expects a party on one machine to survive it. Programs are told in any
+                // case.
                 if has_had_company || admin.json {
                     let command = recover_command(admin, args, folder);
                     report(admin, reported.as_ref(), &now, &command).await;
@@ -159,7 +161,8 @@ fn condition(reply: &ShowFailoverReply) -> Option<Condition> {
     stopped.or(reply.has_quorum.then_some(running))
 }
 
-/// Has `jam cluster` commands use the admin token, because a login can't be renewed without a quorum.
+/// Has `jam cluster` commands use the admin token, because a login can't be renewed without a
+/// quorum.
 fn mark_waiting(admin: &Options, folder: &Folder, is_waiting: bool) {
     let marked = match (is_waiting, folder.path.join(hosts::WAITING).exists()) {
         (true, false) => {

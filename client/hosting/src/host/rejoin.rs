@@ -39,7 +39,8 @@ pub(super) fn is_other_cluster(folder: &Folder, args: &HostArgs) -> bool {
     }
 }
 
-/// A host whose party a friend has recovered keeps their account when they join it. No other cluster has that account's id.
+/// A host whose party a friend has recovered keeps their account when they join it. No other
+/// cluster has that account's id.
 pub(super) fn inherit_account(folder: &Folder, args: &HostArgs) -> Result<(), Failure> {
     let (Some(token), None) = (&args.join, &args.data) else { return Ok(()) };
     let person_in = |own: &Path| {
@@ -70,7 +71,8 @@ pub(super) async fn mention_own_parties(typed: &Options, folder: &Folder, args: 
     }
 }
 
-/// Whether the host has the same account in a party that this machine joined, which was therefore made from this one.
+/// Whether the host has the same account in a party that this machine joined, which was therefore
+/// made from this one.
 pub(super) fn has_joined_successor(folder: &Folder) -> bool {
     let own = folder.state();
     let joined = defaults::visited(folder.base()).and_then(|it| read_state(&it).ok().flatten());
@@ -79,7 +81,8 @@ pub(super) fn has_joined_successor(folder: &Folder) -> bool {
         && joined.is_some_and(|it| it.is_joined && it.person == own.person)
 }
 
-/// A new node id, or a token for another room, is a new invitation. Nothing else lets a machine into a room that it has left.
+/// A new node id, or a token for another room, is a new invitation. Nothing else lets a machine
+/// into a room that it has left.
 pub(super) fn note_membership(folder: &Folder, token: Option<&str>) -> Result<(), Failure> {
     let Some(node) = enrollment(&folder.node()).and_then(|it| it.id) else { return Ok(()) };
     let room = token.and_then(|it| RoomCode::parse(it.trim().rsplit_once('.')?.1).ok());
@@ -109,7 +112,8 @@ pub(super) fn explain_removal(failure: Failure) -> Failure {
 
 /// Enrolls a new node beside the old data, so that a token which is refused changes nothing.
 ///
-/// The folders and the server of the last run stay with the old data, since their restrictions are in that cluster's log.
+/// The folders and the server of the last run stay with the old data, since their restrictions are
+/// in that cluster's log.
 pub(super) async fn run(typed: &Options, args: &HostArgs, folder: &Folder) -> Result<(), Failure> {
     let new = swap::begin(folder)?;
     let mut node = Node::start(typed, folder, &new, args, &Sources::none())?;

@@ -1,4 +1,5 @@
-//! `jam host --restore`, and folders made by `jam cluster restore`. The host's account and room are looked up in the backup.
+//! `jam host --restore`, and folders made by `jam cluster restore`. The host's account and room are
+//! looked up in the backup.
 
 use std::fs::File;
 use std::io::{BufReader, ErrorKind};
@@ -51,7 +52,8 @@ pub(super) async fn run(
         second_folder::inherit_key(typed, path, key).await?;
     }
     let mut state = folder.state();
-    // The backup may be from before copying was turned on, which must not look like an operator's choice.
+    // The backup may be from before copying was turned on, which must not look like an operator's
+    // choice.
     state.copied_sources.clear();
     let kept = swap::commit(&folder, &state)?;
     let mut text = format!("Restored {what}.{}", swap::describe(kept.as_deref()));
@@ -166,7 +168,8 @@ pub(super) async fn adopt(typed: &Options, folder: &Folder) -> Result<(), Failur
     })
 }
 
-/// The operator that this folder had, or else the one with the user's name, or else the owner of the party.
+/// The operator that this folder had, or else the one with the user's name, or else the owner of
+/// the party.
 fn find_host<'a>(
     typed: &Options,
     state: &State,
@@ -191,7 +194,8 @@ fn find_host<'a>(
     Ok(known.or_else(|| operators().max_by_key(likelihood)))
 }
 
-/// Only a room that `jam host` had opened to guests, since it gets a new link. Such links are made without a login.
+/// Only a room that `jam host` had opened to guests, since it gets a new link. Such links are made
+/// without a login.
 fn find_room<'a>(state: &State, shard: &'a Shard, host: &Person) -> Option<&'a Room> {
     let evidence = |room: &Room| {
         let purpose = Purpose::Room(room.code().clone(), Role::Guest);

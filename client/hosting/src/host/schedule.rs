@@ -70,7 +70,8 @@ fn next(schedule: &RoomSchedule) -> Option<&WeeklyTime> {
     schedule.times.iter().find(|time| time.id == schedule.next_time)
 }
 
-/// A start that can still fire does not count, because it may be waiting for this machine's speaker.
+/// A start that can still fire does not count, because it may be waiting for this machine's
+/// speaker.
 fn is_behind(schedule: &RoomSchedule, now_unix: i64) -> bool {
     let late_secs = now_unix - schedule.next_due_unix;
     next(schedule).is_some_and(|time| match time.action.as_str() {

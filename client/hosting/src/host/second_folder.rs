@@ -1,4 +1,5 @@
-//! `--backup-folder`: copies of the automatic backups on another disk. A disk that is missing or hangs holds up nothing else.
+//! `--backup-folder`: copies of the automatic backups on another disk. A disk that is missing or
+//! hangs holds up nothing else.
 
 mod mirror;
 mod settings;
@@ -147,7 +148,8 @@ impl Copier {
     }
 
     fn mirror(&self, root: &Path, cluster: &str, key: Option<&str>) -> Result<Mirror, Failure> {
-        // Several machines and clusters may share the second folder, and each deletes only in its own part.
+        // Several machines and clusters may share the second folder, and each deletes only in its
+        // own part.
         let machine = folder::read_state(&self.data)?.unwrap_or_default().name;
         let mut name = format!("{machine}-{cluster}");
         // A backup must not share songs that were encrypted to an earlier key.

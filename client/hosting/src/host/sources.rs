@@ -1,5 +1,5 @@
-//! The folders and the server on the command line. Once the node has accepted them, they replace those of the last run,
-//! or extend them with `--add`.
+//! The folders and the server on the command line. Once the node has accepted them, they replace
+//! those of the last run, or extend them with `--add`.
 
 use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
@@ -88,7 +88,8 @@ impl Sources {
         subsonic::discard_pending(folder)
     }
 
-    /// The folders of the last run that stay, even if their drive is away. A typed folder takes the place of those within it.
+    /// The folders of the last run that stay, even if their drive is away. A typed folder takes the
+    /// place of those within it.
     fn kept(&self, last_run: &[OsString]) -> Vec<MusicFolder> {
         let mut kept: Vec<_> = last_run.iter().map(|it| MusicFolder::split(it)).collect();
         kept.retain(|old| {
@@ -97,7 +98,8 @@ impl Sources {
         kept
     }
 
-    /// Gives the folders different names. Folders that stay keep theirs; then come typed names, and then those of the last run.
+    /// Gives the folders different names. Folders that stay keep theirs; then come typed names, and
+    /// then those of the last run.
     fn named(&self, last_run: &[OsString]) -> Vec<OsString> {
         let earlier = |path: &Path| {
             last_run.iter().map(|it| MusicFolder::split(it)).find(|it| it.path == path)
@@ -145,7 +147,8 @@ fn used_folders(state: &State) -> BTreeSet<PathBuf> {
     state.used_folders.iter().map(PathBuf::from).chain(last_run).collect()
 }
 
-/// As [`validate`], but a folder that was `used` before is no typing mistake. Its drive is away, and the node waits for it.
+/// As [`validate`], but a folder that was `used` before is no typing mistake. Its drive is away,
+/// and the node waits for it.
 fn validate_or_await(folder: &Path, used: &BTreeSet<PathBuf>) -> Result<PathBuf, Failure> {
     validate(folder).or_else(|failure| {
         let path = std::path::absolute(folder).ok().and_then(|it| resolve_absent(&it, LINKS_MAX));
@@ -153,7 +156,8 @@ fn validate_or_await(folder: &Path, used: &BTreeSet<PathBuf>) -> Result<PathBuf,
     })
 }
 
-/// An absolute path without its links, of which the end need not exist. A link may lead to a drive that is away.
+/// An absolute path without its links, of which the end need not exist. A link may lead to a drive
+/// that is away.
 fn resolve_absent(path: &Path, links_left: u32) -> Option<PathBuf> {
     if let Ok(real) = system::real_path(path) {
         return Some(real);

@@ -1,4 +1,5 @@
-//! The login at the host's Subsonic server. Its password is kept in a file that only this user and their node read.
+//! The login at the host's Subsonic server. Its password is kept in a file that only this user and
+//! their node read.
 
 use std::io::{self, BufRead, IsTerminal, Read, stdin};
 
@@ -33,7 +34,8 @@ pub(super) fn ask(args: &HostArgs) -> Result<Option<(Server, String)>, Failure> 
     Ok(Some((Server { url: url.clone(), user }, first_line("password", password)?)))
 }
 
-/// Replaces the server of the last run. That one is forgotten first, so that it never gets another server's password.
+/// Replaces the server of the last run. That one is forgotten first, so that it never gets another
+/// server's password.
 pub(super) fn save(folder: &Folder, login: Option<(Server, String)>) -> Result<(), Failure> {
     folder.update(|state| state.subsonic = None)?;
     let Some((server, password)) = login else { return folder.remove(SUBSONIC_PASSWORD) };
@@ -45,7 +47,8 @@ pub(super) fn discard_pending(folder: &Folder) -> Result<(), Failure> {
     folder.remove(PENDING_PASSWORD)
 }
 
-/// The node validates the URL. This keeps a password in it from being saved, and catches the usual mistake before the prompt.
+/// The node validates the URL. This keeps a password in it from being saved, and catches the usual
+/// mistake before the prompt.
 fn has_user(url: &str) -> Result<bool, Failure> {
     let parts = url.split_once("http://").or_else(|| url.split_once("https://"));
     let (_, rest) =

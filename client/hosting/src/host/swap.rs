@@ -1,7 +1,8 @@
 //! Replaces the node's data and the host's state together, and keeps the old ones.
 //!
-//! The new data is prepared in `next`. Writing `next/host.json` commits the swap: before that a crash changes nothing, and after it
-//! the next start finishes the renames. The old data ends up in `old-N`, which is itself a data folder of `jam host`.
+//! The new data is prepared in `next`. Writing `next/host.json` commits the swap: before that a
+//! crash changes nothing, and after it the next start finishes the renames. The old data ends up in
+//! `old-N`, which is itself a data folder of `jam host`.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -30,7 +31,8 @@ pub(super) fn begin(folder: &Folder) -> Result<PathBuf, Failure> {
     Ok(node)
 }
 
-/// Puts the new node in place. Returns where the old data is, if there was any. No node may be running.
+/// Puts the new node in place. Returns where the old data is, if there was any. No node may be
+/// running.
 pub(super) fn commit(folder: &Folder, state: &State) -> Result<Option<PathBuf>, Failure> {
     let old = folder.path.join(NEXT).join("old");
     let keep = || {

@@ -1,4 +1,5 @@
-//! How `jam host --recover` asks a waiting `jam host` to stop: it locks a file, so the request ends with the process that made it.
+//! How `jam host --recover` asks a waiting `jam host` to stop: it locks a file, so the request ends
+//! with the process that made it.
 
 use std::fs::File;
 use std::path::Path;

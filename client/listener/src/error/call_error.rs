@@ -24,8 +24,8 @@ impl CallError {
         Self { code, message: message.into(), wait: Duration::ZERO }
     }
 
-    /// Reads a gRPC error. The node's own code decides. Without one, only what can't have reached the log counts as not
-    /// applied.
+    /// Reads a gRPC error. The node's own code decides. Without one, only what can't have reached
+    /// the log counts as not applied.
     pub fn of(status: &Status) -> Self {
         let message = plain(status);
         if let Some(code) = ErrorCode::of(status) {
@@ -45,7 +45,8 @@ impl CallError {
         }
     }
 
-    /// Whether the node belongs to another cluster than the login. Its code is `logged_out`, which scripts rely on.
+    /// Whether the node belongs to another cluster than the login. Its code is `logged_out`, which
+    /// scripts rely on.
     pub(crate) fn is_from_other_cluster(&self) -> bool {
         self.message == Denial::OtherCluster.to_string()
     }
@@ -60,7 +61,8 @@ impl CallError {
 pub(crate) const USE_HTTPS: &str =
     "the reply is not HTTP/2; if this port requires TLS, use https:// before the address";
 
-/// Whether the server replied in another protocol. A TLS alert, or a TLS proxy's error page, reads as an oversized HTTP/2 frame.
+/// Whether the server replied in another protocol. A TLS alert, or a TLS proxy's error page, reads
+/// as an oversized HTTP/2 frame.
 pub(crate) fn is_not_http2(status: &Status) -> bool {
     std::iter::successors(status.source(), |&error| error.source())
         .filter_map(|error| error.downcast_ref::<h2::Error>())

@@ -37,7 +37,8 @@ pub struct BridgeLink {
 }
 
 impl BridgeLink {
-    /// `instance` tells the bridges of one machine apart. A restarted bridge has the same id, so it replaces its old entry.
+    /// `instance` tells the bridges of one machine apart. A restarted bridge has the same id, so it
+    /// replaces its old entry.
     pub fn new(listener: &Listener, bridge: Arc<Bridge>, instance: &str, only_me: bool) -> Self {
         let world = listener.nodes.dialer().world().clone();
         let name = device_label(&system::host_name().unwrap_or_else(|| "bridge".into()));
@@ -54,7 +55,8 @@ impl BridgeLink {
         Self { bridge, world, nodes, template, applied: VecDeque::new() }
     }
 
-    /// Reports until the future is dropped. While the cluster refuses the reports, `refusal` holds the reason.
+    /// Reports until the future is dropped. While the cluster refuses the reports, `refusal` holds
+    /// the reason.
     pub async fn run(&mut self, refusal: watch::Sender<Option<String>>) -> Infallible {
         let mut status = self.bridge.status();
         let mut outcomes = Vec::new();

@@ -1,8 +1,9 @@
 //! A listener's estimate of shared time.
 //!
-//! Two nodes are probed: the source often, and a spare now and then. Each has a connection that carries nothing else, so a probe
-//! never queues behind a song. The source is the home node if that is an edge, and otherwise the leader. The result is published
-//! as a map from this machine's raw clock to shared time. While audio is playing, the map slews and never steps
+//! Two nodes are probed: the source often, and a spare now and then. Each has a connection that
+//! carries nothing else, so a probe never queues behind a song. The source is the home node if that
+//! is an edge, and otherwise the leader. The result is published as a map from this machine's raw
+//! clock to shared time. While audio is playing, the map slews and never steps
 //! (`jam_proto::sync::slew`).
 //!
 //! All of it runs on a thread of its own: decoding or drawing must not delay a time stamp.
@@ -68,8 +69,8 @@ impl Clock {
         Ok(Self { stop, stopped })
     }
 
-    /// Closes all probe streams, from which the leader learns that this listener has left, and waits for that. Dropping the clock
-    /// does the same without waiting.
+    /// Closes all probe streams, from which the leader learns that this listener has left, and
+    /// waits for that. Dropping the clock does the same without waiting.
     pub async fn stop(self) {
         drop(self.stop);
         // An error means that the task panicked, so it has ended too.

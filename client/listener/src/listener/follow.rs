@@ -1,11 +1,12 @@
 //! Follows a room, like a non-voting follower of the log.
 //!
-//! It gets the committed events from whichever node answers, and applies them with the same code as the nodes do. Losing the
-//! connection does not affect playback: the known room stays, and the follower retries without limit and resumes where it
-//! stopped.
+//! It gets the committed events from whichever node answers, and applies them with the same code as
+//! the nodes do. Losing the connection does not affect playback: the known room stays, and the
+//! follower retries without limit and resumes where it stopped.
 //!
-//! If the node is cut off from the leader, or lags behind the leader's commits, the follower switches to one that is up to date.
-//! The old stream stays open until the new one has begun, and is kept if no node is better.
+//! If the node is cut off from the leader, or lags behind the leader's commits, the follower
+//! switches to one that is up to date. The old stream stays open until the new one has begun, and
+//! is kept if no node is better.
 
 mod freshness;
 mod search;
@@ -38,7 +39,8 @@ use freshness::SearchSchedule;
 use search::{Ended, Search, Watch, ended};
 pub use way::Way;
 
-/// Nodes send a progress mark about once a second. One that is silent for this long is stopped or cut off.
+/// Nodes send a progress mark about once a second. One that is silent for this long is stopped or
+/// cut off.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(4);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 /// How often the follower checks whether the node is up to date.
@@ -78,7 +80,8 @@ pub struct Followed {
 /// The room as committed so far, kept up to date.
 pub struct Follower {
     config: FollowConfig,
-    /// Whether the next watch must start from a snapshot, because the received events could not be applied.
+    /// Whether the next watch must start from a snapshot, because the received events could not be
+    /// applied.
     start_over: bool,
     was_following: bool,
     /// The address that sent the room last.
@@ -99,7 +102,8 @@ impl Follower {
         }
     }
 
-    /// Follows the room. Returns only if the nodes refuse it before it was ever received, or refuse it permanently.
+    /// Follows the room. Returns only if the nodes refuse it before it was ever received, or refuse
+    /// it permanently.
     pub async fn run(mut self) -> Failure {
         let mut backoff = Backoff::default();
         loop {
@@ -163,7 +167,8 @@ impl Follower {
                 }
             };
             tokio::select! {
-                // Messages go first, so that a stall of this process is not mistaken for the node's silence.
+                // Messages go first, so that a stall of this process is not mistaken for the node's
+                // silence.
                 biased;
                 message = watch.stream.message() => {
                     let message = match message {
@@ -206,8 +211,8 @@ impl Follower {
         }
     }
 
-    /// Starts to use a stream after there was none. The room counts as followed only once some of it is known, because a node may
-    /// send its hello and then have to wait.
+    /// Starts to use a stream after there was none. The room counts as followed only once some of
+    /// it is known, because a node may send its hello and then have to wait.
     fn begin_stream(&mut self, watch: &Watch) {
         self.config.cluster.clone_from(&watch.cluster);
         self.config.nodes.set_home(watch.address.clone(), watch.client.clone());
@@ -219,7 +224,8 @@ impl Follower {
         }
     }
 
-    /// Publishes which node sends the room, and returns why the room may be out of date, if it may be.
+    /// Publishes which node sends the room, and returns why the room may be out of date, if it may
+    /// be.
     fn publish_followed(&mut self, watch: &Watch, now: Instant) -> Option<Outdated> {
         self.last = Some(watch.address.clone());
         let outdated = watch.freshness.outdated(self.config.commits.due(now));

@@ -1,7 +1,8 @@
 //! Fetches the chunks of a room's live sound for the player.
 //!
-//! A listener holds only a few seconds of live sound, too little to wait until a node counts as dead. So when a chunk is overdue,
-//! other nodes are asked as well, and the first one that has it is used.
+//! A listener holds only a few seconds of live sound, too little to wait until a node counts as
+//! dead. So when a chunk is overdue, other nodes are asked as well, and the first one that has it
+//! is used.
 
 use std::convert::Infallible;
 use std::future::pending;
@@ -29,13 +30,15 @@ use crate::print::live::LiveDetails;
 
 /// A chunk comes every 0.5 s, so the next node is asked after a little more than that.
 const PATIENCE_MIN: Duration = Duration::from_millis(700);
-/// A listener that holds more sound waits for this part of it, because a station's chunks may come in bursts.
+/// A listener that holds more sound waits for this part of it, because a station's chunks may come
+/// in bursts.
 const PATIENCE_DIVISOR: u32 = 4;
 /// How many nodes are asked at once.
 const NODES_MAX: usize = 3;
 /// A node answers within a second, also if it has no chunk.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(2_500);
-/// If no node has a chunk for this much longer, those that have failed and others get their turn. It lets a request time out.
+/// If no node has a chunk for this much longer, those that have failed and others get their turn.
+/// It lets a request time out.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(2);
 /// The least time between two requests to a node that has no chunk.
 const RETRY_AFTER: Duration = Duration::from_millis(250);
@@ -43,7 +46,8 @@ const RETRY_AFTER: Duration = Duration::from_millis(250);
 const DETOUR_FOR: Duration = Duration::from_secs(10);
 /// Chunks are kept for 2 s after they were due: as preroll, and for an output that is early.
 const PAST_CHUNKS: i64 = 4;
-/// Live sound counts as being here with this much of it ahead. The shortest delay leaves less than a second.
+/// Live sound counts as being here with this much of it ahead. The shortest delay leaves less than
+/// a second.
 const HERE_MS: u32 = 200;
 /// No sender is further ahead.
 const AHEAD_MAX: Flicks = Flicks::from_millis(DELAY_MS_MAX as i64 + 10_000);
@@ -184,7 +188,8 @@ impl<R: Relays> LiveFetcher<R> {
         }
     }
 
-    /// Asks one more of `nodes` whenever `patience` has passed or a node has failed. Returns the first chunks that come.
+    /// Asks one more of `nodes` whenever `patience` has passed or a node has failed. Returns the
+    /// first chunks that come.
     async fn race(
         &self,
         nodes: &[Address],

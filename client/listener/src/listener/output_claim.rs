@@ -1,8 +1,9 @@
 //! Keeps two of a user's players from sounding different rooms on one output.
 //!
-//! A player that has the sound holds a numbered claim, which is a [`HeldFile`]. It is silent while another room has a claim with
-//! a higher number. It claims anew when it is sent the sound, and when its room is started. The files are read in a thread of
-//! their own, because a slow disk must not hold up the player. A speaker that returns from a loan claims below all others.
+//! A player that has the sound holds a numbered claim, which is a [`HeldFile`]. It is silent while
+//! another room has a claim with a higher number. It claims anew when it is sent the sound, and
+//! when its room is started. The files are read in a thread of their own, because a slow disk must
+//! not hold up the player. A speaker that returns from a loan claims below all others.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -57,8 +58,8 @@ struct Claimant {
 }
 
 impl OutputClaim {
-    /// For a player that has not sounded yet. It is silent until the first [`Self::update`]. `None`: it has no output, or no
-    /// thread can be started, and it plays whatever the others do.
+    /// For a player that has not sounded yet. It is silent until the first [`Self::update`].
+    /// `None`: it has no output, or no thread can be started, and it plays whatever the others do.
     pub fn start(
         state_dir: &Path,
         spec: &OutputSpec,

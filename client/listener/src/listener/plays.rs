@@ -1,4 +1,5 @@
-//! Reports to the cluster what a listener has really heard, about once a song, and retries until that is acknowledged.
+//! Reports to the cluster what a listener has really heard, about once a song, and retries until
+//! that is acknowledged.
 
 use std::time::Duration;
 
@@ -13,11 +14,13 @@ use tokio::time::Instant;
 use super::retry::Retrying;
 use super::{Listener, ListenerSnapshot};
 
-/// Snapshots that are further apart say nothing about the time between them, because the process was stopped.
+/// Snapshots that are further apart say nothing about the time between them, because the process
+/// was stopped.
 const SNAPSHOT_GAP_MAX: Flicks = Flicks::from_secs(3);
 /// The most listening time that a crash can lose.
 const HOLD_MAX: Duration = Duration::from_secs(300);
-/// How long spans are held while another device may have heard the rest of the 30 s after which a play counts.
+/// How long spans are held while another device may have heard the rest of the 30 s after which a
+/// play counts.
 const HOLD_SHARED: Duration = Duration::from_secs(3);
 /// A room's listeners all reach 30 s at once, so they spread their calls.
 const SPREAD_MS: u64 = 1_000;
@@ -33,7 +36,8 @@ pub struct PlayReporter {
     sending: JoinSet<String>,
     last_notice: String,
     untold_notice: Option<String>,
-    /// The time of the last snapshot and the player's total silence in ns, if the player was audible then.
+    /// The time of the last snapshot and the player's total silence in ns, if the player was
+    /// audible then.
     audible: Option<(SharedTime, i64)>,
     /// The entry that was heard last.
     current_entry: u64,
@@ -83,7 +87,8 @@ impl PlayReporter {
         self.untold_notice.take()
     }
 
-    /// Sends the rest. The future ends when all is acknowledged or refused, and outlives the listener.
+    /// Sends the rest. The future ends when all is acknowledged or refused, and outlives the
+    /// listener.
     pub fn finish(mut self, listener: &Listener) -> impl Future<Output = ()> + use<> {
         self.step(listener, &listener.look());
         self.send(listener);

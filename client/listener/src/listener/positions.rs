@@ -1,4 +1,5 @@
-//! Tells the cluster how far this listener has heard an episode, so that any device can go on from there.
+//! Tells the cluster how far this listener has heard an episode, so that any device can go on from
+//! there.
 
 use std::time::Duration;
 
@@ -19,8 +20,8 @@ use super::{Listener, ListenerSnapshot};
 const REPORT_INTERVAL: Duration = Duration::from_secs(15);
 /// An older report is dropped, since another device may have gone on meanwhile.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(60);
-/// Positions below this are not reported. An entry may play this far before the leader seeks to its saved position, which must
-/// not be overwritten.
+/// Positions below this are not reported. An entry may play this far before the leader seeks to its
+/// saved position, which must not be overwritten.
 const BEFORE_RESUME: Flicks = Flicks::from_secs(2);
 
 /// Reports the position in an episode. Call [`PositionReporter::step`] at least once a second.
@@ -90,7 +91,8 @@ impl PositionReporter {
     }
 }
 
-/// Sends the reports of one entry in order. Ends at once if it is music, or if the node has no podcasts.
+/// Sends the reports of one entry in order. Ends at once if it is music, or if the node has no
+/// podcasts.
 async fn send(nodes: Retrying, id: String, user: String, mut reports: watch::Receiver<u32>) {
     let mut is_episode = false;
     while reports.changed().await.is_ok() {

@@ -1,7 +1,8 @@
 //! Which song people mean when they skip one.
 //!
-//! Someone else's skip may take effect a tenth of a second before this user presses the key. Nobody decides against a song in
-//! that time, so the key press was meant for the previous song. Thus two people who skip the same song cause only one skip.
+//! Someone else's skip may take effect a tenth of a second before this user presses the key. Nobody
+//! decides against a song in that time, so the key press was meant for the previous song. Thus two
+//! people who skip the same song cause only one skip.
 
 use jam_proto::event::Entry;
 use jam_proto::ids::EntryId;
@@ -9,8 +10,9 @@ use jam_proto::live::Live;
 use jam_proto::room::{Action, Room};
 use jam_proto::time::{Flicks, SharedTime};
 
-/// The time that a person takes from hearing something to pressing a key. Simple reactions take about 220 ms, and 384 ms if
-/// something must be recognised first (Laming 1968, in R. J. Kosinski, "A Literature Review on Reaction Time").
+/// The time that a person takes from hearing something to pressing a key. Simple reactions take
+/// about 220 ms, and 384 ms if something must be recognised first (Laming 1968, in R. J. Kosinski,
+/// "A Literature Review on Reaction Time").
 const REACTION: Flicks = Flicks::from_millis(300);
 
 /// When somebody else's skip takes effect, if `user` cannot have reacted to it at `now`.
@@ -20,7 +22,8 @@ fn unnoticed_skip(room: &Room, user: &str, now: SharedTime) -> Option<SharedTime
     skipped.map(|last| last.at).filter(|at| now < *at + REACTION)
 }
 
-/// The song that `user` means by a skip at `now`. `None`: no song is current, or they mean live sound that was just skipped.
+/// The song that `user` means by a skip at `now`. `None`: no song is current, or they mean live
+/// sound that was just skipped.
 pub fn meant_by_skip(room: &Room, user: &str, now: SharedTime) -> Option<Entry> {
     let Some(at) = unnoticed_skip(room, user, now) else { return room.current_at(now).entry };
     let before = room.at(at - Flicks(1));
@@ -29,7 +32,8 @@ pub fn meant_by_skip(room: &Room, user: &str, now: SharedTime) -> Option<Entry> 
     before.entry.filter(|entry| before.playing || Some(entry.id) != after)
 }
 
-/// The live sound that `user` means by a skip at `now`. A station to which somebody else's skip has just returned is not meant.
+/// The live sound that `user` means by a skip at `now`. A station to which somebody else's skip has
+/// just returned is not meant.
 pub fn live_meant_by_skip<'a>(room: &'a Room, user: &str, now: SharedTime) -> Option<&'a Live> {
     let skipped_at = unnoticed_skip(room, user, now);
     room.current_live().filter(|live| skipped_at.is_none_or(|at| live.from < at))
@@ -95,7 +99,8 @@ mod tests {
         EventKind::LiveChanged { change, live, problem: String::new() }
     }
 
-    /// Song 1 plays from 4 s on. The `later` events are Ann's, and take effect at their times in ms.
+    /// Song 1 plays from 4 s on. The `later` events are Ann's, and take effect at their times in
+    /// ms.
     fn room_with<const N: usize>(later: [(i64, EventKind); N]) -> Room {
         let created = EventKind::Created { code: RoomCode::from_random(7), name: "Attic".into() };
         let kinds = [created, queued(1), queued(2), EventKind::Played];

@@ -4,9 +4,11 @@ use jam_proto::wire::v1 as wire;
 
 /// Adjusts the reports of a listener that relays its audio to other devices.
 pub struct Relay {
-    /// How far its player runs ahead. This is subtracted from the reported `need_ns`, or it would delay everybody's commands.
+    /// How far its player runs ahead. This is subtracted from the reported `need_ns`, or it would
+    /// delay everybody's commands.
     pub ahead_ns: i64,
-    /// A label for the devices that it plays to. Without any it sends no reports, and so does not count as a listener.
+    /// A label for the devices that it plays to. Without any it sends no reports, and so does not
+    /// count as a listener.
     pub audience: Option<String>,
 }
 

@@ -12,11 +12,13 @@ use crate::error::call_error::CallError;
 use crate::net::connection::NodeClient;
 use crate::net::connection::nodes::NodeDirectory;
 
-/// This is longer than a node holds a watch, and short enough to find another node before a speaker counts as dead.
+/// This is longer than a node holds a watch, and short enough to find another node before a speaker
+/// counts as dead.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(3_500);
 const PAUSE_MIN: Duration = Duration::from_millis(10);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
-/// After a failure, calls avoid the home node for this long: the listener may not have noticed yet that it hangs.
+/// After a failure, calls avoid the home node for this long: the listener may not have noticed yet
+/// that it hangs.
 const DETOUR_FOR: Duration = Duration::from_secs(5);
 
 /// Calls the home node, and other nodes after a failure. Clones share the connection to those.

@@ -1,4 +1,5 @@
-//! A listener as one of an account's speakers: it stays listed, takes part in hand-offs, and obeys the remote volume.
+//! A listener as one of an account's speakers: it stays listed, takes part in hand-offs, and obeys
+//! the remote volume.
 
 pub mod away;
 mod handoff;
@@ -27,10 +28,12 @@ use standby::{Assignment, Standby};
 
 /// How often a speaker that wants the sound checks whether its player is ready.
 const READY_POLL: Duration = Duration::from_millis(10);
-/// The pause after the cluster has refused the speaker list, as it does until its upgrade is complete.
+/// The pause after the cluster has refused the speaker list, as it does until its upgrade is
+/// complete.
 const REFUSED_PAUSE: Duration = Duration::from_secs(60);
 
-/// `jam host` resumes the music this soon after its start, when the speaker that had the sound may not be listed yet.
+/// `jam host` resumes the music this soon after its start, when the speaker that had the sound may
+/// not be listed yet.
 const RESUME_WITHIN: Duration = Duration::from_secs(10);
 
 /// How a speaker begins.
@@ -48,15 +51,16 @@ pub enum Start {
         /// Whether the other speakers keep playing.
         also: bool,
     },
-    /// It is silent, like a speaker that has handed playback over. It takes over if its owner later starts the music and no other
-    /// speaker plays.
+    /// It is silent, like a speaker that has handed playback over. It takes over if its owner later
+    /// starts the music and no other speaker plays.
     Remote,
 }
 
 /// A finished call: the request, or `None` for a watch, and its result.
 type Answer = (Option<Request>, Result<wire::SpeakerList, CallError>);
 
-/// A listener's role as a speaker. Call [`Speaker::step`] after each [`Speaker::changed`], and whenever the listener has news.
+/// A listener's role as a speaker. Call [`Speaker::step`] after each [`Speaker::changed`], and
+/// whenever the listener has news.
 pub struct Speaker {
     handoff: Handoff,
     nodes: Retrying,
@@ -76,8 +80,8 @@ pub struct Speaker {
 }
 
 impl Speaker {
-    /// Creates the speaker of a listener that was just started with `volume`. `id` must be random. An empty `name` stands for the
-    /// name of the login.
+    /// Creates the speaker of a listener that was just started with `volume`. `id` must be random.
+    /// An empty `name` stands for the name of the login.
     pub fn new(listener: &Listener, id: u64, name: &str, volume: u8, start: Start) -> Self {
         let mut handoff = Handoff::new(wire::AttachSpeakerRequest {
             speaker: format!("{id:016x}"),
@@ -228,7 +232,8 @@ impl Speaker {
         self.handoff.is_taking() || self.asked_room().is_some()
     }
 
-    /// Gives the sound of this room to a speaker, which may be this one. With `also`, the others go on.
+    /// Gives the sound of this room to a speaker, which may be this one. With `also`, the others go
+    /// on.
     pub fn send(&mut self, id: &str, also: bool) {
         self.send_or_take_over(id, also, false);
     }
@@ -302,7 +307,8 @@ impl Speaker {
             self.handoff.take_when_ready = Some(false);
         }
         let last = snapshot.room.as_ref().and_then(|room| room.last_action());
-        // Another speaker's hand-off may have started the music, and the room's event can overtake the list.
+        // Another speaker's hand-off may have started the music, and the room's event can overtake
+        // the list.
         let is_resuming = self.start == Start::Remote && self.started.elapsed() < RESUME_WITHIN;
         if began
             && self.start != Start::Silent

@@ -11,8 +11,8 @@ const SONGS_AHEAD: usize = 4;
 /// A position that is at most so many seconds ahead is fetched anyway.
 const NEAR_S: u64 = 5;
 
-/// In the order in which they sound. A song is listed again for a pending seek and for a repeat, because the cache may hold only
-/// a part of it.
+/// In the order in which they sound. A song is listed again for a pending seek and for a repeat,
+/// because the cache may hold only a part of it.
 pub(super) fn wanted_tracks(room: &Room, now: SharedTime) -> Vec<WantedTrack> {
     let sounding = room.at(now);
     let mut tracks = Vec::from_iter(sounding.entry.iter().map(|it| wanted(it, sounding.position)));

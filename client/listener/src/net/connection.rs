@@ -1,8 +1,9 @@
 //! Finding the node to talk to, and staying with the cluster when that node falls silent.
 //!
-//! A command knows several servers and needs one answer. [`ClusterConnection::find`] asks them all, a little apart,
-//! and settles on the node that leads, since every edit ends there; [`ClusterConnection::ask`] and [`ClusterConnection::edit`]
-//! ask it, and when it falls silent the next, until the deadline.
+//! A command knows several servers and needs one answer. [`ClusterConnection::find`] asks them all,
+//! a little apart, and settles on the node that leads, since every edit ends there;
+//! [`ClusterConnection::ask`] and [`ClusterConnection::edit`] ask it, and when it falls silent the
+//! next, until the deadline.
 
 mod find;
 pub(crate) mod from_loopback;
@@ -34,7 +35,8 @@ use crate::error::Failure;
 use crate::error::call_error::CallError;
 use crate::net::connection::nodes::{NodeDirectory, add_missing};
 
-/// One attempt at a call. A node answers within this or says `unknown` itself; a stopped process does neither.
+/// One attempt at a call. A node answers within this or says `unknown` itself; a stopped process
+/// does neither.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(2500);
 /// What a node gets less than we wait, so that its own `unknown` comes before we give up on it.
 const ANSWER_MARGIN: Duration = Duration::from_millis(200);
@@ -56,11 +58,12 @@ pub struct ClusterConnection {
 }
 
 impl ClusterConnection {
-    /// Finds a node to talk to, the leader if there is one, before `patience` has passed. All the calls
-    /// that follow share the same deadline.
+    /// Finds a node to talk to, the leader if there is one, before `patience` has passed. All the
+    /// calls that follow share the same deadline.
     ///
     /// # Errors
-    /// If a node refuses us, if nothing listens at any of the addresses, or if no node has answered by then.
+    /// If a node refuses us, if nothing listens at any of the addresses, or if no node has answered
+    /// by then.
     pub async fn find(
         dialer: Dialer,
         servers: Vec<Address>,
@@ -114,7 +117,8 @@ impl ClusterConnection {
         self.deadline.saturating_duration_since(Instant::now())
     }
 
-    /// Lets one attempt take until the deadline, as copying a song may. Keep-alive pings still detect a node that has stopped.
+    /// Lets one attempt take until the deadline, as copying a song may. Keep-alive pings still
+    /// detect a node that has stopped.
     #[doc(hidden)]
     pub fn allow_slow_answers(&mut self) {
         self.attempt_timeout = Duration::MAX;
@@ -165,7 +169,8 @@ impl ClusterConnection {
         copy
     }
 
-    /// A copy whose new connections are those of a borrowed speaker. They reach its borrower's room, and no other one.
+    /// A copy whose new connections are those of a borrowed speaker. They reach its borrower's
+    /// room, and no other one.
     pub(crate) fn for_speaker(&self, run: &str) -> Self {
         let mut copy = self.clone();
         copy.dialer.speaker = run.parse().ok();
@@ -191,7 +196,8 @@ impl ClusterConnection {
         }
     }
 
-    /// Switches to a node whose id is not `excluded`. Returns false, and keeps the current node, if none answers.
+    /// Switches to a node whose id is not `excluded`. Returns false, and keeps the current node, if
+    /// none answers.
     pub(crate) async fn switch_node(&mut self, excluded: &BTreeSet<u64>) -> bool {
         let found = other_answer(&self.dialer, &self.addresses(), self.id(), excluded).await;
         let Some(found) = found else { return false };
@@ -210,14 +216,14 @@ impl ClusterConnection {
         Ok(())
     }
 
-    /// Whether a majority of the nodes answers this client: then a node that has no quorum will soon have one, or another
-    /// has it. Takes a second at most.
+    /// Whether a majority of the nodes answers this client: then a node that has no quorum will
+    /// soon have one, or another has it. Takes a second at most.
     pub async fn is_majority_here(&self) -> bool {
         majority_answers(&self.dialer, &self.status, &self.addresses(), self.deadline).await
     }
 
-    /// Asks until there is an answer or the deadline passes. `op` gets a connection and how long the node
-    /// may take. For questions, and for what may be done any number of times.
+    /// Asks until there is an answer or the deadline passes. `op` gets a connection and how long
+    /// the node may take. For questions, and for what may be done any number of times.
     pub async fn ask<T, F>(&mut self, what: &str, op: F) -> Result<T, Failure>
     where
         F: AsyncFn(NodeClient, Duration) -> Result<Response<T>, Status>,
@@ -225,8 +231,9 @@ impl ClusterConnection {
         self.attempt(what, None, op).await
     }
 
-    /// As [`Self::ask`], for an edit. `maybe_applied` says whether an earlier attempt, also one of a process before
-    /// this, may have been applied; it is set when the outcome of one of ours stays unknown.
+    /// As [`Self::ask`], for an edit. `maybe_applied` says whether an earlier attempt, also one of
+    /// a process before this, may have been applied; it is set when the outcome of one of ours
+    /// stays unknown.
     pub async fn edit<T, F>(
         &mut self,
         what: &str,
@@ -258,11 +265,13 @@ impl ClusterConnection {
                 Ok(Err(status)) => CallError::of(&status),
                 Err(_) => CallError::new(ErrorCode::Unknown, "the node did not answer in time"),
             };
-            // While an earlier attempt may still be on its way, no refusal of a later one is the last word.
+            // While an earlier attempt may still be on its way, no refusal of a later one is the
+            // last word.
             let open = maybe_applied.as_deref().is_some_and(|maybe| *maybe);
             match error.kind() {
                 ErrorKind::Refused if !open => return Err(error.into()),
-                // Where a majority is gone, no patience helps. Where it is there, it elects a leader in a moment.
+                // Where a majority is gone, no patience helps. Where it is there, it elects a
+                // leader in a moment.
                 ErrorKind::Retryable
                     if error.code == ErrorCode::NoQuorum
                         && !open
@@ -302,7 +311,8 @@ impl ClusterConnection {
         }
     }
 
-    /// An edit that is known not to be applied stops early. An attempt that the deadline cuts off would make its outcome unknown.
+    /// An edit that is known not to be applied stops early. An attempt that the deadline cuts off
+    /// would make its outcome unknown.
     fn retries_end(&self, maybe_applied: Option<&bool>) -> Instant {
         match maybe_applied {
             Some(false) => self.deadline.checked_sub(RETRY_TIME_MIN).unwrap_or_else(Instant::now),

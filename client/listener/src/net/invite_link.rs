@@ -1,4 +1,5 @@
-//! Links that carry an invite: `https://HOST/j/CODE#SECRET`, `…/register#SECRET` and `…/reset#SECRET`.
+//! Links that carry an invite: `https://HOST/j/CODE#SECRET`, `…/register#SECRET` and
+//! `…/reset#SECRET`.
 //!
 //! The secret stands in the fragment, which no browser sends, so no proxy logs it.
 

@@ -1,7 +1,8 @@
 //! This device's login: an access token for every request, and the refresh token that renews it.
 //!
-//! All processes of a device share one file. One of them renews at a time, under a lock. It writes the next refresh token down before
-//! it sends it, so whoever finds the file after a crash or a lost answer sends the same request again.
+//! All processes of a device share one file. One of them renews at a time, under a lock. It writes
+//! the next refresh token down before it sends it, so whoever finds the file after a crash or a
+//! lost answer sends the same request again.
 
 mod saved;
 
@@ -28,7 +29,8 @@ pub use saved::{Reach, Saved};
 const RENEW_TIMEOUT: Duration = Duration::from_secs(3);
 /// Between two tries to renew a token that no node has refused yet.
 const RETRY_EVERY: Duration = Duration::from_secs(5);
-/// A process that is older keeps its access token in memory. A command stores a new one, for the commands after it.
+/// A process that is older keeps its access token in memory. A command stores a new one, for the
+/// commands after it.
 const COMMAND_TIME: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -73,7 +75,8 @@ impl Login {
             && self.tried.try_lock().is_ok_and(|tried| has_rested(*tried))
     }
 
-    /// Gets a token in place of the one in `stale`: from another process of this device, or from the node behind `channel`.
+    /// Gets a token in place of the one in `stale`: from another process of this device, or from
+    /// the node behind `channel`.
     pub async fn renew(self: Arc<Self>, stale: Arc<Saved>, channel: Channel) -> Result<(), Status> {
         let mut tried = self.tried.lock().await;
         *tried = Some(Instant::now());
@@ -84,7 +87,8 @@ impl Login {
             saved = extended;
         } else if saved.refresh == stale.refresh {
             saved = match self.rotate(saved.clone(), channel.clone()).await {
-                // No process of this device has used the successor, so a copy has. A second successor ends the login.
+                // No process of this device has used the successor, so a copy has. A second
+                // successor ends the login.
                 Err(why) if ErrorCode::of(&why) == Some(ErrorCode::Unauthenticated) => {
                     self.rotate(Saved { next: Vec::new(), ..saved }, channel).await?
                 }
@@ -95,7 +99,8 @@ impl Login {
         Ok(())
     }
 
-    /// Gets a new access token without a write here or on the nodes. They allow that for a day, and older ones never.
+    /// Gets a new access token without a write here or on the nodes. They allow that for a day, and
+    /// older ones never.
     async fn extend(&self, saved: &Saved, access: &str, channel: Channel) -> Option<Saved> {
         if self.opened.elapsed() < COMMAND_TIME || !saved.next.is_empty() {
             return None;
@@ -138,8 +143,8 @@ impl Login {
         self.write(&Saved { name: name.to_owned(), ..saved }).await
     }
 
-    /// Registers this guest login as an account. The request carries the device's current refresh token, which no other process can
-    /// rotate meanwhile.
+    /// Registers this guest login as an account. The request carries the device's current refresh
+    /// token, which no other process can rotate meanwhile.
     #[doc(hidden)]
     pub async fn register(&self, channel: Channel, asked: Credentials) -> Result<Person, Status> {
         let (_lock, mut saved) = self.lock().await.map_err(|error| self.trouble(&error))?;
@@ -155,8 +160,8 @@ impl Login {
         Ok(person.unwrap_or_default())
     }
 
-    /// Saves the members' addresses, which must come from a node that this login trusts. A failure is only logged: the next
-    /// command or token renewal saves them again.
+    /// Saves the members' addresses, which must come from a node that this login trusts. A failure
+    /// is only logged: the next command or token renewal saves them again.
     pub(crate) async fn save_nodes(&self, nodes: Vec<String>) {
         if nodes.is_empty() || self.saved().nodes == nodes {
             return;

@@ -1,4 +1,5 @@
-//! The nodes that a user has spoken with by TLS, so that forgetting `https://` one day does not send a token in plaintext.
+//! The nodes that a user has spoken with by TLS, so that forgetting `https://` one day does not
+//! send a token in plaintext.
 
 use std::fs;
 use std::io;
@@ -23,7 +24,8 @@ impl MetByTls {
         Self { path, addresses: text.lines().map(str::to_owned).collect() }
     }
 
-    /// A cluster with these addresses was met now. Those on this machine don't count: nobody is between it and them.
+    /// A cluster with these addresses was met now. Those on this machine don't count: nobody is
+    /// between it and them.
     ///
     /// # Errors
     /// Those of the disk.

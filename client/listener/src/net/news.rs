@@ -1,4 +1,5 @@
-//! What happens while someone listens, on its way from the parts that notice it to the line that shows it.
+//! What happens while someone listens, on its way from the parts that notice it to the line that
+//! shows it.
 
 use std::fmt;
 
@@ -97,7 +98,8 @@ pub enum News {
     Unheard {
         /// Who does not answer.
         why: Unheard,
-        /// What is played goes on by the time that was heard before; otherwise there is none, and no sound.
+        /// What is played goes on by the time that was heard before; otherwise there is none, and
+        /// no sound.
         has_time: bool,
     },
     /// The time of another leader is used from now on.

@@ -20,7 +20,8 @@ pub fn is_local_only(url: &str) -> bool {
         || ip.is_ok_and(|ip| ip.is_loopback() || ip.is_unspecified())
 }
 
-/// Why a link may not work for others. `node` is the advertised address in it, if it has one; it gets no credentials.
+/// Why a link may not work for others. `node` is the advertised address in it, if it has one; it
+/// gets no credentials.
 pub async fn warning(link: &str, node: Option<&str>, dialer: &Dialer) -> Option<String> {
     let problem = if is_local_only(link) {
         "this link works only on the node's own machine".to_owned()

@@ -1,17 +1,19 @@
-//! The sessions of this user with one cluster, kept on disk so that a command that died is not applied twice.
+//! The sessions of this user with one cluster, kept on disk so that a command that died is not
+//! applied twice.
 //!
-//! A cluster remembers the last reply of each session, so a command that is sent again with its number is
-//! answered, not applied again. That only helps if the number outlives the process: before a command is
-//! sent, its number and the exact command are written down together with the *intent*, the command line
-//! they stand for. A later run with the same intent takes them up again. Each process holds the lock of one
-//! *slot* (a file, one session), since a session has one command in flight; a slot with an unfinished
-//! intent is left to that intent.
+//! A cluster remembers the last reply of each session, so a command that is sent again with its
+//! number is answered, not applied again. That only helps if the number outlives the process:
+//! before a command is sent, its number and the exact command are written down together with the
+//! *intent*, the command line they stand for. A later run with the same intent takes them up again.
+//! Each process holds the lock of one *slot* (a file, one session), since a session has one command
+//! in flight; a slot with an unfinished intent is left to that intent.
 //!
-//! It also only helps while the cluster has the session. A session that was closed and opened again remembers
-//! nothing, and would take a command that it had applied before for a new one. So a session is opened once: each
-//! attempt to open one asks for a new id, an id is used once the cluster has said that it is open, and a command is
-//! written down after that. Whatever is found written down was sent into an open session or not sent at all, and is
-//! never sent into another one. If its session is closed by then, its outcome stays unknown.
+//! It also only helps while the cluster has the session. A session that was closed and opened again
+//! remembers nothing, and would take a command that it had applied before for a new one. So a
+//! session is opened once: each attempt to open one asks for a new id, an id is used once the
+//! cluster has said that it is open, and a command is written down after that. Whatever is found
+//! written down was sent into an open session or not sent at all, and is never sent into another
+//! one. If its session is closed by then, its outcome stays unknown.
 
 mod done;
 mod saved;
@@ -38,8 +40,8 @@ use crate::net::connection::ClusterConnection;
 
 /// More processes of one user at once than this is a mistake in a script.
 const SLOTS_MAX: u32 = 256;
-/// So often a session is opened for one command. More than one can be closed before the command arrives when others open
-/// sessions as fast as they can.
+/// So often a session is opened for one command. More than one can be closed before the command
+/// arrives when others open sessions as fast as they can.
 const OPENED_MAX: u32 = 4;
 
 /// A locked slot: one session, one command line.
@@ -75,7 +77,8 @@ pub struct Settled {
 }
 
 impl Session {
-    /// Takes a free slot below `folder`: the one that `intent` was left in, or any without an unfinished intent.
+    /// Takes a free slot below `folder`: the one that `intent` was left in, or any without an
+    /// unfinished intent.
     pub fn claim(
         world: &World,
         folder: &Path,
@@ -104,7 +107,8 @@ impl Session {
                     free.get_or_insert(slot);
                 }
             }
-            // Slots are numbered without holes: behind the first new one there is nothing to resume.
+            // Slots are numbered without holes: behind the first new one there is nothing to
+            // resume.
             if !exists && free.is_some() {
                 break;
             }
@@ -132,7 +136,8 @@ impl Session {
         self.recorder = Some(Box::new(recorder));
     }
 
-    /// Settles a step that an earlier run of this command line has settled or sent; `None`: it had not come so far.
+    /// Settles a step that an earlier run of this command line has settled or sent; `None`: it had
+    /// not come so far.
     pub async fn resume(
         &mut self,
         cluster: &mut ClusterConnection,
@@ -160,7 +165,8 @@ impl Session {
         self.settle(cluster, step, number, room.clone(), command, false).await
     }
 
-    /// Sends a command that is written down until it is settled. `maybe_applied`: it may have been sent before.
+    /// Sends a command that is written down until it is settled. `maybe_applied`: it may have been
+    /// sent before.
     async fn settle(
         &mut self,
         cluster: &mut ClusterConnection,
@@ -186,7 +192,8 @@ impl Session {
                 self.note_reply(step, &room, &reply)?;
                 return Ok(Settled { reply, room, earlier: false });
             };
-            // By its session: that is closed, or was used elsewhere, and the memory of what it had done is gone.
+            // By its session: that is closed, or was used elsewhere, and the memory of what it had
+            // done is gone.
             self.saved.opened &= !rejection.is_by_session();
             self.forget_step()?;
             if !rejection.is_by_session() {
@@ -234,7 +241,8 @@ impl Session {
             .await
     }
 
-    /// The command line has ended, well or with a definite no. Not to be called after an unknown outcome.
+    /// The command line has ended, well or with a definite no. Not to be called after an unknown
+    /// outcome.
     pub fn finish(mut self) -> Result<(), Failure> {
         self.saved.unfinished = None;
         self.save(false)?;
@@ -248,8 +256,8 @@ impl Session {
         if self.saved.opened {
             return Ok(());
         }
-        // An attempt whose answer got lost may still be carried out at any later time. If its id were used, that could
-        // open the session a second time.
+        // An attempt whose answer got lost may still be carried out at any later time. If its id
+        // were used, that could open the session a second time.
         let asked = Mutex::new(None);
         let user = self.saved.user.clone();
         cluster

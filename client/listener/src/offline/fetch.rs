@@ -20,7 +20,8 @@ use crate::error::{Failure, malformed};
 use crate::net::connection::{ClusterConnection, NodeClient};
 use crate::print::text;
 
-/// A node encodes all of a song before it answers. Keep-alive pings detect a node that has stopped much sooner.
+/// A node encodes all of a song before it answers. Keep-alive pings detect a node that has stopped
+/// much sooner.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1800);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 const ERROR_BYTES_MAX: usize = 4096;
@@ -37,7 +38,8 @@ pub struct Fetch<'a> {
 }
 
 impl Fetch<'_> {
-    /// Retries, also at other nodes, until it has made no progress for the time `deadline`. Returns false if the song does not fit.
+    /// Retries, also at other nodes, until it has made no progress for the time `deadline`. Returns
+    /// false if the song does not fit.
     pub async fn run(
         &mut self,
         cluster: &mut ClusterConnection,
@@ -125,7 +127,8 @@ impl Fetch<'_> {
         Err(refusal(response).await)
     }
 
-    /// Decodes the whole song, which gives its exact length and its loudness, and marks it as complete.
+    /// Decodes the whole song, which gives its exact length and its loudness, and marks it as
+    /// complete.
     async fn inspect(&self, info: Info) -> Result<(), Failure> {
         let (store, name) = (self.store, &self.song.file);
         let reader = store.reader(name, info.bytes).map_err(|error| store.failure(error))?;

@@ -1,7 +1,8 @@
 //! The lease, and the plays that no node has confirmed yet.
 //!
-//! A batch gets its number and is written to the disk before it is sent, and stays the same until a node confirms it. So a
-//! crash, a lost answer or a second process can only repeat it, and the cluster ignores a repeat.
+//! A batch gets its number and is written to the disk before it is sent, and stays the same until a
+//! node confirms it. So a crash, a lost answer or a second process can only repeat it, and the
+//! cluster ignores a repeat.
 
 use std::fs::File;
 

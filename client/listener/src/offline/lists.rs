@@ -1,4 +1,5 @@
-//! What was downloaded: playlists, albums and likes, each with its songs. Lists share the file of a song at one quality.
+//! What was downloaded: playlists, albums and likes, each with its songs. Lists share the file of a
+//! song at one quality.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! Encrypted files that can be appended to and read at any position.
 //!
-//! A file is a run of chunks under ChaCha20-Poly1305. Each has a random nonce, so rewriting one never reuses a nonce. Each is
-//! bound to its file's name and its index.
+//! A file is a run of chunks under ChaCha20-Poly1305. Each has a random nonce, so rewriting one
+//! never reuses a nonce. Each is bound to its file's name and its index.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom, Write};

@@ -67,7 +67,8 @@ impl Store {
         Self::open(folder)
     }
 
-    /// Deletes a folder, if there is one. The key goes first, so an interruption leaves nothing that plays.
+    /// Deletes a folder, if there is one. The key goes first, so an interruption leaves nothing
+    /// that plays.
     pub(crate) fn remove(folder: &Path) -> Result<(), Failure> {
         ignore_missing(fs::remove_file(folder.join(KEY)))
             .and_then(|()| ignore_missing(fs::remove_dir_all(folder)))

@@ -36,7 +36,8 @@ impl Options {
         ))
     }
 
-    /// Adds how to start the party, if the servers that do not answer are those of a stopped `jam host`.
+    /// Adds how to start the party, if the servers that do not answer are those of a stopped
+    /// `jam host`.
     #[doc(hidden)]
     pub fn mention_stopped_host(&self, failure: Failure) -> Failure {
         let command = || {
@@ -55,7 +56,8 @@ impl Options {
         failure
     }
 
-    /// A guest has no password to log in with. Nodes keep their advice, since released clients compare its text.
+    /// A guest has no password to log in with. Nodes keep their advice, since released clients
+    /// compare its text.
     #[doc(hidden)]
     pub fn advise_guest(&self, failure: Failure) -> Failure {
         let is_guest = || self.logged_in().login.is_some_and(|login| login.saved().reach.as_guest);

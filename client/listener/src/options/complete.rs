@@ -1,4 +1,5 @@
-//! What a shell is told when it completes a word: rooms by what this machine knows, entries by what the cluster says.
+//! What a shell is told when it completes a word: rooms by what this machine knows, entries by what
+//! the cluster says.
 
 use std::ffi::OsStr;
 use std::sync::OnceLock;
@@ -71,8 +72,8 @@ fn queued(begun: &OsStr) -> Vec<CompletionCandidate> {
     numbered.filter_map(|(id, song)| candidate(begun, &id, &song)).collect()
 }
 
-/// The flags that are typed so far, with what the environment and the configuration file say. The line that is completed comes
-/// behind a `--`.
+/// The flags that are typed so far, with what the environment and the configuration file say. The
+/// line that is completed comes behind a `--`.
 fn options() -> Option<Options> {
     let typed = std::env::args_os().skip_while(|word| word != "--").skip(1);
     let global_only = || Options::augment_args(Command::new("jam"));

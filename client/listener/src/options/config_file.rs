@@ -1,4 +1,5 @@
-//! `config.toml`: what a user would otherwise type each time. The environment and the command line go before it.
+//! `config.toml`: what a user would otherwise type each time. The environment and the command line
+//! go before it.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -49,8 +50,8 @@ impl ScreenTables {
     }
 }
 
-/// Reads the file, if there is one, and makes each of its values the default of the flag of the same name. `~/` at the beginning of a
-/// value is the home folder, since no shell reads this file.
+/// Reads the file, if there is one, and makes each of its values the default of the flag of the
+/// same name. `~/` at the beginning of a value is the home folder, since no shell reads this file.
 ///
 /// # Errors
 /// If it can't be read, or holds something that is no flag.

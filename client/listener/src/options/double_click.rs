@@ -1,4 +1,5 @@
-//! A double click on `jam.exe` gives it no arguments, and a window that closes when it ends. It stands for `jam host`.
+//! A double click on `jam.exe` gives it no arguments, and a window that closes when it ends. It
+//! stands for `jam host`.
 
 use std::ffi::OsString;
 use std::io::stdin;
@@ -18,7 +19,8 @@ pub fn command_line() -> impl Iterator<Item = OsString> {
     words.next().into_iter().chain(has_happened().then(|| "host".into())).chain(words)
 }
 
-/// PowerShell completes a folder with a final backslash, and Windows then reads `"C:\My Music\"` as `C:\My Music"`.
+/// PowerShell completes a folder with a final backslash, and Windows then reads `"C:\My Music\"` as
+/// `C:\My Music"`.
 fn unquoted(word: OsString) -> OsString {
     let folder = word.to_str().and_then(|word| word.strip_suffix('"'));
     folder.filter(|folder| Path::new(folder).is_dir()).map(OsString::from).unwrap_or(word)

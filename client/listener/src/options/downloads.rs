@@ -29,7 +29,8 @@ impl Options {
         Ok(self.state_dir()?.join(FOLDER).join(hex::encode(&hash.as_bytes()[..16])))
     }
 
-    /// Finds the downloads without a node. Without a login, they are those that fit the flags and were renewed last.
+    /// Finds the downloads without a node. Without a login, they are those that fit the flags and
+    /// were renewed last.
     #[doc(hidden)]
     pub fn downloads(&self) -> Result<Option<Store>, Failure> {
         if let Some(folder) = self.downloads_of_login() {
@@ -58,7 +59,8 @@ impl Options {
         Ok(Contact { node: cluster.door(), user: self.user()?, servers, has_login })
     }
 
-    /// Renews the lease and reports plays, if there are downloads from this cluster. It never fails the command.
+    /// Renews the lease and reports plays, if there are downloads from this cluster. It never fails
+    /// the command.
     pub(super) async fn check_in(&self, cluster: &ClusterConnection) {
         let Ok(folder) = self.downloads_from(cluster) else { return };
         if cluster.status().leader == 0 || !Store::exists(&folder) {

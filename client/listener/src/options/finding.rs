@@ -42,7 +42,8 @@ impl Options {
         })
     }
 
-    /// Finds a node to talk to: the leader, if it can be reached. Whoever waits for that is told what is tried.
+    /// Finds a node to talk to: the leader, if it can be reached. Whoever waits for that is told
+    /// what is tried.
     pub async fn find(&self) -> Result<ClusterConnection, Failure> {
         let found = self.settle(self.servers_and_members()?, Settles::OnLeader).await?;
         let status = found.status();
@@ -52,8 +53,9 @@ impl Options {
         Ok(found)
     }
 
-    /// Repeats `attempt` until the cluster is there, for a player that may boot before it. Gives up only at a refusal, or after
-    /// `limit`. It says why it waits, since a wrong address looks like a node that is off.
+    /// Repeats `attempt` until the cluster is there, for a player that may boot before it. Gives up
+    /// only at a refusal, or after `limit`. It says why it waits, since a wrong address looks like
+    /// a node that is off.
     #[doc(hidden)]
     pub async fn wait_for_cluster<T>(
         &self,
@@ -88,8 +90,9 @@ impl Options {
         IS_SPLIT_REPORTED.store(true, Ordering::Relaxed);
     }
 
-    /// As [`Self::find`], for what operators do: where they have a port of their own (`jamd --admin-listen`), only `--servers` says which.
-    /// The other members that a login knows are tried only if none of these answers.
+    /// As [`Self::find`], for what operators do: where they have a port of their own
+    /// (`jamd --admin-listen`), only `--servers` says which. The other members that a login knows
+    /// are tried only if none of these answers.
     pub async fn find_for_operator(&self) -> Result<ClusterConnection, Failure> {
         let (given, all) = (self.servers()?, self.servers_and_members()?);
         let knows_more = all.len() > given.len();

@@ -1,7 +1,7 @@
 //! How other commands find a running `jam host`.
 //!
-//! Each host keeps a locked file in the state folder, with the path of its login. A file without a lock does not count: another
-//! cluster may use that port by now, and must not get the token.
+//! Each host keeps a locked file in the state folder, with the path of its login. A file without a
+//! lock does not count: another cluster may use that port by now, and must not get the token.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -39,7 +39,8 @@ pub fn logins(state_dir: &Path) -> Vec<PathBuf> {
     running.filter_map(|path| Some(system::os_str(&fs::read(path).ok()?).into())).collect()
 }
 
-/// The login file of the host that started last, unless a host is running or its data folder is gone.
+/// The login file of the host that started last, unless a host is running or its data folder is
+/// gone.
 pub(super) fn stopped(state_dir: &Path) -> Option<PathBuf> {
     let entries = entries(state_dir);
     let last = entries.last().filter(|_| !entries.iter().any(|path| is_locked(path)))?;

@@ -1,6 +1,8 @@
-//! The rooms that this user made or used, so that a name, or the beginning of one, finds them again.
+//! The rooms that this user made or used, so that a name, or the beginning of one, finds them
+//! again.
 //!
-//! Only these rooms have names here. A code is a key, and a stranger's room of the same name must not catch an edit.
+//! Only these rooms have names here. A code is a key, and a stranger's room of the same name must
+//! not catch an edit.
 
 use std::fs;
 use std::io;
@@ -34,7 +36,8 @@ pub struct KnownRoom {
 }
 
 impl KnownRooms {
-    /// Reads those of a cluster from a user's state folder. A file that can't be read counts as none: codes work without it.
+    /// Reads those of a cluster from a user's state folder. A file that can't be read counts as
+    /// none: codes work without it.
     pub fn load(state_dir: &Path, cluster: &str) -> Self {
         let path = state_dir.join("rooms").join(format!("{cluster}.json"));
         let rooms = fs::read(&path).ok().and_then(|text| serde_json::from_slice(&text).ok());
@@ -77,7 +80,8 @@ impl KnownRooms {
         }
     }
 
-    /// Puts a room before the others, and writes that down. Without a name it keeps the one that it had.
+    /// Puts a room before the others, and writes that down. Without a name it keeps the one that it
+    /// had.
     ///
     /// # Errors
     /// Those of the disk.

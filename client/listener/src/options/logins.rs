@@ -1,6 +1,7 @@
 //! Which of this machine's logins a command uses.
 //!
-//! A login belongs to the addresses at which it was made. It is not chosen by a cluster's id: any server can name that.
+//! A login belongs to the addresses at which it was made. It is not chosen by a cluster's id: any
+//! server can name that.
 
 use std::cmp::Reverse;
 use std::path::PathBuf;
@@ -19,8 +20,9 @@ use crate::net::login::{Login, Reach, Saved};
 use crate::surroundings;
 
 impl Options {
-    /// The same with the login for its servers, if there is one. Without servers, those of the last login count. A login goes before
-    /// `--user` and the client token, and a node's admin token goes before a login.
+    /// The same with the login for its servers, if there is one. Without servers, those of the last
+    /// login count. A login goes before `--user` and the client token, and a node's admin token
+    /// goes before a login.
     #[must_use]
     pub fn logged_in(&self) -> Self {
         let mut options = Self { login: None, ..self.clone() };
@@ -42,7 +44,8 @@ impl Options {
         options
     }
 
-    /// The newest login. That of a guest gives way to a running `jam host` that has joined the same party.
+    /// The newest login. That of a guest gives way to a running `jam host` that has joined the same
+    /// party.
     fn last_login<'a>(&self, logins: &'a [(PathBuf, Saved)]) -> Option<&'a (PathBuf, Saved)> {
         let last = logins.first()?;
         let hosts = self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
@@ -61,7 +64,8 @@ impl Options {
         Ok(options)
     }
 
-    /// The options for the cluster that a link leads to, without a login yet. Its secret goes to no other one.
+    /// The options for the cluster that a link leads to, without a login yet. Its secret goes to no
+    /// other one.
     #[must_use]
     pub fn following(&self, link: &InviteLink) -> Self {
         let mut options = self.clone();
@@ -83,7 +87,8 @@ impl Options {
         self.login.as_ref().is_some_and(|login| hosts.iter().any(|path| path == login.path()))
     }
 
-    /// Points to a running `jam host` if a saved login led to another cluster, which does not answer.
+    /// Points to a running `jam host` if a saved login led to another cluster, which does not
+    /// answer.
     #[doc(hidden)]
     pub fn mention_host(&self, failure: Failure) -> Failure {
         if failure.code() != ErrorCode::Unreachable
@@ -105,7 +110,8 @@ impl Options {
         Failure::refused(ErrorCode::Unreachable, message)
     }
 
-    /// The same with the admin token of a `jam host` that has no quorum, if these options lead to that host or nowhere.
+    /// The same with the admin token of a `jam host` that has no quorum, if these options lead to
+    /// that host or nowhere.
     #[doc(hidden)]
     pub fn or_waiting_host(&self) -> Self {
         let hosts = self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
@@ -156,7 +162,8 @@ impl Options {
 
     /// The given servers, then the other members that the login knows.
     ///
-    /// The login must have been made at one of these servers. Otherwise any cluster could attract commands by listing their address.
+    /// The login must have been made at one of these servers. Otherwise any cluster could attract
+    /// commands by listing their address.
     pub(super) fn servers_and_members(&self) -> Result<Vec<Address>, Failure> {
         let mut servers = self.servers()?;
         if let Some(saved) = self.login.as_ref().map(|login| login.saved())
@@ -167,7 +174,8 @@ impl Options {
         Ok(servers)
     }
 
-    /// Saves the members with the login, unless the status may be stale, or may come from a server that the login does not know.
+    /// Saves the members with the login, unless the status may be stale, or may come from a server
+    /// that the login does not know.
     pub(super) async fn save_members(&self, status: &ClusterStatusReply) {
         let (Some(login), Ok(given)) = (&self.login, self.reach()) else { return };
         let saved = login.saved();
@@ -193,7 +201,8 @@ impl Options {
         }
     }
 
-    /// The one that began last comes first, and those of `jam host` come last. A file that can't be read is no login.
+    /// The one that began last comes first, and those of `jam host` come last. A file that can't be
+    /// read is no login.
     fn logins(&self) -> Vec<(PathBuf, Saved)> {
         let (Ok(folder), disk) = (self.logins_dir(), World::real().disk) else { return Vec::new() };
         let names = disk.list(&folder).unwrap_or_default().into_iter().map(|(name, _)| name);
@@ -207,7 +216,8 @@ impl Options {
     }
 }
 
-/// Addresses that somebody typed go before those that nodes named. A token that came by TLS never travels without it.
+/// Addresses that somebody typed go before those that nodes named. A token that came by TLS never
+/// travels without it.
 fn choose<'a>(logins: &'a [(PathBuf, Saved)], wanted: &Reach) -> Option<&'a (PathBuf, Saved)> {
     let by = |addresses: fn(&Saved) -> &[String]| {
         let mut safe = logins.iter().filter(|(_, saved)| wanted.tls || !saved.reach.tls);

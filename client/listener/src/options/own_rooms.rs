@@ -14,8 +14,9 @@ const CANDIDATES_MAX: usize = 20;
 /// In lower case. It passes to a new room whenever a jam is started, so it is always looked up.
 const PERSONAL_NAME: &str = "my music";
 
-/// Unless `word` is a known room exactly, adds the rooms whose names begin with it and that have the user as a member. A stranger's listed
-/// room must not catch an edit. After a failure the name is simply unknown.
+/// Unless `word` is a known room exactly, adds the rooms whose names begin with it and that have
+/// the user as a member. A stranger's listed room must not catch an edit. After a failure the name
+/// is simply unknown.
 pub(super) async fn learn(
     options: &Options,
     cluster: &mut ClusterConnection,
@@ -56,8 +57,9 @@ pub(super) async fn learn(
     Some(())
 }
 
-/// The default room from before a recovery or a restore, which keeps the rooms but changes the cluster's id. It looks among the
-/// rooms that the cluster lists, because the code of another cluster's room must not be sent to this one.
+/// The default room from before a recovery or a restore, which keeps the rooms but changes the
+/// cluster's id. It looks among the rooms that the cluster lists, because the code of another
+/// cluster's room must not be sent to this one.
 pub(super) async fn former_default(
     options: &Options,
     cluster: &mut ClusterConnection,

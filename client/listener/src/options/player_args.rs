@@ -45,7 +45,8 @@ pub struct PlayerArgs {
     /// Turn off loudness normalization
     #[arg(long)]
     pub no_normalize: bool,
-    /// Where to play: DEVICE, virtual[:drift=PPM][,wav=FILE], wav:FILE, or none [default: the system's device]
+    /// Where to play: DEVICE, virtual[:drift=PPM][,wav=FILE], wav:FILE, or none [default: the
+    /// system's device]
     #[arg(long, value_name = "OUTPUT")]
     pub output: Option<String>,
     /// The audio backend: alsa, or pulseaudio (also for PipeWire)
@@ -67,7 +68,8 @@ pub struct PlayerArgs {
 // Each command lists it after its own flags, so it is not part of `PlayerArgs`.
 #[derive(Args, Debug, Clone, Default)]
 pub struct ChannelArg {
-    /// Play one side of a stereo pair, or both sides as one [default: that of the last run, or stereo]
+    /// Play one side of a stereo pair, or both sides as one [default: that of the last run, or
+    /// stereo]
     #[arg(long, value_name = "CHANNEL", value_parser = Channel::ALL.map(Channel::as_str))]
     channel: Option<String>,
 }

@@ -1,4 +1,5 @@
-//! Makes the party the default room again once a `jam listen` or `jam here` beside `jam host` has ended.
+//! Makes the party the default room again once a `jam listen` or `jam here` beside `jam host` has
+//! ended.
 //!
 //! The next command does this, because a player that was killed could not.
 
@@ -13,7 +14,8 @@ use crate::held_file::{self, HeldFile};
 const HOST: &str = "host";
 const OTHER: &str = "other";
 
-/// Notes in the `folder` of a cluster's players that this process plays a room, until the result is dropped.
+/// Notes in the `folder` of a cluster's players that this process plays a room, until the result is
+/// dropped.
 pub(super) fn register(folder: &Path, room: &RoomCode, is_host: bool) -> io::Result<HeldFile> {
     let kind = if is_host { HOST } else { OTHER };
     HeldFile::create(folder, format!("{kind}.{room}.{:016x}", rand::random::<u64>()))

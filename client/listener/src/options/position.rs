@@ -1,4 +1,5 @@
-//! Positions in a song as people write them: `90`, `1:30`, `1:30.250`, `1:02:03`, `+10`, `-5`, `50%`.
+//! Positions in a song as people write them: `90`, `1:30`, `1:30.250`, `1:02:03`, `+10`, `-5`,
+//! `50%`.
 
 use std::ffi::OsString;
 use std::str::FromStr;
@@ -53,7 +54,8 @@ impl FromStr for SeekTo {
     }
 }
 
-/// The command line with offsets after `seek`, such as `-1:00`, in seconds. Clap takes all but plain numbers for flags.
+/// The command line with offsets after `seek`, such as `-1:00`, in seconds. Clap takes all but
+/// plain numbers for flags.
 pub fn with_plain_offsets<T: Into<OsString>>(words: impl IntoIterator<Item = T>) -> Vec<OsString> {
     let mut words: Vec<OsString> = words.into_iter().map(Into::into).collect();
     let flags = words.iter_mut().take_while(|word| word.to_str() != Some("--"));

@@ -7,7 +7,8 @@ use super::complete;
 /// Which room a command is about.
 #[derive(Args, Debug, Clone, Default)]
 pub struct RoomArg {
-    /// The room: its code, its name, or a prefix of either [default: --room, or the room that was used last]
+    /// The room: its code, its name, or a prefix of either [default: --room, or the room that was
+    /// used last]
     #[arg(value_name = "ROOM", allow_negative_numbers = true, add = complete::rooms())]
     room: Option<String>,
 }

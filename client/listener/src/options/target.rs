@@ -34,7 +34,8 @@ impl Target {
         Ok(Self { cluster, room, known })
     }
 
-    /// The same for a word that may mean something else. `None`: it names no room, or `--room` does.
+    /// The same for a word that may mean something else. `None`: it names no room, or `--room`
+    /// does.
     pub async fn find_if_room(
         options: &Options,
         word: &str,
@@ -105,8 +106,9 @@ impl Target {
         Self { cluster, room, known: None }
     }
 
-    /// As [`Self::find`], for a command whose words may begin with a room: takes the first word if it is one exactly.
-    /// `is_other` says whether that word makes sense as what else the command takes.
+    /// As [`Self::find`], for a command whose words may begin with a room: takes the first word if
+    /// it is one exactly. `is_other` says whether that word makes sense as what else the command
+    /// takes.
     pub async fn find_in<'a, T: AsRef<std::ffi::OsStr>>(
         options: &Options,
         words: &'a [T],
@@ -132,7 +134,8 @@ impl Target {
         Ok((Self { cluster, room, known }, &words[1..]))
     }
 
-    /// The room of `--room`, or else the last one used, or else the one that the account is hearing.
+    /// The room of `--room`, or else the last one used, or else the one that the account is
+    /// hearing.
     async fn by_default(
         options: &Options,
         mut cluster: ClusterConnection,
@@ -176,7 +179,8 @@ impl Target {
         players::register(&folder, &self.room, is_host).ok()
     }
 
-    /// The room is closed, so its name is free. It stays the default: no later command shall reach another room by surprise.
+    /// The room is closed, so its name is free. It stays the default: no later command shall reach
+    /// another room by surprise.
     pub fn closed(&mut self) {
         self.used(Some(""));
     }
@@ -211,7 +215,8 @@ fn named(options: &Options, known: Option<&KnownRooms>, word: &str) -> Result<Ro
     }
 }
 
-/// Whether a word is a code or a whole name. A title of twelve letters can have the form of a code, so the cluster is asked.
+/// Whether a word is a code or a whole name. A title of twelve letters can have the form of a code,
+/// so the cluster is asked.
 async fn is_room(cluster: &mut ClusterConnection, known: Option<&KnownRooms>, word: &str) -> bool {
     let Ok(code) = RoomCode::parse(word) else { return known.is_some_and(|it| it.is_room(word)) };
     if word.contains(|c: char| c == '-' || c.is_ascii_digit()) {

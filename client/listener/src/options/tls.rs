@@ -15,7 +15,8 @@ use crate::net::met_by_tls::MetByTls;
 /// By what nodes are known.
 #[derive(Args, Debug, Clone)]
 pub struct TlsArgs {
-    /// The CA certificate file, for TLS with a private CA [default: the CAs that this machine trusts]
+    /// The CA certificate file, for TLS with a private CA [default: the CAs that this machine
+    /// trusts]
     #[arg(long, global = true, value_name = "FILE")]
     pub ca: Option<PathBuf>,
     /// The fingerprint of the nodes' certificate or of its CA, instead of --ca
@@ -72,8 +73,9 @@ impl Server {
 }
 
 impl TlsArgs {
-    /// This machine, whose connections are encrypted if that is what the flags and the addresses say. It is all nodes or none: each of them
-    /// tells where the others are, and none may lead a client to where somebody listens in.
+    /// This machine, whose connections are encrypted if that is what the flags and the addresses
+    /// say. It is all nodes or none: each of them tells where the others are, and none may lead a
+    /// client to where somebody listens in.
     pub fn apply_to(
         &self,
         world: World,

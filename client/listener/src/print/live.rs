@@ -75,7 +75,8 @@ pub fn upgrade_advice(listeners: &[wire::Listener]) -> Option<String> {
     (!all.is_empty()).then_some(advice)
 }
 
-/// What happened to live sound. `by` is empty if it only followed something else, such as the start of a list.
+/// What happened to live sound. `by` is empty if it only followed something else, such as the start
+/// of a list.
 pub fn changed(by: &str, change: Change, live: &Live, problem: &str) -> String {
     let who = text::clean(by);
     let name = text::clean(&live.name);

@@ -73,7 +73,8 @@ impl Output {
         Self { json: false, ..self }.show(|| Value::Null, || text);
     }
 
-    /// The last result of something that has to end also when nobody reads it: a reader that is behind gets a second.
+    /// The last result of something that has to end also when nobody reads it: a reader that is
+    /// behind gets a second.
     pub fn show_last(self, object: impl FnOnce() -> Value, text: impl FnOnce() -> String) {
         if wait_until_writable(&io::stdout(), READER_TIMEOUT_SECS) {
             self.show(object, text);
@@ -138,8 +139,8 @@ pub fn unwritten() -> Option<&'static io::Error> {
 /// Remarks that standard error did not take since the last one that it took.
 static LOST_REMARKS: AtomicUsize = AtomicUsize::new(0);
 
-/// Writes a remark if it can be written. A full disk or a pipe that nobody reads neither fails nor holds up a command; what
-/// was lost is said before the next remark.
+/// Writes a remark if it can be written. A full disk or a pipe that nobody reads neither fails nor
+/// holds up a command; what was lost is said before the next remark.
 fn remark_to(stderr: &mut (impl Write + AsStream), text: &str) {
     let lost = LOST_REMARKS.load(Ordering::Relaxed);
     let lines = match lost {

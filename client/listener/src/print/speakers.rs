@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 
 use super::text;
 
-/// The user's running players, and then the house speakers that are not among them. One that is off is shown only if it is shared.
+/// The user's running players, and then the house speakers that are not among them. One that is off
+/// is shown only if it is shared.
 pub fn rows(list: &SpeakerList) -> Vec<Speaker> {
     let others = list.house.iter().filter(|it| list.speakers.iter().all(|row| row.house != it.id));
     let shown = others.filter(|it| it.is_running || !it.is_own || !it.shared_with.is_empty());

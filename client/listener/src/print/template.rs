@@ -19,7 +19,8 @@ pub enum Part<F> {
 }
 
 impl<F: Field> Template<F> {
-    /// Reads a line: fields between braces, `{{` and `}}` for braces, `\t` and `\n` for a tab and a new line.
+    /// Reads a line: fields between braces, `{{` and `}}` for braces, `\t` and `\n` for a tab and a
+    /// new line.
     ///
     /// # Errors
     /// A sentence that says what is wrong, and which fields there are.

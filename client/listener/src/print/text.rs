@@ -43,7 +43,8 @@ pub fn entry_song(entry: &Entry) -> String {
     song(&entry.title, &entry.artist)
 }
 
-/// A length of time in the unit that suits it, such as `85 µs`, `1.2 ms`, `310 ms`, `1.9 s`, `19 s` or `5 min`.
+/// A length of time in the unit that suits it, such as `85 µs`, `1.2 ms`, `310 ms`, `1.9 s`, `19 s`
+/// or `5 min`.
 pub fn span(ns: i64) -> String {
     const MS: i64 = 1_000_000;
     const S: i64 = 1000 * MS;
@@ -138,7 +139,8 @@ pub fn fit(text: &str, width: usize) -> String {
     cut
 }
 
-/// A text in lines of at most `width` columns, broken between words. All but the first begin with two spaces.
+/// A text in lines of at most `width` columns, broken between words. All but the first begin with
+/// two spaces.
 pub fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     // The spaces at its beginning stay.
@@ -274,7 +276,8 @@ pub fn repeating(repeat: Repeat) -> &'static str {
     }
 }
 
-/// Why a room is silent although someone listens; `None`: it is not. `stopped`: who stopped its clock.
+/// Why a room is silent although someone listens; `None`: it is not. `stopped`: who stopped its
+/// clock.
 pub fn silence(playing: bool, current: bool, stopped: Option<&LastAction>) -> Option<String> {
     match (playing, current, stopped) {
         (true, true, _) => None,

@@ -1,7 +1,8 @@
-//! Keeps the songs that are wanted on this machine: fetches their segments in the order in which they sound, at the quality that
-//! the line carries, from any node.
+//! Keeps the songs that are wanted on this machine: fetches their segments in the order in which
+//! they sound, at the quality that the line carries, from any node.
 //!
-//! What is here plays on whatever happens to the cluster, so fetching early is what carries the music through an outage.
+//! What is here plays on whatever happens to the cluster, so fetching early is what carries the
+//! music through an outage.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,7 +32,8 @@ use crate::net::news::Reporter;
 
 /// What the nodes have of a song is asked for anew so often, where another quality is wished for.
 pub(super) const ASK_AGAIN: Duration = Duration::from_secs(10);
-/// While less is ahead than this, only what sounds next is fetched, and nothing better than the line carries: seconds.
+/// While less is ahead than this, only what sounds next is fetched, and nothing better than the
+/// line carries: seconds.
 pub(super) const THIN_S: f64 = 3.0;
 /// What is fetched ahead while the disk takes nothing: a minute and a half of a CD.
 const MEMORY_BYTES_MAX: u64 = 16 << 20;
@@ -46,7 +48,8 @@ pub struct SongCache {
     pub(super) known: ArcSwap<BTreeMap<TrackId, TrackState>>,
     /// Which quality the line carries, and of which song it was asked.
     pub(super) selector: Mutex<BitrateSelector>,
-    /// It was told that segments can't be written. They are kept in memory then, and once is enough.
+    /// It was told that segments can't be written. They are kept in memory then, and once is
+    /// enough.
     pub(super) told_unwritable: AtomicBool,
     /// The last segment could not be written.
     is_unwritable: AtomicBool,
@@ -138,8 +141,8 @@ impl SongCache {
         })
     }
 
-    /// Whether what is on its way is still of use. While there is time, what was begun is brought to its end, also if another
-    /// quality would be chosen now.
+    /// Whether what is on its way is still of use. While there is time, what was begun is brought
+    /// to its end, also if another quality would be chosen now.
     pub(super) fn goes_on(&self, job: FetchJob, choices: &Choices, ahead_s: f64) -> bool {
         let FetchJob::Segment(track, quality, index) = job else { return true };
         let known = self.known.load();
@@ -201,7 +204,8 @@ impl SongCache {
         jobs
     }
 
-    /// What is not wanted any more may be evicted, so it is not promised either. What is new is looked for on the disk.
+    /// What is not wanted any more may be evicted, so it is not promised either. What is new is
+    /// looked for on the disk.
     pub(super) async fn keep_only(&self, wishes: &[WantedTrack], songs: &mut LocalSongs) {
         let known = self.known.load_full();
         let wanted = |track: &TrackId| wishes.iter().any(|wish| wish.track == *track);
@@ -260,7 +264,8 @@ impl SongCache {
         Ok(Brought::Segment)
     }
 
-    /// Writes a file of so many bytes, after evicting what lies outside the window if need be. False: it would exceed the limit.
+    /// Writes a file of so many bytes, after evicting what lies outside the window if need be.
+    /// False: it would exceed the limit.
     pub(super) async fn write(
         &self,
         bytes: usize,

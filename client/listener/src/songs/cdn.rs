@@ -1,5 +1,6 @@
-//! Fetches segments from the HTTP cache that the nodes name. The cache is not trusted: it sees no login, its bytes are verified, and
-//! it gets only the time that the buffer can spare. `client/web/sound/cdn.js` follows the same rules.
+//! Fetches segments from the HTTP cache that the nodes name. The cache is not trusted: it sees no
+//! login, its bytes are verified, and it gets only the time that the buffer can spare.
+//! `client/web/sound/cdn.js` follows the same rules.
 
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -16,7 +17,8 @@ use tokio::time::{Instant, sleep};
 
 use super::local::LocalRendition;
 
-/// nginx holds concurrent requests for a new segment for 500 ms. With less, a whole room would turn to the nodes.
+/// nginx holds concurrent requests for a new segment for 500 ms. With less, a whole room would turn
+/// to the nodes.
 const TIMEOUT_MIN: Duration = Duration::from_millis(800);
 /// Less than a segment plays.
 const TIMEOUT_MAX: Duration = Duration::from_secs(4);
@@ -87,7 +89,8 @@ impl Cdn {
         self.state().buffered = buffered;
     }
 
-    /// Verified bytes, or `None` if a node has to be asked. `renew` gets a new URL from a node, and is only run if one is needed.
+    /// Verified bytes, or `None` if a node has to be asked. `renew` gets a new URL from a node, and
+    /// is only run if one is needed.
     pub async fn segment(&self, wanted: Wanted<'_>, renew: BoxFuture<'_, ()>) -> Option<Vec<u8>> {
         if !self.state().is_usable() {
             return None;
@@ -111,7 +114,8 @@ impl Cdn {
         fetched.ok()
     }
 
-    /// Returns the backoff. Missing the shortest timeout earns none, since a cold cache may do that.
+    /// Returns the backoff. Missing the shortest timeout earns none, since a cold cache may do
+    /// that.
     async fn time_out(&self) -> Duration {
         let began = Instant::now();
         loop {

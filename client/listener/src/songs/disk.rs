@@ -1,7 +1,8 @@
 //! Segments on this machine's disk, named by their hash, and a bound on what they take together.
 //!
-//! Several processes may share the folder: a file appears in one piece and is never written again. What it holds is
-//! checked against its name each time it is read, so a damaged one is as good as none.
+//! Several processes may share the folder: a file appears in one piece and is never written again.
+//! What it holds is checked against its name each time it is read, so a damaged one is as good as
+//! none.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -14,7 +15,8 @@ use jam_proto::ids::TrackId;
 use jam_proto::quality::Quality;
 use jam_world::{Meta, Open, World};
 
-/// What a file has more in its name while it is written. Nobody waits for one that is older than a day.
+/// What a file has more in its name while it is written. Nobody waits for one that is older than a
+/// day.
 const PART: &str = ".part";
 const PART_KEPT: Duration = Duration::from_secs(24 * 3600);
 /// Bytes that are written between two looks at how much there is.
@@ -66,8 +68,8 @@ impl DiskCache {
         Ok(cache)
     }
 
-    /// Opens the cache of a player. By default, it takes at most a twentieth of the free space, and none
-    /// beside a node, which has the same songs on the same disk. Blocks.
+    /// Opens the cache of a player. By default, it takes at most a twentieth of the free space, and
+    /// none beside a node, which has the same songs on the same disk. Blocks.
     #[doc(hidden)]
     pub fn for_player(world: &World, folder: PathBuf, limit: CacheLimit) -> io::Result<Self> {
         let bytes_max = limit.mb.unwrap_or(CACHE_MB_DEFAULT).saturating_mul(1 << 20);
@@ -144,7 +146,8 @@ impl DiskCache {
         self.write(&manifest_name(track, quality), &[hash.as_bytes(), wire].concat())
     }
 
-    /// Makes room if much was written since the last time: what was not used for longest goes, but none of `keep`. Blocks.
+    /// Makes room if much was written since the last time: what was not used for longest goes, but
+    /// none of `keep`. Blocks.
     ///
     /// # Errors
     /// Those of the disk.
@@ -155,7 +158,8 @@ impl DiskCache {
         self.evict(keep, self.bytes_max)
     }
 
-    /// How many bytes may be protected from eviction. The rest of the limit fills up between two evictions.
+    /// How many bytes may be protected from eviction. The rest of the limit fills up between two
+    /// evictions.
     pub(super) fn kept_bytes_max(&self) -> u64 {
         if self.is_read_only {
             return MEMORY_BYTES_BESIDE_NODE;
@@ -167,8 +171,8 @@ impl DiskCache {
         LOOK_EVERY_BYTES.min(self.bytes_max / 8)
     }
 
-    /// Evicts what a file of so many bytes needs, and returns whether it fits then. `keep` is called only before an eviction.
-    /// The caller must write one file at a time. Blocks.
+    /// Evicts what a file of so many bytes needs, and returns whether it fits then. `keep` is
+    /// called only before an eviction. The caller must write one file at a time. Blocks.
     pub(super) fn make_room(
         &self,
         bytes: u64,
@@ -233,8 +237,8 @@ impl DiskCache {
         }
     }
 
-    /// Not synced, which takes seconds on a busy disk while music is waited for: what a power cut leaves of it is checked
-    /// before it is used.
+    /// Not synced, which takes seconds on a busy disk while music is waited for: what a power cut
+    /// leaves of it is checked before it is used.
     fn write(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
         let part = self.folder.join(format!("{name}.{:08x}{PART}", rand::random::<u32>()));
         let disk = &self.world.disk;

@@ -1,4 +1,5 @@
-//! The downloads of a [`SongCache`]: which ones run, when the next one starts, and what came of them.
+//! The downloads of a [`SongCache`]: which ones run, when the next one starts, and what came of
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,7 +24,8 @@ use crate::net::news::News;
 const AT_ONCE: usize = 3;
 /// How often the plan is checked while a download runs.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// While more is ahead than this, the line gets a rest after each segment, half as long as that took: seconds.
+/// While more is ahead than this, the line gets a rest after each segment, half as long as that
+/// took: seconds.
 const CALM_S: f64 = 10.0;
 const REST_MAX: Duration = Duration::from_secs(1);
 const REST_MIN: Duration = Duration::from_millis(20);
@@ -31,7 +33,8 @@ const REST_MIN: Duration = Duration::from_millis(20);
 const SILENT_AFTER: Duration = Duration::from_secs(1);
 /// A song is reported as ready once this part of a second is cached from where it starts: 50 ms.
 const BEGINS_WITH: u32 = 20;
-/// A node refuses a song that has just left the queue. So an upcoming one is reported only if it is still wanted after this time.
+/// A node refuses a song that has just left the queue. So an upcoming one is reported only if it is
+/// still wanted after this time.
 const REFUSAL_GRACE: Duration = Duration::from_secs(1);
 
 /// The downloads that run, and what decides when the next one starts.
@@ -117,7 +120,8 @@ impl<'a> Downloads<'a> {
         }
     }
 
-    /// Waits until a download ends, other songs are wanted, or it is time to plan again. False: nobody wants songs any more.
+    /// Waits until a download ends, other songs are wanted, or it is time to plan again. False:
+    /// nobody wants songs any more.
     pub(super) async fn wait(&mut self, wanted: &mut watch::Receiver<Vec<WantedTrack>>) -> bool {
         let now = Instant::now();
         tokio::select! {
@@ -173,9 +177,9 @@ impl<'a> Downloads<'a> {
         due
     }
 
-    /// How many downloads may run. A line that nobody knows yet, or that is poor, carries one at a time: what else it
-    /// carries, such as the leader's time, gets its turn before what is not urgent. A line that carries nothing keeps
-    /// nobody from what is on the disk.
+    /// How many downloads may run. A line that nobody knows yet, or that is poor, carries one at a
+    /// time: what else it carries, such as the leader's time, gets its turn before what is not
+    /// urgent. A line that carries nothing keeps nobody from what is on the disk.
     fn at_once(&mut self) -> usize {
         let received = self.cache.fetcher.received();
         if received != self.received {

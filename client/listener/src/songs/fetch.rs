@@ -1,4 +1,5 @@
-//! Fetches manifests and segments from whichever node gives them. Segments come from the CDN if there is one.
+//! Fetches manifests and segments from whichever node gives them. Segments come from the CDN if
+//! there is one.
 //!
 //! A node on this machine is asked first, or else the listener's home node.
 //! If nothing comes from it for [`HEDGE_AFTER`], another one is asked as
@@ -27,8 +28,8 @@ use crate::error::call_error::CallError;
 use crate::net::connection::Signed;
 use crate::net::connection::nodes::NodeDirectory;
 
-/// Without a byte for so long, another node is asked too: longer than a round trip around the world, and well within what
-/// is rendered ahead.
+/// Without a byte for so long, another node is asked too: longer than a round trip around the
+/// world, and well within what is rendered ahead.
 const HEDGE_AFTER: Duration = Duration::from_millis(300);
 /// A node that sends nothing for so long is given up.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -38,7 +39,8 @@ const ASKED_AT_ONCE: usize = 2;
 const AVOID_FOR: Duration = Duration::from_secs(20);
 /// The same for a node on this machine, which soon has a song that it lacked.
 const AVOID_LOCAL_FOR: Duration = Duration::from_secs(1);
-/// A song that is not due soon waits so long for a node on this machine, so that it crosses the network once.
+/// A song that is not due soon waits so long for a node on this machine, so that it crosses the
+/// network once.
 const AWAIT_LOCAL_FOR: Duration = Duration::from_secs(90);
 
 type Client = SegmentsClient<Signed>;
@@ -89,7 +91,8 @@ impl Fetcher {
         self.receipt.lock().unwrap_or_else(PoisonError::into_inner).to_vec()
     }
 
-    /// What there is of a song, with the manifest of one quality. A node that does not answer does not hold up the others.
+    /// What there is of a song, with the manifest of one quality. A node that does not answer does
+    /// not hold up the others.
     ///
     /// # Errors
     /// If no node gave it: what the last one said.
@@ -113,7 +116,8 @@ impl Fetcher {
         Ok(renditions)
     }
 
-    /// Takes the wanted songs in their order. Returns those that waited for a local node, and are now current or next.
+    /// Takes the wanted songs in their order. Returns those that waited for a local node, and are
+    /// now current or next.
     pub(super) fn set_wanted(&self, tracks: &[TrackId]) -> Vec<TrackId> {
         let (soon, rest) = tracks.split_at(tracks.len().min(2));
         let due = soon.iter().copied().filter(|it| self.awaited_node(*it).is_some()).collect();
@@ -293,7 +297,8 @@ impl Fetcher {
 
     fn refused(&self, address: &Address, status: &tonic::Status) -> FetchError {
         let error = CallError::of(status);
-        // A member's machine may run a cluster of its own by now, which says nothing about the login at the other nodes.
+        // A member's machine may run a cluster of its own by now, which says nothing about the
+        // login at the other nodes.
         if error.is_from_other_cluster() && self.nodes.all().len() > 1 {
             return FetchError::Passing;
         }

@@ -1,4 +1,5 @@
-//! What of a song is on this machine: its manifests, and which of their segments are ready to be played.
+//! What of a song is on this machine: its manifests, and which of their segments are ready to be
+//! played.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -41,8 +42,8 @@ pub struct LocalRendition {
 }
 
 impl LocalSongs {
-    /// A song that is wanted from now on, and of which nothing is known to be here. Whoever has opened it before, when it was
-    /// wanted earlier, reads what comes now as well.
+    /// A song that is wanted from now on, and of which nothing is known to be here. Whoever has
+    /// opened it before, when it was wanted earlier, reads what comes now as well.
     pub fn begin(&mut self, track: TrackId, frames: u64, rate: u32) -> Arc<LocalSong> {
         self.0.retain(|_, song| song.strong_count() > 0);
         let opened = self.0.get(&track).and_then(Weak::upgrade);
@@ -118,7 +119,8 @@ impl LocalSong {
         true
     }
 
-    /// Up to where the song is here without a hole from `frame` on, at whatever qualities; `frame`: not at all.
+    /// Up to where the song is here without a hole from `frame` on, at whatever qualities; `frame`:
+    /// not at all.
     pub fn here_until(&self, frame: u64) -> u64 {
         let renditions = self.renditions.load();
         let mut at = frame;

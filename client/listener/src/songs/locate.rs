@@ -9,11 +9,13 @@ use jam_files::location::{fold, is_web_address, spellings};
 /// The last components of another machine's path that are looked for here.
 const SUFFIX_COMPONENTS_MAX: usize = 8;
 
-/// One path for each location of a list in `folder`. Without an unambiguous match, it is a path that does not exist.
+/// One path for each location of a list in `folder`. Without an unambiguous match, it is a path
+/// that does not exist.
 pub(super) fn locate(folder: &Path, locations: &[&str]) -> Vec<PathBuf> {
     let mut finder = Finder { folder, listings: BTreeMap::new() };
     let found: Vec<_> = locations.iter().map(|location| finder.find(location)).collect();
-    // `A/01.mp3` and `B/01.mp3` can't both be the `01.mp3` beside the list. Paths under different roots may come from two machines.
+    // `A/01.mp3` and `B/01.mp3` can't both be the `01.mp3` beside the list. Paths under different
+    // roots may come from two machines.
     let mut claims = BTreeMap::<_, Option<&str>>::new();
     for (found, location) in found.iter().zip(locations) {
         if let Found::BySuffix(path) = found {
@@ -64,7 +66,8 @@ impl Finder<'_> {
         paths.iter().find_map(|path| self.by_suffix(path)).map_or(Found::Nothing, Found::BySuffix)
     }
 
-    /// The longest end of a path from elsewhere that exists beside the list, or beside the list's folder.
+    /// The longest end of a path from elsewhere that exists beside the list, or beside the list's
+    /// folder.
     fn by_suffix(&mut self, path: &Path) -> Option<PathBuf> {
         let (folder, parts) = (self.folder, path.components().collect::<Vec<_>>());
         let first = parts.first()?.as_os_str().as_encoded_bytes();

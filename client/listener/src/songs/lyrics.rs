@@ -1,4 +1,5 @@
-//! The lyrics in an `.lrc` file beside a song that is uploaded. Nodes read those in its tags themselves.
+//! The lyrics in an `.lrc` file beside a song that is uploaded. Nodes read those in its tags
+//! themselves.
 
 use std::fs::File;
 use std::io::Read;
@@ -34,7 +35,8 @@ impl Sidecar {
         Some(Self { path: text::path(&path), text })
     }
 
-    /// Stores the lyrics with an uploaded song. The error is a warning, since the song plays without them.
+    /// Stores the lyrics with an uploaded song. The error is a warning, since the song plays
+    /// without them.
     pub async fn attach(
         &self,
         cluster: &ClusterConnection,

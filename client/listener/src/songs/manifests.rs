@@ -15,7 +15,8 @@ use super::plan::{FetchJob, TrackState, WantedTrack, takes_rendition};
 use super::quality::{Offer, QualityLimit};
 
 impl SongCache {
-    /// Songs of which the nodes may have more by now: renditions are made once a listener needs them.
+    /// Songs of which the nodes may have more by now: renditions are made once a listener needs
+    /// them.
     pub(super) fn to_ask_again(
         &self,
         wishes: &[WantedTrack],
@@ -52,7 +53,8 @@ impl SongCache {
             .collect()
     }
 
-    /// For the report: the best rendition that this listener would fetch, kbit/s; 0: it fetches originals.
+    /// For the report: the best rendition that this listener would fetch, kbit/s; 0: it fetches
+    /// originals.
     pub(crate) fn wanted_kbps(&self, playing: Option<Quality>) -> u32 {
         match (self.limit.best(), playing) {
             (Quality::Original, Some(Quality::Opus(kbps))) => {
@@ -123,7 +125,8 @@ impl SongCache {
     }
 }
 
-/// Earlier nodes began some MP3s too early, and their segments are still valid. A rendition's manifest does not say who made it.
+/// Earlier nodes began some MP3s too early, and their segments are still valid. A rendition's
+/// manifest does not say who made it.
 fn may_be_outdated(song: &LocalSong) -> bool {
     let mp3 = song.rendition(Quality::Original).filter(|one| one.manifest.codec() == "mp3");
     mp3.is_some_and(|one| !one.manifest.is_current() || song.renditions().len() > 1)

@@ -1,7 +1,8 @@
 //! Which files `add` means, and in which order.
 //!
-//! Files are taken as they are named, and the songs of a playlist or cue sheet as they are listed. A folder is taken with all that is in it, album by album in the order of
-//! their paths, and within an album by disc, track number and file name. What is no song is left out with a note; whether a
+//! Files are taken as they are named, and the songs of a playlist or cue sheet as they are listed.
+//! A folder is taken with all that is in it, album by album in the order of their paths, and within
+//! an album by disc, track number and file name. What is no song is left out with a note; whether a
 //! song is fit to be played is for the node to say.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -157,7 +158,8 @@ impl Plan {
     }
 }
 
-/// The tags that a file is sorted by; `None` if it is not a song. What is wrong with a song is reported when its turn comes.
+/// The tags that a file is sorted by; `None` if it is not a song. What is wrong with a song is
+/// reported when its turn comes.
 fn tags_of(path: &Path) -> Option<Tags> {
     if names::is_companion(path.as_os_str()) || !path.exists() {
         return None;
@@ -183,8 +185,8 @@ fn tags_of(path: &Path) -> Option<Tags> {
     Some(tags)
 }
 
-/// Every plain file below `folder`, by path. Hidden ones are not meant; links to folders could go in circles. A folder
-/// within it that can't be read goes to `unread`.
+/// Every plain file below `folder`, by path. Hidden ones are not meant; links to folders could go
+/// in circles. A folder within it that can't be read goes to `unread`.
 fn walk(folder: &Path, found: &mut Vec<PathBuf>, unread: &mut Vec<Unread>) -> io::Result<()> {
     let mut entries: Vec<_> = fs::read_dir(folder)?.collect::<Result<_, _>>()?;
     entries.sort_by(|a, b| names::natural_order(&a.file_name(), &b.file_name()));
@@ -210,10 +212,12 @@ fn walk(folder: &Path, found: &mut Vec<PathBuf>, unread: &mut Vec<Unread>) -> io
     Ok(())
 }
 
-/// `songs` come sorted by path, which decides whatever the tags leave open. Albums of one name are told apart by their artist; a
-/// song that names none is of the album that its folder has under that name.
+/// `songs` come sorted by path, which decides whatever the tags leave open. Albums of one name are
+/// told apart by their artist; a song that names none is of the album that its folder has under
+/// that name.
 ///
-/// An album may span folders, unless they repeat a position: then they are two editions, or discs without numbers.
+/// An album may span folders, unless they repeat a position: then they are two editions, or discs
+/// without numbers.
 fn in_tag_order(songs: Vec<(PathBuf, Tags)>) -> Vec<PathBuf> {
     let position = |index: usize| {
         let (path, tags) = &songs[index];
@@ -223,7 +227,8 @@ fn in_tag_order(songs: Vec<(PathBuf, Tags)>) -> Vec<PathBuf> {
             .disc_number
             .or_else(|| names::disc_number(path.parent()?.file_name()?))
             .or_else(in_name);
-        // A disc without a number is the only one; a track without one comes after those that have one.
+        // A disc without a number is the only one; a track without one comes after those that have
+        // one.
         (disc.unwrap_or(1), tags.track_number.unwrap_or(u32::MAX))
     };
     let mut albums = BTreeMap::<_, (usize, BTreeSet<(u32, u32)>)>::new();
@@ -243,7 +248,8 @@ fn in_tag_order(songs: Vec<(PathBuf, Tags)>) -> Vec<PathBuf> {
     keyed.into_iter().map(|(_, _, index)| songs[index].0.clone()).collect()
 }
 
-/// The indices of the songs of each album in each folder, with the album's artist, in the order of their first songs.
+/// The indices of the songs of each album in each folder, with the album's artist, in the order of
+/// their first songs.
 fn album_parts(songs: &[(PathBuf, Tags)]) -> Vec<(Vec<usize>, Option<&str>)> {
     let mut folders = BTreeMap::<_, Vec<(usize, &Tags)>>::new();
     for (index, (path, tags)) in songs.iter().enumerate() {

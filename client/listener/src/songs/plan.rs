@@ -1,8 +1,8 @@
 //! What to fetch, in which order: what sounds first, first.
 //!
-//! The segment that is due, then what follows within half a minute, then the first segment of the next song, which a
-//! skip needs at once; then the rest of both; then more, and last what has sounded already. The plan ends where the cache
-//! is full, also within a song.
+//! The segment that is due, then what follows within half a minute, then the first segment of the
+//! next song, which a skip needs at once; then the rest of both; then more, and last what has
+//! sounded already. The plan ends where the cache is full, also within a song.
 //!
 //! Pure: a plan is made anew whenever something has come, or what is wanted has changed.
 
@@ -51,7 +51,8 @@ impl FetchJob {
 pub struct TrackState {
     /// What of it is here.
     pub song: Arc<LocalSong>,
-    /// Which qualities there are, as far as the listener allows them, from low to high; empty: nobody was asked yet.
+    /// Which qualities there are, as far as the listener allows them, from low to high; empty:
+    /// nobody was asked yet.
     pub offers: Vec<Offer>,
 }
 
@@ -61,7 +62,8 @@ pub const JOBS_MAX: usize = 8;
 const NEAR_S: u64 = 30;
 /// Seconds from where it plays, within which any quality will do: a better one would come too late.
 const SOON_S: u64 = 6;
-/// Seconds ahead that are fetched however small the cache is. The bitrate selector needs 12 to choose a better quality.
+/// Seconds ahead that are fetched however small the cache is. The bitrate selector needs 12 to
+/// choose a better quality.
 const NEEDED_S: u64 = 15;
 /// Seconds behind the room's position that stay, because a player may lag behind it.
 const BEHIND_S: u64 = 2;
@@ -75,8 +77,9 @@ struct Stretch<'a> {
     is_needed: bool,
 }
 
-/// The next jobs, the most urgent first, besides those that are `running`. `quality`: what each song is fetched
-/// at. `bytes_max`: what the segments of all songs may take, unless the next few seconds need more.
+/// The next jobs, the most urgent first, besides those that are `running`. `quality`: what each
+/// song is fetched at. `bytes_max`: what the segments of all songs may take, unless the next few
+/// seconds need more.
 pub fn plan(
     wishes: &[WantedTrack],
     known: &BTreeMap<TrackId, TrackState>,
@@ -108,7 +111,8 @@ pub(super) fn plan_with_window(
         let to = if is_needed { to } else { plan.admit(wish, from, to, bytes_max) };
         plan.range(wish, from, to);
     }
-    // What has sounded serves only a seek. It is fetched whole or not at all, and leaves space for earlier songs.
+    // What has sounded serves only a seek. It is fetched whole or not at all, and leaves space for
+    // earlier songs.
     if plan.window.bytes() + plan.bytes_behind(first) <= bytes_max / 2 {
         let to = plan.admit(first, 0, first.frame, bytes_max);
         plan.range(first, 0, to);
@@ -148,7 +152,8 @@ pub(super) fn takes_rendition(
     current.is_some_and(|quality| *quality != Quality::Original)
 }
 
-/// The wishes before the first song that is about to get a rendition, and is not near. Its original would waste the link.
+/// The wishes before the first song that is about to get a rendition, and is not near. Its original
+/// would waste the link.
 pub(super) fn before_awaited_rendition<'a>(
     wishes: &'a [WantedTrack],
     known: &BTreeMap<TrackId, TrackState>,

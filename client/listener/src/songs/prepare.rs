@@ -1,4 +1,5 @@
-//! Makes a local file ready for its upload: checks the limits, converts it, cuts a cue track, and finds a cover.
+//! Makes a local file ready for its upload: checks the limits, converts it, cuts a cue track, and
+//! finds a cover.
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -24,7 +25,8 @@ use super::steady::{Steady, changed};
 use crate::error::Failure;
 use crate::print::text;
 
-/// Up to this size, a file that can't be read here is still offered to the node, which may be of a newer release.
+/// Up to this size, a file that can't be read here is still offered to the node, which may be of a
+/// newer release.
 const OFFERED_BYTES_MAX: u64 = 4 << 20;
 /// The sizes that are tried for a cover that does not fit into one message.
 const COVER_SIDES: [u32; 3] = [1000, 600, 300];

@@ -1,9 +1,11 @@
-//! Which quality to fetch: as good as the line carries and the listener allows, and not another one every moment.
+//! Which quality to fetch: as good as the line carries and the listener allows, and not another one
+//! every moment.
 //!
-//! Pure: what was measured goes in, a choice comes out. The line is known by what it carried lately; a choice has to leave
-//! some of that over, more where little sound is ahead. Going up takes more than staying, so that it does not go
-//! to and fro (the buffer and the throughput together, as in Huang et al., "A Buffer-Based Approach to Rate Adaptation", SIGCOMM
-//! 2014, and in hls.js).
+//! Pure: what was measured goes in, a choice comes out. The line is known by what it carried
+//! lately; a choice has to leave some of that over, more where little sound is ahead. Going up
+//! takes more than staying, so that it does not go to and fro (the buffer and the throughput
+//! together, as in Huang et al., "A Buffer-Based Approach to Rate Adaptation", SIGCOMM 2014, and in
+//! hls.js).
 
 use jam_proto::quality::Quality;
 
@@ -71,9 +73,11 @@ pub struct BitrateSelector {
 /// Weights of the newest measurement.
 const FAST_WEIGHT: f64 = 0.5;
 const SLOW_WEIGHT: f64 = 0.15;
-/// A quick measurement of fewer bytes is mostly one of the round trip. One full message of a node has a few more.
+/// A quick measurement of fewer bytes is mostly one of the round trip. One full message of a node
+/// has a few more.
 pub const MEASURED_BYTES_MIN: u64 = 16_000;
-/// Of what the line carries, the share that a quality may take: to stay with it, and to go up to it.
+/// Of what the line carries, the share that a quality may take: to stay with it, and to go up to
+/// it.
 const STAY_SHARE: f64 = 0.9;
 const UP_SHARE: f64 = 0.6;
 /// While less is ahead than this, only half of these: seconds.
@@ -95,7 +99,8 @@ impl BitrateSelector {
         (self.fast, self.slow) = (mix(self.fast, FAST_WEIGHT), mix(self.slow, SLOW_WEIGHT));
     }
 
-    /// So few bytes came that it took no longer than a round trip: the line carries as much as that, or more.
+    /// So few bytes came that it took no longer than a round trip: the line carries as much as
+    /// that, or more.
     pub fn at_least(&mut self, bytes: u64, seconds: f64) {
         let rate = bytes as f64 / seconds.max(1e-6);
         if self.bytes_per_s().is_none_or(|line| rate > line) {
@@ -119,7 +124,8 @@ impl BitrateSelector {
         self.bytes_per_s().is_none_or(|line| line < POOR_BYTES_PER_S)
     }
 
-    /// Chooses from what is allowed (sorted from low to high), with so many seconds of sound ahead, and stays with it.
+    /// Chooses from what is allowed (sorted from low to high), with so many seconds of sound ahead,
+    /// and stays with it.
     pub fn choose(&mut self, allowed: &[Offer], ahead_s: f64) -> Option<Quality> {
         let fitting = self.fitting(allowed, ahead_s)?;
         if self.bytes_per_s().is_some() {

@@ -1,6 +1,7 @@
 //! Gets a receipt for a listener that plays from its disk alone.
 //!
-//! Only a listener that has fetched sound has a say in how far ahead changes are announced. Where nobody has one, each key takes 400 ms.
+//! Only a listener that has fetched sound has a say in how far ahead changes are announced. Where
+//! nobody has one, each key takes 400 ms.
 
 use std::time::Duration;
 

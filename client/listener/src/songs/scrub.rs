@@ -1,4 +1,5 @@
-//! Reads what is here once more, since what was right when it came may go bad on the disk, and tells what is wrong with that.
+//! Reads what is here once more, since what was right when it came may go bad on the disk, and
+//! tells what is wrong with that.
 
 use std::io;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Files that must not change while they are sent: what is hashed first and read again later must be the same.
+//! Files that must not change while they are sent: what is hashed first and read again later must
+//! be the same.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
@@ -38,7 +39,8 @@ impl Steady {
     }
 }
 
-/// Refuses a file that a program is writing, even if that has stalled. Only Linux shows such programs.
+/// Refuses a file that a program is writing, even if that has stalled. Only Linux shows such
+/// programs.
 pub fn expect_complete(path: &Path) -> Result<(), Failure> {
     // Reading the file gives better advice on what is missing.
     let Ok(steady) = Steady::of(path) else { return Ok(()) };

@@ -1,8 +1,9 @@
 //! A song as samples, read along while its segments come, at the best quality that is here.
 //!
-//! Whether and where the song is here is for the player to ask first; a hole in it is silence. From one quality to
-//! another it goes within a segment's last moments, in a short cross-fade of two decoders: the qualities are the same
-//! sound on the same time line, so nothing is to be heard but, maybe, the difference.
+//! Whether and where the song is here is for the player to ask first; a hole in it is silence. From
+//! one quality to another it goes within a segment's last moments, in a short cross-fade of two
+//! decoders: the qualities are the same sound on the same time line, so nothing is to be heard but,
+//! maybe, the difference.
 
 use std::sync::Arc;
 
@@ -41,11 +42,13 @@ pub struct SegmentReader {
     pub lost: Arc<Notify>,
 }
 
-/// A cross-fade lasts for 10 ms. It begins so long before the segment ends that it is over 10 ms before.
+/// A cross-fade lasts for 10 ms. It begins so long before the segment ends that it is over 10 ms
+/// before.
 const FADES_PER_SECOND: u32 = 100;
 /// Of what is to follow so much has to be here for going over to it: half a second.
 const WORTH_IT: u32 = 2;
-/// So many frames before a segment that is here may be missing: what a resampler wants before its first frame.
+/// So many frames before a segment that is here may be missing: what a resampler wants before its
+/// first frame.
 const SMALL_GAP: u64 = 1024;
 
 impl SegmentReader {

@@ -1,4 +1,5 @@
-//! Sending a song's bytes to the cluster: only what it lacks, going on where an earlier attempt ended.
+//! Sending a song's bytes to the cluster: only what it lacks, going on where an earlier attempt
+//! ended.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -95,9 +96,9 @@ async fn have_as(
     ask.await
 }
 
-/// Brings one file to the cluster, which must stay as it was before it was hashed. Gives up when for `patience` no byte got through;
-/// what has arrived by then is not sent again by the next run. `progress` hears how far it is. If a node's
-/// disk is full, `cluster` switches to another node.
+/// Brings one file to the cluster, which must stay as it was before it was hashed. Gives up when
+/// for `patience` no byte got through; what has arrived by then is not sent again by the next run.
+/// `progress` hears how far it is. If a node's disk is full, `cluster` switches to another node.
 pub async fn upload(
     cluster: &mut ClusterConnection,
     song: &Prepared,
@@ -186,7 +187,8 @@ impl Upload<'_> {
         self.sent.load(Ordering::Relaxed)
     }
 
-    /// Reports the node's progress once `all_sent` bytes were sent. A node of an earlier release reports none.
+    /// Reports the node's progress once `all_sent` bytes were sent. A node of an earlier release
+    /// reports none.
     async fn follow_check(&self, node: NodeClient, all_sent: u64) -> Infallible {
         loop {
             sleep(CHECK_POLL_INTERVAL).await;
@@ -237,8 +239,8 @@ impl Upload<'_> {
         if cover.is_some() {
             request.metadata_mut().insert(COVER_METADATA, MetadataValue::from_static("1"));
         }
-        // No time limit: the node checks the song before it answers. A node that is gone is noticed by the connection's
-        // keep-alive.
+        // No time limit: the node checks the song before it answers. A node that is gone is noticed
+        // by the connection's keep-alive.
         let mut songs = cluster.door().songs();
         let sent = tokio::select! {
             biased;

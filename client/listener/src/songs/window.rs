@@ -1,4 +1,5 @@
-//! The segments that a listener holds on to. They are admitted by urgency until the cache is full, and all others may be evicted.
+//! The segments that a listener holds on to. They are admitted by urgency until the cache is full,
+//! and all others may be evicted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,13 +16,14 @@ pub(super) type SegmentId = (TrackId, Quality, usize);
 pub(super) struct Window {
     hashes: BTreeMap<SegmentId, [u8; 32]>,
     bytes: u64,
-    /// Something did not fit. Nothing less urgent takes the remaining space, since it would soon be evicted again.
+    /// Something did not fit. Nothing less urgent takes the remaining space, since it would soon be
+    /// evicted again.
     is_full: bool,
 }
 
 impl Window {
-    /// Admits a song's frames at `quality`, and what is here of them at other qualities, while the window stays within
-    /// `bytes_max`. Returns the frame up to which they are admitted.
+    /// Admits a song's frames at `quality`, and what is here of them at other qualities, while the
+    /// window stays within `bytes_max`. Returns the frame up to which they are admitted.
     pub(super) fn admit(
         &mut self,
         song: &LocalSong,
@@ -87,7 +89,8 @@ impl Window {
         self.hashes.values().copied().collect()
     }
 
-    /// Stops promising the player a song's segments outside the window. This must come before they are evicted.
+    /// Stops promising the player a song's segments outside the window. This must come before they
+    /// are evicted.
     pub(super) fn release_others(&self, song: &LocalSong) {
         for rendition in song.renditions().iter() {
             for index in 0..rendition.manifest.segments().len() {

@@ -1,11 +1,13 @@
-//! Dates as publishers write them. RFC 2822 and RFC 3339 are only two of the forms, so the parts are recognized in any order.
+//! Dates as publishers write them. RFC 2822 and RFC 3339 are only two of the forms, so the parts
+//! are recognized in any order.
 
 use chrono::{DateTime, NaiveDate, TimeDelta, Utc};
 
 const BYTES_MAX: usize = 128;
 const MONTHS: [&str; 12] =
     ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
-/// The zones of RFC 2822, with their hours west of UTC. Other names are ambiguous, and count as UTC.
+/// The zones of RFC 2822, with their hours west of UTC. Other names are ambiguous, and count as
+/// UTC.
 const ZONES: [(&str, i64); 8] = [
     ("est", 5),
     ("edt", 4),

@@ -25,7 +25,8 @@ pub(super) fn arranged(mut episodes: Vec<Episode>) -> Vec<Episode> {
     distinct(dated.into_iter().map(|(_, episode)| episode).collect())
 }
 
-/// Entries that agree in three of GUID, title, date and file are one episode. A shared GUID alone is a publisher's mistake.
+/// Entries that agree in three of GUID, title, date and file are one episode. A shared GUID alone
+/// is a publisher's mistake.
 fn distinct(mut episodes: Vec<Episode>) -> Vec<Episode> {
     let (mut seen, mut uses) = (BTreeSet::new(), BTreeMap::<String, usize>::new());
     episodes.retain(|episode| {

@@ -1,5 +1,6 @@
-//! The pass before feed-rs. It bounds the document, repairs common mistakes, and reads what feed-rs drops or misreads: chapters,
-//! durations, explicit marks, and an enclosure that stands beside a Media RSS picture.
+//! The pass before feed-rs. It bounds the document, repairs common mistakes, and reads what feed-rs
+//! drops or misreads: chapters, durations, explicit marks, and an enclosure that stands beside a
+//! Media RSS picture.
 
 use quick_xml::escape::minimal_escape;
 use quick_xml::events::{BytesStart, Event};

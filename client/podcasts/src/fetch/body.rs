@@ -1,4 +1,5 @@
-//! Writes a response's body, decompressed and within a limit. Some servers compress although nobody asked them to.
+//! Writes a response's body, decompressed and within a limit. Some servers compress although nobody
+//! asked them to.
 
 use std::io::{self, ErrorKind, Write};
 

@@ -1,4 +1,5 @@
-//! What live sound tells without an event: its titles, its sender's problems, and who cannot hear it.
+//! What live sound tells without an event: its titles, its sender's problems, and who cannot hear
+//! it.
 
 use jam_listener::print::live::{LiveDetails, outdated, upgrade_advice};
 use jam_listener::print::text;

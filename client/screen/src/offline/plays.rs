@@ -1,4 +1,5 @@
-//! Measures how long each entry was heard, and saves that as it goes, so that a crash loses no play.
+//! Measures how long each entry was heard, and saves that as it goes, so that a crash loses no
+//! play.
 
 use std::fs::File;
 use std::time::Duration;

@@ -1,8 +1,9 @@
 //! Decides which events are news to people.
 //!
-//! A list or an album gets its entries one by one, with the same event as a song that somebody adds. Only the order tells them apart,
-//! so such an event waits until the order was read again, and later events wait behind it. Likewise, only the order tells the
-//! last song from a clear, and its cancellation from new requests.
+//! A list or an album gets its entries one by one, with the same event as a song that somebody
+//! adds. Only the order tells them apart, so such an event waits until the order was read again,
+//! and later events wait behind it. Likewise, only the order tells the last song from a clear, and
+//! its cancellation from new requests.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -18,7 +19,8 @@ const WAIT_NS_MAX: i64 = 3_000_000_000;
 
 #[derive(Default)]
 pub(crate) struct OrderNotices {
-    /// The order is being read for the first time. Until then, a refill of the list would look like a request.
+    /// The order is being read for the first time. Until then, a refill of the list would look like
+    /// a request.
     pub awaits_order: bool,
     /// Each with its text, and the raw time at which it came.
     waiting: VecDeque<(Event, String, i64)>,
@@ -30,7 +32,8 @@ pub(crate) struct OrderNotices {
 
 impl OrderNotices {
     pub fn push(&mut self, event: &Event, words: String, now_ns: i64) {
-        // Autoplay and radios note the reason for each pick, and replace picks as people come and go.
+        // Autoplay and radios note the reason for each pick, and replace picks as people come and
+        // go.
         let is_routine = event.by.is_automatic()
             && matches!(event.kind, EventKind::Noted { .. } | EventKind::Removed { .. });
         if !event.by.is_upkeep() && !is_routine {

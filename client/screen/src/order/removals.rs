@@ -7,7 +7,8 @@ use jam_proto::wire::v1::{OrderPage, RemovedRequest};
 
 #[derive(Default)]
 pub(crate) struct Removals {
-    /// The rows of the last page. `None` before the first one, whose removals are from before this run.
+    /// The rows of the last page. `None` before the first one, whose removals are from before this
+    /// run.
     known: Option<BTreeSet<String>>,
 }
 

@@ -1,6 +1,8 @@
-//! Puts frames of the full screen on a terminal: only the cells that changed, and each frame in one write.
+//! Puts frames of the full screen on a terminal: only the cells that changed, and each frame in one
+//! write.
 //!
-//! The screen is never cleared between two frames, since that flickers. After a resize every cell is written over.
+//! The screen is never cleared between two frames, since that flickers. After a resize every cell
+//! is written over.
 
 use std::io::{self, Write};
 use std::sync::mpsc::Receiver;

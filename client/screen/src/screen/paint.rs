@@ -1,7 +1,8 @@
 //! Draws the live block in place, again and again.
 //!
-//! Between two drawings the cursor stands at the beginning of the block. When a window changes its width, terminals break lines
-//! anew and keep the cursor with its text. So whatever became of the block, all that is left of it is behind the cursor.
+//! Between two drawings the cursor stands at the beginning of the block. When a window changes its
+//! width, terminals break lines anew and keep the cursor with its text. So whatever became of the
+//! block, all that is left of it is behind the cursor.
 
 use std::io::{self, Write};
 
@@ -31,7 +32,8 @@ impl Painter {
             Paint::Line(line) => queue!(out, style::Print(line), style::Print("\r\n"))?,
             Paint::Block(block) => self.block = block,
         }
-        // If the window has just become smaller, the block's lines are cut off, not broken: they stay as many.
+        // If the window has just become smaller, the block's lines are cut off, not broken: they
+        // stay as many.
         queue!(out, terminal::DisableLineWrap)?;
         let shown = self.block.len().min(rows.max(1));
         for (place, line) in self.block.iter().take(shown).enumerate() {

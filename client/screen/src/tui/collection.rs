@@ -1,4 +1,5 @@
-//! The user's own lists in the Library view: playlists, likes, recent plays, statistics and stations.
+//! The user's own lists in the Library view: playlists, likes, recent plays, statistics and
+//! stations.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -52,7 +53,8 @@ pub(super) enum Line {
     /// With a remark in place of its album.
     Noted(Row, String),
     Link(&'static str, Collection),
-    /// Leads to the albums that the artist with this id appears on, or without one to the artists who have no album.
+    /// Leads to the albums that the artist with this id appears on, or without one to the artists
+    /// who have no album.
     Guests(String),
 }
 
@@ -209,7 +211,8 @@ impl Collection {
     }
 }
 
-/// Calls `changed` whenever the user's lists or this playlist may have changed, and once when the playlist is gone.
+/// Calls `changed` whenever the user's lists or this playlist may have changed, and once when the
+/// playlist is gone.
 pub(super) async fn watch(
     nodes: Arc<NodeDirectory>,
     user: String,

@@ -1,4 +1,5 @@
-//! What the nodes know of a song beyond its entry: its format, its loudness, its waveform and its cover.
+//! What the nodes know of a song beyond its entry: its format, its loudness, its waveform and its
+//! cover.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -30,7 +31,8 @@ pub(super) struct Details {
     pub chapters: Vec<wire::Chapter>,
 }
 
-/// A cover on this machine, for the desktop, which has no token to ask a node with. It is removed when this is dropped.
+/// A cover on this machine, for the desktop, which has no token to ask a node with. It is removed
+/// when this is dropped.
 pub(super) struct CoverFile(pub PathBuf);
 
 impl CoverFile {
@@ -53,7 +55,8 @@ impl Drop for CoverFile {
     }
 }
 
-/// Asks the nodes, and keeps what they give. With `covers`, the cover is also written into that folder.
+/// Asks the nodes, and keeps what they give. With `covers`, the cover is also written into that
+/// folder.
 pub(super) async fn fetch(
     nodes: &NodeDirectory,
     id: TrackId,

@@ -1,4 +1,5 @@
-//! Draws the model: the tabs, one view, and the footer. Where space is short, what matters least is left out.
+//! Draws the model: the tabs, one view, and the footer. Where space is short, what matters least is
+//! left out.
 
 mod canvas;
 mod cover;

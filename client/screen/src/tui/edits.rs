@@ -1,7 +1,8 @@
 //! The user's edits, from the key until the cluster has answered.
 //!
-//! The screen shows the committed room with all pending edits folded in, by the code that the nodes judge and fold with. So an
-//! edit shows at once, the edits of others show beneath it, and an edit that fails needs no rollback: it is left out.
+//! The screen shows the committed room with all pending edits folded in, by the code that the nodes
+//! judge and fold with. So an edit shows at once, the edits of others show beneath it, and an edit
+//! that fails needs no rollback: it is left out.
 
 mod commands;
 
@@ -79,7 +80,8 @@ struct Pending {
     edit: Edit,
     /// When it was made.
     at: SharedTime,
-    /// The edits of one key have the same number, and are undone together. `None`: it undoes another edit.
+    /// The edits of one key have the same number, and are undone together. `None`: it undoes
+    /// another edit.
     batch: Option<u64>,
     stage: Stage,
 }
@@ -231,7 +233,8 @@ impl Edits {
         Ok(())
     }
 
-    /// Shows a move while the mouse holds it, or none any more. Returns the move that was held before.
+    /// Shows a move while the mouse holds it, or none any more. Returns the move that was held
+    /// before.
     pub fn drag(&mut self, edit: Option<Edit>) -> Option<Edit> {
         let before = std::mem::replace(&mut self.dragged, edit);
         self.predict();

@@ -104,7 +104,8 @@ impl Fetches {
         }
     }
 
-    /// Tells the songs of this room at once, and then together with those of the rooms that `jam rooms` lists.
+    /// Tells the songs of this room at once, and then together with those of the rooms that
+    /// `jam rooms` lists.
     pub fn songs(&mut self, room: Arc<Room>, is_first: bool) {
         let (nodes, tell) = (self.nodes.clone(), self.teller());
         self.songs = alone(async move {

@@ -126,7 +126,8 @@ mod tests {
             .for_each(|(_, name, ..)| assert!(manual.contains(&format!("`{name}`")), "{name}"));
     }
 
-    /// The rows of the web app's list of shortcuts. Each is one line, such as `N: ['Next song', …],`.
+    /// The rows of the web app's list of shortcuts. Each is one line, such as
+    /// `N: ['Next song', …],`.
     fn web_shortcuts() -> String {
         let script = include_str!("../../../web/views/player/shortcuts.js");
         let (_, rest) = script.split_once("const SHORTCUTS = {\n").expect("the list");
@@ -140,7 +141,8 @@ mod tests {
         rows
     }
 
-    /// `UPDATE_EXPECT=1` rewrites the end of the page. A test in `jam-cli` writes the commands before it.
+    /// `UPDATE_EXPECT=1` rewrites the end of the page. A test in `jam-cli` writes the commands
+    /// before it.
     #[test]
     fn the_reference_has_every_key() {
         const HEADING: &str = "### Keys of the full screen\n";

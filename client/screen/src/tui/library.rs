@@ -1,4 +1,5 @@
-//! What can be added: songs that the cluster has, and files of this machine. Each source fills a [`Picker`].
+//! What can be added: songs that the cluster has, and files of this machine. Each source fills a
+//! [`Picker`].
 
 mod browsing;
 

@@ -1,4 +1,5 @@
-//! All that the screen knows, and what each input makes of it. It reads no clock and does no I/O: it asks for [`Effect`]s.
+//! All that the screen knows, and what each input makes of it. It reads no clock and does no I/O:
+//! it asks for [`Effect`]s.
 
 mod actions;
 mod answers;
@@ -249,7 +250,8 @@ impl Model {
         lines.iter().for_each(|line| self.health_log.add(line.clone(), self.look.raw_ns));
     }
 
-    /// How long until the position is a multiple of `every`, so that the seconds on the screen pass evenly.
+    /// How long until the position is a multiple of `every`, so that the seconds on the screen pass
+    /// evenly.
     pub fn until_tick(&self, every: Duration) -> Duration {
         let Sounding { entry: Some(_), playing: true, position, .. } = self.sounding() else {
             return every;

@@ -1,4 +1,5 @@
-//! The full screen for the offline player. Edits apply at once, and the Library view lists the downloaded songs.
+//! The full screen for the offline player. Edits apply at once, and the Library view lists the
+//! downloaded songs.
 
 use std::time::Duration;
 

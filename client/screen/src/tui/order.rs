@@ -1,4 +1,5 @@
-//! The whole order as a list: the cursor, the marks and the search, over rows of which only some have been read.
+//! The whole order as a list: the cursor, the marks and the search, over rows of which only some
+//! have been read.
 
 pub(super) mod changes;
 pub(super) mod moves;
@@ -22,7 +23,8 @@ const SEARCHED_MAX: usize = 1_000;
 pub(super) struct OrderList {
     /// `None`: no node serves the order.
     pub window: Option<Arc<OrderWindow>>,
-    /// The order has had more to show than the queued entries. Until then those are shown, since their edits can be predicted.
+    /// The order has had more to show than the queued entries. Until then those are shown, since
+    /// their edits can be predicted.
     pub is_needed: bool,
     pub cursor: Cursor,
     /// By row id, with the position at which each was last seen.

@@ -11,7 +11,8 @@ use tonic::Status;
 /// The type of a show's row.
 pub(super) const SHOW: &str = "podcast";
 
-/// How many rows a list has, and those of one page, each with a remark. Without an id it lists the shows.
+/// How many rows a list has, and those of one page, each with a remark. Without an id it lists the
+/// shows.
 pub(super) async fn page(
     node: NodeClient,
     mut asked: ListEpisodesRequest,

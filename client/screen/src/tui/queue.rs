@@ -15,7 +15,8 @@ use super::action::{Motion, Shift};
 use super::cursor::Cursor;
 use super::edits::Edit;
 
-/// The queue of one room at one moment. Only a change of the room or of the search looks at all entries.
+/// The queue of one room at one moment. Only a change of the room or of the search looks at all
+/// entries.
 #[derive(Default)]
 pub(super) struct QueueList {
     /// What the rows were made of: the room, and its current song.
@@ -55,7 +56,8 @@ impl QueueList {
         self.find_rows(selected);
     }
 
-    /// Shows only the songs that have each word in their title, artist or album, or in the name of who added them.
+    /// Shows only the songs that have each word in their title, artist or album, or in the name of
+    /// who added them.
     pub fn search(&mut self, query: &str) {
         let selected = self.selected().map(|entry| entry.id);
         query.clone_into(&mut self.query);
@@ -102,7 +104,8 @@ impl QueueList {
         self.cursor.go(Motion::Down, self.rows.len());
     }
 
-    /// Removes the chosen songs. The last one goes first, so an undo puts each in front of a song that stayed.
+    /// Removes the chosen songs. The last one goes first, so an undo puts each in front of a song
+    /// that stayed.
     pub fn removals(&self) -> Vec<Edit> {
         let mut order = self.order();
         let removal = |place: usize| {

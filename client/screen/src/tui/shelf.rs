@@ -187,7 +187,8 @@ async fn search_page(node: &NodeClient, request: SearchRequest) -> Result<ShelfP
     Ok((count + found.total, all.take(PAGE_ROWS).map(Line::Row).collect()))
 }
 
-/// A page of album artists, or of an artist's own albums. A last line leads to the others, if there are any.
+/// A page of album artists, or of an artist's own albums. A last line leads to the others, if there
+/// are any.
 async fn main_page(node: &NodeClient, request: ListRequest) -> Result<ShelfPage, Status> {
     let mut catalog = node.service(CatalogClient::new);
     let main = ListRequest { role: "main".to_owned(), ..request.clone() };

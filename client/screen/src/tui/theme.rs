@@ -1,4 +1,5 @@
-//! The colours of the screen. The built-in themes use the terminal's own 16, so they fit a light background and a dark one.
+//! The colours of the screen. The built-in themes use the terminal's own 16, so they fit a light
+//! background and a dark one.
 
 use std::collections::BTreeMap;
 

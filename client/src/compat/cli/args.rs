@@ -16,7 +16,8 @@ use jam_listener::songs::quality::QualityLimit;
 /// `jam add`
 #[derive(Args, Debug, Clone)]
 pub struct AddArgs {
-    /// Audio files or their URLs, folders, M3U playlists, ids of the library or, at a terminal, words to search for. A room may come before them
+    /// Audio files or their URLs, folders, M3U playlists, ids of the library or, at a terminal,
+    /// words to search for. A room may come before them
     #[arg(required = true, value_name = "FILE", value_hint = clap::ValueHint::AnyPath)]
     pub words: Vec<PathBuf>,
     /// Add them right after the current song, not at the end
@@ -30,7 +31,8 @@ pub struct AddArgs {
 /// `jam play`
 #[derive(Args, Debug, Clone)]
 pub struct PlayArgs {
-    /// An entry number or a row id from `jam queue --all`, ids of the library, files, or words. A room may come before it
+    /// An entry number or a row id from `jam queue --all`, ids of the library, files, or words. A
+    /// room may come before it
     #[arg(value_name = "ENTRY", num_args = 0.., add = complete::rooms_and_entries())]
     pub words: Vec<String>,
 }
@@ -72,7 +74,8 @@ pub struct QueueArgs {
     /// Which room, and whom to ask
     #[command(flatten)]
     pub look: LookArgs,
-    /// An output template for each song, such as '{artist}: {title}'; an unknown field lists the valid ones
+    /// An output template for each song, such as '{artist}: {title}'; an unknown field lists the
+    /// valid ones
     #[arg(long, value_name = "LINE", value_parser = Template::<EntryField>::parse)]
     pub format: Option<Template<EntryField>>,
 }
@@ -110,7 +113,8 @@ pub struct JoinArgs {
     /// Turn off loudness normalization
     #[arg(long)]
     pub no_normalize: bool,
-    /// Where to play: DEVICE, virtual[:drift=PPM][,wav=FILE], wav:FILE, or none [default: the system's device]
+    /// Where to play: DEVICE, virtual[:drift=PPM][,wav=FILE], wav:FILE, or none [default: the
+    /// system's device]
     #[arg(long, value_name = "OUTPUT")]
     pub output: Option<String>,
     /// The audio backend: alsa, or pulseaudio (also for PipeWire)

@@ -14,8 +14,9 @@ use jam_proto::ids::TrackId;
 pub enum ClusterVerb {
     /// Show which node leads, and the state of each node
     ///
-    /// It works without a quorum. LOG is the size of a node's Raft store, FREE the space on its disk, MISSING the files of songs that
-    /// it lacks, CLOCK how far it may be from the leader's time, and RTT the round trip from the node that was asked.
+    /// It works without a quorum. LOG is the size of a node's Raft store, FREE the space on its
+    /// disk, MISSING the files of songs that it lacks, CLOCK how far it may be from the leader's
+    /// time, and RTT the round trip from the node that was asked.
     #[command(after_help = "Example:\n  jam cluster status --json")]
     Status,
     /// List the nodes, one per line
@@ -35,7 +36,8 @@ pub enum ClusterVerb {
     },
     /// Move leadership and clients away from a node before you stop it
     ///
-    /// It keeps voting and storing songs, and /readyz answers 503. That lasts until --undo, or until the node restarts.
+    /// It keeps voting and storing songs, and /readyz answers 503. That lasts until --undo, or
+    /// until the node restarts.
     #[command(after_help = "Examples:\n  jam cluster drain 2\n  jam cluster drain 2 --undo")]
     Drain {
         /// The --id of the node
@@ -45,16 +47,19 @@ pub enum ClusterVerb {
         #[arg(long)]
         undo: bool,
     },
-    /// Add a node; it joins when it starts with an empty folder, and votes once it has the log and the essential songs
+    /// Add a node; it joins when it starts with an empty folder, and votes once it has the log and
+    /// the essential songs
     #[command(after_help = "Examples:\n  jam cluster add 4=host4:7801\n  jam cluster add 4")]
     Add {
-        /// The --id of the new node. With its address for --peers, the output includes the flags to start it with
+        /// The --id of the new node. With its address for --peers, the output includes the flags to
+        /// start it with
         #[arg(value_name = "NODE[=ADDRESS]", value_parser = new_node)]
         node: (u64, Option<Address>),
     },
     /// Check that a new node has become a voter, or show what it still lacks
     ///
-    /// The leader promotes a node automatically as soon as it has the log and the essential songs, and never sooner.
+    /// The leader promotes a node automatically as soon as it has the log and the essential songs,
+    /// and never sooner.
     #[command(after_help = "Example:\n  until jam cluster promote 4; do sleep 5; done")]
     Promote {
         /// The --id of the new node
@@ -92,7 +97,8 @@ pub enum ClusterVerb {
     },
     /// Show the feature level of the cluster, hold it for an upgrade, or raise it
     ///
-    /// The leader raises the level automatically once every node runs a newer build. From then on the older build can't take part.
+    /// The leader raises the level automatically once every node runs a newer build. From then on
+    /// the older build can't take part.
     #[command(
         after_help = "Examples:\n  jam cluster feature-level\n  jam cluster feature-level hold\n  jam cluster feature-level raise"
     )]
@@ -111,8 +117,8 @@ pub enum ClusterVerb {
     /// List the songs whose files the nodes have lost, or mark one as lost
     #[command(after_help = "Examples:\n  jam cluster songs\n  jam cluster songs --lost 9f2c…")]
     Songs {
-        /// Mark this song as lost, even if a node is down that may have it. Rooms skip the song, and new nodes vote without it,
-        /// until somebody adds the file again
+        /// Mark this song as lost, even if a node is down that may have it. Rooms skip the song,
+        /// and new nodes vote without it, until somebody adds the file again
         #[arg(long, value_name = "SONG", value_parser = song)]
         lost: Option<TrackId>,
     },
@@ -121,18 +127,22 @@ pub enum ClusterVerb {
     Snapshot,
     /// Write a backup of the rooms, the people and the list of songs, while the cluster runs
     ///
-    /// It contains everything that was acknowledged before the command. If it is interrupted, the same command resumes it. It holds password hashes, so keep it private. `jamd --backup-store` schedules automatic backups. A backup of another cluster is never overwritten.
+    /// It contains everything that was acknowledged before the command. If it is interrupted, the
+    /// same command resumes it. It holds password hashes, so keep it private. `jamd --backup-store`
+    /// schedules automatic backups. A backup of another cluster is never overwritten.
     #[command(
         after_help = "Examples:\n  jam cluster backup monday.jam\n  jam cluster backup /mnt/backup/jam/ --songs\n  jam cluster backup s3://my-bucket/jam --songs\n  jam cluster backup check monday.jam"
     )]
     Backup(BackupArgs),
     /// Restore a backup into a data folder for the first node of a new cluster
     ///
-    /// Run it on that node's machine, as the user that runs jamd. The new cluster has the rooms, songs and accounts of the backup.
-    /// It has no logins, invites or guests, and accepts no node of the old cluster.
+    /// Run it on that node's machine, as the user that runs jamd. The new cluster has the rooms,
+    /// songs and accounts of the backup. It has no logins, invites or guests, and accepts no node
+    /// of the old cluster.
     #[command(after_help = "Example:\n  jam cluster restore monday.jam --data /var/lib/jam")]
     Restore {
-        /// The backup; a folder of backup files means the newest one. So does the URL of a store, unless that is empty or several clusters use the store
+        /// The backup; a folder of backup files means the newest one. So does the URL of a store,
+        /// unless that is empty or several clusters use the store
         #[arg(value_name = "FILE|DIR|URL")]
         backup: BackupPlace,
         /// The new data folder; it must be empty
@@ -155,8 +165,8 @@ pub enum ClusterVerb {
     },
     /// Create TLS certificates for the nodes, and the CA that clients pass to --ca
     ///
-    /// A new folder gets a CA, which is valid for ten years, and a certificate and a key for each node. In a folder that
-    /// has a CA, further nodes get theirs from it.
+    /// A new folder gets a CA, which is valid for ten years, and a certificate and a key for each
+    /// node. In a folder that has a CA, further nodes get theirs from it.
     #[command(
         after_help = "Examples:\n  jam cluster certs --out certs --cluster-name home --nodes 1=host1,2=host2,3=host3\n  jam cluster certs --out certs --nodes 4=host4,4=10.0.0.4\n  jam cluster certs --out certs --renew"
     )]
@@ -167,7 +177,9 @@ pub enum ClusterVerb {
 #[derive(Args, Debug, Clone)]
 #[command(subcommand_negates_reqs = true)]
 pub struct BackupArgs {
-    /// The destination: a file, a folder (one that exists, or a name that ends with /), or a store: s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER. Folders and stores reuse songs from earlier backups; a store also keeps each backup
+    /// The destination: a file, a folder (one that exists, or a name that ends with /), or a store:
+    /// s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER. Folders and
+    /// stores reuse songs from earlier backups; a store also keeps each backup
     #[arg(value_name = "FILE|DIR|URL", required = true)]
     pub to: Option<BackupPlace>,
     /// Also copy the files of all songs

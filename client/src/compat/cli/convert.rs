@@ -20,7 +20,8 @@ use super::verb::Verb;
 use crate::commands::JamCommand;
 
 impl Verb {
-    /// Whether it changes something that lasts when it succeeds, so that it must not be run again to see its result.
+    /// Whether it changes something that lasts when it succeeds, so that it must not be run again
+    /// to see its result.
     pub fn changes_something(&self) -> bool {
         self.to_command().args().changes_something()
     }

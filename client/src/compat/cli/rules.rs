@@ -15,7 +15,8 @@ pub enum RuleVerb {
         /// Which room
         #[command(flatten)]
         room: RoomArg,
-        /// Vote only if this entry is still the current one [default: the entry that is current now]
+        /// Vote only if this entry is still the current one [default: the entry that is current
+        /// now]
         #[arg(long, value_name = "ENTRY", value_parser = clap::value_parser!(u64).range(1..))]
         entry: Option<u64>,
     },
@@ -25,7 +26,8 @@ pub enum RuleVerb {
         after_help = "Examples:\n  jam note 17 \"for Sam's birthday\"\n  jam note 17 \"\"          remove the note"
     )]
     Note {
-        /// The entry number from `jam queue`, and a note of up to 140 characters. A room may come before them
+        /// The entry number from `jam queue`, and a note of up to 140 characters. A room may come
+        /// before them
         #[arg(required = true, value_name = "WORD", num_args = 2..=3, add = complete::rooms_and_entries())]
         words: Vec<String>,
     },
@@ -45,7 +47,8 @@ pub enum RuleVerb {
         after_help = "Examples:\n  jam role sam dj\n  jam role \"Friday night\" bob owner      hand the room over; you stay as a DJ"
     )]
     Role {
-        /// The person, by name or by the id that `jam room` shows, and listener, guest, dj or owner. A room may come before them
+        /// The person, by name or by the id that `jam room` shows, and listener, guest, dj or
+        /// owner. A room may come before them
         #[arg(required = true, value_name = "WORD", num_args = 2..=3, add = complete::rooms())]
         words: Vec<String>,
     },

@@ -72,7 +72,8 @@ pub enum Verb {
         /// Which room
         #[command(flatten)]
         room: RoomArg,
-        /// A position (90, 1:30 or 1:30.250), an offset from the current one (+10 or -5), or a percentage of the song (50%)
+        /// A position (90, 1:30 or 1:30.250), an offset from the current one (+10 or -5), or a
+        /// percentage of the song (50%)
         #[arg(required = true, allow_negative_numbers = true)]
         position: SeekTo,
     },
@@ -85,7 +86,8 @@ pub enum Verb {
         /// Which room
         #[command(flatten)]
         room: RoomArg,
-        /// Skip only if this entry is still the current one [default: the entry that is current now]
+        /// Skip only if this entry is still the current one [default: the entry that is current
+        /// now]
         #[arg(long, value_name = "ENTRY", value_parser = clap::value_parser!(u64).range(1..))]
         entry: Option<u64>,
     },
@@ -105,7 +107,8 @@ pub enum Verb {
         after_help = "Examples:\n  jam remove 17\n  jam remove wooden orchard\n  jam remove ABCD-EFGH-JKMN 3 5-8 l45\n  jam remove --group 17"
     )]
     Remove {
-        /// Entry numbers (3), ranges of them (5-8), row ids from `jam queue --all`, or a song's title. A room may come before them
+        /// Entry numbers (3), ranges of them (5-8), row ids from `jam queue --all`, or a song's
+        /// title. A room may come before them
         #[arg(required = true, value_name = "ENTRY", add = complete::entries())]
         words: Vec<String>,
     },

@@ -3,7 +3,8 @@
 use super::views::APP_SECTIONS;
 use super::{Call, Legacy, Rights};
 
-/// A declared HTTP route. Only this module can make one, so admission knows every route that a router serves.
+/// A declared HTTP route. Only this module can make one, so admission knows every route that a
+/// router serves.
 #[derive(Clone, Copy, Debug)]
 pub struct Route(pub(super) Call);
 
@@ -78,14 +79,16 @@ routes! {
     SESSION_APPROVAL = write("/web/session/approval").not_in_legacy_mode();
     SESSION_METHODS = write("/web/session/methods").not_in_legacy_mode();
 
-    // For operators. The last two are below `/web/session`, so that browsers send the login's cookie.
+    // For operators. The last two are below `/web/session`, so that browsers send the login's
+    // cookie.
     CLUSTER_INSPECT = monitor("/web/api/Cluster/Inspect");
     FAILOVER_SHOW = monitor("/web/api/Failover/Show");
     BACKUP = operate("/web/session/backup").not_in_legacy_mode();
     JOIN_TOKEN = operate("/web/session/join-token").not_in_legacy_mode();
 }
 
-/// The declaration of the route that a path would reach. Parameters are not parsed: a pattern matches by the text before its first one.
+/// The declaration of the route that a path would reach. Parameters are not parsed: a pattern
+/// matches by the text before its first one.
 pub(super) fn find(path: &str) -> Option<Call> {
     let matches = |call: &Call| match call.path.split_once('{') {
         Some((prefix, _)) => path.starts_with(prefix),

@@ -31,7 +31,8 @@ const COMPRESSED: [&str; 4] = [
     "/web/api/Social/Popular",
 ];
 
-/// All that a node serves. For each service with JSON calls, the build script generates a method such as `add_party`.
+/// All that a node serves. For each service with JSON calls, the build script generates a method
+/// such as `add_party`.
 #[derive(Default)]
 pub struct Routes {
     /// For the services that have no JSON calls.
@@ -61,7 +62,8 @@ impl Routes {
         (self.grpc.routes().into_axum_router(), self.http)
     }
 
-    /// Serves a method as JSON. It takes and answers the same messages as over gRPC, through the same code.
+    /// Serves a method as JSON. It takes and answers the same messages as over gRPC, through the
+    /// same code.
     fn add_json<S, Asked, Reply>(
         &mut self,
         path: &str,

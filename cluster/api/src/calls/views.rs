@@ -1,4 +1,5 @@
-//! The URLs of the web app's views. All of them serve the same public document, whose script reads the path.
+//! The URLs of the web app's views. All of them serve the same public document, whose script reads
+//! the path.
 
 /// The first segment of each view's path.
 pub const APP_SECTIONS: [&str; 28] = [

@@ -14,7 +14,8 @@ use crate::server::{Proxies, STRANGERS_MAX};
 /// Who may come in, as flags.
 #[derive(Clone, Debug, clap::Args)]
 pub struct AccessFlags {
-    /// Require a login or the token of --token-file, even over loopback [default: required if other machines can reach the node]
+    /// Require a login or the token of --token-file, even over loopback [default: required if other
+    /// machines can reach the node]
     #[arg(long)]
     pub require_login: bool,
     /// Let anybody create an account [default: by invitation only]
@@ -29,7 +30,8 @@ pub struct AccessFlags {
     /// A file with a token that gives access to /metrics only, for a metrics collector
     #[arg(long, value_name = "FILE")]
     pub metrics_token_file: Option<PathBuf>,
-    /// A file with the tokens that nodes must present, one on each line: this node sends the first, and accepts all
+    /// A file with the tokens that nodes must present, one on each line: this node sends the first,
+    /// and accepts all
     #[arg(long, value_name = "FILE")]
     pub peer_token_file: Option<PathBuf>,
     /// Also accept nodes without a peer token, until all nodes of the cluster have one
@@ -38,15 +40,16 @@ pub struct AccessFlags {
     /// A URL at which people reach this node, besides its addresses; may be given several times
     #[arg(long, value_name = "URL", value_delimiter = ',', value_parser = page_url)]
     pub public_url: Vec<Uri>,
-    /// The browser-facing URLs of all nodes: a page fails over to the next one when it loses its node [default: --public-url, or else
-    /// the addresses that the nodes advertise]
+    /// The browser-facing URLs of all nodes: a page fails over to the next one when it loses its
+    /// node [default: --public-url, or else the addresses that the nodes advertise]
     #[arg(long, value_name = "URL,…", value_delimiter = ',', value_parser = page_url)]
     pub web_origins: Vec<Uri>,
-    /// Proxies in front of this node, as addresses or networks: they are trusted to report the client's address (X-Forwarded-For, or
-    /// the PROXY protocol, version 2)
+    /// Proxies in front of this node, as addresses or networks: they are trusted to report the
+    /// client's address (X-Forwarded-For, or the PROXY protocol, version 2)
     #[arg(long, value_name = "CIDR,…", default_value = "", hide_default_value = true)]
     pub trusted_proxies: Proxies,
-    /// How many unauthenticated connections one address (or one IPv6 /64) may have at a time [default: any that are free]
+    /// How many unauthenticated connections one address (or one IPv6 /64) may have at a time
+    /// [default: any that are free]
     #[arg(long, value_name = "N", value_parser = strangers)]
     pub strangers_per_address: Option<usize>,
 }
@@ -181,8 +184,8 @@ impl AccessFlags {
         Ok(Some(token))
     }
 
-    /// Whether a door needs logins. What a proxy on this machine passes on may look as if it came from here, so that counts for nothing
-    /// behind one.
+    /// Whether a door needs logins. What a proxy on this machine passes on may look as if it came
+    /// from here, so that counts for nothing behind one.
     fn check_door(&self, door: Door) -> Result<bool, ConfigError> {
         let Door { flag, at, .. } = door;
         let is_proxied = door.takes_proxies && self.trusted_proxies != Proxies::default();
@@ -240,7 +243,8 @@ fn public_url(text: &str) -> Result<Uri, String> {
     url.ok_or_else(|| format!("'{text}' must look like http://jam.example.net:7701"))
 }
 
-/// The node removes the path from requests, so it must not be one of the node's own. It also becomes part of a cookie.
+/// The node removes the path from requests, so it must not be one of the node's own. It also
+/// becomes part of a cookie.
 fn page_url(text: &str) -> Result<Uri, String> {
     let url = public_url(text)?;
     let parts = Vec::from_iter(url.path().trim_end_matches('/').split('/').skip(1));

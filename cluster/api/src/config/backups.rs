@@ -11,7 +11,8 @@ use super::values::grace;
 /// Whether the leader makes backups, and how.
 #[derive(Clone, Debug, Args)]
 pub struct BackupFlags {
-    /// Where the leader puts backups with all songs: s3://BUCKET/PREFIX or file:///FOLDER; give all nodes the same
+    /// Where the leader puts backups with all songs: s3://BUCKET/PREFIX or file:///FOLDER; give all
+    /// nodes the same
     #[arg(long, value_name = "URL")]
     pub backup_store: Option<StoreUrl>,
     /// How often the leader makes a backup

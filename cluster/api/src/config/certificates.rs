@@ -1,7 +1,7 @@
 //! The certificates of a node's doors, by the files that its operator gave.
 //!
-//! The files are read again and again, so that a certificate is renewed without a restart. What can't be used changes nothing: the one
-//! before stays, and the log says so.
+//! The files are read again and again, so that a certificate is renewed without a restart. What
+//! can't be used changes nothing: the one before stays, and the log says so.
 
 mod files;
 

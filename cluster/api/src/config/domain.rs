@@ -10,13 +10,15 @@ use super::Args;
 
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct DomainFlags {
-    /// Serve https://NAME with a certificate that is obtained and renewed by ACME. Port 443 of NAME must lead to --listen. Using this accepts the CA's terms of service
+    /// Serve https://NAME with a certificate that is obtained and renewed by ACME. Port 443 of NAME
+    /// must lead to --listen. Using this accepts the CA's terms of service
     #[arg(long, value_name = "NAME", value_parser = name, conflicts_with_all = ["cert", "key"], help_heading = "TLS options")]
     pub domain: Option<String>,
     /// The directory URL of the ACME server for --domain [default: Let's Encrypt]
     #[arg(long, value_name = "URL", value_parser = directory, requires = "domain", help_heading = "TLS options")]
     pub acme_directory: Option<String>,
-    /// The CA certificate (PEM) of a private ACME server's own HTTPS port [default: the system's CAs]
+    /// The CA certificate (PEM) of a private ACME server's own HTTPS port [default: the system's
+    /// CAs]
     #[arg(long, value_name = "FILE", requires = "acme_directory", help_heading = "TLS options")]
     pub acme_ca: Option<PathBuf>,
 }

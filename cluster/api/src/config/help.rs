@@ -2,7 +2,8 @@
 
 use clap::Arg;
 
-/// The flags by topic. The required flags and those about the configuration file have no topic, and come first under "Options".
+/// The flags by topic. The required flags and those about the configuration file have no topic, and
+/// come first under "Options".
 const GROUPS: &[(&str, &[&str])] = &[
     (
         "Network options",

@@ -1,5 +1,5 @@
-//! Join tokens: `jam1_HOST:PORT_HEX`, with the founder's peer address, its CA's fingerprint and a single-use secret.
-//! A room code for `jam host` may follow after a dot.
+//! Join tokens: `jam1_HOST:PORT_HEX`, with the founder's peer address, its CA's fingerprint and a
+//! single-use secret. A room code for `jam host` may follow after a dot.
 
 use std::fmt;
 use std::str::FromStr;

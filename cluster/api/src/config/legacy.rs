@@ -1,6 +1,7 @@
 //! Legacy mode: a node of the first release keeps its command line, which has only `--token-file`.
 //!
-//! The client token is then also the nodes' credential. Any listener could write to the log, so there are no accounts.
+//! The client token is then also the nodes' credential. Any listener could write to the log, so
+//! there are no accounts.
 
 use std::io;
 use std::path::Path;
@@ -52,7 +53,8 @@ impl LegacyMode {
         })
     }
 
-    /// Makes the decision durable. This must come before the node saves its clock, which identifies the first release.
+    /// Makes the decision durable. This must come before the node saves its clock, which identifies
+    /// the first release.
     pub fn record(self, disk: &dyn Disk, data: &Path) -> io::Result<()> {
         match self {
             Self::Off => Ok(()),
@@ -77,7 +79,8 @@ fn is_first_release(disk: &dyn Disk, data: &Path) -> bool {
         && LATER_FILES.iter().all(|name| matches!(exists(disk, &data.join(name)), Ok(false)))
 }
 
-/// A folder that can't be examined has no marker here. Opening it reports that error, or waits for the disk.
+/// A folder that can't be examined has no marker here. Opening it reports that error, or waits for
+/// the disk.
 fn read(disk: &dyn Disk, marker: &Path) -> io::Result<Option<Vec<u8>>> {
     exists(disk, marker).unwrap_or(false).then(|| disk.read(marker)).transpose()
 }

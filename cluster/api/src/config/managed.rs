@@ -27,19 +27,22 @@ const USUAL_PEER_PORT: u16 = 7801;
 
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct ManagedFlags {
-    /// Start a cluster that other machines join with `jam cluster invite`; needs no --id, --peers or certificates
+    /// Start a cluster that other machines join with `jam cluster invite`; needs no --id, --peers
+    /// or certificates
     #[arg(long, conflicts_with = "join", help_heading = "Cluster options")]
     pub found: bool,
     /// Join a cluster with a token from `jam cluster invite`, or resume; needs no other flag
     #[arg(long, value_name = "TOKEN", hide_env_values = true, help_heading = "Cluster options")]
     pub join: Option<String>,
-    /// Join as an edge, which serves listeners and never votes; it holds all state, so trust it like any node
+    /// Join as an edge, which serves listeners and never votes; it holds all state, so trust it
+    /// like any node
     #[arg(long, conflicts_with = "found", help_heading = "Cluster options")]
     pub edge: bool,
     /// With --found or --join: what status calls this machine [default: its host name]
     #[arg(long, value_name = "NAME", value_parser = machine_name, help_heading = "Cluster options")]
     pub machine_name: Option<String>,
-    /// With --join: this machine comes and goes, so it hands back its vote when it stops, and may lose it to keep the number of voters odd
+    /// With --join: this machine comes and goes, so it hands back its vote when it stops, and may
+    /// lose it to keep the number of voters odd
     #[arg(long, help_heading = "Cluster options")]
     pub personal: bool,
 }
@@ -60,7 +63,8 @@ pub struct Managed {
     pub local_ipv6: bool,
     /// The founder gave out an IPv6 address, so it may have no IPv4 by which to reach this node.
     founder_uses_ipv6: bool,
-    /// The values of `--advertise` and `--peer-advertise`. Without them the node follows its network address.
+    /// The values of `--advertise` and `--peer-advertise`. Without them the node follows its
+    /// network address.
     pub advertise: Option<String>,
     pub peer_advertise: Option<String>,
 }
@@ -118,8 +122,9 @@ pub fn implied_flags(given: &ArgMatches, disk: &dyn Disk) -> Result<Vec<String>,
     Ok(flags)
 }
 
-/// Whether a flag gives the node's address, other than as an IPv6 address. Clients on other networks may then use a name that has
-/// both families. They fall back to IPv4 if the IPv6 port is closed, but not if it accepts and then drops them.
+/// Whether a flag gives the node's address, other than as an IPv6 address. Clients on other
+/// networks may then use a name that has both families. They fall back to IPv4 if the IPv6 port is
+/// closed, but not if it accepts and then drops them.
 fn has_given_address(given: &ArgMatches) -> bool {
     let flags = ["advertise", "peer_advertise", "public_url"];
     let mut values = flags.into_iter().filter_map(|id| given.get_raw(id)).flatten();
@@ -132,7 +137,8 @@ pub(crate) fn cluster_name() -> ClusterName {
 }
 
 impl ManagedFlags {
-    /// Validates the flags against the data folder, and fills in those that they imply. `None`: the node is not managed.
+    /// Validates the flags against the data folder, and fills in those that they imply. `None`: the
+    /// node is not managed.
     pub(super) fn apply(
         self,
         args: &mut Args,
@@ -240,7 +246,8 @@ impl Managed {
         self.advertise.clone().or_else(|| Some(self.reachable(listen)?.to_string()))
     }
 
-    /// The peer address to announce by mDNS. `None`: a flag fixes the address, or the node is on no network.
+    /// The peer address to announce by mDNS. `None`: a flag fixes the address, or the node is on no
+    /// network.
     pub fn lan_address(&self, listen: SocketAddr) -> Option<SocketAddr> {
         if self.advertise.is_some() || self.peer_advertise.is_some() {
             return None;

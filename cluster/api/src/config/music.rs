@@ -20,13 +20,15 @@ const HEADING: &str = "Library options";
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct MusicFlags {
-    /// A folder of music to index for the library; it is only read. NAME defaults to the folder's name. Repeatable
+    /// A folder of music to index for the library; it is only read. NAME defaults to the folder's
+    /// name. Repeatable
     #[arg(long, value_name = "[NAME=]DIR", help_heading = HEADING)]
     #[arg(value_parser = OsStringValueParser::new().try_map(parse))]
     music: Vec<MusicFolder>,
     #[command(flatten)]
     servers: SubsonicFlags,
-    /// How often sources are scanned for changes that the system did not report, as on a network share
+    /// How often sources are scanned for changes that the system did not report, as on a network
+    /// share
     #[arg(long, value_name = "1d|1h|30m", default_value = "1h", value_parser = grace, help_heading = HEADING)]
     scan_every: Duration,
     /// Scans add no more songs once the library has this many; each takes memory on every node

@@ -1,4 +1,5 @@
-//! The folder `cluster` in the data folder of a node that was started with `--found` or `--join`. Backups do not include it.
+//! The folder `cluster` in the data folder of a node that was started with `--found` or `--join`.
+//! Backups do not include it.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -27,7 +28,8 @@ pub struct NodeFile {
     /// Identifies this node to the founder, also after its certificate has expired.
     #[serde(with = "hex")]
     pub credential: [u8; 32],
-    /// The address in the last join token. A token with another address overrides the one in `peers`.
+    /// The address in the last join token. A token with another address overrides the one in
+    /// `peers`.
     pub invited_at: Option<String>,
     /// The hash of the secret of the token that this node joined with.
     pub joined_with: Option<String>,

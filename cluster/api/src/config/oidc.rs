@@ -15,7 +15,8 @@ const HEADING: &str = "Single sign-on options";
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct OidcFlags {
-    /// The issuer URL of an OpenID Connect provider that people may log in with; register PUBLIC_URL/login/callback there
+    /// The issuer URL of an OpenID Connect provider that people may log in with; register
+    /// PUBLIC_URL/login/callback there
     #[arg(long, value_name = "URL", help_heading = HEADING)]
     oidc_issuer: Option<String>,
     /// Jam's client id at that provider
@@ -27,7 +28,8 @@ pub(super) struct OidcFlags {
     /// What the login page calls the provider [default: single sign-on]
     #[arg(long, value_name = "NAME", help_heading = HEADING)]
     oidc_name: Option<String>,
-    /// Create an account for anybody whom the provider logs in; otherwise people link an existing account
+    /// Create an account for anybody whom the provider logs in; otherwise people link an existing
+    /// account
     #[arg(long, help_heading = HEADING)]
     oidc_registration: bool,
 }

@@ -1,8 +1,9 @@
-//! What keeps foreign web pages out: any page may have a browser send requests to a node on loopback, or to one whose address
-//! its own name is made to mean (DNS rebinding).
+//! What keeps foreign web pages out: any page may have a browser send requests to a node on
+//! loopback, or to one whose address its own name is made to mean (DNS rebinding).
 //!
-//! A page can't send gRPC's content type to another origin without asking first, nor leave out `Origin` where it writes,
-//! nor choose `Host`: each of these is checked. The cluster's own page may ask every node for what is made for it.
+//! A page can't send gRPC's content type to another origin without asking first, nor leave out
+//! `Origin` where it writes, nor choose `Host`: each of these is checked. The cluster's own page
+//! may ask every node for what is made for it.
 
 pub(super) mod machine;
 
@@ -49,7 +50,8 @@ impl HostNames {
 /// Where browsers reach the nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WebOrigins {
-    /// As the flags name them: `SCHEME://HOST[:PORT][/PATH]`. Empty: the addresses that the members advertise.
+    /// As the flags name them: `SCHEME://HOST[:PORT][/PATH]`. Empty: the addresses that the members
+    /// advertise.
     pub named: Vec<String>,
     /// Whether those speak TLS.
     pub is_tls: bool,
@@ -92,8 +94,8 @@ pub fn is_for_pages(path: &str) -> bool {
     path.starts_with("/web/") || path.starts_with("/audio/")
 }
 
-/// Whether a path belongs to the Subsonic API. It takes app passwords and nothing that a browser adds by itself, so any page may call it,
-/// under any host name.
+/// Whether a path belongs to the Subsonic API. It takes app passwords and nothing that a browser
+/// adds by itself, so any page may call it, under any host name.
 pub(crate) fn is_for_apps(path: &str) -> bool {
     path == "/rest" || path.starts_with("/rest/")
 }
@@ -116,7 +118,8 @@ pub fn share(headers: &mut HeaderMap, origin: Option<HeaderValue>) {
     headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
 }
 
-/// The answer to a browser that asks what it may send. It counts only with the headers of [`share`].
+/// The answer to a browser that asks what it may send. It counts only with the headers of
+/// [`share`].
 pub fn preflight() -> Response {
     let headers = [
         (
@@ -161,8 +164,8 @@ pub fn check<B>(
 
 /// Whether the page came from the address that it asks. That address is checked afterwards.
 ///
-/// Behind a proxy the node can't see the scheme. But whoever sits on the way can answer `http://` with a page of their own, so that
-/// is another origin where the cluster's are `https://`.
+/// Behind a proxy the node can't see the scheme. But whoever sits on the way can answer `http://`
+/// with a page of their own, so that is another origin where the cluster's are `https://`.
 fn is_same_origin<B>(request: &Request<B>, origin: &str, origins: &[String]) -> bool {
     let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
     let Some(asked) = request.uri().authority().map(Authority::as_str).or(host) else {

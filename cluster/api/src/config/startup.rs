@@ -1,4 +1,5 @@
-//! The whole command line of `jamd`. Callers build [`Args`] and [`Config`] with literals, so newer settings are added here.
+//! The whole command line of `jamd`. Callers build [`Args`] and [`Config`] with literals, so newer
+//! settings are added here.
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -36,22 +37,27 @@ pub struct CommandLine {
     managed: ManagedFlags,
     #[command(flatten)]
     acme: DomainFlags,
-    /// Serve a loopback node without credentials even with a public --public-url or through a proxy; the proxy must then control access
+    /// Serve a loopback node without credentials even with a public --public-url or through a
+    /// proxy; the proxy must then control access
     #[arg(long, help_heading = "Access options")]
     pub open_access: bool,
-    /// Let accounts make this node fetch from a private or local host, such as a radio server on the LAN; give it to every node. Repeatable
+    /// Let accounts make this node fetch from a private or local host, such as a radio server on
+    /// the LAN; give it to every node. Repeatable
     #[arg(long, value_name = "HOST[:PORT]", value_delimiter = ',', value_parser = jam_fetch::address::parse_allowed, help_heading = "Access options")]
     allow_fetch: Vec<String>,
     /// Announce NAME.local by mDNS, and answer under that name; a node on loopback sends nothing
     #[arg(long, value_name = "NAME", value_parser = dns_label, help_heading = "Network options")]
     pub mdns: Option<String>,
-    /// With --listen 0.0.0.0:PORT, also accept IPv6 clients and nodes, but only from this machine's own networks; --found and --join do so unless a flag gives the address
+    /// With --listen 0.0.0.0:PORT, also accept IPv6 clients and nodes, but only from this machine's
+    /// own networks; --found and --join do so unless a flag gives the address
     #[arg(long, help_heading = "Network options")]
     local_ipv6: bool,
-    /// The most client connections that this node accepts; it needs 3072 more open files than that [default: 6912]
+    /// The most client connections that this node accepts; it needs 3072 more open files than that
+    /// [default: 6912]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(16..=1_000_000), help_heading = "Resource options")]
     max_connections: Option<u32>,
-    /// The size of the cache of songs in megabytes, on an edge or while the setting songs-home is store
+    /// The size of the cache of songs in megabytes, on an edge or while the setting songs-home is
+    /// store
     #[arg(long, value_name = "MB", default_value_t = SONGS_CACHE_MB, value_parser = clap::value_parser!(u64).range(1..), help_heading = "Resource options")]
     songs_cache_mb: u64,
     /// Make all renditions of every queued song, and not only those that listeners need
@@ -108,7 +114,8 @@ pub struct Startup {
     pub expects_edge: bool,
     #[doc(hidden)]
     pub domain: Option<Domain>,
-    /// The client port and the peer port, where they are on `0.0.0.0`, also accept IPv6 from this machine's own networks.
+    /// The client port and the peer port, where they are on `0.0.0.0`, also accept IPv6 from this
+    /// machine's own networks.
     #[doc(hidden)]
     pub local_ipv6: bool,
     #[doc(hidden)]
@@ -167,7 +174,8 @@ impl Startup {
         self.music.iter().filter(|it| it.server.is_none()).map(|it| it.path.as_path())
     }
 
-    /// The configuration without the certificates that the node obtains itself, which may not exist before it has run.
+    /// The configuration without the certificates that the node obtains itself, which may not exist
+    /// before it has run.
     pub fn given_config(&self) -> Config {
         let mut config = self.config.clone();
         config.access.tls.clients.take_if(|_| self.domain.is_some());
@@ -249,7 +257,8 @@ impl CommandLine {
         if let Some(name) = mdns {
             config.access.host_names.add(&format!("{name}.local"));
         }
-        // The local network can point these names at loopback, so a node that trusts every caller must not take them.
+        // The local network can point these names at loopback, so a node that trusts every caller
+        // must not take them.
         if config.access.requires_login || config.access.token.is_some() {
             for name in super::origins::machine::names(disk) {
                 config.access.host_names.add(&name);

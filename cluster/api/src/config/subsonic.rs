@@ -10,19 +10,22 @@ const PASSWORD_BYTES_MAX: usize = 1024;
 
 #[derive(Clone, Debug, Args)]
 pub(super) struct SubsonicFlags {
-    /// A Subsonic server, such as Navidrome, to index for the library; it is only read. NAME defaults to its host. Repeatable
+    /// A Subsonic server, such as Navidrome, to index for the library; it is only read. NAME
+    /// defaults to its host. Repeatable
     #[arg(long, value_name = "[NAME=]URL", hide_env_values = true, help_heading = HEADING)]
     subsonic: Vec<String>,
     /// The account at each --subsonic server, unless the URLs contain USER@HOST
     #[arg(long, value_name = "USER", help_heading = HEADING)]
     subsonic_user: Vec<String>,
-    /// A file with that account's password, one for each --subsonic; the password stays on this node
+    /// A file with that account's password, one for each --subsonic; the password stays on this
+    /// node
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     subsonic_password_file: Vec<PathBuf>,
 }
 
 impl SubsonicFlags {
-    /// The servers, each with its name if one was given. Reads the passwords, and contacts no server.
+    /// The servers, each with its name if one was given. Reads the passwords, and contacts no
+    /// server.
     pub fn check(&self) -> Result<Vec<(Option<&str>, Account)>, String> {
         let count = self.subsonic.len();
         if self.subsonic_password_file.len() != count {

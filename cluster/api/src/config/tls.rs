@@ -22,28 +22,33 @@ pub(super) struct Listens {
 /// How connections are encrypted, as flags.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub struct TlsFlags {
-    /// The certificate file (PEM) that enables TLS for clients. A changed file is reloaded within seconds
+    /// The certificate file (PEM) that enables TLS for clients. A changed file is reloaded within
+    /// seconds
     #[arg(long, value_name = "FILE")]
     pub cert: Option<PathBuf>,
     /// The file with the private key of --cert
     #[arg(long, value_name = "FILE")]
     pub key: Option<PathBuf>,
-    /// Allow unencrypted connections from other machines; use it only on a private network or behind a TLS proxy
+    /// Allow unencrypted connections from other machines; use it only on a private network or
+    /// behind a TLS proxy
     #[arg(long)]
     pub insecure_listen: bool,
-    /// The certificate file (PEM) that identifies this node to other nodes; `jam cluster certs` creates one
+    /// The certificate file (PEM) that identifies this node to other nodes; `jam cluster certs`
+    /// creates one
     #[arg(long, value_name = "FILE")]
     pub peer_cert: Option<PathBuf>,
     /// The file with the private key of --peer-cert
     #[arg(long, value_name = "FILE")]
     pub peer_key: Option<PathBuf>,
-    /// A file with the CA that signs the nodes' certificates; during a rotation, include both the old and the new CA
+    /// A file with the CA that signs the nodes' certificates; during a rotation, include both the
+    /// old and the new CA
     #[arg(long, value_name = "FILE")]
     pub peer_ca: Option<PathBuf>,
     /// The cluster's name in the nodes' certificates
     #[arg(long, value_name = "NAME")]
     pub cluster_name: Option<ClusterName>,
-    /// Whether other nodes must present a certificate; use optional while migrating to TLS [default: required]
+    /// Whether other nodes must present a certificate; use optional while migrating to TLS
+    /// [default: required]
     #[arg(long, value_name = "MODE", value_enum)]
     pub peer_tls: Option<PeerTls>,
 }
@@ -188,7 +193,8 @@ mod tests {
         tls: TlsFlags,
     }
 
-    /// What comes of flags where these addresses are listened at; the second is for nodes, the third for operators.
+    /// What comes of flags where these addresses are listened at; the second is for nodes, the
+    /// third for operators.
     fn checked(listen: &str, flags: &str) -> Result<TlsFiles, String> {
         let mut addresses = listen.split(' ').map(|at| at.parse().expect("an address"));
         let flags = std::iter::once("jamd").chain(flags.split_whitespace());

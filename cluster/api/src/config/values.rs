@@ -95,8 +95,8 @@ const GRACE_SECS_MAX: u64 = 10 * 365 * 24 * 3600;
 /// Each takes room on every node.
 const RUNGS_MAX: usize = 8;
 
-/// A length of time such as `7d` or `12h 30m`, up to ten years. What was just taken out of a room may sound for some seconds
-/// more, so a second is the least.
+/// A length of time such as `7d` or `12h 30m`, up to ten years. What was just taken out of a room
+/// may sound for some seconds more, so a second is the least.
 pub(super) fn grace(text: &str) -> Result<Duration, String> {
     let wrong = || format!("'{text}' must look like 7d, 12h or 30m, and be no more than ten years");
     let grace = jam_cli::time_span(text).map_err(|_| wrong())?;

@@ -19,7 +19,8 @@ use super::slots::Full;
 use super::tasks::Tasks;
 use super::visit::Visit;
 
-/// Up to this size, copying a vectored write into one buffer is faster than letting the kernel gather it.
+/// Up to this size, copying a vectored write into one buffer is faster than letting the kernel
+/// gather it.
 const GATHERED_BYTES_MAX: usize = 1024;
 
 /// An accepted connection. Dropping it frees its slot.
@@ -46,8 +47,8 @@ pub struct Caller {
 }
 
 impl Caller {
-    /// Returns the original sender of a request, as far as the trusted `proxies` report it. Its tasks are charged to its own
-    /// address.
+    /// Returns the original sender of a request, as far as the trusted `proxies` report it. Its
+    /// tasks are charged to its own address.
     pub fn of_request(&self, proxies: &Proxies, headers: &HeaderMap) -> Self {
         let client = proxies.client(self.from.ip(), headers);
         let from = SocketAddr::new(client, self.from.port());

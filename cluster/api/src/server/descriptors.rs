@@ -4,17 +4,18 @@ use jam_world::system::{open_files_limit, raise_open_files_limit, reserve_open_f
 
 use super::slots::{NODES_MAX, STRANGERS_MAX};
 
-/// The descriptors needed besides those of clients: for other incoming connections, plus 1,024 for outgoing ones and files.
+/// The descriptors needed besides those of clients: for other incoming connections, plus 1,024 for
+/// outgoing ones and files.
 const OVERHEAD: u64 = (STRANGERS_MAX + NODES_MAX + 1024) as u64;
 /// About twice the number of a port's connection slots. The kernel uses 8 bytes for each.
 const RESERVED: u64 = 16_384;
 
 /// Reserves descriptors for all connections. Call it before the process starts a second thread.
 ///
-/// It raises the soft limit, whose usual value is meant for programs that use select(2). It also enlarges the kernel's
-/// descriptor table. Linux would otherwise do that whenever the table is full, and a multithreaded process waits for an RCU
-/// grace period each time (`expand_fdtable` in `fs/file.c`). A burst of new connections would then stall the thread that serves
-/// all clients.
+/// It raises the soft limit, whose usual value is meant for programs that use select(2). It also
+/// enlarges the kernel's descriptor table. Linux would otherwise do that whenever the table is
+/// full, and a multithreaded process waits for an RCU grace period each time (`expand_fdtable` in
+/// `fs/file.c`). A burst of new connections would then stall the thread that serves all clients.
 pub fn reserve_descriptors() {
     // The node still works if either call fails, and logs it when it cannot accept a connection.
     raise_open_files_limit();

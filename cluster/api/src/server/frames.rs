@@ -1,14 +1,16 @@
-//! Finds the headers of HTTP/2 frames (RFC 9113, 4.1) in the bytes of a connection, to limit the rate of frames.
+//! Finds the headers of HTTP/2 frames (RFC 9113, 4.1) in the bytes of a connection, to limit the
+//! rate of frames.
 //!
-//! Reading a frame takes a microsecond whatever it holds. Many frames are only nine bytes long, so a link can deliver a million
-//! per second. Each frame therefore has a cost. Frames that carry data are free or cheap. All others are expensive, since no
-//! client needs many of them.
+//! Reading a frame takes a microsecond whatever it holds. Many frames are only nine bytes long, so
+//! a link can deliver a million per second. Each frame therefore has a cost. Frames that carry data
+//! are free or cheap. All others are expensive, since no client needs many of them.
 
 /// What every HTTP/2 connection begins with (RFC 9113, 3.4).
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 const HEADER_BYTES: usize = 9;
 const DATA: u8 = 0;
-/// Data frames of at least this size are free, because the network takes longer to carry them than a node takes to read them.
+/// Data frames of at least this size are free, because the network takes longer to carry them than
+/// a node takes to read them.
 const DATA_BYTES_FREE: u32 = 1024;
 /// The cost of any frame other than DATA.
 const CONTROL_COST: u32 = 8;

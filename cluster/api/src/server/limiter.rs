@@ -1,4 +1,5 @@
-//! Admits new connections to a port. It limits the accept rate, and shares the table of [`Slots`] among the connections.
+//! Admits new connections to a port. It limits the accept rate, and shares the table of [`Slots`]
+//! among the connections.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,8 +13,9 @@ use super::proxies::Proxies;
 use super::slots::{Full, Slot, Slots, Who};
 use super::visit::{CloseReason, Visit};
 
-/// The burst and the sustained rate of accepted connections. Setting one up takes a quarter of a millisecond on the thread that
-/// serves all the others, so a client that opens a thousand must not get that time all at once.
+/// The burst and the sustained rate of accepted connections. Setting one up takes a quarter of a
+/// millisecond on the thread that serves all the others, so a client that opens a thousand must not
+/// get that time all at once.
 const ACCEPT_BURST: u32 = 32;
 const ACCEPT_EVERY: Duration = Duration::from_millis(1);
 
@@ -72,10 +74,12 @@ impl Limiter {
         Ok(visit)
     }
 
-    /// If there is no slot for `from`, closes the unauthenticated connection that has been idle longest. Those that were served
-    /// are evicted first, because a browser retries a request that fails on a reused connection, but not on a new one.
+    /// If there is no slot for `from`, closes the unauthenticated connection that has been idle
+    /// longest. Those that were served are evicted first, because a browser retries a request that
+    /// fails on a reused connection, but not on a new one.
     pub(super) fn evict_idle(&self, from: SocketAddr, now: Instant) {
-        // A visit locks the slots while it holds its own lock, so the slots must be unlocked before any visit is called.
+        // A visit locks the slots while it holds its own lock, so the slots must be unlocked before
+        // any visit is called.
         let candidates = self.slots().eviction_candidates(from);
         let idle = candidates.iter().filter_map(|visit| Some((visit.idle_since(now)?, visit)));
         if let Some((_, visit)) =

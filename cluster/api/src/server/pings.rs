@@ -1,8 +1,9 @@
 //! Decides when an HTTP/2 connection that does not answer pings counts as dead.
 //!
-//! A gRPC client that misses a ping must be dropped within seconds, because its listener is removed with it. Apps and browsers
-//! fetch whole songs, and on a slow link a ping waits behind megabytes of audio. Hyper takes its ping settings before the first
-//! request reveals the kind of client, so the distinction is made in the timer that hyper uses for pings.
+//! A gRPC client that misses a ping must be dropped within seconds, because its listener is removed
+//! with it. Apps and browsers fetch whole songs, and on a slow link a ping waits behind megabytes
+//! of audio. Hyper takes its ping settings before the first request reveals the kind of client, so
+//! the distinction is made in the timer that hyper uses for pings.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -15,8 +16,8 @@ use hyper::rt::{Sleep, Timer};
 
 pub(super) const PING_EVERY: Duration = Duration::from_secs(5);
 pub(super) const PING_TIMEOUT: Duration = Duration::from_secs(5);
-/// Extends the interval and the timeout on connections without gRPC. Linux buffers up to 4 MiB for a socket, which takes nine
-/// minutes to drain at 64 kbit/s.
+/// Extends the interval and the timeout on connections without gRPC. Linux buffers up to 4 MiB for
+/// a socket, which takes nine minutes to drain at 64 kbit/s.
 const EXTENSION: Duration = Duration::from_secs(600);
 
 /// The timer for the pings of one connection.

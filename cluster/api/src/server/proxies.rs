@@ -22,8 +22,8 @@ impl Proxies {
         self.0.iter().any(|network| network.contains(&address))
     }
 
-    /// Returns the client address of a request that arrived from `from`: the last hop that is not a trusted proxy. Earlier hops
-    /// are ignored, because an untrusted party reported them.
+    /// Returns the client address of a request that arrived from `from`: the last hop that is not a
+    /// trusted proxy. Earlier hops are ignored, because an untrusted party reported them.
     pub fn client(&self, from: IpAddr, headers: &HeaderMap) -> IpAddr {
         let lines = headers.get_all(FORWARDED_FOR).iter().rev();
         let mut hops = lines.flat_map(|line| line.to_str().unwrap_or_default().rsplit(','));

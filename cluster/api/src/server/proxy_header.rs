@@ -1,4 +1,5 @@
-//! Reads the PROXY protocol header (version 2), in which a proxy names the client at the start of a connection.
+//! Reads the PROXY protocol header (version 2), in which a proxy names the client at the start of a
+//! connection.
 
 use std::io::{self, Cursor};
 use std::net::SocketAddr;
@@ -18,9 +19,10 @@ const COMMAND_AT: usize = 12;
 /// The command for a connection that the proxy makes on its own behalf.
 const LOCAL: u8 = 0;
 
-/// Reads the header, if there is one. Returns the rest of the stream and the client's address, which is `None` if there is no
-/// header or the connection is the proxy's own. A client without an IP address gets [`UNKNOWN`], because with `None` it could
-/// claim another address in an HTTP header.
+/// Reads the header, if there is one. Returns the rest of the stream and the client's address,
+/// which is `None` if there is no header or the connection is the proxy's own. A client without an
+/// IP address gets [`UNKNOWN`], because with `None` it could claim another address in an HTTP
+/// header.
 pub async fn read(mut stream: Stream) -> io::Result<(Stream, Option<SocketAddr>)> {
     let first = stream.read_u8().await?;
     if first != FIRST_BYTE {

@@ -1,6 +1,8 @@
-//! The connection slots of a port, and the choice of which connection to evict. The caller supplies the time.
+//! The connection slots of a port, and the choice of which connection to evict. The caller supplies
+//! the time.
 //!
-//! Unauthenticated connections, clients and nodes have separate pools, so that no class can take the slots of another.
+//! Unauthenticated connections, clients and nodes have separate pools, so that no class can take
+//! the slots of another.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -13,18 +15,22 @@ use tokio::time::Instant;
 
 use super::proxies::Proxies;
 
-/// The maximum number of unauthenticated connections on a port. Each of them authenticates or is closed within seconds.
+/// The maximum number of unauthenticated connections on a port. Each of them authenticates or is
+/// closed within seconds.
 pub const STRANGERS_MAX: usize = 1024;
 /// The maximum number of client connections, unless `--max-connections` overrides it.
 pub const CLIENTS_MAX: usize = 6912;
 /// The maximum number of connections from nodes. Each node has about six to every other one.
 pub(super) const NODES_MAX: usize = 1024;
-/// An address with more unauthenticated connections than this is the first to lose one when all slots are taken. It is not a
-/// hard limit, because a browser loads the page over six connections, and a whole party may be behind one address.
+/// An address with more unauthenticated connections than this is the first to lose one when all
+/// slots are taken. It is not a hard limit, because a browser loads the page over six connections,
+/// and a whole party may be behind one address.
 pub const STRANGERS_PER_ADDRESS: usize = 256;
-/// How many of the oldest unauthenticated connections are examined for each new one, which bounds the cost of a flood.
+/// How many of the oldest unauthenticated connections are examined for each new one, which bounds
+/// the cost of a flood.
 const CANDIDATES_MAX: usize = 128;
-/// When all slots are taken, an unauthenticated connection of this age may be evicted for a new one.
+/// When all slots are taken, an unauthenticated connection of this age may be evicted for a new
+/// one.
 pub(super) const EVICTION_AGE_MIN: Duration = Duration::from_secs(1);
 
 /// What a connection has authenticated as.
@@ -42,7 +48,8 @@ pub enum Who {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Full;
 
-/// The table of a port's connection slots. `V` is the handle through which an unauthenticated connection is evicted.
+/// The table of a port's connection slots. `V` is the handle through which an unauthenticated
+/// connection is evicted.
 #[derive(Debug)]
 pub struct Slots<V> {
     per_address: Option<usize>,
@@ -79,8 +86,8 @@ impl Slot {
 }
 
 impl<V> Slots<V> {
-    /// Creates an empty table. `per_address` limits the unauthenticated connections of one address. With `None`, an address may
-    /// use all slots, as trusted `proxies` always may.
+    /// Creates an empty table. `per_address` limits the unauthenticated connections of one address.
+    /// With `None`, an address may use all slots, as trusted `proxies` always may.
     pub fn new(per_address: Option<usize>, proxies: Proxies) -> Self {
         Self {
             per_address,
@@ -94,14 +101,16 @@ impl<V> Slots<V> {
         }
     }
 
-    /// Returns when one more unauthenticated connection can be accepted, whose address is not known yet.
+    /// Returns when one more unauthenticated connection can be accepted, whose address is not known
+    /// yet.
     pub fn capacity_at(&self, now: Instant) -> Instant {
         self.eviction_order()
             .next()
             .map_or(now, |(_, oldest)| oldest.accepted_at + EVICTION_AGE_MIN)
     }
 
-    /// Registers an unauthenticated connection. Returns its slot, and the connection that was evicted for it, if any.
+    /// Registers an unauthenticated connection. Returns its slot, and the connection that was
+    /// evicted for it, if any.
     ///
     /// # Errors
     /// The address has reached its limit of unauthenticated connections.
@@ -140,7 +149,8 @@ impl<V> Slots<V> {
         Ok(())
     }
 
-    /// Moves a connection to the pool for `who`. A client may turn out to be a node, but no connection is ever demoted.
+    /// Moves a connection to the pool for `who`. A client may turn out to be a node, but no
+    /// connection is ever demoted.
     ///
     /// # Errors
     /// That pool is full.
@@ -175,8 +185,8 @@ impl<V> Slots<V> {
         }
     }
 
-    /// Returns the unauthenticated connections of which one must be evicted before `from` can connect: its own, if it is at its
-    /// limit. The list is empty if a slot is free.
+    /// Returns the unauthenticated connections of which one must be evicted before `from` can
+    /// connect: its own, if it is at its limit. The list is empty if a slot is free.
     pub fn eviction_candidates(&self, from: SocketAddr) -> Vec<V>
     where
         V: Clone,
@@ -193,8 +203,8 @@ impl<V> Slots<V> {
             .collect()
     }
 
-    /// While all slots are taken, yields the unauthenticated connections of the address that is furthest above its share, or
-    /// all of them if no address is. The oldest come first.
+    /// While all slots are taken, yields the unauthenticated connections of the address that is
+    /// furthest above its share, or all of them if no address is. The oldest come first.
     fn eviction_order(&self) -> impl Iterator<Item = (&u64, &Unauthenticated<V>)> {
         let is_full = self.unauthenticated.len() >= STRANGERS_MAX;
         let candidates = is_full.then(|| {

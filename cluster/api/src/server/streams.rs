@@ -1,7 +1,9 @@
-//! Runs the streams of an HTTP/2 connection: one in the connection's own task, and each further one in a separate task.
+//! Runs the streams of an HTTP/2 connection: one in the connection's own task, and each further one
+//! in a separate task.
 //!
-//! Most connections have one stream at a time. If it had a separate task, each message would wait behind all other tasks before
-//! the connection writes it. With 1,000 watchers, all messages would be built before the first one is sent.
+//! Most connections have one stream at a time. If it had a separate task, each message would wait
+//! behind all other tasks before the connection writes it. With 1,000 watchers, all messages would
+//! be built before the first one is sent.
 
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
@@ -16,11 +18,12 @@ use jam_engine::task::abort::with_abort_handle;
 
 use super::tasks::Tasks;
 
-/// How many times a connection and its stream are polled before the task yields. It suffices to read a request, handle it and
-/// write the response.
+/// How many times a connection and its stream are polled before the task yields. It suffices to
+/// read a request, handle it and write the response.
 const ROUNDS: usize = 2;
 
-/// Receives the new streams of one connection from hyper, which calls it only while that connection is being polled.
+/// Receives the new streams of one connection from hyper, which calls it only while that connection
+/// is being polled.
 #[derive(Clone)]
 pub struct Executor {
     tasks: Tasks,
@@ -84,14 +87,15 @@ impl Driver {
         self.executor.clone()
     }
 
-    /// Polls the connection until it ends. The future may be cancelled, and the method called again.
+    /// Polls the connection until it ends. The future may be cancelled, and the method called
+    /// again.
     pub async fn drive(&mut self, mut connection: Pin<&mut impl Future>) {
         self.for_connection.waker.wake_by_ref();
         poll_fn(|context| self.poll(connection.as_mut(), context)).await;
     }
 
-    /// Like [`Self::drive`], but returns the output of `end` if that finishes first. `end` is polled only when it has been
-    /// woken itself, and not for every message.
+    /// Like [`Self::drive`], but returns the output of `end` if that finishes first. `end` is
+    /// polled only when it has been woken itself, and not for every message.
     pub async fn drive_until<T>(
         &mut self,
         mut connection: Pin<&mut impl Future>,
@@ -113,7 +117,8 @@ impl Driver {
     }
 
     fn poll(&mut self, mut connection: Pin<&mut impl Future>, context: &Context<'_>) -> Poll<()> {
-        // The connection and the stream wake each other for every message, which need not reschedule the task.
+        // The connection and the stream wake each other for every message, which need not
+        // reschedule the task.
         self.for_connection.detach();
         self.for_stream.detach();
         for _ in 0..ROUNDS {

@@ -1,10 +1,11 @@
 //! Runs the tasks of a connection, and limits their CPU time.
 //!
-//! Every other limit bounds a single resource, and dozens of sessions that stay within all of them can still saturate the
-//! thread that serves clients. So each step (poll) of a task is timed and charged to the connection's [`ShareOwner`]s, together
-//! with work that is done for it elsewhere. A connection that has used up its share is delayed between steps for as long as
-//! other clients are active. Only CPU time counts: on a busy machine a step also waits for the scheduler, which is not the
-//! client's fault.
+//! Every other limit bounds a single resource, and dozens of sessions that stay within all of them
+//! can still saturate the thread that serves clients. So each step (poll) of a task is timed and
+//! charged to the connection's [`ShareOwner`]s, together with work that is done for it elsewhere. A
+//! connection that has used up its share is delayed between steps for as long as other clients are
+//! active. Only CPU time counts: on a busy machine a step also waits for the scheduler, which is
+//! not the client's fault.
 
 mod account;
 mod shares;
@@ -31,15 +32,15 @@ impl Shares {
         Tasks(Account::new(self.clone(), vec![address], visit))
     }
 
-    /// Returns the task runner for a proxy's connection. Its time is not charged, because each request has its own tasks, which
-    /// are [`charged_to`](Tasks::charged_to) its client.
+    /// Returns the task runner for a proxy's connection. Its time is not charged, because each
+    /// request has its own tasks, which are [`charged_to`](Tasks::charged_to) its client.
     pub fn tasks_of_proxy(self: &Arc<Self>, visit: Arc<Visit>) -> Tasks {
         Tasks(Account::new(self.clone(), Vec::new(), visit))
     }
 }
 
-/// Runs the tasks of one connection, and so do its clones. An upgrade request has one in its extensions, to run the protocol
-/// that follows.
+/// Runs the tasks of one connection, and so do its clones. An upgrade request has one in its
+/// extensions, to run the protocol that follows.
 #[derive(Clone)]
 pub struct Tasks(Arc<Account>);
 
@@ -59,13 +60,14 @@ impl Tasks {
         Body::new(MeteredBody::new(self.0.clone(), body))
     }
 
-    /// From now on these tasks are charged to a device and its `group`, and no longer to their address.
+    /// From now on these tasks are charged to a device and its `group`, and no longer to their
+    /// address.
     pub(crate) fn log_in(&self, device: DeviceId, group: impl FnOnce() -> ShareOwner) {
         self.0.log_in(ShareOwner::Device(device), group);
     }
 
-    /// From now on these tasks are charged to the track whose signed URL was presented, because a cache serves many clients
-    /// from one address.
+    /// From now on these tasks are charged to the track whose signed URL was presented, because a
+    /// cache serves many clients from one address.
     pub(crate) fn charge_to_track(&self, track: TrackId) {
         self.0.log_in(ShareOwner::Track(track), || ShareOwner::Caches);
     }

@@ -153,7 +153,8 @@ fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     frame
 }
 
-/// Answers pings like an idle client until the server closes the connection. Returns the types of the frames received.
+/// Answers pings like an idle client until the server closes the connection. Returns the types of
+/// the frames received.
 async fn idle_until_closed(stream: &mut Stream) -> Vec<u8> {
     let mut kinds = Vec::new();
     let mut head = [0; 9];

@@ -1,4 +1,5 @@
-//! The state of one connection: what it has authenticated as, its rate limits, and when it has to close.
+//! The state of one connection: what it has authenticated as, its rate limits, and when it has to
+//! close.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,34 +18,39 @@ use super::slots::{EVICTION_AGE_MIN, Full, Slot, Who};
 
 /// A connection must authenticate within this time.
 const AUTHENTICATION_TIMEOUT: Duration = Duration::from_secs(10);
-/// A client's connection is closed after this long without a request. The client can reconnect when it needs to.
+/// A client's connection is closed after this long without a request. The client can reconnect when
+/// it needs to.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
 /// How long an evicted connection may wait for its turn to close in an orderly way.
 pub(super) const EVICTION_TIMEOUT: Duration = Duration::from_secs(1);
-/// The most that an unauthenticated connection may send. It covers some headers, plus the part of a body that was in flight
-/// when the request was refused: one HTTP/2 window of 1 MiB.
+/// The most that an unauthenticated connection may send. It covers some headers, plus the part of a
+/// body that was in flight when the request was refused: one HTTP/2 window of 1 MiB.
 const UNAUTHENTICATED_BYTES_MAX: usize = 2 << 20;
 
-/// The frame budget gains one unit in this time, or 16,000 per second. `frames.rs` defines what frames cost.
+/// The frame budget gains one unit in this time, or 16,000 per second. `frames.rs` defines what
+/// frames cost.
 const FRAME_EVERY: Duration = Duration::from_nanos(62_500);
 /// Allows 500 control frames. A client begins with five or six.
 const UNAUTHENTICATED_FRAMES_BURST: u32 = 4_000;
 /// Allows 8,000 control frames. A client that cancels 512 streams sends that many.
 const FRAMES_BURST: u32 = 64_000;
-/// What a request adds to the frame budget: twice the cost of its headers, its end, a reset and the window updates for its
-/// response.
+/// What a request adds to the frame budget: twice the cost of its headers, its end, a reset and the
+/// window updates for its response.
 const FRAMES_PER_REQUEST: u32 = 64;
-/// This many response bytes add one unit to the frame budget, so one window update per 4 KiB is free. Frames hold 16 KiB, and a
-/// careless client sends two updates for each.
+/// This many response bytes add one unit to the frame budget, so one window update per 4 KiB is
+/// free. Frames hold 16 KiB, and a careless client sends two updates for each.
 const RESPONSE_BYTES_PER_FRAME: usize = 512;
-/// On an upgraded connection, this many bytes cost as much as a small DATA frame, which allows 256 KB per second and a burst of
-/// 1 MB. The protocol is not parsed here. A WebSocket frame has at least six bytes (RFC 6455, 5.2).
+/// On an upgraded connection, this many bytes cost as much as a small DATA frame, which allows 256
+/// KB per second and a burst of 1 MB. The protocol is not parsed here. A WebSocket frame has at
+/// least six bytes (RFC 6455, 5.2).
 const UPGRADED_BYTES_PER_FRAME: usize = 16;
 
-/// A client's connection may make 2,000 requests per second. The benchmark's busiest connection makes a few hundred.
+/// A client's connection may make 2,000 requests per second. The benchmark's busiest connection
+/// makes a few hundred.
 const REQUEST_EVERY: Duration = Duration::from_micros(500);
 const REQUESTS_BURST: u32 = 4_000;
-/// This many response bytes in one write earn a request. A client that fetches audio is limited by its CPU share instead.
+/// This many response bytes in one write earn a request. A client that fetches audio is limited by
+/// its CPU share instead.
 const RESPONSE_BYTES_PER_REQUEST: usize = 16 << 10;
 /// An unauthenticated connection only needs to ask whether the node is ready.
 const UNAUTHENTICATED_REQUEST_EVERY: Duration = Duration::from_millis(50);
@@ -86,7 +92,8 @@ impl CloseReason {
     }
 }
 
-/// The authentication state, rate limits and timeouts of one connection, shared by all tasks that serve it.
+/// The authentication state, rate limits and timeouts of one connection, shared by all tasks that
+/// serve it.
 pub struct Visit {
     /// The last access token that the connection has presented.
     pub last_token: LastToken,
@@ -118,7 +125,8 @@ struct State {
 }
 
 impl Visit {
-    /// Creates the state of an unauthenticated connection. The caller assigns its slot with [`Visit::set_slot`].
+    /// Creates the state of an unauthenticated connection. The caller assigns its slot with
+    /// [`Visit::set_slot`].
     pub(super) fn new(limiter: Arc<Limiter>, now: Instant) -> Self {
         let state = State {
             slot: None,
@@ -166,8 +174,9 @@ impl Visit {
         }
     }
 
-    /// Counts a request that has authenticated as `who`, and that weighs as much as `cost` ordinary ones. Returns a guard to
-    /// hold while the response is in progress, and how long the request must wait for the rate limit.
+    /// Counts a request that has authenticated as `who`, and that weighs as much as `cost` ordinary
+    /// ones. Returns a guard to hold while the response is in progress, and how long the request
+    /// must wait for the rate limit.
     ///
     /// # Errors
     /// No slot is free for a connection of this class.
@@ -204,8 +213,8 @@ impl Visit {
         Ok((Open(self.clone()), wait))
     }
 
-    /// Returns since when the connection has been idle, if it may be evicted. A new one gets a moment for its first request or
-    /// hello.
+    /// Returns since when the connection has been idle, if it may be evicted. A new one gets a
+    /// moment for its first request or hello.
     pub(super) fn idle_since(&self, now: Instant) -> Option<Instant> {
         let state = self.state();
         let is_served = state.has_had_request && !state.is_upgraded;
@@ -262,8 +271,8 @@ impl Visit {
         }
     }
 
-    /// Notes that the connection has switched from HTTP to another protocol. Received bytes now reset the idle timeout, as
-    /// requests did.
+    /// Notes that the connection has switched from HTTP to another protocol. Received bytes now
+    /// reset the idle timeout, as requests did.
     pub(super) fn upgrade(&self) {
         let state = &mut *self.state();
         state.is_upgraded = true;
@@ -340,8 +349,8 @@ impl Visit {
         self.writer.wake();
     }
 
-    /// Returns whether reading may continue, which is false after an abort. If the server has stopped reading from the
-    /// connection, stays pending until it is aborted.
+    /// Returns whether reading may continue, which is false after an abort. If the server has
+    /// stopped reading from the connection, stays pending until it is aborted.
     pub(super) fn poll_open(&self, context: &Context<'_>) -> Poll<bool> {
         self.reader.register(context.waker());
         if self.is_aborted() {

@@ -1,4 +1,5 @@
-//! Accounts, devices and invites, for those who were let in. The replicated state judges who may change what.
+//! Accounts, devices and invites, for those who were let in. The replicated state judges who may
+//! change what.
 
 mod export;
 

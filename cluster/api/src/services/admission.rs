@@ -199,7 +199,8 @@ impl Admission {
         }
     }
 
-    /// Raft's own messages pass: they are checked against the membership, and tell a node of its removal.
+    /// Raft's own messages pass: they are checked against the membership, and tell a node of its
+    /// removal.
     fn is_removed(&self, caller: &Caller, path: &str) -> bool {
         let (Some(people), Some(node)) = (self.people.get(), &caller.node) else { return false };
         self.exceptions.refuses_removed
@@ -276,8 +277,8 @@ async fn check_origin<F: Future<Output = Response>>(
     response
 }
 
-/// Turns away what a foreign page may have sent, as `verdict` says, and who has not the token for what it asks. Each request waits
-/// here for its turn among those of its connection.
+/// Turns away what a foreign page may have sent, as `verdict` says, and who has not the token for
+/// what it asks. Each request waits here for its turn among those of its connection.
 async fn check<F: Future<Output = Response>>(
     admission: &Arc<Admission>,
     verdict: Result<(), (StatusCode, String)>,
@@ -311,8 +312,8 @@ async fn check<F: Future<Output = Response>>(
     if !wait.is_zero() {
         sleep(wait).await;
     }
-    // A table of headers tells a right guess from a wrong one (RFC 7541, 7.1). Nobody can guess an access token, but people choose
-    // the token of a cluster.
+    // A table of headers tells a right guess from a wrong one (RFC 7541, 7.1). Nobody can guess an
+    // access token, but people choose the token of a cluster.
     let may_index = is_grpc
         && request.headers().contains_key(header::AUTHORIZATION)
         && matches!(pass, Ok(Pass::Own(Principal::Person(_))));

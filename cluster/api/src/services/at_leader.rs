@@ -17,8 +17,8 @@ const OLDER_LEADER: &str =
     "the leader runs an older build, which does not know this command; upgrade all nodes first";
 
 impl ClusterService {
-    /// Serves a request `here` if this node leads or another node has passed it on, and asks the leader `there` otherwise. It may
-    /// be served more than once.
+    /// Serves a request `here` if this node leads or another node has passed it on, and asks the
+    /// leader `there` otherwise. It may be served more than once.
     pub(super) async fn at_leader<Asked: Clone, Reply, Here, There>(
         &self,
         request: Request<Asked>,

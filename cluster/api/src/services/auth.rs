@@ -166,7 +166,8 @@ impl AuthService {
         self.grant(Kind::Refresh(rotate), next).await
     }
 
-    /// Makes a change after which `token` is the current one of its device, and gives that device an access token.
+    /// Makes a change after which `token` is the current one of its device, and gives that device
+    /// an access token.
     async fn grant(&self, change: Kind, token: RefreshToken) -> Result<Login, ApiError> {
         let directory = &self.0;
         let sign = directory.signer().await?;

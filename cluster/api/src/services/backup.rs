@@ -1,4 +1,5 @@
-//! For operators: the state and the songs of the cluster, in pieces that are made as the connection takes them.
+//! For operators: the state and the songs of the cluster, in pieces that are made as the connection
+//! takes them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +24,8 @@ use super::cluster::{ClusterService, Pieces};
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl ClusterService {
-    /// Until a cluster has an operator, whoever may listen runs it. That must not open password hashes and private rooms.
+    /// Until a cluster has an operator, whoever may listen runs it. That must not open password
+    /// hashes and private rooms.
     pub(super) fn expect_trusted(&self, who: &Requester) -> Result<(), ApiError> {
         let has_people = self.group.read(|shard| shard.people().iter().next().is_some());
         match who.actor() {
@@ -91,7 +93,8 @@ impl ClusterService {
         }
     }
 
-    /// The answer begins at once. Encoding a large state takes seconds, and all other work goes before it.
+    /// The answer begins at once. Encoding a large state takes seconds, and all other work goes
+    /// before it.
     fn pieces_of(&self, shard: Shard, head: BackupHead) -> Pieces {
         let world = self.reporter.world.clone();
         let encoded = async move {

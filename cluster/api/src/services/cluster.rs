@@ -102,7 +102,8 @@ impl Cluster for ClusterService {
         let deadline = Instant::now() + self.group.distance().extend_timeout(TRANSFER_TIMEOUT);
         let first = self.group.status().leader;
         let transferred = self.forwarder.at_leader(RequestKind::Read, deadline, |leader| async {
-            // A follower may see the new leader before the old one's answer, and must not ask for a second handover.
+            // A follower may see the new leader before the old one's answer, and must not ask for a
+            // second handover.
             if let (0, Some(first), Some(now)) = (to, first, self.group.status().leader)
                 && now != first
             {

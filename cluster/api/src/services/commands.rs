@@ -1,4 +1,5 @@
-//! Many commands of one client in one call: no headers for each, and one write for all answers that are ready.
+//! Many commands of one client in one call: no headers for each, and one write for all answers that
+//! are ready.
 
 use std::sync::Arc;
 
@@ -20,8 +21,8 @@ use super::rooms::RoomsService;
 
 /// Commands of one stream that are under way at a time.
 const IN_FLIGHT_MAX: usize = 256;
-/// What a command counts for in the budgets of its connection, besides its own bytes. So all streams of a connection have no more
-/// under way than its 512 calls could.
+/// What a command counts for in the budgets of its connection, besides its own bytes. So all
+/// streams of a connection have no more under way than its 512 calls could.
 const COMMAND_BYTES: usize = 16 << 10;
 
 /// The `Commands` service.

@@ -1,4 +1,5 @@
-//! Logins by code over gRPC: the polls of `jam login --code`, and the steps that other nodes pass to the leader.
+//! Logins by code over gRPC: the polls of `jam login --code`, and the steps that other nodes pass
+//! to the leader.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! The encodings of large rooms: each is made once, and shared by all who ask for the room as it is.
+//! The encodings of large rooms: each is made once, and shared by all who ask for the room as it
+//! is.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -42,7 +43,8 @@ pub struct Encoding {
     room: Arc<Room>,
     parts: Parts,
     length: OnceLock<usize>,
-    /// The first pieces. `None`: this encoding is not kept any more, and whoever still reads it has each piece made anew.
+    /// The first pieces. `None`: this encoding is not kept any more, and whoever still reads it has
+    /// each piece made anew.
     made: Mutex<Option<Vec<Bytes>>>,
 }
 

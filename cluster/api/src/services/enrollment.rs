@@ -1,4 +1,5 @@
-//! Join tokens: an operator gets one from the founder, and a new node exchanges it there for an id and a certificate.
+//! Join tokens: an operator gets one from the founder, and a new node exchanges it there for an id
+//! and a certificate.
 
 pub mod issuer;
 mod maker;
@@ -30,8 +31,8 @@ use crate::config::node_file::FOUNDER;
 pub const REQUEST_BYTES_MAX: usize = 256;
 const TOKEN_SECS_MAX: u32 = 24 * 3600;
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
-/// Without a quorum the founder can't rule out that a node was removed. But nodes whose certificates have expired need new ones to
-/// form a quorum, so they get short ones.
+/// Without a quorum the founder can't rule out that a node was removed. But nodes whose
+/// certificates have expired need new ones to form a quorum, so they get short ones.
 const UNCONFIRMED_LIFETIME: Duration = Duration::from_secs(3600);
 
 /// How a node was set up.

@@ -1,7 +1,9 @@
-//! The `DataExport` service: everything stored about the caller, as one JSON document with a record on each line.
+//! The `DataExport` service: everything stored about the caller, as one JSON document with a record
+//! on each line.
 //!
-//! It reads through the other services, which check the rights. A part holds one of their pages, and the cursor holds all progress,
-//! so an export of any size needs little memory and survives the loss of a node.
+//! It reads through the other services, which check the rights. A part holds one of their pages,
+//! and the cursor holds all progress, so an export of any size needs little memory and survives the
+//! loss of a node.
 
 mod account;
 mod cursor;
@@ -72,7 +74,8 @@ impl DataExport for ExportService {
 }
 
 impl ExportService {
-    /// Playlists, likes and follows are all of one revision, so no entry is left out or listed twice.
+    /// Playlists, likes and follows are all of one revision, so no entry is left out or listed
+    /// twice.
     async fn resume(&self, caller: &Caller, mut at: Cursor) -> Result<DataExportPart, Status> {
         if !at.list.has_revision() {
             return self.part(caller, at).await;
@@ -90,7 +93,8 @@ impl ExportService {
         Err(ErrorCode::Changed.status_as(Code::FailedPrecondition, why))
     }
 
-    /// A hash that also covers the playlists of music folders, because they shift the offsets of the caller's own.
+    /// A hash that also covers the playlists of music folders, because they shift the offsets of
+    /// the caller's own.
     async fn revision(&self, caller: &Caller) -> Result<u64, Status> {
         let user = User::new(Requester::of(&caller.extensions).person(), &caller.name);
         let state = self.changes.group.read(Shard::clone);

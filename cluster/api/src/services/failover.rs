@@ -1,4 +1,5 @@
-//! Machines that come and go: each records in the log what it is, and whether it is leaving. The leader moves the votes to match.
+//! Machines that come and go: each records in the log what it is, and whether it is leaving. The
+//! leader moves the votes to match.
 
 mod plan;
 mod rebalance;
@@ -84,7 +85,8 @@ impl Failover for FailoverService {
 }
 
 impl FailoverService {
-    /// Keeps this machine's record current, and finishes what a crash interrupted. Runs for as long as the node does.
+    /// Keeps this machine's record current, and finishes what a crash interrupted. Runs for as long
+    /// as the node does.
     pub async fn run(self) {
         join(self.keep_settling(), self.stay_connected()).await;
     }

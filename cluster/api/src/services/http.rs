@@ -1,4 +1,5 @@
-//! What a node serves to plain HTTP: whether it lives, whether it is ready, what it counts, and songs.
+//! What a node serves to plain HTTP: whether it lives, whether it is ready, what it counts, and
+//! songs.
 
 mod audio;
 mod cdn;

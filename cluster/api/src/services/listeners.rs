@@ -55,7 +55,8 @@ impl Listeners for RoomsService {
 }
 
 impl RoomsService {
-    /// The leader's list of a room's listeners, and how many it leaves out. Edges are asked for the names that their summaries lack.
+    /// The leader's list of a room's listeners, and how many it leaves out. Edges are asked for the
+    /// names that their summaries lack.
     pub(super) async fn all_listeners(&self, room: &RoomCode) -> (Vec<Listener>, u32) {
         let mut listeners = self.presence.listeners(room);
         let (mut devices, mut calls) = (self.presence.direct_count(room), Vec::new());

@@ -107,7 +107,8 @@ impl SourcesService {
     }
 }
 
-/// Uploads without a login have no recorded uploader. A guest could upload what they hear, so they replace nothing.
+/// Uploads without a login have no recorded uploader. A guest could upload what they hear, so they
+/// replace nothing.
 fn may_attach(state: &Shard, who: &Requester, id: TrackId, track: &Track) -> bool {
     let is_shared = state.library().items_of(id).any(|item| !item.is_hidden);
     let is_first = !is_shared && !track.derived.iter().any(|made| made.is_lyrics());

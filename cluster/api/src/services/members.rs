@@ -1,5 +1,5 @@
-//! For operators: one node more, one less, or one elsewhere. The leader decides, and the log remembers, so a later leader finishes what this one
-//! began. Asking twice does no harm.
+//! For operators: one node more, one less, or one elsewhere. The leader decides, and the log
+//! remembers, so a later leader finishes what this one began. Asking twice does no harm.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -116,7 +116,8 @@ impl ClusterService {
         Ok(RemoveReply { voters: voters.map(|member| member.place).collect(), lacking, lost })
     }
 
-    /// Checks that this node leads, has applied all that was acknowledged, and that the cluster knows the command.
+    /// Checks that this node leads, has applied all that was acknowledged, and that the cluster
+    /// knows the command.
     async fn expect_current(&self, place: u64, command: &'static str) -> Result<(), ApiError> {
         check_place(place)?;
         self.group.read_barrier(TIMEOUT).await?;
@@ -145,7 +146,8 @@ impl ClusterService {
         reports.retain(|report| report.stall.is_none());
         // The log rejects a removal that relies on a replaced node.
         self.group.read(|shard| reports.retain(|report| !shard.is_superseded(report.id)));
-        // They need what a vote needs, and the deferred copies that waiting would still bring from the leaving node's folders.
+        // They need what a vote needs, and the deferred copies that waiting would still bring from
+        // the leaving node's folders.
         let state = self.group.read(Shard::clone);
         let may_hand_over = is_running && reports.iter().all(|report| report.songs_missing > 0);
         let is_optional = |id| {
@@ -208,7 +210,8 @@ fn peers_with(members: &[Member], place: u64, address: &str) -> Result<String, A
     Ok(peers.join(","))
 }
 
-/// Whether the `voters` that stay can go on by themselves, and have every song. `reports` are of those of them that answer.
+/// Whether the `voters` that stay can go on by themselves, and have every song. `reports` are of
+/// those of them that answer.
 fn judge_staying(
     RemoveRequest { node: place, force }: RemoveRequest,
     voters: &[&Member],
@@ -261,7 +264,8 @@ mod tests {
     use super::*;
     use jam_engine::raft::addresses::Addresses;
 
-    /// The code for removing node 9, if so many voters stay, and those that answer have applied and lack so much.
+    /// The code for removing node 9, if so many voters stay, and those that answer have applied and
+    /// lack so much.
     fn code(voters: u64, answers: &[(u64, u64)], force: bool) -> String {
         let member = |id| {
             let addresses = Addresses::default();

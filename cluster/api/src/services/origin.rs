@@ -1,8 +1,9 @@
 //! Where the client behind a request came from, as the log may hold it.
 //!
-//! When the table of sessions is full, those of the origin that holds most are closed first. That needs to know which
-//! sessions came from the same place, and not which place that is: the log gets a keyed digest of the address. Who has
-//! the log and the cluster's id can try all addresses, so the digest hides an address from a reader, not from a search.
+//! When the table of sessions is full, those of the origin that holds most are closed first. That
+//! needs to know which sessions came from the same place, and not which place that is: the log gets
+//! a keyed digest of the address. Who has the log and the cluster's id can try all addresses, so
+//! the digest hides an address from a reader, not from a search.
 
 use std::net::IpAddr;
 
@@ -16,8 +17,8 @@ use crate::server::RemoteAddress;
 /// Keeps these digests apart from all others that are made with the cluster's id.
 const CONTEXT: &str = "jam 2026-11-30 where a session's client came from";
 
-/// The bytes of an OpenSession's `origin`. Empty while the feature level in force does not have it, and for a request
-/// that came over no connection.
+/// The bytes of an OpenSession's `origin`. Empty while the feature level in force does not have it,
+/// and for a request that came over no connection.
 pub fn of_request<T>(request: &Request<T>, cluster_id: &[u8], level: FeatureLevel) -> Vec<u8> {
     let remote = request.extensions().get::<RemoteAddress>();
     match remote {
@@ -34,7 +35,8 @@ pub fn line<T>(request: &Request<T>) -> Option<IpAddr> {
     Some(Prefix::of(remote.0.ip()).address())
 }
 
-/// Where the client of a stream comes from, for what no log holds; `None`: it came over no connection.
+/// Where the client of a stream comes from, for what no log holds; `None`: it came over no
+/// connection.
 pub fn of_stream<T>(request: &Request<T>, cluster_id: &[u8]) -> Option<Origin> {
     let RemoteAddress(address) = request.extensions().get()?;
     Some(digest(address.ip(), cluster_id))

@@ -1,4 +1,5 @@
-//! How long a client says that it waits (`grpc-timeout`, in gRPC over HTTP/2): what nobody waits for any more is not done.
+//! How long a client says that it waits (`grpc-timeout`, in gRPC over HTTP/2): what nobody waits
+//! for any more is not done.
 
 use std::time::Duration;
 
@@ -11,7 +12,8 @@ use tonic::Status;
 const KEY: &str = "grpc-timeout";
 const DIGITS_MAX: usize = 8;
 
-/// The answer, or a status that says that it came too late. No `async fn`: that would hold a second copy of all that the answer takes.
+/// The answer, or a status that says that it came too late. No `async fn`: that would hold a second
+/// copy of all that the answer takes.
 pub fn keep<F: Future<Output = Response>>(
     patience: Option<Duration>,
     answer: F,

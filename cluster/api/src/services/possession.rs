@@ -1,7 +1,7 @@
 //! Proof that somebody has a song, and not only its hash.
 //!
-//! A node takes no bytes that it has already, from whomever. So it keeps for each person the hash of what that person has sent. Only
-//! who has sent all of a song counts as having uploaded it.
+//! A node takes no bytes that it has already, from whomever. So it keeps for each person the hash
+//! of what that person has sent. Only who has sent all of a song counts as having uploaded it.
 
 use std::num::NonZeroUsize;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -42,7 +42,8 @@ impl Proofs {
     }
 }
 
-/// That of an upload that runs: no other upload can push it out. It is kept for the next try when it is dropped.
+/// That of an upload that runs: no other upload can push it out. It is kept for the next try when
+/// it is dropped.
 pub struct Proof<'a> {
     proofs: &'a Proofs,
     upload: Upload,
@@ -55,7 +56,8 @@ impl Proof<'_> {
         self.hasher.count()
     }
 
-    /// Bytes came that lie at `offset`, which moves on behind them. What came before, or lies behind a hole, does not count.
+    /// Bytes came that lie at `offset`, which moves on behind them. What came before, or lies
+    /// behind a hole, does not count.
     pub fn add(&mut self, offset: &mut u64, bytes: &[u8]) {
         let known = self.sent().checked_sub(*offset).and_then(|known| usize::try_from(known).ok());
         self.hasher.update(known.and_then(|known| bytes.get(known..)).unwrap_or_default());

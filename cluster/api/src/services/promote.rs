@@ -1,5 +1,5 @@
-//! For operators: whether a new node votes, and why not. The leader gives it the vote when it asks and lacks nothing
-//! ([`jam_engine::raft::members`]), so an operator can't bring that forward.
+//! For operators: whether a new node votes, and why not. The leader gives it the vote when it asks
+//! and lacks nothing ([`jam_engine::raft::members`]), so an operator can't bring that forward.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Current reads: what was acknowledged anywhere before one began is in its answer.
 //!
-//! Of a room's status the leader tells the others only what it alone knows, and how far they must have come: the room is here as
-//! well, and may have ten thousand entries.
+//! Of a room's status the leader tells the others only what it alone knows, and how far they must
+//! have come: the room is here as well, and may have ten thousand entries.
 
 use std::time::Duration;
 
@@ -38,7 +38,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(3);
 /// What a list of the most rooms takes, encoded.
 const LIST_BYTES: usize = 3 << 20;
 
-/// What is asked of the leader, or of all rooms, once for all who ask at one time. By the leader's address; none: this node leads.
+/// What is asked of the leader, or of all rooms, once for all who ask at one time. By the leader's
+/// address; none: this node leads.
 #[derive(Debug, Default)]
 pub struct Questions {
     statuses: SingleFlight<(String, RoomCode), Result<StatusAnswer, ApiError>>,
@@ -236,7 +237,8 @@ impl RoomsService {
         Ok(Message::encoded(list, source))
     }
 
-    /// The current list of somebody who has logged in. Each has another one, so the leader is asked only for the listeners.
+    /// The current list of somebody who has logged in. Each has another one, so the leader is asked
+    /// only for the listeners.
     pub(super) async fn list_of(&self, line: &Line, person: PersonId) -> Result<Message, ApiError> {
         self.forwarder.catch_up(READ_TIMEOUT).await?;
         if self.clock.leads_in().is_some() {
@@ -285,8 +287,8 @@ impl RoomsService {
         encoded.map(Bytes::from).map_err(|error| ApiError::Internal(error.to_string()))
     }
 
-    /// Shared time now, of this leader. One whose `ClockEpoch` is not committed yet has no time of any epoch to tell: whoever
-    /// asks tries again in a moment.
+    /// Shared time now, of this leader. One whose `ClockEpoch` is not committed yet has no time of
+    /// any epoch to tell: whoever asks tries again in a moment.
     fn time_here(&self) -> Result<Now, ApiError> {
         let status = self.group.status();
         // Until its epoch is committed, a new leader has no time that anybody else knows.
@@ -323,7 +325,8 @@ async fn read<T>(call: impl Future<Output = Result<Response<T>, Status>>) -> Res
     }
 }
 
-/// An answer that is not made in time is refused: its connection, or this node, has too many to make.
+/// An answer that is not made in time is refused: its connection, or this node, has too many to
+/// make.
 pub(super) async fn in_time<T>(made: impl Future<Output = T>) -> Result<T, ApiError> {
     timeout(READ_TIMEOUT, made).await.map_err(|_| {
         let busy = "this node is busy with too many large responses; try again, or another node";

@@ -1,4 +1,5 @@
-//! The leader hears of the listeners of other nodes, so that they count as its own do, and tells those nodes who else listens.
+//! The leader hears of the listeners of other nodes, so that they count as its own do, and tells
+//! those nodes who else listens.
 
 use std::time::Duration;
 

@@ -19,11 +19,13 @@ pub fn no_such_node(place: u64) -> ApiError {
     ApiError::NodeUnknown(format!("there is no node {place}; `jam cluster members` lists them"))
 }
 
-/// The member that holds a place, as the log and the members know it. `latest`: the id that the log gave the place last.
+/// The member that holds a place, as the log and the members know it. `latest`: the id that the log
+/// gave the place last.
 ///
-/// A replacement that has begun with a data folder is the holder, whether it has voted or not: if its disk is lost too, it
-/// is replaced in turn. One that nobody has begun with still waits for a folder, so it is not replaced: the holder is the
-/// member before it, and whoever asks for that one's replacement is told the id that waits.
+/// A replacement that has begun with a data folder is the holder, whether it has voted or not: if
+/// its disk is lost too, it is replaced in turn. One that nobody has begun with still waits for a
+/// folder, so it is not replaced: the holder is the member before it, and whoever asks for that
+/// one's replacement is told the id that waits.
 pub fn holder(place: u64, latest: Option<u64>, members: &[Member]) -> Option<&Member> {
     let begun = members.iter().find(|member| latest == Some(member.id));
     begun.or_else(|| members.iter().find(|member| member.place == place))

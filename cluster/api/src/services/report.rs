@@ -97,8 +97,8 @@ impl Reporter {
         }
     }
 
-    /// How many files a state needs that are not here, and the first songs among them. It looks at each, since a node is removed on
-    /// this word.
+    /// How many files a state needs that are not here, and the first songs among them. It looks at
+    /// each, since a node is removed on this word.
     async fn songs_missing(&self, shard: Shard) -> (u64, Vec<Vec<u8>>) {
         if self.group.is_edge() {
             return (0, Vec::new());

@@ -48,11 +48,13 @@ use super::watching::Watcher;
 use super::{deadline, named_person, origin};
 use crate::server::RemoteAddress;
 
-/// Streams that one node serves, unless `--max-connections` is higher; each costs a task and a few messages.
+/// Streams that one node serves, unless `--max-connections` is higher; each costs a task and a few
+/// messages.
 pub const WATCHERS_MAX: usize = 10_000;
 /// How long a node that is behind is given to hear of a room that the leader has.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
-/// To look at so many entries of a queue, and to put them into another order, is as much work as an ordinary command.
+/// To look at so many entries of a queue, and to put them into another order, is as much work as an
+/// ordinary command.
 const ENTRIES_A_COMMAND: usize = 16;
 
 /// The `Rooms` service.
@@ -92,7 +94,8 @@ pub struct RoomsService {
 
 #[tonic::async_trait]
 impl Rooms for RoomsService {
-    /// What is really sent is attached ([`jam_engine::net::responses`]), as for the other large answers.
+    /// What is really sent is attached ([`jam_engine::net::responses`]), as for the other large
+    /// answers.
     type WatchStream = Empty<Result<WatchMessage, Status>>;
 
     async fn open_session(
@@ -284,7 +287,8 @@ impl RoomsService {
         Ok(reply)
     }
 
-    /// The song that a command has chosen may have to be copied first. Its sender expects to see it playing.
+    /// The song that a command has chosen may have to be copied first. Its sender expects to see it
+    /// playing.
     async fn wait_for_song(&self, room: &RoomCode, revision: u64, patience: Duration) {
         let (mut applied, deadline) = (self.hub.applied_changes(), Instant::now() + patience);
         let is_switching = |shard: &Shard| {

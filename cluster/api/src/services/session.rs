@@ -7,8 +7,8 @@ use jam_proto::limits::SESSION_KEY_BYTES_MAX;
 /// Bytes of a session's id.
 const ID_BYTES: usize = size_of::<SessionId>();
 
-/// The session that `key` names. An id of 16 bytes names itself. A longer key stands for the first 16 bytes of its
-/// BLAKE3 hash, so that a client that has keys already neither pads nor cuts them.
+/// The session that `key` names. An id of 16 bytes names itself. A longer key stands for the first
+/// 16 bytes of its BLAKE3 hash, so that a client that has keys already neither pads nor cuts them.
 ///
 /// # Errors
 /// [`ApiError::Invalid`] if it is shorter than an id or longer than [`SESSION_KEY_BYTES_MAX`].

@@ -153,7 +153,8 @@ impl Service {
     }
 }
 
-/// The upload by which somebody has to show that they have a song, since they may not hear it yet or want to share it.
+/// The upload by which somebody has to show that they have a song, since they may not hear it yet
+/// or want to share it.
 fn owes_proof(who: &Requester, track: TrackId, as_own: bool) -> Option<Upload> {
     let is_exempt = if as_own { who.has_uploaded(track) } else { who.may_hear(track) };
     who.person().filter(|_| !is_exempt).map(|person| (person, track))

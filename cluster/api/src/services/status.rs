@@ -12,8 +12,8 @@ use jam_proto::wire::v1::{ClusterStatusReply, NodeStatus};
 use super::cluster::ClusterService;
 
 impl ClusterService {
-    /// What this node knows once it has asked the others. Every client begins with this call, so it waits for no edge: the leader
-    /// says which of them are alive.
+    /// What this node knows once it has asked the others. Every client begins with this call, so it
+    /// waits for no edge: the leader says which of them are alive.
     pub(super) async fn merged_status(&self) -> ClusterStatusReply {
         let mut members = self.group.status().members;
         members.retain(|member| !member.is_edge() && !self.group.is_known_absent(member));
@@ -30,8 +30,8 @@ impl ClusterService {
     /// What this node knows without asking anybody.
     pub(super) fn own_status(&self) -> ClusterStatusReply {
         let status = self.group.status();
-        // A leader that was not heard for long may lead no more, and nothing reaches it from here. One without a lease does not
-        // lead now.
+        // A leader that was not heard for long may lead no more, and nothing reaches it from here.
+        // One without a lease does not lead now.
         let leader = status.leader.filter(|leader| match *leader == status.id {
             true => status.leads_with_lease,
             false => self.group.contact().is_live(),
@@ -113,7 +113,8 @@ fn merge(
             own.is_replaced = answer.is_replaced;
         }
     }
-    // A leader that is known to be gone leads nobody, nor does one that says so itself: what is left is an election.
+    // A leader that is known to be gone leads nobody, nor does one that says so itself: what is
+    // left is an election.
     let is_gone = own.nodes.iter().any(|node| node.id == own.leader && !node.alive);
     if is_gone || denies.get(&own.leader).is_some_and(|term| *term >= own.term) {
         own.leader = 0;

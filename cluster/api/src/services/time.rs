@@ -147,7 +147,8 @@ impl Exchange {
         }
     }
 
-    /// A message came at the raw instant `received_ns`. `is_immediate`: it was sent at once on the last reply.
+    /// A message came at the raw instant `received_ns`. `is_immediate`: it was sent at once on the
+    /// last reply.
     pub fn take(&mut self, is_immediate: bool, received_ns: i64) -> Result<(), ApiError> {
         self.limit_rate()?;
         if self.service.group.is_outdated() {

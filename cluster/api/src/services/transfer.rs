@@ -14,7 +14,8 @@ use super::cluster::{ClusterService, TRANSFER_TIMEOUT};
 use super::replace::no_such_node;
 
 impl ClusterService {
-    /// Hands over to the voter `to`, a place or a node id; 0: to the best one. Answers who leads then.
+    /// Hands over to the voter `to`, a place or a node id; 0: to the best one. Answers who leads
+    /// then.
     pub(super) async fn transfer_here(&self, to: u64) -> Result<u64, ApiError> {
         let status = self.group.status();
         if status.leader != Some(status.id) {

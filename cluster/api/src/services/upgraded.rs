@@ -1,4 +1,5 @@
-//! Accepts a listener's request to stream without HTTP/2. It was admitted as any call is, and reaches the same service.
+//! Accepts a listener's request to stream without HTTP/2. It was admitted as any call is, and
+//! reaches the same service.
 
 use axum::Router;
 use axum::body::Body;

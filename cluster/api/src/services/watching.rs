@@ -1,7 +1,8 @@
 //! One watcher's stream: what it missed, then what happens, and a sign of life while nothing does.
 //!
-//! A message is made when the connection asks for it, so that a watcher costs no task and no queue. One
-//! that asks for nothing more has enough to do with what it was given, and is dropped in the end.
+//! A message is made when the connection asks for it, so that a watcher costs no task and no queue.
+//! One that asks for nothing more has enough to do with what it was given, and is dropped in the
+//! end.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -100,8 +101,8 @@ struct Source {
     /// The last event of the room was taken.
     is_closed: bool,
     progress_at: Instant,
-    /// Ends at `progress_at` or before. It is kept from message to message, as `farewell` is: to wait for either anew costs more
-    /// than a message does.
+    /// Ends at `progress_at` or before. It is kept from message to message, as `farewell` is: to
+    /// wait for either anew costs more than a message does.
     timer: Pin<Box<Sleep>>,
     /// Ends when clients have to go.
     farewell: BoxFuture<'static, ApiError>,
@@ -175,7 +176,8 @@ impl Source {
         batch.level <= self.watcher.level && (self.has_history || !batch.goes_back)
     }
 
-    /// The room as it is: never older than what the watcher has. This future is large and seldom needed, so callers box it.
+    /// The room as it is: never older than what the watcher has. This future is large and seldom
+    /// needed, so callers box it.
     async fn snapshot(&mut self) -> Result<Message, ApiError> {
         let Watcher { who, group, encoder, line, room: code, alias, subscription, cursor, .. } =
             &mut self.watcher;

@@ -17,7 +17,8 @@ pub(super) fn music_folders(view: &View) -> Answer {
     Ok(Element::new().list("musicFolder", all.collect()).named("musicFolders"))
 }
 
-/// The top of all music folders. The catalog has no time of its last change, so `ifModifiedSince` always gets the whole answer.
+/// The top of all music folders. The catalog has no time of its last change, so `ifModifiedSince`
+/// always gets the whole answer.
 pub(super) fn indexes(view: &View) -> Answer {
     let (all, mut top, mut songs) =
         (view.folders(), Vec::<&(String, String)>::new(), Vec::<Element>::new());
@@ -116,7 +117,8 @@ fn subfolder(view: &View, id: &str, folder: &Folder) -> Element {
         .time("starred", folder.album.and_then(|key| view.stars().get(&album_id(key)).copied()))
 }
 
-/// Their own albums, and then those that they appear on. Apps tell the two apart by each album's artists.
+/// Their own albums, and then those that they appear on. Apps tell the two apart by each album's
+/// artists.
 fn albums_of(view: &View, artist: &Credited, style: Style) -> Vec<Element> {
     let mut keys: Vec<u64> = artist.albums.iter().copied().collect();
     let id = artist_id(artist.credit.key).to_string();
@@ -127,7 +129,8 @@ fn albums_of(view: &View, artist: &Credited, style: Style) -> Vec<Element> {
     elements::albums(view, &keys, style)
 }
 
-/// Takes artists in order, each with its folded name. Scripts without letter case would give thousands of headings, and go under `#`.
+/// Takes artists in order, each with its folded name. Scripts without letter case would give
+/// thousands of headings, and go under `#`.
 fn by_initial(artists: Vec<(&str, Element)>) -> Element {
     let mut indexes = BTreeMap::<String, Vec<Element>>::new();
     for (name, artist) in artists {

@@ -29,7 +29,8 @@ use super::view::View;
 use crate::services::relay::RelayService;
 use crate::services::rooms::RoomsService;
 
-/// Answers that are built at one time. This bounds their memory, and the CPU time that they take from the music.
+/// Answers that are built at one time. This bounds their memory, and the CPU time that they take
+/// from the music.
 const BUILT_AT_ONCE: usize = 3;
 
 pub(super) type Reply = Result<Response, Failure>;

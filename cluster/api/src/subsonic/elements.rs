@@ -19,7 +19,8 @@ const CD_BYTES_PER_SEC: u64 = 176_400;
 /// The codecs that are sent as FLAC. Songs of another server have their suffix as codec.
 const CONVERTED: [&str; 7] = ["wma", "ape", "wavpack", "wv", "dsd", "dsf", "he-aac"];
 
-/// The protocol has most methods twice: the older form for browsing by folder, and one for browsing by tags.
+/// The protocol has most methods twice: the older form for browsing by folder, and one for browsing
+/// by tags.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Style {
     Folders,
@@ -87,7 +88,8 @@ fn with_file(song: Element, view: &View, item: &Item, details: &ItemDetails) -> 
     let suffix = name.rsplit_once('.').map_or("", |(_, suffix)| suffix);
     let copy = view.state.copy_of(item).and_then(|id| view.state.track(&id));
     let whole = details.file.as_ref().filter(|file| (file.cue_start, file.cue_end) == (0, 0));
-    // The size of a cue sheet's track is known only once it is cut out, and apps hide songs of size 0.
+    // The size of a cue sheet's track is known only once it is cut out, and apps hide songs of size
+    // 0.
     let bytes = whole.map(|file| file.bytes).filter(|bytes| *bytes > 0).or(copy.map(|it| it.bytes));
     let bytes = bytes.unwrap_or(u64::from(details.length_ms) * CD_BYTES_PER_SEC / 1000);
     let song = match whole.is_some() && CONVERTED.contains(&details.codec.as_str()) {
@@ -146,7 +148,8 @@ fn media_type(suffix: &str) -> &'static str {
     }
 }
 
-/// An entry of a room that the caller may enter. Without an item that they may use, it has only what the room shows.
+/// An entry of a room that the caller may enter. Without an item that they may use, it has only
+/// what the room shows.
 pub(super) fn queued(view: &View, entry: &Entry) -> Element {
     let usable =
         view.state.library().items_of(entry.track).filter(|it| view.usable(it.id).is_some());

@@ -1,5 +1,5 @@
-//! The library in the shapes that apps browse. Each shape is built when it is first asked for, and kept until the catalog changes, so
-//! a page costs the same at any offset.
+//! The library in the shapes that apps browse. Each shape is built when it is first asked for, and
+//! kept until the catalog changes, so a page costs the same at any offset.
 
 pub(super) mod folders;
 pub(super) mod tags;

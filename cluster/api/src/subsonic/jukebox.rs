@@ -80,7 +80,8 @@ pub(super) async fn control(call: &Call) -> Reply {
     call.show(Box::new(playlist)).await
 }
 
-/// Where the person listens, or else the room that this app has just used, or else the last active room of which they are a member.
+/// Where the person listens, or else the room that this app has just used, or else the last active
+/// room of which they are a member.
 fn current_room(view: &View, chosen: Option<&RoomCode>) -> Result<RoomCode, Failure> {
     let (speakers, person) = (rooms::speakers(view), view.author());
     let heard =
@@ -197,7 +198,8 @@ impl Jukebox<'_> {
         self.enqueue_new(songs).await.map(drop)
     }
 
-    /// Apps send their whole list after each change. It replaces only what this app queued, and never the song that plays.
+    /// Apps send their whole list after each change. It replaces only what this app queued, and
+    /// never the song that plays.
     async fn set(&mut self, now: &Now) -> Done {
         // Once the queue has run out, the same list means to play it again.
         let songs = self.match_songs(if now.queue.is_empty() { &[] } else { &self.remote.list })?;

@@ -68,7 +68,8 @@ pub(super) async fn cover(call: &Call) -> Reply {
     Ok((headers, data).into_response())
 }
 
-/// Some apps send the id of an album instead of its `coverArt`. An artist without a picture has the cover of one of their albums.
+/// Some apps send the id of an album instead of its `coverArt`. An artist without a picture has the
+/// cover of one of their albums.
 fn cover_of(view: &View) -> Result<String, Failure> {
     let id = view.parameters.required("id")?;
     if let Some(Selection::Playlist(id)) = Selection::parse(id) {

@@ -91,7 +91,8 @@ fn reported_plays(view: &View) -> Result<Vec<ReportedPlay>, Failure> {
     Ok(plays)
 }
 
-/// Some apps send seconds instead of milliseconds. An impossible time gives 0, which stands for now.
+/// Some apps send seconds instead of milliseconds. An impossible time gives 0, which stands for
+/// now.
 fn played_unix(time: u64) -> i64 {
     let secs = if time <= TIME_IN_SECS_MAX { time } else { time / 1000 };
     if secs < EARLIEST_PLAY_UNIX { 0 } else { secs as i64 }

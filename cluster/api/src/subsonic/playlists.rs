@@ -1,4 +1,5 @@
-//! Playlists. The protocol names entries by position, among those that the caller sees; all others stay untouched.
+//! Playlists. The protocol names entries by position, among those that the caller sees; all others
+//! stay untouched.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -167,7 +168,8 @@ fn plan_rewrite(view: &View) -> Result<Edit, Failure> {
     Ok(edit)
 }
 
-/// Apps send the unchanged settings with each edit. Those must not need the owner's rights, nor end sharing by link.
+/// Apps send the unchanged settings with each edit. Those must not need the owner's rights, nor end
+/// sharing by link.
 fn changed_settings(view: &View, list: &Playlist) -> Result<wire::ChangePlaylistRequest, Failure> {
     let (asked, is_public) = (&view.parameters, list.visibility == Visibility::Public);
     let other = if is_public { Visibility::Private } else { Visibility::Public };
@@ -207,7 +209,8 @@ fn seen(view: &View, list: &Playlist) -> Vec<(u32, ItemId)> {
 fn describe(view: &View, list: &Playlist) -> Element {
     let row = rows::playlist(&view.state, &view.viewer, list);
     let is_smart = list.rules.is_some();
-    // Apps reload a playlist when this is newer than their copy, and the songs of a smart one may change at any time.
+    // Apps reload a playlist when this is newer than their copy, and the songs of a smart one may
+    // change at any time.
     let changed_unix = if is_smart { view.now_unix } else { list.changed_unix };
     Element::new()
         .text("id", row.id)

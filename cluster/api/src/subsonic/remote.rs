@@ -1,4 +1,5 @@
-//! What a node remembers of an app that controls a room. It is not replicated: another node starts from the room's queue.
+//! What a node remembers of an app that controls a room. It is not replicated: another node starts
+//! from the room's queue.
 
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
@@ -14,7 +15,8 @@ use lru::LruCache;
 use tokio::time::Instant;
 
 const REMOTES_MAX: NonZeroUsize = NonZeroUsize::new(256).expect("not zero");
-/// An app stays with its room for so long after its last request, whatever happens in the person's other rooms.
+/// An app stays with its room for so long after its last request, whatever happens in the person's
+/// other rooms.
 const CHOICE_LIFETIME: Duration = Duration::from_secs(600);
 
 /// An app's edits hold the lock, so that a retry sees what the first attempt did.

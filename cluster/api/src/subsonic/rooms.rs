@@ -1,7 +1,7 @@
 //! Rooms as playlists.
 //!
-//! Many apps save a playlist by sending all of it, from a copy that may be old, or by emptying and refilling it. So a room's playlist
-//! only grows, and only by songs that its queue does not have.
+//! Many apps save a playlist by sending all of it, from a copy that may be old, or by emptying and
+//! refilling it. So a room's playlist only grows, and only by songs that its queue does not have.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -62,7 +62,8 @@ pub(super) fn show(view: &View, code: &RoomCode) -> Answer {
 pub(super) async fn update(call: &Call, code: &RoomCode) -> Result<(), Failure> {
     let (view, ids) = (call.view(), call.ids("songIdToAdd"));
     let (room, removed) = (find(&view, code)?, call.parameters.all("songIndexToRemove").len());
-    // Removing everything is the first half of a rewrite. An error would keep the app from sending the second.
+    // Removing everything is the first half of a rewrite. An error would keep the app from sending
+    // the second.
     let removes_some = (1..queue_of(&view, room).len()).contains(&removed);
     let renames = call.parameters.get("name").is_some_and(|name| name != title(room));
     if ids.is_empty() && (removes_some || renames) {
@@ -85,7 +86,8 @@ pub(super) async fn add(
     let new = new_songs(&view, room, ids, is_rewrite)?;
     remote.choose(code);
     for (done, id) in new.iter().enumerate() {
-        // A retry at another node may overlap with this request. It has queued the song by now, or proposes it under the same id.
+        // A retry at another node may overlap with this request. It has queued the song by now, or
+        // proposes it under the same id.
         let view = call.view();
         let room = find(&view, code)?;
         if new_songs(&view, room, vec![id.clone()], false)?.is_empty() {
@@ -98,7 +100,8 @@ pub(super) async fn add(
     Ok(())
 }
 
-/// Those that are not queued. A rewrite also leaves out what the room has played, which an old copy of the list still has.
+/// Those that are not queued. A rewrite also leaves out what the room has played, which an old copy
+/// of the list still has.
 fn new_songs(
     view: &View,
     room: &Room,
@@ -158,7 +161,8 @@ fn title(room: &Room) -> String {
     format!("Jam: {}", room.name())
 }
 
-/// Apps offer to add only to the user's own playlists, and reload one only when it has changed. A queue changes as it plays.
+/// Apps offer to add only to the user's own playlists, and reload one only when it has changed. A
+/// queue changes as it plays.
 fn describe(view: &View, room: &Room, queue: &[Entry]) -> Element {
     let seconds: f64 = queue.iter().map(|entry| entry.length().as_secs_f64()).sum();
     Element::new()

@@ -55,7 +55,8 @@ pub(super) async fn similar_songs(call: &Call, name: &'static str) -> Reply {
     call.show(Box::new(move |view: &View| Ok(song_list(view, &songs, name)))).await
 }
 
-/// Has the biography and the similar artists. A picture needs a login, so it has no URL here: apps use the artist's `coverArt`.
+/// Has the biography and the similar artists. A picture needs a login, so it has no URL here: apps
+/// use the artist's `coverArt`.
 pub(super) async fn artist_info(call: &Call, style: Style) -> Reply {
     let (_, artists) = similar(call, COUNT_DEFAULT).await?;
     let mut biography = String::new();
@@ -102,7 +103,8 @@ async fn similar(call: &Call, count: usize) -> Result<(Vec<ItemId>, Vec<u64>), F
     ))
 }
 
-/// A folder, an album or an artist that the library itself does not have stands for its first song, if it has one.
+/// A folder, an album or an artist that the library itself does not have stands for its first song,
+/// if it has one.
 fn seed(view: &View) -> Result<Option<Selection>, Failure> {
     let id = view.library_id(view.parameters.required("id")?);
     let first = match (view.album(&id), view.artist(&id)) {

@@ -98,7 +98,8 @@ impl View {
         Author::new(self.user.id(), self.name())
     }
 
-    /// The ids and names of the sources that the caller sees, and of the shared uploads if there are any.
+    /// The ids and names of the sources that the caller sees, and of the shared uploads if there
+    /// are any.
     pub fn music_folders(&self) -> Vec<(u32, &str)> {
         let library = self.state.library();
         let seen = library.sources().filter(|(id, _)| self.viewer.sees_source(Some(*id)));
@@ -111,7 +112,8 @@ impl View {
         all
     }
 
-    /// Each in its best encoding. This, [`Self::tags`] and [`Self::folders`] may look at every item.
+    /// Each in its best encoding. This, [`Self::tags`] and [`Self::folders`] may look at every
+    /// item.
     pub fn all_songs(&self) -> &[ItemId] {
         self.index().songs.get_or_init(|| {
             let mut items: Vec<_> = self.listed_items().collect();
@@ -185,7 +187,8 @@ impl View {
         self.tags().artists.get(&key)
     }
 
-    /// The library's own id for the album or the artist that a folder stands for; any other id as it is.
+    /// The library's own id for the album or the artist that a folder stands for; any other id as
+    /// it is.
     pub fn library_id(&self, id: &str) -> String {
         let artist = || self.artist(id).map(|it| artist_id(it.credit.key).to_string());
         self.album(id)

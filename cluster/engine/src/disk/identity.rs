@@ -1,8 +1,9 @@
-//! The identity of a data folder: its `--id` (called `place` in the code), its random incarnation, its cluster and its Raft id.
+//! The identity of a data folder: its `--id` (called `place` in the code), its random incarnation,
+//! its cluster and its Raft id.
 //!
-//! A node that restarts with an empty folder must never be mistaken for the one that voted and acknowledged entries before. So a
-//! folder gets a random incarnation when it is created, the cluster's membership records it, and every caller states which
-//! incarnation it expects.
+//! A node that restarts with an empty folder must never be mistaken for the one that voted and
+//! acknowledged entries before. So a folder gets a random incarnation when it is created, the
+//! cluster's membership records it, and every caller states which incarnation it expects.
 
 use std::fmt;
 use std::io;
@@ -18,7 +19,8 @@ pub const FILE: &str = "identity.json";
 pub const LOCK: &str = "lock";
 /// The folder of the Raft store, within the data folder.
 pub const RAFT: &str = "raft";
-/// The format version of the whole data folder. Increment it when the format of any file in the folder changes.
+/// The format version of the whole data folder. Increment it when the format of any file in the
+/// folder changes.
 const FORMAT: u32 = 1;
 
 /// 128 random bits: a cluster's id, or a folder's incarnation.
@@ -93,7 +95,8 @@ pub struct Identity {
     pub stage: Stage,
     /// Its cluster, unless the stage is `Empty`.
     pub cluster: Option<Id>,
-    /// Its Raft id, unless the stage is `Empty`. This is the `--id`, or the id that was assigned when the node was replaced.
+    /// Its Raft id, unless the stage is `Empty`. This is the `--id`, or the id that was assigned
+    /// when the node was replaced.
     pub node: Option<u64>,
 }
 
@@ -191,7 +194,8 @@ impl Folder {
         let identity = match disk.read(&path.join(FILE)) {
             Ok(bytes) => {
                 let unreadable = |error| lost(format!("unreadable ({error})"));
-                // The version is parsed first and by itself, because a newer format may differ in everything else.
+                // The version is parsed first and by itself, because a newer format may differ in
+                // everything else.
                 let Format { format } = serde_json::from_slice(&bytes).map_err(unreadable)?;
                 if format > u64::from(FORMAT) {
                     return Err(FolderError::Newer { folder: path.to_owned(), found: format });
@@ -215,7 +219,8 @@ impl Folder {
                 ours: place,
             });
         }
-        // An earlier start may have written the identity file and failed to sync its directory entry.
+        // An earlier start may have written the identity file and failed to sync its directory
+        // entry.
         disk.sync_folder(path).map_err(io)?;
         let changes = watch::Sender::new(identity.stage);
         Ok(Self {
@@ -257,8 +262,8 @@ impl Folder {
         self.world.blocking(move || this.step(next)).await.map_err(io)?
     }
 
-    /// Calls `next` with the current identity, and durably applies the step that it returns, if any. Returns the
-    /// resulting identity. Blocks.
+    /// Calls `next` with the current identity, and durably applies the step that it returns, if
+    /// any. Returns the resulting identity. Blocks.
     pub fn step(
         &self,
         next: impl FnOnce(&Identity) -> Option<Step>,

@@ -1,7 +1,9 @@
-//! Reservations of disk space for songs, their segments and snapshots, which leave enough space for the log.
+//! Reservations of disk space for songs, their segments and snapshots, which leave enough space for
+//! the log.
 //!
-//! A transfer reserves its space when it starts, so that concurrent transfers never count on the same space. Below the floor no
-//! song data is written, because a node without space for its log accepts no edits.
+//! A transfer reserves its space when it starts, so that concurrent transfers never count on the
+//! same space. Below the floor no song data is written, because a node without space for its log
+//! accepts no edits.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -36,7 +38,8 @@ pub struct DiskRoom {
     promised: Arc<Mutex<u64>>,
 }
 
-/// A reservation of disk space for bytes that are yet to be written. Dropping it releases the unused part.
+/// A reservation of disk space for bytes that are yet to be written. Dropping it releases the
+/// unused part.
 #[derive(Debug)]
 pub struct Promise {
     disk: Arc<dyn Disk>,
@@ -51,7 +54,8 @@ impl DiskRoom {
         Self { disk: world.disk.clone(), folder: folder.into(), promised: Arc::default() }
     }
 
-    /// Reserves `bytes`. Fails if they do not fit above [`FLOOR_BYTES`] and the existing reservations.
+    /// Reserves `bytes`. Fails if they do not fit above [`FLOOR_BYTES`] and the existing
+    /// reservations.
     pub fn promise(&self, bytes: u64) -> Result<Promise, RoomError> {
         self.promise_above(FLOOR_BYTES, bytes)
     }
@@ -77,7 +81,8 @@ impl DiskRoom {
 }
 
 impl Promise {
-    /// Checks that `bytes` still fit before they are written, since others may have filled the disk in the meantime. Blocks.
+    /// Checks that `bytes` still fit before they are written, since others may have filled the disk
+    /// in the meantime. Blocks.
     pub fn check(&self, bytes: usize) -> Result<(), RoomError> {
         let bytes = bytes as u64;
         if self.disk.free_bytes(&self.folder)? < bytes.saturating_add(FLOOR_BYTES) {
@@ -86,7 +91,8 @@ impl Promise {
         Ok(())
     }
 
-    /// Releases `bytes` of the reservation once they are written, since the disk's free space now accounts for them.
+    /// Releases `bytes` of the reservation once they are written, since the disk's free space now
+    /// accounts for them.
     pub fn written(&mut self, bytes: usize) {
         self.free((bytes as u64).min(self.left));
     }
@@ -107,7 +113,8 @@ fn lock(promised: &Mutex<u64>) -> MutexGuard<'_, u64> {
     promised.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// If the disk is full, deletes files that can be uploaded or generated again. Call this before the log is opened. Blocks.
+/// If the disk is full, deletes files that can be uploaded or generated again. Call this before the
+/// log is opened. Blocks.
 ///
 /// # Errors
 /// Returns any I/O error.

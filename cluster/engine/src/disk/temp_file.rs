@@ -73,7 +73,8 @@ impl TempFile {
 
 impl Drop for TempFile {
     fn drop(&mut self) {
-        // After a rename there is no file of that name. If the removal fails, the folder's owner cleans the file up.
+        // After a rename there is no file of that name. If the removal fails, the folder's owner
+        // cleans the file up.
         let _ = self.disk.remove(&self.path);
     }
 }

@@ -77,8 +77,8 @@ impl DiskWait {
         self.0.load(Ordering::Relaxed)
     }
 
-    /// Retries `attempt` for as long as it fails because the disk of `folder` is full or failing. Its argument says whether an
-    /// earlier attempt has failed.
+    /// Retries `attempt` for as long as it fails because the disk of `folder` is full or failing.
+    /// Its argument says whether an earlier attempt has failed.
     pub async fn retry_on_disk_fault<T, E, Attempt>(
         &self,
         world: &World,
@@ -104,7 +104,8 @@ impl DiskWait {
     }
 }
 
-/// Returns whether an error comes from a full or failing disk. Wrong permissions or a wrong path need an operator at once.
+/// Returns whether an error comes from a full or failing disk. Wrong permissions or a wrong path
+/// need an operator at once.
 fn is_transient(error: &(dyn Error + 'static)) -> bool {
     let causes = std::iter::successors(Some(error), |&error| error.source());
     causes.filter_map(|cause| cause.downcast_ref::<io::Error>()).any(system::is_disk_fault)

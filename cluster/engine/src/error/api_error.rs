@@ -1,4 +1,5 @@
-//! The error type for requests that failed or whose outcome is unknown, and its conversion to a gRPC status.
+//! The error type for requests that failed or whose outcome is unknown, and its conversion to a
+//! gRPC status.
 
 use jam_proto::command::Rejection;
 use jam_proto::convert::Malformed;
@@ -20,7 +21,8 @@ pub enum ApiError {
         "no majority of the nodes answers, so nothing was changed; try again when more nodes are up"
     )]
     NoQuorum,
-    /// A majority is reachable, but has no leader yet. An election is under way, so an immediate retry helps.
+    /// A majority is reachable, but has no leader yet. An election is under way, so an immediate
+    /// retry helps.
     #[error(
         "the nodes are electing a leader and did not finish in time, so nothing was changed; try again"
     )]
@@ -45,7 +47,8 @@ pub enum ApiError {
     /// The request exceeds a stated limit, which the message names.
     #[error("{0}")]
     Limit(String),
-    /// The number of open sessions has reached this limit, and each was used in the last few minutes.
+    /// The number of open sessions has reached this limit, and each was used in the last few
+    /// minutes.
     #[error(
         "the cluster has {0} open sessions, its limit, and they are all in use; nothing was sent; try again in some minutes, or ask an operator to run `jam cluster settings sessions N`"
     )]
@@ -66,7 +69,8 @@ pub enum ApiError {
         /// How long to wait.
         wait_ms: u64,
     },
-    /// The caller lacks permission, or the request conflicts with the people that the cluster knows.
+    /// The caller lacks permission, or the request conflicts with the people that the cluster
+    /// knows.
     #[error(transparent)]
     Denied(#[from] Denial),
     /// The request has no token.
@@ -108,11 +112,12 @@ pub enum ApiError {
     /// The node is drained, or lacks something; the message says what. Nothing was changed.
     #[error("{0}")]
     NodeNotReady(String),
-    /// The log has given the caller's node id to a later node. The message says what to do. Only the replaced node gets this
-    /// error.
+    /// The log has given the caller's node id to a later node. The message says what to do. Only
+    /// the replaced node gets this error.
     #[error("{0}")]
     NodeReplaced(String),
-    /// The action was repeated too often. The message says when it is allowed again. Nothing was changed.
+    /// The action was repeated too often. The message says when it is allowed again. Nothing was
+    /// changed.
     #[error("{0}")]
     TooSoon(String),
     /// The caller belongs to another cluster.

@@ -1,4 +1,5 @@
-//! Errors as plain HTTP responses: a status code, the message, and the same headers as in gRPC's metadata.
+//! Errors as plain HTTP responses: a status code, the message, and the same headers as in gRPC's
+//! metadata.
 
 use axum::response::{IntoResponse, Response};
 use http::{HeaderValue, StatusCode};
@@ -17,7 +18,8 @@ pub struct HttpError {
 }
 
 impl HttpError {
-    /// Returns the HTTP status. 429 and 503 may be retried, 504 may have been applied, and all others are refusals.
+    /// Returns the HTTP status. 429 and 503 may be retried, 504 may have been applied, and all
+    /// others are refusals.
     fn status(&self) -> StatusCode {
         match (self.code.grpc(), self.code.kind()) {
             (Code::Unauthenticated, _) => StatusCode::UNAUTHORIZED,

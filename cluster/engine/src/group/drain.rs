@@ -1,7 +1,9 @@
-//! Decides whether this node accepts clients. It refuses them while it is drained, is an outdated edge, or is stopping.
+//! Decides whether this node accepts clients. It refuses them while it is drained, is an outdated
+//! edge, or is stopping.
 //!
-//! A drained node still votes, stores songs and answers clock probes. If it is elected, it hands leadership over again. While no
-//! other node can take over, it leads and accepts clients, because playback has priority.
+//! A drained node still votes, stores songs and answers clock probes. If it is elected, it hands
+//! leadership over again. While no other node can take over, it leads and accepts clients, because
+//! playback has priority.
 
 use std::time::Duration;
 

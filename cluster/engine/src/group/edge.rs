@@ -1,7 +1,7 @@
 //! An edge serves clients only while it can confirm that its state is current.
 //!
-//! Heartbeats can't confirm that: they may have waited in a buffer, and they arrive while the log lags. So the edge makes a
-//! linearizable read, and counts its lease from before that read.
+//! Heartbeats can't confirm that: they may have waited in a buffer, and they arrive while the log
+//! lags. So the edge makes a linearizable read, and counts its lease from before that read.
 
 use std::sync::Arc;
 use std::time::Duration;

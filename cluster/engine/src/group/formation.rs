@@ -1,13 +1,15 @@
 //! Finds this node's cluster, or bootstraps a new one.
 //!
-//! A new cluster forms only when **all** configured peers report empty data folders. The peer with the lowest node id is the
-//! founder. It first persists the new cluster id, then has each peer persist it too (*adopts* the peer), and initializes the log
-//! only when all have done so. A node that crashes midway resumes from what it has persisted.
+//! A new cluster forms only when **all** configured peers report empty data folders. The peer with
+//! the lowest node id is the founder. It first persists the new cluster id, then has each peer
+//! persist it too (*adopts* the peer), and initializes the log only when all have done so. A node
+//! that crashes midway resumes from what it has persisted.
 //!
-//! An empty data folder in an existing cluster means a lost disk. Such a node votes again only under a new Raft id, after an
-//! operator has run `jam cluster replace`.
+//! An empty data folder in an existing cluster means a lost disk. Such a node votes again only
+//! under a new Raft id, after an operator has run `jam cluster replace`.
 //!
-//! A "place" is the node id given by `--id`. It stays the same when a node is replaced, while the Raft id changes.
+//! A "place" is the node id given by `--id`. It stays the same when a node is replaced, while the
+//! Raft id changes.
 
 mod contradicts;
 mod found;
@@ -50,19 +52,21 @@ use service::PeerService;
 const ROUND_EVERY: Duration = Duration::from_millis(250);
 /// The timeout of one call to a peer.
 const ASK_TIMEOUT: Duration = Duration::from_secs(1);
-/// Members must deny for this many rounds that this node id awaits a replacement. A lagging member may not know of it yet.
+/// Members must deny for this many rounds that this node id awaits a replacement. A lagging member
+/// may not know of it yet.
 const REFUSED_ROUNDS: u32 = 8;
 /// The number of rounds between log lines that say what this node is waiting for.
 const LOG_EVERY_ROUNDS: u32 = 20;
 
-/// The first such line comes after a second. An operator who starts nodes by hand takes longer than that to start the next one.
+/// The first such line comes after a second. An operator who starts nodes by hand takes longer than
+/// that to start the next one.
 const LOG_FIRST_ROUND: u32 = 4;
 
 /// The subfolder of the data folder that holds partly received snapshots.
 const INCOMING_SNAPSHOTS: &str = "incoming-snapshots";
 
-/// Returns the log index of a state for which this node holds every required song, or `None` if it lacks one. It is called before
-/// the node may vote.
+/// Returns the log index of a state for which this node holds every required song, or `None` if it
+/// lacks one. It is called before the node may vote.
 pub type HoldsSongs = Arc<dyn Fn() -> BoxFuture<'static, Option<u64>> + Send + Sync>;
 
 /// Why a node can't start.
@@ -107,7 +111,8 @@ pub enum StartError {
     Raft(String),
 }
 
-/// The local side of a node: its data folder and its channels to the peers. Open it before serving anything.
+/// The local side of a node: its data folder and its channels to the peers. Open it before serving
+/// anything.
 pub struct Local {
     world: World,
     config: GroupConfig,
@@ -123,8 +128,8 @@ pub struct Local {
     /// The addresses that this node advertises. It notifies the leader of each change.
     #[doc(hidden)]
     pub advertised: watch::Sender<Addresses>,
-    /// Whether the node was set up by `--found` or `--join`. Such a node has no `--peers`, and stays a learner rather than make
-    /// the number of voters even.
+    /// Whether the node was set up by `--found` or `--join`. Such a node has no `--peers`, and
+    /// stays a learner rather than make the number of voters even.
     #[doc(hidden)]
     pub is_managed: bool,
     /// Whether the node was started with `--edge`.
@@ -167,7 +172,8 @@ impl Local {
         is_first && self.folder.identity().stage != Stage::Member
     }
 
-    /// Returns the gRPC service for peers. Serve it before awaiting `start`, because the peers query this node during formation.
+    /// Returns the gRPC service for peers. Serve it before awaiting `start`, because the peers
+    /// query this node during formation.
     pub fn peer_service(&self) -> PeerServer<PeerService> {
         let founder = self.config.peers.keys().next().copied().unwrap_or(self.config.place);
         let running = self.running.clone();
@@ -409,7 +415,8 @@ impl Local {
     }
 }
 
-/// Returns the cluster id and the Raft id that are reserved for the caller of `Hello`, if there are any.
+/// Returns the cluster id and the Raft id that are reserved for the caller of `Hello`, if there are
+/// any.
 fn reserved_id(answer: &HelloReply) -> Option<(Id, u64)> {
     let is_reserved = answer.stage() == WireStage::Member && answer.replacement != 0;
     is_reserved

@@ -2,12 +2,13 @@
 //!
 //! An attempt ends in one of three ways: done, definitely not accepted, or lost.
 //!
-//! A request that was not accepted is retried until the deadline, and then refused. It is refused at once if the majority is
-//! known to be gone.
+//! A request that was not accepted is retried until the deadline, and then refused. It is refused
+//! at once if the majority is known to be gone.
 //!
-//! A lost attempt is also retried until the deadline, after which the outcome is *unknown*, never failed. Every proposal is safe
-//! to repeat: sessions number their commands, and the other operations are idempotent. The outcome is also unknown if a retry is
-//! rejected for a reason that applies only to the retry. For example, the session that it does not find may have been closed
+//! A lost attempt is also retried until the deadline, after which the outcome is *unknown*, never
+//! failed. Every proposal is safe to repeat: sessions number their commands, and the other
+//! operations are idempotent. The outcome is also unknown if a retry is rejected for a reason that
+//! applies only to the retry. For example, the session that it does not find may have been closed
 //! after the lost attempt was applied.
 
 pub mod allowed;
@@ -41,10 +42,11 @@ use crate::net::peers::{NodeChannels, classify};
 use crate::task::fair::Sender;
 use crate::task::request;
 
-/// The longest timeout that a client may request. A node that forwards its request asks for no more.
+/// The longest timeout that a client may request. A node that forwards its request asks for no
+/// more.
 pub const TIMEOUT_MAX: Duration = Duration::from_secs(30);
-/// How long a request is retried at a leader that is unavailable for a reason other than an election. After that, the client may
-/// do better at another node.
+/// How long a request is retried at a leader that is unavailable for a reason other than an
+/// election. After that, the client may do better at another node.
 const UNAVAILABLE_TIMEOUT: Duration = Duration::from_millis(500);
 /// How long a leader may take to confirm its leadership for a read on another node.
 pub const BARRIER_TIMEOUT: Duration = Duration::from_millis(500);
@@ -192,8 +194,9 @@ impl Forwarder {
         Ok(self.group.status().applied)
     }
 
-    /// Runs `attempt` against the leader until it succeeds or is refused, the majority is known to be gone, or the deadline
-    /// passes. An attempt counts as lost when the leader changes while it is in flight.
+    /// Runs `attempt` against the leader until it succeeds or is refused, the majority is known to
+    /// be gone, or the deadline passes. An attempt counts as lost when the leader changes while it
+    /// is in flight.
     pub async fn at_leader<T, F, Fut>(
         &self,
         kind: RequestKind,
@@ -268,8 +271,8 @@ impl Forwarder {
         }
     }
 
-    /// Returns the final error after an attempt that ended in `refusal`, or `None` to retry. `lost` says whether any attempt was
-    /// lost, and `is_over` whether the time for retries has run out.
+    /// Returns the final error after an attempt that ended in `refusal`, or `None` to retry. `lost`
+    /// says whether any attempt was lost, and `is_over` whether the time for retries has run out.
     fn final_error(&self, refusal: ApiError, lost: bool, is_over: bool) -> Option<ApiError> {
         if lost {
             return is_over.then_some(ApiError::Unknown);
@@ -286,7 +289,8 @@ impl Forwarder {
     }
 
     fn leader(&self, status: &GroupStatus) -> Result<Leader, ApiError> {
-        // A stalled node without contact learns of no elections, so the leader that it knows may be stale.
+        // A stalled node without contact learns of no elections, so the leader that it knows may be
+        // stale.
         if let Some(stall) = self.group.stall().filter(|_| !self.group.contact().is_live()) {
             return Err(ProposeError::Stalled(stall).into());
         }
@@ -301,8 +305,8 @@ impl Forwarder {
     }
 }
 
-/// Logs a rejection by a room or by the state at `info`, and everything else at `debug`. Refusals are logged at `info` by the
-/// code that answers the client.
+/// Logs a rejection by a room or by the state at `info`, and everything else at `debug`. Refusals
+/// are logged at `info` by the code that answers the client.
 fn log_outcome(about: OpLabels, outcome: &Result<Outcome, ApiError>, took: Duration) {
     let OpLabels { what, session, room } = about;
     let session = session.map(display);
@@ -334,7 +338,8 @@ async fn leader_changed(statuses: &mut watch::Receiver<GroupStatus>, leader: Opt
     }
 }
 
-/// Returns the overall outcome, given that of the last attempt and whether an earlier attempt was lost.
+/// Returns the overall outcome, given that of the last attempt and whether an earlier attempt was
+/// lost.
 fn overall_outcome(outcome: Result<Outcome, ApiError>, lost: bool) -> Result<Outcome, ApiError> {
     match outcome {
         Ok(outcome) if lost && !outcome.settles_earlier_attempts() => Err(ApiError::Unknown),

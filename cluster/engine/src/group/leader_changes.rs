@@ -1,8 +1,9 @@
 //! Counts leader changes, and limits how often an operator may transfer leadership.
 //!
-//! A leader change briefly removes every listener's time reference. A single change is harmless. But if changes follow each other
-//! faster than clocks are compared, no node knows the shared time well enough to continue it. Every node sees every change, so
-//! the limit holds on whichever node receives the request, and needs no log entry.
+//! A leader change briefly removes every listener's time reference. A single change is harmless.
+//! But if changes follow each other faster than clocks are compared, no node knows the shared time
+//! well enough to continue it. Every node sees every change, so the limit holds on whichever node
+//! receives the request, and needs no log entry.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -14,9 +15,11 @@ use crate::group::shard::Group;
 use crate::metrics::Page;
 use crate::task::bucket::Bucket;
 
-/// The burst limit: just enough for an operator who moves leadership away from one machine after another.
+/// The burst limit: just enough for an operator who moves leadership away from one machine after
+/// another.
 const TRANSFER_BURST: u32 = 3;
-/// A listener syncs to a new leader within a second. After this long, the clocks can tolerate another change.
+/// A listener syncs to a new leader within a second. After this long, the clocks can tolerate
+/// another change.
 const TRANSFER_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The leader changes that this node has seen.
@@ -65,7 +68,8 @@ impl LeaderChanges {
         page.counter("jam_server_leader_changes_seen_total", help, self.seen.load(Relaxed));
     }
 
-    /// Records a leader change. Elections count too, but can't be refused: if the allowance is empty, it just stays empty.
+    /// Records a leader change. Elections count too, but can't be refused: if the allowance is
+    /// empty, it just stays empty.
     fn record_change(&self, now: Instant) {
         self.seen.fetch_add(1, Relaxed);
         self.lock().take(1, now);

@@ -1,4 +1,5 @@
-//! One Raft group and its rooms, as the rest of a node sees it. Openraft's own types stay behind it.
+//! One Raft group and its rooms, as the rest of a node sees it. Openraft's own types stay behind
+//! it.
 
 mod edge_lease;
 mod electorate;
@@ -56,22 +57,23 @@ use crate::task::poll;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The timeout for building and storing a snapshot.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(120);
-/// The interval between snapshot requests. Raft ignores a request while it builds a snapshot, and that one may end below the
-/// requested index.
+/// The interval between snapshot requests. Raft ignores a request while it builds a snapshot, and
+/// that one may end below the requested index.
 const SNAPSHOT_ASK_EVERY: Duration = Duration::from_millis(250);
 
 /// The leader's view of time and of listener presence, with which it stamps proposals.
 pub trait Stamper: Send + Sync {
     /// Returns the current shared time.
     fn now(&self) -> SharedTime;
-    /// Returns the lead time of a command for `room`. `foreseen` says whether listeners already have the audio that it plays.
+    /// Returns the lead time of a command for `room`. `foreseen` says whether listeners already
+    /// have the audio that it plays.
     fn lead(&self, room: Option<&RoomCode>, foreseen: bool) -> Flicks;
     /// Whether the clock epoch that this node is opening starts from a clock that never stopped.
     fn opens_running_clock(&self) -> bool {
         false
     }
-    /// Whether the cluster is known to have had a leader a moment ago. If not, a new timestamp could make rooms skip through
-    /// their queues by the length of an outage.
+    /// Whether the cluster is known to have had a leader a moment ago. If not, a new timestamp
+    /// could make rooms skip through their queues by the length of an outage.
     fn is_current(&self) -> bool {
         true
     }
@@ -192,7 +194,8 @@ impl Group {
         self.inner.handle.own.cluster.expect("Raft starts only in a cluster")
     }
 
-    /// Returns the incarnation ids of the members' data folders, this node's first. Nodes never reveal them to outsiders.
+    /// Returns the incarnation ids of the members' data folders, this node's first. Nodes never
+    /// reveal them to outsiders.
     pub fn folders(&self) -> Vec<[u8; 16]> {
         let own = self.inner.handle.own.incarnation.0;
         let others = self.inner.handle.folders().into_iter().filter(|folder| *folder != own);
@@ -200,7 +203,8 @@ impl Group {
     }
 
     /// Stamps, replicates and applies `op`. Only the leader can, and only once its `ClockEpoch` of
-    /// this term is applied (until then it answers `NotLeader { leader: None }`, as in an election).
+    /// this term is applied (until then it answers `NotLeader { leader: None }`, as in an
+    /// election).
     pub async fn propose(&self, op: Op, timeout: Duration) -> Result<Outcome, ProposeError> {
         self.inner.proposals.submit(op, timeout, false, self.status_changes()).await
     }
@@ -227,8 +231,8 @@ impl Group {
         handle.status(&handle.raft.metrics().borrow_watched())
     }
 
-    /// Returns the status without the members, and the log index of the membership. The cost does not grow with the number of
-    /// members.
+    /// Returns the status without the members, and the log index of the membership. The cost does
+    /// not grow with the number of members.
     #[doc(hidden)]
     pub fn brief_status(&self) -> (GroupStatus, u64) {
         let handle = &self.inner.handle;
@@ -238,7 +242,8 @@ impl Group {
         (handle.brief_status(&metrics), membership)
     }
 
-    /// Returns how recently this node had contact: as a follower with the leader, or as the leader with a majority.
+    /// Returns how recently this node had contact: as a follower with the leader, or as the leader
+    /// with a majority.
     pub fn contact(&self) -> Contact {
         let handle = &self.inner.handle;
         contact::classify(handle.heard.silent_for(Instant::now()), handle.election_max())
@@ -266,14 +271,14 @@ impl Group {
         self.inner.handle.timeout_for(node, near)
     }
 
-    /// Whether the majority of the nodes is known to be gone. If it is not and there is no leader, an election is under way or
-    /// about to start.
+    /// Whether the majority of the nodes is known to be gone. If it is not and there is no leader,
+    /// an election is under way or about to start.
     pub fn lacks_majority(&self) -> bool {
         self.inner.handle.lacks_majority()
     }
 
-    /// Whether this node has applied what was committed when it started. A follower goes by the first leader that it heard, and a
-    /// leader by its own log.
+    /// Whether this node has applied what was committed when it started. A follower goes by the
+    /// first leader that it heard, and a leader by its own log.
     pub fn has_caught_up(&self) -> bool {
         let applied = self.inner.handle.state.read().applied.map_or(0, |applied| applied.index);
         let status = self.status();
@@ -286,11 +291,13 @@ impl Group {
         self.inner.statuses.clone()
     }
 
-    /// Builds a snapshot of at least what is applied now. Returns the last log index that it is certain to contain.
+    /// Builds a snapshot of at least what is applied now. Returns the last log index that it is
+    /// certain to contain.
     pub async fn snapshot(&self) -> Result<u64, ProposeError> {
         let raft = &self.inner.handle.raft;
         let mut metrics = raft.metrics();
-        // Read the index from the state, because the metrics may lag behind what was just acknowledged.
+        // Read the index from the state, because the metrics may lag behind what was just
+        // acknowledged.
         let goal = self.inner.handle.state.read().applied;
         let deadline = Instant::now() + SNAPSHOT_TIMEOUT;
         while metrics.borrow_watched().snapshot < goal {
@@ -313,7 +320,8 @@ impl Group {
         Ok(goal.map_or(0, |goal| goal.index))
     }
 
-    /// Builds a snapshot and purges the log entries that it covers. A follower that lacks one of them receives the snapshot.
+    /// Builds a snapshot and purges the log entries that it covers. A follower that lacks one of
+    /// them receives the snapshot.
     pub async fn snapshot_and_purge(&self) -> Result<(), ProposeError> {
         let index = self.snapshot().await?;
         let purged = self.inner.handle.raft.trigger().purge_log(index).await;
@@ -335,13 +343,14 @@ impl Group {
         self.inner.handle.finish_removals().await
     }
 
-    /// Commits `address` as the peer address of the member `id`, if it answers there. Returns its client address. Leader only.
+    /// Commits `address` as the peer address of the member `id`, if it answers there. Returns its
+    /// client address. Leader only.
     pub async fn move_member(&self, id: u64, address: &str) -> Result<String, ApiError> {
         Ok(self.inner.handle.move_member(id, address).await?.clients)
     }
 
-    /// Waits until Raft has stopped by itself, and returns the reason as a sentence. The causes are data loss on disk, a log
-    /// written by a newer build, a node that must not continue, and bugs.
+    /// Waits until Raft has stopped by itself, and returns the reason as a sentence. The causes are
+    /// data loss on disk, a log written by a newer build, a node that must not continue, and bugs.
     pub async fn failed(&self) -> String {
         let mut fault = self.inner.handle.store.health();
         let mut statuses = self.status_changes();
@@ -351,7 +360,8 @@ impl Group {
             if let Some(reason) = self.failure() {
                 return reason;
             }
-            // Do not watch the metrics: they change with every commit, while a failure happens at most once.
+            // Do not watch the metrics: they change with every commit, while a failure happens at
+            // most once.
             tokio::select! {
                 Ok(()) = fault.changed() => {}
                 changed = statuses.changed(), if is_running => is_running = changed.is_ok(),
@@ -395,7 +405,8 @@ impl Group {
         }
     }
 
-    /// Adds the header that identifies caller and callee to a call to the member `node`, so that the receiver can verify both.
+    /// Adds the header that identifies caller and callee to a call to the member `node`, so that
+    /// the receiver can verify both.
     pub fn sign(&self, node: u64, metadata: &mut MetadataMap) -> Result<(), Status> {
         let handle = &self.inner.handle;
         let target = handle.node(node);

@@ -1,7 +1,7 @@
 //! A split: after a recovery or a restore, the old machines run the same party as another cluster.
 //!
-//! The two clusters have different CAs, so nothing that they tell each other is authenticated. It leads only to a [`Warning`], and
-//! no text of the other side appears in that.
+//! The two clusters have different CAs, so nothing that they tell each other is authenticated. It
+//! leads only to a [`Warning`], and no text of the other side appears in that.
 
 use jam_proto::wire::peer::v1::LineageClaim;
 use tokio::time::Instant;

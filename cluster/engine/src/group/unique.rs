@@ -1,12 +1,15 @@
 //! Checks that only one process runs as this node, and that the node is still a member.
 //!
-//! A replaced node may come back with its old disk, and a data folder may be copied. Both look healthy, and both may vote when
-//! they must not. So a process announces itself to its peers before it starts Raft, and periodically afterwards. The replies say
-//! whether another node votes under its node id, and whether another process runs with the same data folder. Of two such
-//! processes, the one that started later stops. [`callers`] describes the protocol, and [`evidence`] the decision.
+//! A replaced node may come back with its old disk, and a data folder may be copied. Both look
+//! healthy, and both may vote when they must not. So a process announces itself to its peers before
+//! it starts Raft, and periodically afterwards. The replies say whether another node votes under
+//! its node id, and whether another process runs with the same data folder. Of two such processes,
+//! the one that started later stops. [`callers`] describes the protocol, and [`evidence`] the
+//! decision.
 //!
-//! One case can't be prevented: two processes of one data folder that can't reach each other both keep running for as long as no
-//! peer reaches both. A peer that does not answer never makes a process stop.
+//! One case can't be prevented: two processes of one data folder that can't reach each other both
+//! keep running for as long as no peer reaches both. A peer that does not answer never makes a
+//! process stop.
 
 pub(crate) mod callers;
 pub mod evidence;
@@ -36,14 +39,17 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 const ROUND_EVERY: Duration = Duration::from_secs(10);
 /// The interval while it is unsettled whether another process of this data folder is alive.
 const UNSETTLED_ROUND_EVERY: Duration = Duration::from_millis(2500);
-/// How long after its start a process uses the shorter interval. By then a live rival would have queried the peers too.
+/// How long after its start a process uses the shorter interval. By then a live rival would have
+/// queried the peers too.
 const UNSETTLED_FOR: Duration = Duration::from_secs(15);
-/// The delay of the first round after Raft has started. It detects two processes that started together.
+/// The delay of the first round after Raft has started. It detects two processes that started
+/// together.
 const FIRST_ROUND_AFTER: Duration = Duration::from_secs(1);
-/// A superseded node asks early after this much silence from the leader, before `jam host` reports a lost quorum.
+/// A superseded node asks early after this much silence from the leader, before `jam host` reports
+/// a lost quorum.
 const CUT_OFF_AFTER: Duration = Duration::from_secs(1);
-/// The most calls to one peer in a round. A process that learns that it wins against another one calls again at once, to
-/// acknowledge that.
+/// The most calls to one peer in a round. A process that learns that it wins against another one
+/// calls again at once, to acknowledge that.
 const ASK_AGAIN_MAX: usize = 4;
 
 /// What this process knows about itself and about the other processes that run as members.
@@ -66,8 +72,8 @@ impl Unique {
         Self { process: Id::random(), began: Instant::now(), state: Mutex::default() }
     }
 
-    /// Adds this process's id to a `Hello` reply. If Raft runs here and the caller identified its process, also adds what this
-    /// node knows about the caller.
+    /// Adds this process's id to a `Hello` reply. If Raft runs here and the caller identified its
+    /// process, also adds what this node knows about the caller.
     pub fn answer(
         &self,
         request: &HelloRequest,
@@ -119,7 +125,8 @@ impl Unique {
             report.set_claim(claim);
         } else {
             report.holder = handle.voter_at(request.place).unwrap_or(0);
-            // Decide by the Raft id, because a lagging member does not know the data folder of a new node either.
+            // Decide by the Raft id, because a lagging member does not know the data folder of a
+            // new node either.
             let is_superseded =
                 request.node != 0 && handle.state.read().shard.is_superseded(request.node);
             report.is_removed = report.holder == 0 && is_superseded;
@@ -127,8 +134,8 @@ impl Unique {
         reply.folder = Some(report);
     }
 
-    /// Records a call from this process to itself. When another process of the same data folder calls, this one acts as the
-    /// arbitrating member for both.
+    /// Records a call from this process to itself. When another process of the same data folder
+    /// calls, this one acts as the arbitrating member for both.
     fn record_own_call(&self, state: &mut State, folder: Id) {
         for _ in 0..ASK_AGAIN_MAX {
             let stays_over = state.evidence.stays_over();
@@ -176,7 +183,8 @@ impl Asker {
         }
     }
 
-    /// Queries the peers periodically for as long as Raft runs. Stops Raft if this node must not continue.
+    /// Queries the peers periodically for as long as Raft runs. Stops Raft if this node must not
+    /// continue.
     pub async fn keep_asking(self, raft: Weak<Handle>) {
         self.keep_asking_with(raft).await;
     }
@@ -191,7 +199,8 @@ impl Asker {
             let concluded = self.round(addresses.clone(), TIMEOUT).await;
             let Some(handle) = raft.upgrade() else { return };
             if handle.heard.is_alone() {
-                // A single node has only called itself, and that connection's pings would keep it awake.
+                // A single node has only called itself, and that connection's pings would keep it
+                // awake.
                 addresses.iter().for_each(|address| self.links.close(address, Traffic::Quick));
             }
             if let Some(unfit) = concluded {
@@ -204,8 +213,8 @@ impl Asker {
         }
     }
 
-    /// Returns when the log has superseded this node and the leader has stopped calling. Until the peers confirm the removal, it
-    /// looks like a lost quorum.
+    /// Returns when the log has superseded this node and the leader has stopped calling. Until the
+    /// peers confirm the removal, it looks like a lost quorum.
     async fn until_cut_off(&self, raft: &Weak<Handle<impl TypeConfig>>) {
         let node = self.own.node.unwrap_or(self.own.place);
         loop {
@@ -223,8 +232,8 @@ impl Asker {
         Some(self.addresses(raft.upgrade()?.addresses()))
     }
 
-    /// Returns all addresses at which members may be reached. This node's own is included, because another process that answers
-    /// there runs as this node.
+    /// Returns all addresses at which members may be reached. This node's own is included, because
+    /// another process that answers there runs as this node.
     fn addresses(&self, members: BTreeSet<String>) -> BTreeSet<String> {
         let mut addresses: BTreeSet<String> = self.config.peers.values().cloned().collect();
         addresses.insert(self.config.addresses.peers.clone());
@@ -232,7 +241,8 @@ impl Asker {
         addresses
     }
 
-    /// Queries all addresses concurrently, and decides from all evidence so far whether this node must stop.
+    /// Queries all addresses concurrently, and decides from all evidence so far whether this node
+    /// must stop.
     async fn round(&self, addresses: BTreeSet<String>, time_limit: Duration) -> Option<Unfit> {
         self.unique.lock().unsettled = false;
         join_all(
@@ -271,7 +281,8 @@ impl Asker {
         }
     }
 
-    /// Records a reply. Returns true if it says that this process wins, which must be acknowledged to the peer that sent it.
+    /// Records a reply. Returns true if it says that this process wins, which must be acknowledged
+    /// to the peer that sent it.
     fn record_reply(&self, address: &str, reply: &HelloReply) -> bool {
         let Some(process) = Id::from_wire(&reply.process) else { return false };
         if process == self.unique.process

@@ -1,7 +1,7 @@
 //! The time from a person's choice of a song or a list to its sound.
 //!
-//! A request that waits for a copy is sent many times, so the time runs from the first arrival of its id. A choice that is given
-//! up counts too, or a source that hangs would leave no trace.
+//! A request that waits for a copy is sent many times, so the time runs from the first arrival of
+//! its id. A choice that is given up counts too, or a source that hangs would leave no trace.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -92,8 +92,8 @@ impl Choices {
 }
 
 impl Choice<'_> {
-    /// Ends a choice that was just applied to `room`. Unless it plays now, it counts only if the room plays `entry`,
-    /// since a song that waits for its turn is not late.
+    /// Ends a choice that was just applied to `room`. Unless it plays now, it counts only if the
+    /// room plays `entry`, since a song that waits for its turn is not late.
     pub fn applied(mut self, room: &Room, entry: Option<EntryId>, now: SharedTime) {
         self.request = None;
         let start = room.last_effective();

@@ -7,7 +7,8 @@ use prometheus::{IntCounter, IntCounterVec};
 
 use crate::metrics::{Page, counters};
 
-/// The evictions that this node has applied since it started, including those in entries that it replayed.
+/// The evictions that this node has applied since it started, including those in entries that it
+/// replayed.
 #[derive(Debug)]
 pub struct Evictions {
     /// The evictions by kind.
@@ -43,8 +44,8 @@ impl Evictions {
         };
     }
 
-    /// Logs the evictions since the last call, if there were any. It is called once a second, so that a flood of sessions does
-    /// not flood the log.
+    /// Logs the evictions since the last call, if there were any. It is called once a second, so
+    /// that a flood of sessions does not flood the log.
     pub fn log(&self) {
         let never_used = self.never_used.get();
         let idle = self.idle.get();

@@ -1,7 +1,8 @@
-//! The details of an operation that may be logged: its kind, and short hashes of its session and its room.
+//! The details of an operation that may be logged: its kind, and short hashes of its session and
+//! its room.
 //!
-//! Room codes and session ids grant access, so they are never logged in full. A short hash is enough to find the lines of one
-//! room, and is the same on every node.
+//! Room codes and session ids grant access, so they are never logged in full. A short hash is
+//! enough to find the lines of one room, and is the same on every node.
 
 use std::fmt;
 

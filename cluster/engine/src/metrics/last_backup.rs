@@ -1,5 +1,5 @@
-//! Records when a backup from this node last succeeded. Only the operator's `jam` knows that the backup file is durable, so it
-//! notifies the node.
+//! Records when a backup from this node last succeeded. Only the operator's `jam` knows that the
+//! backup file is durable, so it notifies the node.
 
 use std::io;
 use std::path::Path;
@@ -8,7 +8,8 @@ use jam_world::{Disk, replace_secret};
 
 /// The file in the data folder that holds the time, as Unix seconds in text form.
 const FILE: &str = "last-backup";
-/// The same for the last backup that was sent to a browser. A browser does not report whether it saved the file.
+/// The same for the last backup that was sent to a browser. A browser does not report whether it
+/// saved the file.
 const DOWNLOAD_FILE: &str = "last-download";
 
 /// Records the time of a successful backup. Blocks.

@@ -13,7 +13,8 @@ use tonic::{Code, Status};
 /// The metadata key of the peer token in a call between nodes.
 pub const PEER_TOKEN_KEY: &str = "jam-peer-token";
 
-/// The metadata key that a node itself adds to incoming calls. It holds the node id from the caller's certificate.
+/// The metadata key that a node itself adds to incoming calls. It holds the node id from the
+/// caller's certificate.
 pub const CERTIFIED_PLACE_KEY: &str = "jam-certified-place";
 
 /// A token that a person made up may be guessable, while 16 random characters are not.
@@ -21,7 +22,8 @@ const PEER_TOKEN_CHARS_MIN: usize = 16;
 /// The shortest interval between log lines about the same refusal.
 const LOG_EVERY: Duration = Duration::from_secs(60);
 
-/// The tokens with which the nodes of a cluster authenticate each other. The first one is sent, and all are accepted.
+/// The tokens with which the nodes of a cluster authenticate each other. The first one is sent, and
+/// all are accepted.
 #[derive(Clone, PartialEq, Eq)]
 pub struct PeerTokens(Vec<String>);
 
@@ -40,7 +42,8 @@ impl PeerTokens {
 impl FromStr for PeerTokens {
     type Err = String;
 
-    /// Parses a `--peer-token-file`, which has one token per line. Blank lines and lines that begin with `#` are ignored.
+    /// Parses a `--peer-token-file`, which has one token per line. Blank lines and lines that begin
+    /// with `#` are ignored.
     fn from_str(text: &str) -> Result<Self, String> {
         let lines = text.lines().map(str::trim);
         let tokens: Vec<String> = lines
@@ -66,7 +69,8 @@ impl fmt::Debug for PeerTokens {
     }
 }
 
-/// The credential that this node's calls to other nodes carry. Clones share the rate limit for logging refusals.
+/// The credential that this node's calls to other nodes carry. Clones share the rate limit for
+/// logging refusals.
 #[derive(Clone, Debug, Default)]
 pub struct Credential {
     bearer: Bearer,
@@ -75,8 +79,8 @@ pub struct Credential {
 }
 
 impl Credential {
-    /// Builds a credential from the client token and the first peer token. Nodes without a peer token require the client token of
-    /// each other.
+    /// Builds a credential from the client token and the first peer token. Nodes without a peer
+    /// token require the client token of each other.
     ///
     /// # Errors
     /// Fails if the client token is not a valid header value.
@@ -98,8 +102,9 @@ impl Credential {
         }
     }
 
-    /// Logs, at most once a minute, that the node at `address` refused a call because of its credential or the caller's identity.
-    /// The latter happens to a node of another cluster, or one that has lost its data folder.
+    /// Logs, at most once a minute, that the node at `address` refused a call because of its
+    /// credential or the caller's identity. The latter happens to a node of another cluster, or one
+    /// that has lost its data folder.
     pub fn log_refusal(&self, address: &str, status: &Status) {
         let is_refusal = matches!(status.code(), Code::Unauthenticated | Code::FailedPrecondition);
         if is_refusal && self.log_limit.allows(Instant::now()) {

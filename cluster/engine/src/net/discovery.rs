@@ -1,4 +1,5 @@
-//! Announces this node's peer port by mDNS, and collects those of its cluster. Announcements are not authenticated.
+//! Announces this node's peer port by mDNS, and collects those of its cluster. Announcements are
+//! not authenticated.
 
 use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
@@ -74,7 +75,8 @@ impl Discovery {
         self.found.iter().map(SocketAddr::to_string).collect()
     }
 
-    /// The addresses that other clusters had announced with this family by the last call of [`Self::found`].
+    /// The addresses that other clusters had announced with this family by the last call of
+    /// [`Self::found`].
     pub fn of_family(&self, family: &str) -> Vec<String> {
         let related = self.others.iter().filter(|(_, announced)| announced == family);
         related.map(|(address, _)| address.to_string()).collect()

@@ -15,8 +15,9 @@ use crate::error::api_error::ApiError;
 use crate::net::credential::Credential;
 use crate::task::request;
 
-/// The metadata key that marks a forwarded request. Such a request is served here or refused, and never forwarded again. It is
-/// accepted only with a node's credential and on the peer port (see `services/admission.rs` in `jam-api`).
+/// The metadata key that marks a forwarded request. Such a request is served here or refused, and
+/// never forwarded again. It is accepted only with a node's credential and on the peer port (see
+/// `services/admission.rs` in `jam-api`).
 pub const FORWARDED_KEY: &str = "jam-forwarded";
 
 /// Enough for the TCP and TLS handshakes with another continent.
@@ -25,7 +26,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const NEAR_CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 const NEAR_ROUND_TRIP_MAX: Duration = Duration::from_millis(100);
 
-/// Only requests that are sent before this detects a dead peer have an unknown outcome. Later ones are refused.
+/// Only requests that are sent before this detects a dead peer have an unknown outcome. Later ones
+/// are refused.
 const KEEP_ALIVE: KeepAlive = KeepAlive::millis(250, 500);
 const FAR_KEEP_ALIVE: KeepAlive = KeepAlive::millis(500, 1500);
 /// Longer than the pause between bursts of clock probes, which notice a silent peer themselves.
@@ -47,14 +49,15 @@ impl Distance {
         Duration::from_micros(self.micros.load(Ordering::Relaxed))
     }
 
-    /// Returns the timeout of an exchange that may take `near` on a LAN. It adds two round trips to connect, one for the call,
-    /// and two for the leader to hear a majority.
+    /// Returns the timeout of an exchange that may take `near` on a LAN. It adds two round trips to
+    /// connect, one for the call, and two for the leader to hear a majority.
     pub fn extend_timeout(&self, near: Duration) -> Duration {
         near + self.round_trip() * 5
     }
 }
 
-/// Returns the options for connections to peers. Each kind of traffic chooses how soon a silent peer is given up.
+/// Returns the options for connections to peers. Each kind of traffic chooses how soon a silent
+/// peer is given up.
 pub const fn options(keep_alive: KeepAlive) -> Options {
     Options {
         connect_timeout: Some(CONNECT_TIMEOUT),
@@ -121,7 +124,8 @@ impl NodeChannels {
         Ok(self.probed.own(&parse(address)?))
     }
 
-    /// Builds a request to a peer. It carries the credential and the request id, and is marked as forwarded.
+    /// Builds a request to a peer. It carries the credential and the request id, and is marked as
+    /// forwarded.
     pub fn request<T>(&self, message: T) -> Request<T> {
         let mut request = Request::new(message);
         let metadata = request.metadata_mut();
@@ -142,7 +146,8 @@ pub fn is_forwarded<T>(request: &Request<T>) -> bool {
     request.metadata().contains_key(FORWARDED_KEY)
 }
 
-/// Classifies a failed call to a peer. The error's [`kind`](ApiError::kind) says whether the peer may have executed the request.
+/// Classifies a failed call to a peer. The error's [`kind`](ApiError::kind) says whether the peer
+/// may have executed the request.
 pub fn classify(status: &Status) -> ApiError {
     match ErrorCode::of(status) {
         Some(code) => classify_code(status.code(), code, status.message()),
@@ -158,7 +163,8 @@ pub fn classify(status: &Status) -> ApiError {
 pub fn classify_code(grpc: Code, code: ErrorCode, message: &str) -> ApiError {
     match code {
         ErrorCode::NotLeader => ApiError::NotLeader,
-        // The leader has lost its majority. Another one may have been elected, so this node decides for itself whether to retry.
+        // The leader has lost its majority. Another one may have been elected, so this node decides
+        // for itself whether to retry.
         ErrorCode::NoQuorum => ApiError::NoQuorum,
         ErrorCode::NoLeader => ApiError::NoLeader,
         ErrorCode::Unavailable => ApiError::Unavailable(message.to_owned()),

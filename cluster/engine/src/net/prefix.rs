@@ -4,7 +4,8 @@ use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
 use http::Extensions;
 
-/// The client's socket address. Every request that arrived over a connection has it as an extension.
+/// The client's socket address. Every request that arrived over a connection has it as an
+/// extension.
 #[derive(Clone, Copy, Debug)]
 pub struct RemoteAddress(pub SocketAddr);
 

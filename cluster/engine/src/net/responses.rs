@@ -1,8 +1,9 @@
 //! gRPC responses that are encoded piece by piece, as the connection accepts them.
 //!
-//! Tonic encodes each message whole, into a buffer for each call. For a room with ten thousand entries, that is 7 MB per caller,
-//! allocated at once and kept until the client reads it. So a handler with a large response attaches it to an empty one
-//! ([`attach`]), and a layer swaps it in ([`put_in_place`]). The bytes on the wire are the same.
+//! Tonic encodes each message whole, into a buffer for each call. For a room with ten thousand
+//! entries, that is 7 MB per caller, allocated at once and kept until the client reads it. So a
+//! handler with a large response attaches it to an empty one ([`attach`]), and a layer swaps it in
+//! ([`put_in_place`]). The bytes on the wire are the same.
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -44,7 +45,8 @@ impl Message {
         Self(Form::Ready(framed))
     }
 
-    /// Creates a message of `length` bytes from pieces of about [`PIECE_BYTES`]. Each piece is made on demand.
+    /// Creates a message of `length` bytes from pieces of about [`PIECE_BYTES`]. Each piece is made
+    /// on demand.
     pub fn in_pieces(
         length: usize,
         pieces: impl Iterator<Item = Bytes> + Send + 'static,
@@ -56,7 +58,8 @@ impl Message {
         Self(Form::InPieces(InPieces { pieces, source }))
     }
 
-    /// Calls the given function whenever a piece is made. It has no effect on a message from [`Self::ready`].
+    /// Calls the given function whenever a piece is made. It has no effect on a message from
+    /// [`Self::ready`].
     #[must_use]
     pub fn telling(self, on_piece: impl Fn() + Send + 'static) -> Self {
         let Form::InPieces(InPieces { pieces, source }) = self.0 else { return self };
@@ -66,7 +69,8 @@ impl Message {
         }))
     }
 
-    /// Splits an encoded message into pieces. The whole buffer stays in memory until the last piece is sent.
+    /// Splits an encoded message into pieces. The whole buffer stays in memory until the last piece
+    /// is sent.
     pub fn encoded(bytes: Bytes, source: Share) -> Self {
         Self::in_pieces(bytes.len(), cut(bytes), source)
     }
@@ -109,7 +113,8 @@ type Messages = Pin<Box<dyn Stream<Item = Result<Message, Status>> + Send>>;
 #[derive(Clone)]
 struct Attached(Arc<Mutex<Option<axum::body::Body>>>);
 
-/// Attaches the real response to an empty one. Its pieces are charged to the budget of `connection`.
+/// Attaches the real response to an empty one. Its pieces are charged to the budget of
+/// `connection`.
 pub fn attach<T>(
     empty: T,
     connection: Arc<Line>,
@@ -125,8 +130,8 @@ pub fn attach<T>(
     )
 }
 
-/// Attaches messages that are already charged to the connection's budget. They are framed as by [`framed`], and may be whole or
-/// in pieces. The first error ends the response.
+/// Attaches messages that are already charged to the connection's budget. They are framed as by
+/// [`framed`], and may be whole or in pieces. The first error ends the response.
 pub fn attach_pieces<T>(
     empty: T,
     pieces: impl Stream<Item = Result<Bytes, Status>> + Send + 'static,

@@ -1,8 +1,10 @@
-//! Limits the memory that responses may hold: per connection, per client address, and for the whole node.
+//! Limits the memory that responses may hold: per connection, per client address, and for the whole
+//! node.
 //!
-//! There are two budgets. A *piece* of a response is charged from its creation until the connection has sent it or is closed. A
-//! *source*, the data from which a response makes its pieces, is charged until the last piece is made. A client that does not
-//! read gets no further pieces, and its connection is eventually closed.
+//! There are two budgets. A *piece* of a response is charged from its creation until the connection
+//! has sent it or is closed. A *source*, the data from which a response makes its pieces, is
+//! charged until the last piece is made. A client that does not read gets no further pieces, and
+//! its connection is eventually closed.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -19,7 +21,8 @@ use tokio::time::Instant;
 use crate::net::prefix::Prefix;
 use crate::task::abort;
 
-/// The limit on one connection's unsent pieces. It fits several of the largest, so that a fast reader never waits.
+/// The limit on one connection's unsent pieces. It fits several of the largest, so that a fast
+/// reader never waits.
 const CONNECTION_PIECES_BYTES: usize = 1 << 20;
 /// The limit on the unsent pieces of all connections.
 const PIECES_BYTES: usize = 64 << 20;
@@ -27,7 +30,8 @@ const PIECES_BYTES: usize = 64 << 20;
 const CONNECTION_SOURCES_BYTES: usize = 8 << 20;
 /// The limit on the sources of all connections.
 const SOURCES_BYTES: usize = 128 << 20;
-/// One address may use each node-wide budget divided by this. That leaves room for others, however many connections it opens.
+/// One address may use each node-wide budget divided by this. That leaves room for others, however
+/// many connections it opens.
 const ADDRESS_SHARE_DIVISOR: usize = 2;
 /// The granularity of the accounting: the bytes per semaphore permit.
 const PERMIT_BYTES: usize = 256;
@@ -54,7 +58,8 @@ struct Registry {
 }
 
 impl Registry {
-    /// Removes closed connections. It runs rarely enough that the amortized cost of a new connection is constant.
+    /// Removes closed connections. It runs rarely enough that the amortized cost of a new
+    /// connection is constant.
     fn sweep(&mut self) {
         if self.connections.len() >= self.sweep_at {
             self.connections.retain(|_, connection| connection.strong_count() > 0);
@@ -81,7 +86,8 @@ pub struct Line {
 struct UnsentPiece {
     number: u64,
     since: Instant,
-    /// Whether the client may leave the piece unread indefinitely, as long as no other connection needs the budget.
+    /// Whether the client may leave the piece unread indefinitely, as long as no other connection
+    /// needs the budget.
     may_stall: bool,
     /// Aborts the response that the piece belongs to.
     response: Option<AbortHandle>,
@@ -93,7 +99,8 @@ struct Budget {
     sources: Arc<Semaphore>,
 }
 
-/// A reservation from the budgets of a connection, its address and the node. Dropping it releases the reservation.
+/// A reservation from the budgets of a connection, its address and the node. Dropping it releases
+/// the reservation.
 #[derive(Debug)]
 pub struct Share {
     _parts: [OwnedSemaphorePermit; 3],
@@ -106,7 +113,8 @@ impl Default for Lines {
 }
 
 impl Lines {
-    /// Registers a connection from `peer`. It stays registered for as long as the returned value is kept.
+    /// Registers a connection from `peer`. It stays registered for as long as the returned value is
+    /// kept.
     pub fn open(&self, peer: SocketAddr) -> Arc<Line> {
         let prefix = Prefix::of(peer.ip());
         let mut open = lock(&self.open);
@@ -129,17 +137,18 @@ impl Lines {
         connection
     }
 
-    /// Returns the budget of the connection from `peer`, or a new one if that connection is not registered.
+    /// Returns the budget of the connection from `peer`, or a new one if that connection is not
+    /// registered.
     pub fn of(&self, peer: Option<SocketAddr>) -> Arc<Line> {
         let known = peer.and_then(|peer| lock(&self.open).connections.get(&peer)?.upgrade());
         known.unwrap_or_else(|| self.open(peer.unwrap_or_else(|| ([0, 0, 0, 0], 0).into())))
     }
 
-    /// Aborts the responses that have left a piece unsent for too long by `now`. The timeout is shorter while others wait for
-    /// budget.
+    /// Aborts the responses that have left a piece unsent for too long by `now`. The timeout is
+    /// shorter while others wait for budget.
     ///
-    /// A connection that still holds a piece of an aborted response reads nothing at all, and is closed. Returns the number of
-    /// connections affected.
+    /// A connection that still holds a piece of an aborted response reads nothing at all, and is
+    /// closed. Returns the number of connections affected.
     pub fn end_stuck(&self, now: Instant) -> u64 {
         let connections: Vec<_> =
             lock(&self.open).connections.values().filter_map(Weak::upgrade).collect();
@@ -166,7 +175,8 @@ impl Line {
         self.close.clone()
     }
 
-    /// Waits for budget for the source of a response. The amount is capped at the limit of one connection.
+    /// Waits for budget for the source of a response. The amount is capped at the limit of one
+    /// connection.
     pub async fn source(&self, bytes: usize) -> Share {
         take(self.budgets().map(|budget| &budget.sources), bytes.min(CONNECTION_SOURCES_BYTES))
             .await
@@ -177,17 +187,20 @@ impl Line {
         take(self.budgets().map(|budget| &budget.pieces), bytes.min(CONNECTION_PIECES_BYTES)).await
     }
 
-    /// Hands a piece to the connection. The returned bytes hold `share` until the connection drops them.
+    /// Hands a piece to the connection. The returned bytes hold `share` until the connection drops
+    /// them.
     pub fn give(self: &Arc<Self>, bytes: Bytes, share: Share) -> Bytes {
         self.track(bytes, share, false)
     }
 
-    /// Like [`Self::give`], but for audio, which a client may leave unread for long. A paused player does so.
+    /// Like [`Self::give`], but for audio, which a client may leave unread for long. A paused
+    /// player does so.
     pub fn give_sound(self: &Arc<Self>, bytes: Bytes, share: Share) -> Bytes {
         self.track(bytes, share, true)
     }
 
-    /// Wraps a stream of audio chunks of at most `most` bytes each. A chunk is read only once there is budget for it.
+    /// Wraps a stream of audio chunks of at most `most` bytes each. A chunk is read only once there
+    /// is budget for it.
     pub fn sound<E: Send + 'static>(
         self: Arc<Self>,
         most: usize,
@@ -234,8 +247,8 @@ impl Line {
         !responses.is_empty()
     }
 
-    /// Returns the budgets in the order of acquisition. A connection that waits for its own budget so holds none of the shared
-    /// ones.
+    /// Returns the budgets in the order of acquisition. A connection that waits for its own budget
+    /// so holds none of the shared ones.
     fn budgets(&self) -> [&Budget; 3] {
         [&self.own, &self.shared, &self.all]
     }

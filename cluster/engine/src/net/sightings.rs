@@ -1,4 +1,5 @@
-//! The machines of a recovered or an abandoned copy of this cluster that were met lately, and the warning about them.
+//! The machines of a recovered or an abandoned copy of this cluster that were met lately, and the
+//! warning about them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

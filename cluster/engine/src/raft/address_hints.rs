@@ -13,7 +13,8 @@ pub struct AddressHints(Mutex<Known>);
 pub struct Known {
     /// The current peer address of this node.
     pub own: Option<String>,
-    /// Addresses from mDNS or a join token. Anyone may be listening there, so this node only announces its own address to them.
+    /// Addresses from mDNS or a join token. Anyone may be listening there, so this node only
+    /// announces its own address to them.
     pub hints: BTreeSet<String>,
     /// By `--id`, the address that a caller with that node's certificate claimed to have.
     pub claims: BTreeMap<u64, String>,

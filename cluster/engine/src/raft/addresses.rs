@@ -1,8 +1,8 @@
 //! The addresses of a node, as stored in the membership.
 //!
-//! Records of the first releases have one address, as a string. A record with two addresses is a string as well, because the
-//! membership is encoded by position and has no room for another field. Its form is `2 CLIENTS PEERS`: the version and the
-//! addresses. Addresses contain no spaces.
+//! Records of the first releases have one address, as a string. A record with two addresses is a
+//! string as well, because the membership is encoded by position and has no room for another field.
+//! Its form is `2 CLIENTS PEERS`: the version and the addresses. Addresses contain no spaces.
 
 use std::fmt;
 
@@ -10,7 +10,8 @@ use serde::{Deserialize, Serialize};
 
 const VERSION: &str = "2";
 
-/// The addresses of a node's client port and peer port. They are equal if the node has a single port.
+/// The addresses of a node's client port and peer port. They are equal if the node has a single
+/// port.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "String", into = "String")]
 pub struct Addresses {

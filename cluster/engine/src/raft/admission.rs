@@ -12,8 +12,9 @@ use crate::disk::identity::Id;
 /// A standby reports every second.
 const READY_FOR: Duration = Duration::from_secs(2);
 
-/// The admissions that this node has started as the leader. They are kept in memory only. A leader that restarts or is re-elected
-/// starts them again, which may require more of the new node but never less.
+/// The admissions that this node has started as the leader. They are kept in memory only. A leader
+/// that restarts or is re-elected starts them again, which may require more of the new node but
+/// never less.
 #[derive(Debug, Default)]
 pub struct Admissions {
     begun: Mutex<BTreeMap<u64, Admission>>,
@@ -26,14 +27,16 @@ struct Admission {
     incarnation: Id,
     term: u64,
     index: u64,
-    /// When its last report showed that it had caught up, and the log index at which it held the songs.
+    /// When its last report showed that it had caught up, and the log index at which it held the
+    /// songs.
     ready_at: Option<(Instant, u64)>,
 }
 
 impl Admissions {
-    /// Returns the log index that `node` must have applied when it reports that it holds all songs: the leader's last index when
-    /// the node first asked in this term. Everything acknowledged before is at or below that index. Anything acknowledged later
-    /// is on a majority of the voters of that time, which does not include the node being replaced.
+    /// Returns the log index that `node` must have applied when it reports that it holds all songs:
+    /// the leader's last index when the node first asked in this term. Everything acknowledged
+    /// before is at or below that index. Anything acknowledged later is on a majority of the voters
+    /// of that time, which does not include the node being replaced.
     pub fn required(&self, node: u64, incarnation: Id, term: u64, last_index: u64) -> u64 {
         let mut begun = self.begun.lock().unwrap_or_else(PoisonError::into_inner);
         begun.retain(|_, admission| admission.term == term);
@@ -46,7 +49,8 @@ impl Admissions {
         admission.index
     }
 
-    /// Notes that `node` has caught up, and returns the other nodes that have just reported the same.
+    /// Notes that `node` has caught up, and returns the other nodes that have just reported the
+    /// same.
     pub(crate) fn ready_besides(&self, node: u64, holds_at: u64) -> BTreeMap<u64, u64> {
         let mut begun = self.begun.lock().unwrap_or_else(PoisonError::into_inner);
         begun.entry(node).and_modify(|it| it.ready_at = Some((Instant::now(), holds_at)));

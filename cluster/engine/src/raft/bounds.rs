@@ -1,8 +1,9 @@
 //! Validates the terms and log ids in another node's message before it is passed to Raft.
 //!
-//! Openraft trusts its peers. It adopts and stores any higher term, and computes the next one as `term + 1`. At the highest term
-//! that panics in a debug build, and in a release build gives term 0, which fails an assertion. One forged message would disable
-//! the node permanently, since the vote is on its disk by then. Openraft's assertions about log ids also hold only for messages
+//! Openraft trusts its peers. It adopts and stores any higher term, and computes the next one as
+//! `term + 1`. At the highest term that panics in a debug build, and in a release build gives term
+//! 0, which fails an assertion. One forged message would disable the node permanently, since the
+//! vote is on its disk by then. Openraft's assertions about log ids also hold only for messages
 //! that a node of this cluster created.
 
 use jam_proto::place;
@@ -81,8 +82,8 @@ pub struct Bounds {
 }
 
 impl Bounds {
-    /// Checks the term of a request or response. A node that knows no term yet can't check the distance, because the cluster that
-    /// it joins may be at any term.
+    /// Checks the term of a request or response. A node that knows no term yet can't check the
+    /// distance, because the cluster that it joins may be at any term.
     pub fn term(&self, term: u64) -> Result<(), OutOfBounds> {
         let is_near = term <= self.own_term.saturating_add(TERMS_AHEAD_MAX);
         if term <= TERM_MAX && (is_near || self.own_term == 0) {
@@ -162,7 +163,8 @@ impl Bounds {
         request.last_log_id().map_or(Ok(()), |last| self.log_id(*last, request.from_leader()))
     }
 
-    /// Checks that a vote is the sender's own, and that it is a leader's vote if `leads` and a candidate's otherwise.
+    /// Checks that a vote is the sender's own, and that it is a leader's vote if `leads` and a
+    /// candidate's otherwise.
     fn vote(&self, vote: &Vote, leads: bool) -> Result<(), OutOfBounds> {
         if vote.leader_id.voted_for != self.from {
             return Err(OutOfBounds::NotTheSender {
@@ -190,7 +192,8 @@ impl Bounds {
         Ok(())
     }
 
-    /// Checks that an entry at an index that is committed here has no later term than the last committed entry.
+    /// Checks that an entry at an index that is committed here has no later term than the last
+    /// committed entry.
     fn follows_committed(&self, id: LogId) -> Result<(), OutOfBounds> {
         match self.committed {
             Some(committed) if id.index <= committed.index && term_of(id) > term_of(committed) => {

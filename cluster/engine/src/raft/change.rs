@@ -15,8 +15,9 @@ use super::types::{PeerNode, StoredMembership};
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl<C: TypeConfig> Handle<C> {
-    /// Commits a change that was chosen for the membership `before`. It relies on `holders`, which are Raft ids, each with the
-    /// log index at which that node held all essential songs. Returns false, and changes nothing, if the choice is outdated.
+    /// Commits a change that was chosen for the membership `before`. It relies on `holders`, which
+    /// are Raft ids, each with the log index at which that node held all essential songs. Returns
+    /// false, and changes nothing, if the choice is outdated.
     pub(crate) async fn change_voters(
         self: &Arc<Self>,
         before: &StoredMembership,

@@ -1,8 +1,8 @@
 //! The background worker that copies the journal's changes into sled.
 //!
-//! Its work is slow (milliseconds, or seconds on a slow disk), so no command waits for it. It writes the journal's
-//! changes to sled in large batches, syncs sled when a generation of the journal is full, stores snapshots, and removes
-//! the entries that they cover.
+//! Its work is slow (milliseconds, or seconds on a slow disk), so no command waits for it. It
+//! writes the journal's changes to sled in large batches, syncs sled when a generation of the
+//! journal is full, stores snapshots, and removes the entries that they cover.
 
 use std::io;
 use std::sync::Arc;
@@ -164,8 +164,8 @@ impl Checkpointer {
         if let Some(written) = written {
             self.written.store(written, Ordering::Release);
         }
-        // This must come last. If the entries were removed before sled recorded the purge, a power cut in between would leave a
-        // log that ends before the last log id in the vote file.
+        // This must come last. If the entries were removed before sled recorded the purge, a power
+        // cut in between would leave a log that ends before the last log id in the vote file.
         if let Some(upto) = purged {
             self.purge(upto)?;
         }

@@ -1,6 +1,7 @@
 //! Rewrites the store of a stopped node, so that its files hold only live data.
 //!
-//! sled and the journal overwrite old bytes only when they need the space. A crash at any step leaves a store that opens.
+//! sled and the journal overwrite old bytes only when they need the space. A crash at any step
+//! leaves a store that opens.
 
 use std::io;
 use std::path::Path;
@@ -18,7 +19,8 @@ use super::types::LogId;
 
 const KEYS_PER_WRITE: usize = 64;
 
-/// Compacts the store in `folder`, which must be on the real disk. Returns the last purged log index. Blocks.
+/// Compacts the store in `folder`, which must be on the real disk. Returns the last purged log
+/// index. Blocks.
 pub fn compact(world: &World, folder: &Path, place: u64) -> Result<Option<u64>, StoreError> {
     let opened = Opened::open(world, folder, place, FILE_BYTES)?;
     rewrite(world, folder, opened)

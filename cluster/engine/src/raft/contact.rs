@@ -1,9 +1,10 @@
 //! Tracks whether this node is in contact with a live leader, and for how long it has not been.
 //!
-//! Openraft reports who leads, but not when that leader was last heard: a partitioned follower names the old leader for as long
-//! as the partition lasts. So a follower records each append and heartbeat as it arrives, and a leader records each check that
-//! finds its lease valid. A leader without a lease says so in its messages, which then do not count: if its messages arrive but
-//! no response comes back, it is not leading anyone.
+//! Openraft reports who leads, but not when that leader was last heard: a partitioned follower
+//! names the old leader for as long as the partition lasts. So a follower records each append and
+//! heartbeat as it arrives, and a leader records each check that finds its lease valid. A leader
+//! without a lease says so in its messages, which then do not count: if its messages arrive but no
+//! response comes back, it is not leading anyone.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -13,7 +14,8 @@ use tokio::time::Instant;
 
 /// On a healthy network an election takes less than this, however short its timeout is.
 const SILENCE_MIN: Duration = Duration::from_secs(1);
-/// An election also takes less than this many of the longest election timeouts, even with split votes.
+/// An election also takes less than this many of the longest election timeouts, even with split
+/// votes.
 const ELECTIONS_MAX: u32 = 10;
 
 /// The state of a node's contact with its leader.
@@ -31,7 +33,8 @@ impl Contact {
         self == Self::Live
     }
 
-    /// Returns the wire form: the milliseconds since a live leader was heard, or `None` while the contact is live.
+    /// Returns the wire form: the milliseconds since a live leader was heard, or `None` while the
+    /// contact is live.
     pub fn stale_ms(self) -> Option<u64> {
         match self {
             Self::Live => None,
@@ -49,7 +52,8 @@ pub fn silence_max(election_max: Duration) -> Duration {
 pub fn classify(silent: Silence, election_max: Duration) -> Contact {
     match silent {
         Silence::For(silent) if silent < silence_max(election_max) => Contact::Live,
-        // If no leader was heard since the start, the cluster may have advanced for as long as this node was down.
+        // If no leader was heard since the start, the cluster may have advanced for as long as this
+        // node was down.
         Silence::For(silent) | Silence::SinceStart(silent) => Contact::Stale(silent),
     }
 }
@@ -116,13 +120,14 @@ impl LastHeard {
         self.goal.get_or_init(|| committed);
     }
 
-    /// Records that this node leads and has applied its first entry, so that it has everything that was ever committed.
+    /// Records that this node leads and has applied its first entry, so that it has everything that
+    /// was ever committed.
     pub fn note_complete(&self) {
         self.goal.get_or_init(|| 0);
     }
 
-    /// Returns whether this node, having applied the log up to the index `applied`, has everything that was committed when it
-    /// first heard a leader.
+    /// Returns whether this node, having applied the log up to the index `applied`, has everything
+    /// that was committed when it first heard a leader.
     pub fn has_caught_up(&self, applied: u64) -> bool {
         self.goal.get().is_some_and(|goal| applied >= *goal)
     }
@@ -142,7 +147,8 @@ impl LastHeard {
 pub struct Lease(Arc<AtomicBool>);
 
 impl Lease {
-    /// Sets whether this node leads, but no majority has responded for so long that it may have been replaced.
+    /// Sets whether this node leads, but no majority has responded for so long that it may have
+    /// been replaced.
     pub fn set_lost(&self, is_lost: bool) {
         self.0.store(is_lost, Ordering::Relaxed);
     }

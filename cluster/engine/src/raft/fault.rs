@@ -1,7 +1,8 @@
 //! The health of a store, and the channel on which its workers report results.
 //!
-//! A disk error *stalls* a store: nothing is acknowledged, and operations that need the disk wait until the store has been
-//! reopened ([`super::reopen`]). Damaged or lost data *fails* it permanently.
+//! A disk error *stalls* a store: nothing is acknowledged, and operations that need the disk wait
+//! until the store has been reopened ([`super::reopen`]). Damaged or lost data *fails* it
+//! permanently.
 
 use std::io;
 
@@ -63,7 +64,8 @@ impl StoreFault {
         }
     }
 
-    /// Stalls the store, unless it is already stalled or failed, or its count of stalls has moved past `stalls`.
+    /// Stalls the store, unless it is already stalled or failed, or its count of stalls has moved
+    /// past `stalls`.
     fn stall(&self, error: &io::Error, stalls: Option<u64>) {
         self.0.send_if_modified(|health| {
             let works = health.stall.is_none() && health.failure.is_none();
@@ -103,13 +105,15 @@ impl StoreFault {
         drop(self.subscribe().wait_for(|health| !health.may_resume()).await);
     }
 
-    /// Retries `attempt` until it succeeds. A disk error stalls the store, and the next attempt runs once it has resumed.
+    /// Retries `attempt` until it succeeds. A disk error stalls the store, and the next attempt
+    /// runs once it has resumed.
     pub async fn persevere<T, Attempt>(&self, attempt: impl Fn() -> Attempt) -> io::Result<T>
     where
         Attempt: Future<Output = io::Result<T>>,
     {
         loop {
-            // If this is `None`, the attempt may use the files that have already failed, and its error is then nothing new.
+            // If this is `None`, the attempt may use the files that have already failed, and its
+            // error is then nothing new.
             let stalls = self.stalls_if_working();
             let error = match attempt().await {
                 Ok(done) => return Ok(done),

@@ -1,8 +1,10 @@
-//! The encoding of Raft's values on disk and between nodes: Jam's own record types, serialized with postcard.
+//! The encoding of Raft's values on disk and between nodes: Jam's own record types, serialized with
+//! postcard.
 //!
-//! Openraft is built without serde, so its types can reach a file or the network only through a record defined here. An upgrade
-//! of openraft changes the conversions, never the records. Postcard has no names or tags, so the order of fields and variants
-//! *is* the format. `tests/fixtures/raft-formats.txt` has the bytes of each record.
+//! Openraft is built without serde, so its types can reach a file or the network only through a
+//! record defined here. An upgrade of openraft changes the conversions, never the records. Postcard
+//! has no names or tags, so the order of fields and variants *is* the format.
+//! `tests/fixtures/raft-formats.txt` has the bytes of each record.
 
 mod messages;
 

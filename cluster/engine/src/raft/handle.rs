@@ -1,4 +1,5 @@
-//! A running Raft instance, started from a store. Requests from other nodes are handled in [`super::incoming`].
+//! A running Raft instance, started from a store. Requests from other nodes are handled in
+//! [`super::incoming`].
 
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
@@ -34,18 +35,21 @@ const BACKOFF: &str = "25ms 50ms 100ms ...400ms";
 /// Openraft's handle to our group.
 pub type Raft = openraft::Raft<Types, Machine>;
 
-/// Raft's timeouts and limits. A node stretches the election timeouts and the lease if round trips need more time.
+/// Raft's timeouts and limits. A node stretches the election timeouts and the lease if round trips
+/// need more time.
 #[derive(Clone, Copy, Debug)]
 pub struct Timing {
     /// The interval between a leader's heartbeats.
     pub heartbeat_ms: u64,
-    /// The shortest election timeout: the time without a leader after which a follower requests votes.
+    /// The shortest election timeout: the time without a leader after which a follower requests
+    /// votes.
     pub election_ms_min: u64,
     /// The longest election timeout, which is also the length of a leader's lease.
     pub election_ms_max: u64,
     /// Log entries between two snapshots.
     pub snapshot_every: u64,
-    /// Log entries kept behind a snapshot, so that a node that was briefly away can catch up without one.
+    /// Log entries kept behind a snapshot, so that a node that was briefly away can catch up
+    /// without one.
     pub keep_entries: u64,
     /// The size of each of the two files of a new journal.
     pub journal_bytes: usize,
@@ -75,8 +79,9 @@ impl Timing {
         Duration::from_millis(self.election_ms_max)
     }
 
-    /// Returns how long the response to a heartbeat may take. Openraft allows it one of its own heartbeat intervals, and checks
-    /// its clock five times in each. So that interval is set as long as possible, and [`Handle::beat`] triggers the heartbeats.
+    /// Returns how long the response to a heartbeat may take. Openraft allows it one of its own
+    /// heartbeat intervals, and checks its clock five times in each. So that interval is set as
+    /// long as possible, and [`Handle::beat`] triggers the heartbeats.
     fn heartbeat_timeout_ms(&self) -> u64 {
         self.heartbeat_ms.max(self.election_ms_min * 7 / 8)
     }
@@ -97,10 +102,12 @@ impl Timing {
             // The followers write an entry in parallel with the leader.
             broadcast_submitted_on_append: Some(true),
             enable_pre_vote: Some(true),
-            // A restarted leader must win an election, because its clock and its rooms are initialized from there.
+            // A restarted leader must win an election, because its clock and its rooms are
+            // initialized from there.
             enable_leader_restore: Some(false),
-            // Corruption at the end of a follower's journal looks like a torn write, and the follower then lacks entries. A panic
-            // would take down the leader, and its successor would send the same entries.
+            // Corruption at the end of a follower's journal looks like a torn write, and the
+            // follower then lacks entries. A panic would take down the leader, and its successor
+            // would send the same entries.
             allow_log_reversion: Some(true),
             backoff: BACKOFF.to_owned(),
             ..Config::default()
@@ -154,7 +161,8 @@ pub(crate) type PacedHandle = Handle<PacedTypes>;
 /// The feature levels of a node.
 #[derive(Clone, Copy, Debug)]
 pub struct Levels {
-    /// The highest level that its build supports. The node stops at an entry that needs a higher one.
+    /// The highest level that its build supports. The node stops at an entry that needs a higher
+    /// one.
     pub known: FeatureLevel,
     /// The highest level that it allows the cluster to rise to.
     pub allowed: FeatureLevel,
@@ -255,7 +263,8 @@ impl<C: TypeConfig> Handle<C> {
         })
     }
 
-    /// Triggers a heartbeat every `heartbeat_ms` while this node leads and there are other members. Returns when Raft stops.
+    /// Triggers a heartbeat every `heartbeat_ms` while this node leads and there are other members.
+    /// Returns when Raft stops.
     pub async fn beat(self: Arc<Self>) {
         let mut ticker = tokio::time::interval(Duration::from_millis(self.timing.heartbeat_ms));
         ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -268,7 +277,8 @@ impl<C: TypeConfig> Handle<C> {
             if has_followers {
                 ticker.tick().await;
                 let term = server_metrics.borrow_watched().vote.leader_id.term;
-                // Without heartbeats the other nodes start an election, even if the transfer request never reached them.
+                // Without heartbeats the other nodes start an election, even if the transfer
+                // request never reached them.
                 if !self.has_stood_down(term) && self.raft.trigger().heartbeat().await.is_err() {
                     return;
                 }
@@ -278,8 +288,9 @@ impl<C: TypeConfig> Handle<C> {
         }
     }
 
-    /// Whether the majority is known to be gone: this node has heard neither a live leader nor a majority of the voters for
-    /// [`reach::timeout`]. A leader counts as live while it has its lease.
+    /// Whether the majority is known to be gone: this node has heard neither a live leader nor a
+    /// majority of the voters for [`reach::timeout`]. A leader counts as live while it has its
+    /// lease.
     pub fn lacks_majority(&self) -> bool {
         let now = Instant::now();
         let timeout = reach::timeout(self.election_max());
@@ -305,7 +316,8 @@ impl<C: TypeConfig> Handle<C> {
         membership.nodes().map(|(id, node)| (*id, node.clone())).collect()
     }
 
-    /// Returns the address at which to call the member `id`, whose address in the membership is `known`.
+    /// Returns the address at which to call the member `id`, whose address in the membership is
+    /// `known`.
     pub(crate) fn peer_address(&self, id: u64, known: &str) -> String {
         let own = self.address_hints.lock().own.clone().filter(|_| self.own.node == Some(id));
         own.unwrap_or_else(|| self.links.address_of(id, known))

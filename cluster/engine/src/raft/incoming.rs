@@ -1,7 +1,7 @@
 //! Handles Raft requests from other nodes. Each one is validated before it is passed to Raft.
 //!
-//! A call must be addressed to this node's cluster, id and data folder, and must come from a node that may be a member. Its terms
-//! and log ids must be plausible. Raft handles the rest.
+//! A call must be addressed to this node's cluster, id and data folder, and must come from a node
+//! that may be a member. Its terms and log ids must be plausible. Raft handles the rest.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -52,7 +52,8 @@ impl<C: TypeConfig> Handle<C> {
         Ok(header)
     }
 
-    /// Checks a caller against the current membership and state, which may change while a stream is open.
+    /// Checks a caller against the current membership and state, which may change while a stream is
+    /// open.
     fn check_sender(&self, header: &PeerHeader) -> Result<(), Status> {
         let from = header.from;
         let place = place::of(header.from);
@@ -105,8 +106,8 @@ impl<C: TypeConfig> Handle<C> {
         }
     }
 
-    /// Records that a leader was heard, unless it has no lease or another one has been elected since. In both
-    /// cases it no longer leads.
+    /// Records that a leader was heard, unless it has no lease or another one has been elected
+    /// since. In both cases it no longer leads.
     fn note_leader(&self, request: &AppendEntriesRequest<C>, lacks_lease: bool) {
         let known = self.raft.server_metrics().borrow_watched().vote.leader_id.term;
         if request.vote.leader_id.term >= known && !lacks_lease {
@@ -123,7 +124,8 @@ impl<C: TypeConfig> Handle<C> {
     ) -> Result<RaftMessage, Status> {
         let mut request: VoteRequest<C> = decode(request)?;
         self.check(from, |bounds| bounds.check_candidate(&request))?;
-        // A candidate that the leader did not name gets a vote like any other: only once the lease has expired.
+        // A candidate that the leader did not name gets a vote like any other: only once the lease
+        // has expired.
         request.leadership_transfer = request.leadership_transfer
             && self.transfers.is_announced(&request.vote, self.election_max() / 2).await;
         encode(&self.raft.vote(request).await.map_err(stopped)?)
@@ -153,7 +155,8 @@ impl<C: TypeConfig> Handle<C> {
         encode(&self.raft.append_entries(request).await.map_err(stopped)?)
     }
 
-    /// Handles a leader's pipelined log entries. An unreadable or refused message ends the stream with that error.
+    /// Handles a leader's pipelined log entries. An unreadable or refused message ends the stream
+    /// with that error.
     pub fn stream_append(
         self: &Arc<Self>,
         from: PeerHeader,

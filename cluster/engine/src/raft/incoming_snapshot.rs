@@ -1,7 +1,8 @@
-//! Receives snapshots from a leader. They are written to a file as they arrive, and validated before they are passed to Raft.
+//! Receives snapshots from a leader. They are written to a file as they arrive, and validated
+//! before they are passed to Raft.
 //!
-//! Any caller may start a transfer and never finish it. So only a few run at a time, each is limited in size and must keep making
-//! progress, and some disk space is always left free.
+//! Any caller may start a transfer and never finish it. So only a few run at a time, each is
+//! limited in size and must keep making progress, and some disk space is always left free.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -23,9 +24,11 @@ use tonic::Status;
 
 use crate::disk::space::{DiskRoom, Promise, RoomError};
 
-/// How long a sender waits without progress. After the last byte, this is the time to store and install the snapshot.
+/// How long a sender waits without progress. After the last byte, this is the time to store and
+/// install the snapshot.
 pub const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(120);
-/// The limit of concurrent transfers to a node: the leader's, and an interrupted one that has not ended yet.
+/// The limit of concurrent transfers to a node: the leader's, and an interrupted one that has not
+/// ended yet.
 pub const AT_ONE_TIME_MAX: usize = 2;
 /// A transfer that delivers nothing for this long is aborted.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -54,7 +57,8 @@ pub struct IncomingSnapshots {
 }
 
 impl IncomingSnapshots {
-    /// Creates or empties `folder`, and receives into it. Files that an earlier process left are of no use. Blocks.
+    /// Creates or empties `folder`, and receives into it. Files that an earlier process left are of
+    /// no use. Blocks.
     pub fn open(world: &World, folder: &Path) -> io::Result<Self> {
         world.disk.make_folder(folder)?;
         for (name, meta) in world.disk.list(folder)? {
@@ -162,7 +166,8 @@ impl Incoming {
 
 impl Drop for Incoming {
     fn drop(&mut self) {
-        // This mostly fails because the file was never created, or the disk has failed. The next start empties the folder.
+        // This mostly fails because the file was never created, or the disk has failed. The next
+        // start empties the folder.
         drop(self.snapshots.world.disk.remove(&self.path));
     }
 }

@@ -1,17 +1,20 @@
 //! The journal, a write-ahead log in which writes become durable.
 //!
-//! It has two preallocated files, which are used in turn. A *generation* fills one of them with records. Each record is one write
-//! and one `fdatasync`, so it is completely on disk before the next one begins. While a generation fills its file, the previous
-//! one is copied into sled in the background, and only then is its file reused. After a crash, the records are read back in order
+//! It has two preallocated files, which are used in turn. A *generation* fills one of them with
+//! records. Each record is one write and one `fdatasync`, so it is completely on disk before the
+//! next one begins. While a generation fills its file, the previous one is copied into sled in the
+//! background, and only then is its file reused. After a crash, the records are read back in order
 //! and replayed into sled.
 //!
-//! A torn write can only be the last record of a generation. It is dropped, since it was never acknowledged. An unreadable record
-//! that is followed by a readable one was once complete: the disk has lost data that this node acknowledged, and the node must
-//! not start. To extend this check to the last record, the writer *seals* it with an empty record as soon as it is idle.
+//! A torn write can only be the last record of a generation. It is dropped, since it was never
+//! acknowledged. An unreadable record that is followed by a readable one was once complete: the
+//! disk has lost data that this node acknowledged, and the node must not start. To extend this
+//! check to the last record, the writer *seals* it with an empty record as soon as it is idle.
 //!
-//! A generation that has a successor ends with a *closing* record. It is written after the successor's opening record is durable,
-//! and before the successor holds anything that was acknowledged. This distinguishes a successor whose opening record is
-//! unreadable from one that never began. Older folders have no closing records, and older builds ignore them.
+//! A generation that has a successor ends with a *closing* record. It is written after the
+//! successor's opening record is durable, and before the successor holds anything that was
+//! acknowledged. This distinguishes a successor whose opening record is unreadable from one that
+//! never began. Older folders have no closing records, and older builds ignore them.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -23,13 +26,15 @@ use serde::{Deserialize, Serialize};
 use super::types::{LogId, Vote};
 use super::{format, layout};
 
-/// The size of a journal file. A generation ends with the first record that reaches it. Both files are preallocated to this size,
-/// so that a sync writes only data and no file system metadata.
+/// The size of a journal file. A generation ends with the first record that reaches it. Both files
+/// are preallocated to this size, so that a sync writes only data and no file system metadata.
 pub const FILE_BYTES: usize = 4 << 20;
-/// The alignment of records. The search for records after a damaged one looks only at these offsets.
+/// The alignment of records. The search for records after a damaged one looks only at these
+/// offsets.
 const ALIGN: usize = 64;
 const MAGIC: [u8; 4] = *b"jamj";
-/// The size of a record's header: magic, checksum of all that follows, body length, number in the generation, and generation.
+/// The size of a record's header: magic, checksum of all that follows, body length, number in the
+/// generation, and generation.
 const HEAD_BYTES: usize = 28;
 const BUFFER_BYTES_KEPT: usize = 256 << 10;
 
@@ -86,7 +91,8 @@ impl Found {
         for body in &self.bodies {
             let mut rest = body.as_slice();
             while !rest.is_empty() {
-                // The checksum was correct, so a step that can't be decoded was written by another version.
+                // The checksum was correct, so a step that can't be decoded was written by another
+                // version.
                 let (step, behind) = postcard::take_from_bytes(rest)
                     .map_err(|_| layout::newer("a record of the journal"))?;
                 each(step)?;
@@ -144,7 +150,8 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// Creates the files of a new store and begins the first generation. The caller must sync the folder.
+    /// Creates the files of a new store and begins the first generation. The caller must sync the
+    /// folder.
     pub fn create(disk: &dyn Disk, folder: &Path, file_bytes: usize) -> io::Result<Self> {
         for slot in 0..2 {
             let file = disk.open(&path(folder, slot), Open::Anew)?;
@@ -154,8 +161,8 @@ impl Journal {
         Self::go_on(disk, folder, 0, 0, file_bytes)
     }
 
-    /// Opens the files and begins the generation after `generation`, which has `records` records. The contents of the other file
-    /// must already be in sled.
+    /// Opens the files and begins the generation after `generation`, which has `records` records.
+    /// The contents of the other file must already be in sled.
     pub fn go_on(
         disk: &dyn Disk,
         folder: &Path,
@@ -194,12 +201,13 @@ impl Journal {
         self.write(0)?;
         self.records = 0;
         self.unsealed = false;
-        // A generation that another process wrote needs no closing record, because the vote file marks it as done before the new
-        // one holds anything.
+        // A generation that another process wrote needs no closing record, because the vote file
+        // marks it as done before the new one holds anything.
         if end > 0 { self.close(finished, end) } else { Ok(()) }
     }
 
-    /// Writes the closing record at the end of the `finished` generation, which shows that its successor has begun.
+    /// Writes the closing record at the end of the `finished` generation, which shows that its
+    /// successor has begun.
     fn close(&mut self, finished: u64, end: usize) -> io::Result<()> {
         let generation = self.generation;
         let at = self.at;
@@ -210,7 +218,8 @@ impl Journal {
         closed
     }
 
-    /// Overwrites all but the current generation with zeros. The vote file must say that sled has the others.
+    /// Overwrites all but the current generation with zeros. The vote file must say that sled has
+    /// the others.
     pub fn erase_earlier_generations(&self) -> io::Result<()> {
         for (number, file) in self.files.iter().enumerate() {
             let from = if number == slot(self.generation) { self.at as u64 } else { 0 };

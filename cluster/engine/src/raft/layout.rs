@@ -6,9 +6,9 @@
 //! | `m` name | vote, last purged log id, last known commit, current snapshot |
 //! | `s` generation chunk | a chunk of a snapshot |
 //!
-//! sled writes whole leaves, and a leaf larger than a quarter of its 512 KiB segments goes to a file under `blobs/` that is never
-//! synced. A leaf holds up to 16 values, and some more until it is split. So no value exceeds [`VALUE_BYTES_MAX`], and longer
-//! ones are split into parts.
+//! sled writes whole leaves, and a leaf larger than a quarter of its 512 KiB segments goes to a
+//! file under `blobs/` that is never synced. A leaf holds up to 16 values, and some more until it
+//! is split. So no value exceeds [`VALUE_BYTES_MAX`], and longer ones are split into parts.
 
 use std::io;
 use std::ops::RangeInclusive;
@@ -92,7 +92,8 @@ pub fn decode_entry(joined: &[u8]) -> io::Result<Entry> {
     format::from_bytes(joined).map_err(|_| damaged("a log entry"))
 }
 
-/// Returns the error for data that has a correct checksum but can't be decoded, which means that a newer build wrote it.
+/// Returns the error for data that has a correct checksum but can't be decoded, which means that a
+/// newer build wrote it.
 pub fn newer(what: &str) -> io::Error {
     io::Error::new(io::ErrorKind::Unsupported, format!("{what} has a format that is not known"))
 }

@@ -57,7 +57,8 @@ fn silent_nodes(places: &[u64]) -> String {
     }
 }
 
-/// Decides which level to rise to. A member that does not respond counts as old, unless the operator forces the rise.
+/// Decides which level to rise to. A member that does not respond counts as old, unless the
+/// operator forces the rise.
 pub fn decide(
     in_force: FeatureLevel,
     members: &[MemberLevel],
@@ -81,8 +82,8 @@ pub fn decide(
 }
 
 impl<C: TypeConfig> Handle<C> {
-    /// Asks each member, this node included, which feature level it allows. Edges do not count, nor do personal
-    /// machines that are away.
+    /// Asks each member, this node included, which feature level it allows. Edges do not count, nor
+    /// do personal machines that are away.
     pub async fn member_levels(&self) -> Vec<MemberLevel> {
         let membership = self.raft.metrics().borrow_watched().membership_config.clone();
         let counted = membership.nodes().filter(|(id, _)| !jam_proto::place::is_edge(**id));
@@ -102,8 +103,8 @@ impl<C: TypeConfig> Handle<C> {
         join_all(asking).await.into_iter().flatten().collect()
     }
 
-    /// Asks a member for its level. A node that responds from another data folder is not that member, so its
-    /// response is rejected.
+    /// Asks a member for its level. A node that responds from another data folder is not that
+    /// member, so its response is rejected.
     async fn ask_level(&self, node: &PeerNode) -> Result<FeatureLevel, Status> {
         let answer = self.hello(&node.addresses.peers, ASK_TIMEOUT).await?;
         match answer.incarnation[..] == node.incarnation[..] {

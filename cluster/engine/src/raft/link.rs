@@ -47,9 +47,11 @@ pub struct RaftChannels {
     credential: Credential,
     channels: Arc<ChannelPool<Traffic>>,
     large_snapshots: Arc<ChannelPool>,
-    /// The members' addresses in the latest membership. Raft keeps its clients when a node's address changes.
+    /// The members' addresses in the latest membership. Raft keeps its clients when a node's
+    /// address changes.
     members: Arc<Mutex<BTreeMap<u64, String>>>,
-    /// Members that respond at another address: the address in the membership, and the one to call instead.
+    /// Members that respond at another address: the address in the membership, and the one to call
+    /// instead.
     elsewhere: Arc<Mutex<BTreeMap<u64, (String, String)>>>,
     pace: Arc<Pace>,
 }
@@ -93,14 +95,16 @@ impl RaftChannels {
         *self.members.lock().unwrap_or_else(PoisonError::into_inner) = members;
     }
 
-    /// Calls a member at `address` for as long as its address in the membership is `known`. Returns false if that was already so.
+    /// Calls a member at `address` for as long as its address in the membership is `known`. Returns
+    /// false if that was already so.
     pub fn call_instead(&self, node: u64, known: &str, address: &str) -> bool {
         let mut elsewhere = self.elsewhere.lock().unwrap_or_else(PoisonError::into_inner);
         let instead = (known.to_owned(), address.to_owned());
         elsewhere.insert(node, instead.clone()).is_none_or(|before| before != instead)
     }
 
-    /// Returns the address at which to call a member. `first` is the fallback while no known membership lists it.
+    /// Returns the address at which to call a member. `first` is the fallback while no known
+    /// membership lists it.
     pub(super) fn address_of(&self, node: u64, first: &str) -> String {
         let members = self.members.lock().unwrap_or_else(PoisonError::into_inner);
         let known = members.get(&node).map_or(first, String::as_str);
@@ -117,7 +121,8 @@ impl RaftChannels {
         request
     }
 
-    /// Logs, at a limited rate, that the node at `address` refuses this node's credential, if `status` says so.
+    /// Logs, at a limited rate, that the node at `address` refuses this node's credential, if
+    /// `status` says so.
     pub fn log_refusal(&self, address: &str, status: &Status) {
         self.credential.log_refusal(address, status);
     }
@@ -166,7 +171,8 @@ impl Link {
         self.links.log_refusal(&self.address(), status);
     }
 
-    /// Creates a request with the peer header. Streams pass no `ttl`, since they monitor their own progress.
+    /// Creates a request with the peer header. Streams pass no `ttl`, since they monitor their own
+    /// progress.
     pub fn request<T>(&self, message: T, ttl: Option<Duration>) -> Request<T> {
         let mut request = Request::new(message);
         if let Some(ttl) = ttl {
@@ -190,8 +196,8 @@ pub fn header(own: &Identity, target: u64, node: &PeerNode) -> MetadataValue<Bin
     MetadataValue::from_bytes(&header.encode_to_vec())
 }
 
-/// Checks that a call is addressed to the node `own`, and comes from a node that may call it. `known` looks a node up
-/// in the membership.
+/// Checks that a call is addressed to the node `own`, and comes from a node that may call it.
+/// `known` looks a node up in the membership.
 pub fn check(
     metadata: &MetadataMap,
     own: &Identity,
@@ -222,8 +228,9 @@ pub fn check(
             place::of(header.to)
         ));
     }
-    // A sender that is not in this node's membership may be a newer member, which Raft handles. A known sender with another
-    // folder has lost its disk, and with it its votes and acknowledged entries.
+    // A sender that is not in this node's membership may be a newer member, which Raft handles. A
+    // known sender with another folder has lost its disk, and with it its votes and acknowledged
+    // entries.
     let Some(sender) = known(header.from) else { return Ok(header) };
     if sender.incarnation[..] != header.from_incarnation[..] {
         return refuse(format!(

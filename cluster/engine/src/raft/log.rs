@@ -1,7 +1,8 @@
 //! The Raft log as openraft sees it: recent entries in memory, all of them in sled.
 //!
-//! An entry can be read as soon as it has been handed to the writer. Replication and the state machine nearly always read the
-//! tail in memory. sled is read only for a node that is far behind, and after a restart.
+//! An entry can be read as soon as it has been handed to the writer. Replication and the state
+//! machine nearly always read the tail in memory. sled is read only for a node that is far behind,
+//! and after a restart.
 
 use std::fmt::Debug;
 use std::io;
@@ -168,10 +169,11 @@ impl<C: TypeConfig> RaftLogReader<C> for Log<C> {
 }
 
 impl<C: TypeConfig> Log<C> {
-    /// Reads the entries of `first..=last` that the log holds, without gaps. A read from disk stops after `budget` bytes.
+    /// Reads the entries of `first..=last` that the log holds, without gaps. A read from disk stops
+    /// after `budget` bytes.
     ///
-    /// The newest entries may not have reached the disk yet. So entries in the tail are taken from memory, and only
-    /// earlier ones from disk.
+    /// The newest entries may not have reached the disk yet. So entries in the tail are taken from
+    /// memory, and only earlier ones from disk.
     async fn read(&self, first: u64, last: u64, budget: usize) -> io::Result<Vec<Entry>> {
         self.shared.files.fault.persevere(|| self.read_once(first, last, budget)).await
     }
@@ -199,8 +201,9 @@ impl<C: TypeConfig> Log<C> {
         let shared = self.shared.clone();
         let read = move || shared.read_entries(first, disk_last, budget);
         let (mut entries, is_budget_spent) = self.shared.world.try_blocking(read).await?;
-        // Entries that were purged or truncated during the read may be missing at the ends. No others may be missing, because a
-        // gap here would be a committed entry that is never applied.
+        // Entries that were purged or truncated during the read may be missing at the ends. No
+        // others may be missing, because a gap here would be a committed entry that is never
+        // applied.
         let Some((start, end)) = self.memory().bounds() else { return Ok(Vec::new()) };
         let index = |entry: &Entry| entry.log_id.index;
         let expected = first.max(start);

@@ -41,12 +41,14 @@ pub struct SharedState {
 }
 
 impl SharedState {
-    /// Keeps the next snapshot from being postponed. Openraft does not distinguish a requested snapshot from a scheduled one.
+    /// Keeps the next snapshot from being postponed. Openraft does not distinguish a requested
+    /// snapshot from a scheduled one.
     pub(crate) fn demand_snapshot(&self) {
         self.is_snapshot_demanded.store(true, Ordering::Release);
     }
 
-    /// If this build met data that a newer build wrote, returns a sentence that says why it can't continue the log.
+    /// If this build met data that a newer build wrote, returns a sentence that says why it can't
+    /// continue the log.
     pub fn newer(&self) -> Option<&str> {
         self.newer.get().map(String::as_str)
     }
@@ -84,7 +86,8 @@ pub struct Machine<C = Types> {
 }
 
 impl Machine {
-    /// Creates a state machine that has applied nothing yet, for a build that supports feature levels up to `known`.
+    /// Creates a state machine that has applied nothing yet, for a build that supports feature
+    /// levels up to `known`.
     pub fn new(
         snapshots: Snapshots,
         observer: Arc<dyn ApplyObserver>,
@@ -108,8 +111,8 @@ impl Machine {
 }
 
 impl<C: TypeConfig> Machine<C> {
-    /// Decodes the entries of a proposal. The node stops before an entry that this build can't apply, because skipping it would
-    /// make this node's rooms diverge from the others'.
+    /// Decodes the entries of a proposal. The node stops before an entry that this build can't
+    /// apply, because skipping it would make this node's rooms diverge from the others'.
     fn decode(&self, index: u64, proposal: &Proposal) -> io::Result<Vec<LogEntry>> {
         let entries = proposal.decode().map_err(io::Error::other)?;
         for entry in &entries {
@@ -254,8 +257,8 @@ impl<C: TypeConfig> RaftSnapshotBuilder<C> for Builder<C> {
         let State { shard, applied, membership } =
             state.ok_or_else(|| io::Error::other("this state was saved already"))?;
         let meta = SnapshotMeta { last_log_id: applied, last_membership: membership };
-        // The shard is also dropped on the blocking thread. Parts that changed meanwhile are no longer
-        // shared, and are slow to free.
+        // The shard is also dropped on the blocking thread. Parts that changed meanwhile are no
+        // longer shared, and are slow to free.
         let encode = move || Ok(Bytes::from(shard.to_wire().encode_to_vec()));
         let snapshot = self.snapshots.blocking(encode).await?;
         self.snapshots.save(meta.clone(), snapshot.clone()).await?;

@@ -77,8 +77,8 @@ pub fn heard_within(
     alone || metrics.last_quorum_acked.is_some_and(|at| at.elapsed() < age)
 }
 
-/// Publishes the group's status whenever more than its progress changes. Also records in the data folder that
-/// the log has started.
+/// Publishes the group's status whenever more than its progress changes. Also records in the data
+/// folder that the log has started.
 pub(crate) async fn follow_status(
     handle: Arc<PacedHandle>,
     folder: Arc<Folder>,
@@ -125,8 +125,8 @@ pub(crate) async fn follow_status(
             *last = next;
             differs
         });
-        // The full metrics change with every commit, so they are watched only while the leader waits for its lease. Nothing
-        // reports that a lease has expired, so that takes a timer.
+        // The full metrics change with every commit, so they are watched only while the leader
+        // waits for its lease. Nothing reports that a lease has expired, so that takes a timer.
         let changed = tokio::select! {
             changed = server_metrics.changed() => changed,
             changed = metrics.changed(), if awaits_lease => changed,
@@ -152,7 +152,8 @@ fn is_same_except_progress(one: &GroupStatus, other: &GroupStatus) -> bool {
 }
 
 impl<C: TypeConfig> Handle<C> {
-    /// Stops Raft permanently and records the reason. The node no longer votes or acknowledges anything.
+    /// Stops Raft permanently and records the reason. The node no longer votes or acknowledges
+    /// anything.
     pub async fn give_up(&self, reason: String) {
         // The first reason is kept.
         let _ = self.given_up.set(reason);
@@ -177,8 +178,8 @@ impl<C: TypeConfig> Handle<C> {
         self.state.read().membership.nodes().map(|(id, node)| (*id, node.clone())).collect()
     }
 
-    /// Returns the Raft id of the voter whose `--id` is `place`, according to the applied membership. While one voter is
-    /// replacing another, this is the newer one.
+    /// Returns the Raft id of the voter whose `--id` is `place`, according to the applied
+    /// membership. While one voter is replacing another, this is the newer one.
     pub fn voter_at(&self, place: u64) -> Option<u64> {
         let state = self.state.read();
         let voters = state.membership.voter_ids().filter(|id| {
@@ -196,8 +197,8 @@ impl<C: TypeConfig> Handle<C> {
         self.raft.initialize(members).await.map_err(|error| error.to_string())
     }
 
-    /// Admits a node that replaces another, one step per call: first as a learner, and once it has caught up on the log and the
-    /// songs, as a voter instead of the other node.
+    /// Admits a node that replaces another, one step per call: first as a learner, and once it has
+    /// caught up on the log and the songs, as a voter instead of the other node.
     pub async fn admit(self: &Arc<Self>, request: &JoinRequest) -> Result<JoinReply, Status> {
         let metrics = self.raft.metrics().borrow_watched().clone();
         let membership = metrics.membership_config.clone();
@@ -261,7 +262,8 @@ impl<C: TypeConfig> Handle<C> {
         Ok(if is_promoted { JoinReply { voter: true, ..answer("") } } else { answer("songs") })
     }
 
-    /// Finds another learner that has caught up. Returns its Raft id and the log index at which it held the songs.
+    /// Finds another learner that has caught up. Returns its Raft id and the log index at which it
+    /// held the songs.
     fn partner_for(&self, request: &JoinRequest, metrics: &RaftMetrics<C>) -> Option<(u64, u64)> {
         let ready = self.admissions.ready_besides(request.node, request.holds_at);
         self.status(metrics).members.into_iter().find_map(|it| {
@@ -286,8 +288,8 @@ impl<C: TypeConfig> Handle<C> {
         Ok(is_promoted)
     }
 
-    /// Checks that the cluster expects this very node for its `--id`, or already has it: a node that `votes` is needed until a
-    /// later one does. Returns the node's incarnation.
+    /// Checks that the cluster expects this very node for its `--id`, or already has it: a node
+    /// that `votes` is needed until a later one does. Returns the node's incarnation.
     fn check_joiner(&self, request: &JoinRequest, votes: bool) -> Result<Id, Status> {
         let incarnation = Id::from_wire(&request.incarnation)
             .ok_or(Status::invalid_argument("no incarnation"))?;
@@ -333,7 +335,8 @@ impl<C: TypeConfig> Handle<C> {
         self.change(ChangeMembers::AddNodes(BTreeMap::from([(request.node, node)]))).await
     }
 
-    /// Makes the new node a voter, instead of the node that it replaces, if any. Returns false if the node has to ask again.
+    /// Makes the new node a voter, instead of the node that it replaces, if any. Returns false if
+    /// the node has to ask again.
     async fn swap_vote(
         self: &Arc<Self>,
         request: &JoinRequest,
@@ -344,7 +347,8 @@ impl<C: TypeConfig> Handle<C> {
         let others: BTreeSet<u64> = others.collect();
         let mut voters: BTreeSet<u64> =
             membership.voter_ids().filter(|id| others.contains(id)).collect();
-        // A node that replaces no voter leaves the others unchanged, since another node may be promoted at the same time.
+        // A node that replaces no voter leaves the others unchanged, since another node may be
+        // promoted at the same time.
         let change = match voters.len() == membership.voter_ids().count() {
             true => ChangeMembers::AddVoterIds(BTreeSet::from([request.node])),
             false => {
@@ -360,7 +364,8 @@ impl<C: TypeConfig> Handle<C> {
     }
 }
 
-/// Rejects a node whose build does not support the current feature level. It would stop at the first entry that needs it.
+/// Rejects a node whose build does not support the current feature level. It would stop at the
+/// first entry that needs it.
 fn check_level(request: &JoinRequest, in_force: FeatureLevel) -> Result<(), Status> {
     let known = FeatureLevel(request.level);
     if known >= in_force {
@@ -373,7 +378,8 @@ fn check_level(request: &JoinRequest, in_force: FeatureLevel) -> Result<(), Stat
     )))
 }
 
-/// Returns what a new node still lacks before it may vote, if anything. For `required`, see [`super::admission::Admissions`].
+/// Returns what a new node still lacks before it may vote, if anything. For `required`, see
+/// [`super::admission::Admissions`].
 fn missing(
     metrics: &RaftMetrics<impl TypeConfig>,
     request: &JoinRequest,
@@ -391,7 +397,8 @@ fn missing(
     (!holds_songs).then(|| "songs".to_owned())
 }
 
-/// Returns the learners that began to join with the `--id` `place` and were lost before they became voters.
+/// Returns the learners that began to join with the `--id` `place` and were lost before they became
+/// voters.
 fn learners_of(membership: &StoredMembership, place: u64) -> BTreeSet<u64> {
     let voters: BTreeSet<u64> = membership.voter_ids().collect();
     let at_place =

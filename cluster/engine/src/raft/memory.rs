@@ -44,7 +44,8 @@ impl Memory {
         self.tail.push_back(entry);
     }
 
-    /// Evicts the oldest entries while the tail exceeds its limits, but only those below `written`, which sled has.
+    /// Evicts the oldest entries while the tail exceeds its limits, but only those below `written`,
+    /// which sled has.
     pub fn trim(&mut self, written: u64) {
         while self.tail.len() > TAIL_ENTRIES_MAX || self.tail_bytes > TAIL_BYTES_MAX {
             if self.tail.front().is_none_or(|oldest| oldest.log_id.index >= written) {

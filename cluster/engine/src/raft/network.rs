@@ -1,7 +1,8 @@
 //! Raft's calls to other nodes, over tonic.
 //!
-//! Log entries flow over one pipelined stream. Heartbeats use another stream and votes use unary calls, both on a separate
-//! connection, so that no batch of entries delays the proof that the leader is alive.
+//! Log entries flow over one pipelined stream. Heartbeats use another stream and votes use unary
+//! calls, both on a separate connection, so that no batch of entries delays the proof that the
+//! leader is alive.
 
 mod edge_lag;
 mod factory;
@@ -49,8 +50,8 @@ pub use messages::{SnapshotHead, decode, encode};
 
 /// Bytes of a snapshot in one message.
 const CHUNK_BYTES: usize = 64 << 10;
-/// A follower that stores none of the entries sent to it for this long is treated as unreachable. This is far longer than a slow
-/// disk's sync, so that a slow disk only slows the log down.
+/// A follower that stores none of the entries sent to it for this long is treated as unreachable.
+/// This is far longer than a slow disk's sync, so that a slow disk only slows the log down.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Raft's client for one other node.
@@ -81,7 +82,8 @@ impl<C: TypeConfig> Peer<C> {
         }
     }
 
-    /// Decodes a response and validates its term. A node whose term was forged would otherwise spread it through its responses.
+    /// Decodes a response and validates its term. A node whose term was forged would otherwise
+    /// spread it through its responses.
     fn read<A: Format + TellsTerm>(&self, answer: &RaftMessage) -> Result<A, Status> {
         let answer: A = decode(answer)?;
         let bounds = Bounds { from: self.target, own_term: (self.own_term)(), committed: None };
@@ -114,7 +116,8 @@ impl<C: TypeConfig> Peer<C> {
             };
             self.read(&answer.into_inner())
         };
-        // The deadline in the request covers the wait for the response, but not the wait for a connection.
+        // The deadline in the request covers the wait for the response, but not the wait for a
+        // connection.
         match tokio::time::timeout(ttl, call).await {
             Ok(answer) => answer.map_err(|status| self.failed(&status, action, ttl)),
             Err(_) => Err(self.timeout(action, ttl)),
@@ -129,8 +132,8 @@ impl<C: TypeConfig> Peer<C> {
     where
         S: Stream<Item = AppendEntriesRequest<C>> + OptionalSend + Unpin + 'static,
     {
-        // Openraft's backoff after a failure is part of `input`, before its first request. Connecting any earlier would call a
-        // node that is down in a tight loop.
+        // Openraft's backoff after a failure is part of `input`, before its first request.
+        // Connecting any earlier would call a node that is down in a tight loop.
         let Some(first) = input.next().await else {
             return Ok(Box::pin(futures_util::stream::empty()));
         };
@@ -141,7 +144,8 @@ impl<C: TypeConfig> Peer<C> {
         let lease = self.lease.clone();
         let requests = input.filter_map(move |request| {
             sent.record_request(&request);
-            // Openraft's own types always encode. If one did not, the missing response would end the stream.
+            // Openraft's own types always encode. If one did not, the missing response would end
+            // the stream.
             std::future::ready(encode_append(&request, &lease).ok())
         });
         let failed = |status: Status| self.failed(&status, RPCTypes::AppendEntries, setup);
@@ -172,7 +176,8 @@ impl<C: TypeConfig> Peer<C> {
                 match answer.and_then(|answer| answer.map(|answer| peer.read(&answer)).transpose())
                 {
                     Ok(None) if in_flight.is_empty() => return None,
-                    // After a clean end, openraft may resume an old command whose entries are purged.
+                    // After a clean end, openraft may resume an old command whose entries are
+                    // purged.
                     Ok(None) => {
                         let error = Unreachable::from_string("the stream ended with open requests");
                         return Some((Err(error.into()), None));

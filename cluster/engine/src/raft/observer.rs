@@ -49,13 +49,14 @@ pub enum SongChange {
     Released(ContentHash),
 }
 
-/// Observes applied entries in log order. It is called while the state is locked, so what it publishes is consistent with what a
-/// reader then finds in the state.
+/// Observes applied entries in log order. It is called while the state is locked, so what it
+/// publishes is consistent with what a reader then finds in the state.
 pub trait ApplyObserver: Send + Sync {
     /// Called with this node's Raft id, before anything is applied.
     fn joined(&self, _node: u64) {}
     /// Called after an entry was applied, with the resulting state.
     fn applied(&self, entry: &AppliedEntry<'_>, state: &Shard);
-    /// Called after a snapshot replaced the state. The snapshot's last entry has this `term` and `index`.
+    /// Called after a snapshot replaced the state. The snapshot's last entry has this `term` and
+    /// `index`.
     fn snapshot_installed(&self, term: u64, index: u64, state: &Shard);
 }

@@ -1,10 +1,11 @@
 //! Tracks the requests on a stream of log entries that have no response yet.
 //!
-//! Openraft treats a response that acknowledges the log up to X as the response to all requests that end at or before X, and
-//! counts the leader as heard when the last of those was sent. But the next request may end at X too, if it has no entries and
-//! only carries the commit index. A leader that was paused for seconds sends such a request before it reads the old responses. It
-//! would then rely on a lease that nobody granted, and on reads that no majority confirmed. So a response is held back while a
-//! later request that it would also cover is in flight.
+//! Openraft treats a response that acknowledges the log up to X as the response to all requests
+//! that end at or before X, and counts the leader as heard when the last of those was sent. But the
+//! next request may end at X too, if it has no entries and only carries the commit index. A leader
+//! that was paused for seconds sends such a request before it reads the old responses. It would
+//! then rely on a lease that nobody granted, and on reads that no majority confirmed. So a response
+//! is held back while a later request that it would also cover is in flight.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -25,7 +26,8 @@ impl InFlight {
         self.requests().push_back(last.or(request.prev_log_id));
     }
 
-    /// Records the response to the oldest request, and returns whether it may be passed to openraft.
+    /// Records the response to the oldest request, and returns whether it may be passed to
+    /// openraft.
     pub fn record_response<C: TypeConfig>(&self, answer: &StreamAppendResult<C>) -> bool {
         let mut requests = self.requests();
         requests.pop_front();

@@ -1,7 +1,8 @@
-//! The factor by which a node stretches its configured election timeouts and lease, from its round trips to the voters.
+//! The factor by which a node stretches its configured election timeouts and lease, from its round
+//! trips to the voters.
 //!
-//! Nodes measure independently and may disagree. So a leader that needs a longer lease asks for it in each heartbeat, and relies
-//! on it only where a follower has granted it.
+//! Nodes measure independently and may disagree. So a leader that needs a longer lease asks for it
+//! in each heartbeat, and relies on it only where a follower has granted it.
 
 mod samples;
 
@@ -19,8 +20,8 @@ use samples::Samples;
 
 /// The timeout of a call that no election depends on.
 pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(2);
-/// The round trips that must fit in the shortest election timeout. One heartbeat is in flight at a time, so the last answered one
-/// is up to two round trips old.
+/// The round trips that must fit in the shortest election timeout. One heartbeat is in flight at a
+/// time, so the last answered one is up to two round trips old.
 const ROUND_TRIPS_PER_ELECTION: u32 = 3;
 /// The longest lease that a leader can ask for.
 const LEASE_MAX: Duration = Duration::from_secs(10);
@@ -64,7 +65,8 @@ impl Pace {
         self.factor.load(Relaxed).max(1)
     }
 
-    /// Sets the members. Only voters affect the factor. The others are measured so that it is right as soon as they vote.
+    /// Sets the members. Only voters affect the factor. The others are measured so that it is right
+    /// as soon as they vote.
     pub fn set_members(&self, members: &BTreeSet<u64>, voters: BTreeSet<u64>, now: Instant) {
         let mut state = self.lock();
         state.samples.retain(|id, _| members.contains(id));
@@ -99,7 +101,8 @@ impl Pace {
         }
     }
 
-    /// Returns the lease in milliseconds to request from followers, or 0 if the configured one is enough.
+    /// Returns the lease in milliseconds to request from followers, or 0 if the configured one is
+    /// enough.
     pub fn wanted_lease_ms(&self) -> u32 {
         let state = self.lock();
         match state.measured {
@@ -126,7 +129,8 @@ impl Pace {
         self.lock().granted.insert(node, (term, until));
     }
 
-    /// Whether a majority of each set of voters has granted the leader `own` a lease that still lasts.
+    /// Whether a majority of each set of voters has granted the leader `own` a lease that still
+    /// lasts.
     pub fn has_lease(&self, own: u64, term: u64, voters: &[BTreeSet<u64>], now: Instant) -> bool {
         let state = self.lock();
         let grants = |id: u64| {

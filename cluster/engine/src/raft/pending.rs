@@ -39,7 +39,8 @@ impl Pending {
         if self.is_empty() { Ok(()) } else { db.apply(self.changes) }
     }
 
-    /// Adds a step of the journal. A purge only sets the purged log id, and the entries are removed elsewhere.
+    /// Adds a step of the journal. A purge only sets the purged log id, and the entries are removed
+    /// elsewhere.
     pub fn step(&mut self, step: &Step<'_>, db: &dyn Database) -> io::Result<()> {
         match step {
             Step::Append { id, entry } => {

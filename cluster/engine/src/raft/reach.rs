@@ -1,8 +1,10 @@
-//! Tracks which members this node has heard from recently, and so whether it can reach a majority of the voters.
+//! Tracks which members this node has heard from recently, and so whether it can reach a majority
+//! of the voters.
 //!
-//! Openraft reports who leads. While nobody does, that leaves open whether an election is under way or the majority is gone. The
-//! difference decides whether a client is told to retry, or that its edit was refused. So each response and each call from a
-//! member is recorded. Followers call each other only in elections, but elections repeat for as long as nobody leads.
+//! Openraft reports who leads. While nobody does, that leaves open whether an election is under way
+//! or the majority is gone. The difference decides whether a client is told to retry, or that its
+//! edit was refused. So each response and each call from a member is recorded. Followers call each
+//! other only in elections, but elections repeat for as long as nobody leads.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
@@ -10,11 +12,12 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// A majority counts as reachable for at least this long after it was heard. So a short election never counts as a lost majority,
-/// and an edit without a majority is still refused within a second.
+/// A majority counts as reachable for at least this long after it was heard. So a short election
+/// never counts as a lost majority, and an edit without a majority is still refused within a
+/// second.
 const TIMEOUT_MIN: Duration = Duration::from_millis(500);
-/// It also counts as reachable for this many of the longest election timeouts: one until the first pre-vote,
-/// and two for split votes.
+/// It also counts as reachable for this many of the longest election timeouts: one until the first
+/// pre-vote, and two for split votes.
 const ELECTIONS: u32 = 3;
 
 /// How long ago a member may have been heard to count as reachable.
@@ -32,7 +35,8 @@ impl Reach {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(node, at);
     }
 
-    /// Returns whether this node, `own`, reaches a majority of each set of voters. There are two sets during a membership change.
+    /// Returns whether this node, `own`, reaches a majority of each set of voters. There are two
+    /// sets during a membership change.
     pub fn has_majority(
         &self,
         own: u64,

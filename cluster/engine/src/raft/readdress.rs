@@ -21,7 +21,8 @@ use crate::error::api_error::ApiError;
 const ASK_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl<C: TypeConfig> Handle<C> {
-    /// Commits a member's new addresses, if this node leads and the member responds there. A wrong address would cut it off.
+    /// Commits a member's new addresses, if this node leads and the member responds there. A wrong
+    /// address would cut it off.
     pub async fn readdress(
         self: &Arc<Self>,
         request: &ReaddressRequest,
@@ -68,8 +69,8 @@ impl<C: TypeConfig> Handle<C> {
         Ok(done)
     }
 
-    /// Commits `address` as the address of the member `id`, at an operator's request. The member must advertise that address
-    /// itself, or it would ask the leader to change it back.
+    /// Commits `address` as the address of the member `id`, at an operator's request. The member
+    /// must advertise that address itself, or it would ask the leader to change it back.
     pub async fn move_member(
         self: &Arc<Self>,
         id: u64,

@@ -1,4 +1,5 @@
-//! Recovers a store from disk: checks that nothing acknowledged is missing, and replays the journal into sled.
+//! Recovers a store from disk: checks that nothing acknowledged is missing, and replays the journal
+//! into sled.
 
 use std::io;
 use std::path::Path;
@@ -17,7 +18,8 @@ use super::stored_snapshot::load_from;
 use super::types::{LogId, after};
 use super::vote_file::{Promise, VoteFile, VoteFileError};
 
-/// The size of sled's page cache. Its default is a gigabyte, but the hot entries are in our own in-memory tail.
+/// The size of sled's page cache. Its default is a gigabyte, but the hot entries are in our own
+/// in-memory tail.
 pub(super) const CACHE_BYTES: u64 = 2 << 20;
 /// sled's folder, within the store's.
 pub(super) const SLED: &str = "sled";
@@ -70,8 +72,8 @@ impl Opened {
         }
         let promise = |journal| Promise { vote: memory.vote, last: memory.last, journal };
         let io = |error| errors.io(error);
-        // The other file's generation is marked as done before it is overwritten. The newest one is marked
-        // once it has a successor.
+        // The other file's generation is marked as done before it is overwritten. The newest one is
+        // marked once it has a successor.
         vote_file.save(promise(journaled.generation.saturating_sub(1))).map_err(io)?;
         let journal =
             Journal::go_on(disk, folder, journaled.generation, journaled.records, journal_bytes)
@@ -82,7 +84,8 @@ impl Opened {
     }
 }
 
-/// Builds errors that name the node and its folder, and say whether the folder can still be trusted.
+/// Builds errors that name the node and its folder, and say whether the folder can still be
+/// trusted.
 struct Errors<'a> {
     folder: &'a Path,
     place: u64,
@@ -101,7 +104,8 @@ impl Errors<'_> {
         StoreError::Newer { folder: self.folder.to_owned(), what }
     }
 
-    /// Classifies an error. A failing disk may recover, so only invalid data makes the folder untrusted.
+    /// Classifies an error. A failing disk may recover, so only invalid data makes the folder
+    /// untrusted.
     fn unusable(&self, error: io::Error) -> StoreError {
         match error.kind() {
             io::ErrorKind::InvalidData => self.untrusted(error.to_string()),
@@ -158,7 +162,8 @@ fn create(disk: &dyn Disk, folder: &Path, vote: &Path, journal_bytes: usize) -> 
     folder.parent().map_or(Ok(()), |above| disk.sync_folder(above))?;
     Journal::create(disk, folder, journal_bytes)?;
     disk.sync_folder(folder)?;
-    // The file is renamed once it is complete, because a start may be interrupted halfway through writing it.
+    // The file is renamed once it is complete, because a start may be interrupted halfway through
+    // writing it.
     let unfinished = vote.with_extension("new");
     VoteFile::create(disk, &unfinished)?;
     disk.rename(&unfinished, vote)?;
@@ -208,7 +213,8 @@ fn recover(db: &dyn Database) -> io::Result<Memory> {
     Ok(memory)
 }
 
-/// Checks that an intact snapshot covers the purged entries. It was durable before they were purged.
+/// Checks that an intact snapshot covers the purged entries. It was durable before they were
+/// purged.
 fn check_snapshot_covers(db: &dyn Database, purged: Option<LogId>) -> io::Result<()> {
     let snapshot = load_from(db)?.and_then(|(meta, _)| meta.last_log_id);
     if snapshot < purged {

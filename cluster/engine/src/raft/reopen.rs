@@ -1,8 +1,9 @@
 //! Reopens a store that a disk error has stalled.
 //!
-//! After a failed `fsync` the kernel may mark pages as clean that never reached the disk. They can still be read, and the next
-//! `fsync` succeeds without writing them. sled also keeps its first error forever. So nothing is simply retried: sled is closed,
-//! every file is read, rewritten and synced, and then the store is checked and recovered as at startup.
+//! After a failed `fsync` the kernel may mark pages as clean that never reached the disk. They can
+//! still be read, and the next `fsync` succeeds without writing them. sled also keeps its first
+//! error forever. So nothing is simply retried: sled is closed, every file is read, rewritten and
+//! synced, and then the store is checked and recovered as at startup.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -80,7 +81,8 @@ impl Files {
         drop(self.world.blocking(move || drop(open)).await);
     }
 
-    /// Closes the files, and reopens them as soon as the disk works. They must still hold everything in `acknowledged`.
+    /// Closes the files, and reopens them as soon as the disk works. They must still hold
+    /// everything in `acknowledged`.
     pub async fn reopen(&self, acknowledged: &Promise) -> Result<(Journal, Promise), StoreError> {
         self.close().await;
         let mut backoff = Backoff::new(&self.world, &self.folder);

@@ -1,4 +1,5 @@
-//! Measures the round trips that set a node's [`Pace`]. It needs no leader, since there may be none until they are known.
+//! Measures the round trips that set a node's [`Pace`]. It needs no leader, since there may be none
+//! until they are known.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -30,7 +31,8 @@ impl<C: TypeConfig> Handle<C> {
         self.timing.election_max() * self.pace().factor()
     }
 
-    /// The timeout of a call to a member that may take `near` on a LAN. It allows for TCP and TLS handshakes.
+    /// The timeout of a call to a member that may take `near` on a LAN. It allows for TCP and TLS
+    /// handshakes.
     pub(crate) fn timeout_for(&self, node: u64, near: Duration) -> Duration {
         let round_trip = match place::is_edge(node) {
             true => EDGE_ROUND_TRIP,

@@ -1,8 +1,8 @@
 //! Tokio as openraft's runtime, with durations that follow the node's [`Pace`].
 //!
-//! Openraft's configuration is fixed at startup. It derives each lease and election deadline by adding a configured
-//! duration to an instant, so that addition is where they are stretched. Instants are real, and so is all arithmetic
-//! outside of openraft's tasks.
+//! Openraft's configuration is fixed at startup. It derives each lease and election deadline by
+//! adding a configured duration to an instant, so that addition is where they are stretched.
+//! Instants are real, and so is all arithmetic outside of openraft's tasks.
 
 use std::future::poll_fn;
 use std::ops::{Add, AddAssign, Sub, SubAssign};
@@ -16,8 +16,8 @@ use tokio::time::Instant;
 use super::pace::{CALL_TIMEOUT, Pace};
 
 tokio::task_local! {
-    /// The pace and its factor. They are task-local, since a simulation runs many nodes on one thread. The factor is constant
-    /// during a poll, so that no calculation mixes two factors.
+    /// The pace and its factor. They are task-local, since a simulation runs many nodes on one
+    /// thread. The factor is constant during a poll, so that no calculation mixes two factors.
     static PACE: (Arc<Pace>, u32);
 }
 
@@ -114,7 +114,8 @@ impl AsyncRuntime for PacedRuntime {
         tokio::time::sleep_until(deadline.0)
     }
 
-    /// Openraft's tasks put this around calls to other nodes. It outlasts the transport's timeout, which depends on the target.
+    /// Openraft's tasks put this around calls to other nodes. It outlasts the transport's timeout,
+    /// which depends on the target.
     fn timeout<R, F: Future<Output = R> + OptionalSend>(
         duration: Duration,
         future: F,

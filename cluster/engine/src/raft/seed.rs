@@ -1,7 +1,7 @@
 //! Starts a log from the state in a backup.
 //!
-//! The state becomes a snapshot that stands for the log's first entry. Raft sends it to the other members as to any node that
-//! lacks what was purged.
+//! The state becomes a snapshot that stands for the log's first entry. Raft sends it to the other
+//! members as to any node that lacks what was purged.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,11 +13,13 @@ use openraft::storage::RaftLogStorage;
 use super::store::Store;
 use super::types::{LogId, PeerNode, SnapshotMeta, StoredMembership, Vote};
 
-/// The term of that entry. The founder votes for itself in it, so every election is in a later term.
+/// The term of that entry. The founder votes for itself in it, so every election is in a later
+/// term.
 const TERM: u64 = 1;
 
-/// Writes an encoded state and the first members into a store that is pristine, before Raft starts on it. The store stays
-/// pristine until all of it is durable, so that a founder that crashes does it again.
+/// Writes an encoded state and the first members into a store that is pristine, before Raft starts
+/// on it. The store stays pristine until all of it is durable, so that a founder that crashes does
+/// it again.
 pub async fn seed(
     store: &Store,
     founder: u64,

@@ -63,7 +63,8 @@ impl Shared {
         read(self.files.open.load_full().ok_or_else(stopped)?.db.as_ref())
     }
 
-    /// Reads entries from sled until `budget` bytes are read. Also returns whether the budget ended the read. Blocks.
+    /// Reads entries from sled until `budget` bytes are read. Also returns whether the budget ended
+    /// the read. Blocks.
     pub fn read_entries(
         &self,
         first: u64,

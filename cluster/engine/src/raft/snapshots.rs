@@ -1,8 +1,9 @@
-//! Stores snapshots on disk: the chunks are written under a new generation, and then one pointer is switched to it.
+//! Stores snapshots on disk: the chunks are written under a new generation, and then one pointer is
+//! switched to it.
 //!
-//! A power cut leaves the old snapshot or the new one, never a mixture. Each group of chunks is a separate write, so
-//! that log writes continue in between, however large the state is. A load never waits for a save, because applying
-//! entries waits for a load.
+//! A power cut leaves the old snapshot or the new one, never a mixture. Each group of chunks is a
+//! separate write, so that log writes continue in between, however large the state is. A load never
+//! waits for a save, because applying entries waits for a load.
 
 use std::io;
 use std::sync::atomic::Ordering;
@@ -40,8 +41,9 @@ impl Snapshots {
     /// covers may be purged.
     pub async fn save(&self, meta: SnapshotMeta, body: Bytes) -> io::Result<()> {
         let _saving = self.saving.lock().await;
-        // After a restart, openraft installs the snapshot that it has just loaded. Also, a snapshot that was being built while a
-        // newer one was installed must not replace it, because the log before the newer one may be gone.
+        // After a restart, openraft installs the snapshot that it has just loaded. Also, a snapshot
+        // that was being built while a newer one was installed must not replace it, because the log
+        // before the newer one may be gone.
         let covered = self.lock_current().as_ref().map(|current| current.last_log_id);
         if covered.is_some_and(|covered| covered >= meta.last_log_id) {
             return Ok(());
@@ -57,7 +59,8 @@ impl Snapshots {
         fault.persevere(|| self.sweep(Some(generation))).await
     }
 
-    /// Writes the chunks of a new generation and switches the pointer to it. Returns the generation.
+    /// Writes the chunks of a new generation and switches the pointer to it. Returns the
+    /// generation.
     async fn write(&self, encoded: &Encoded) -> io::Result<u64> {
         let this = self.clone();
         let current = self.blocking(move || this.pointer()).await?;

@@ -1,21 +1,23 @@
 //! Keeps a song from being counted by the old voters while the leader changes them.
 //!
-//! A node reports that it holds the essential songs of some log index. A song that was committed after that index, on a majority
-//! of the old voters, may be on no majority of the new ones.
+//! A node reports that it holds the essential songs of some log index. A song that was committed
+//! after that index, on a majority of the old voters, may be on no majority of the new ones.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::sync::{OwnedRwLockReadGuard, OwnedRwLockWriteGuard, RwLock};
 
-/// For each set of holders, the last log index at which this process committed a song that they reported holding.
+/// For each set of holders, the last log index at which this process committed a song that they
+/// reported holding.
 type Commits = Mutex<BTreeMap<BTreeSet<u64>, u64>>;
 
 /// Orders commits of songs and changes of voters at the leader.
 #[derive(Debug, Default)]
 pub(crate) struct SongFence(Arc<RwLock<Commits>>);
 
-/// A guard that is held from before the holders of a song are counted until its log entry is applied.
+/// A guard that is held from before the holders of a song are counted until its log entry is
+/// applied.
 pub(crate) struct SongPermit {
     commits: OwnedRwLockReadGuard<Commits>,
     holders: BTreeSet<u64>,
@@ -27,8 +29,9 @@ impl SongFence {
         SongPermit { commits: self.0.clone().read_owned().await, holders }
     }
 
-    /// Holds back new songs until the guard is dropped. Each report is a Raft id, and the log index at which that node held all
-    /// essential songs. Returns `None` if one of them may lack a later song, and so has to report again.
+    /// Holds back new songs until the guard is dropped. Each report is a Raft id, and the log index
+    /// at which that node held all essential songs. Returns `None` if one of them may lack a later
+    /// song, and so has to report again.
     pub(crate) async fn close(
         &self,
         reports: &[(u64, u64)],

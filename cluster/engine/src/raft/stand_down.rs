@@ -1,8 +1,8 @@
 //! Handles a leader that transfers leadership while its log is stalled.
 //!
-//! Its successor is elected within its lease. Raft would end the lease on learning that, but it first has to
-//! store the successor's vote, and reports nothing new until then. So such a leader stops regarding itself as
-//! the leader for the rest of its term.
+//! Its successor is elected within its lease. Raft would end the lease on learning that, but it
+//! first has to store the successor's vote, and reports nothing new until then. So such a leader
+//! stops regarding itself as the leader for the rest of its term.
 
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -33,7 +33,8 @@ impl<C: TypeConfig> Handle<C> {
         }
     }
 
-    /// Whether this node leads by a lease that is longer than the configured one. A transfer releases the followers from it.
+    /// Whether this node leads by a lease that is longer than the configured one. A transfer
+    /// releases the followers from it.
     fn has_granted_lease(&self, metrics: &RaftMetrics<C>) -> bool {
         let term = metrics.current_term;
         let now = Instant::now();

@@ -31,7 +31,8 @@ pub struct Store {
 }
 
 impl Store {
-    /// Opens or creates the store in `folder`, with journal files of `journal_bytes`. Needs tokio's runtime.
+    /// Opens or creates the store in `folder`, with journal files of `journal_bytes`. Needs tokio's
+    /// runtime.
     pub async fn open(
         world: &World,
         folder: &Path,
@@ -111,7 +112,8 @@ impl Store {
         self.shared.files.fault.subscribe()
     }
 
-    /// Returns the disk error that has stalled the store, if any. Nothing is acknowledged until the disk works again.
+    /// Returns the disk error that has stalled the store, if any. Nothing is acknowledged until the
+    /// disk works again.
     pub fn stall(&self) -> Option<String> {
         self.shared.files.fault.health().stall.clone()
     }
@@ -121,7 +123,8 @@ impl Store {
         self.shared.files.fault.health().failure.clone()
     }
 
-    /// Makes all waits for a failing disk return an error from now on. Raft can't stop until they do.
+    /// Makes all waits for a failing disk return an error from now on. Raft can't stop until they
+    /// do.
     pub fn stop_waiting(&self) {
         self.shared.files.fault.stop_waiting();
     }

@@ -75,8 +75,9 @@ impl Encoded {
 
 /// Loads the current snapshot from a database.
 ///
-/// A concurrent save may switch the pointer and remove the chunks that are being read. The new chunks are complete by then, so
-/// the read is retried. Chunks count as damaged only if they were current both before and after the read.
+/// A concurrent save may switch the pointer and remove the chunks that are being read. The new
+/// chunks are complete by then, so the read is retried. Chunks count as damaged only if they were
+/// current both before and after the read.
 pub fn load_from(db: &dyn Database) -> io::Result<Option<(SnapshotMeta, Bytes)>> {
     let mut current = pointer(db)?;
     while let Some(reading) = current {

@@ -1,4 +1,5 @@
-//! Pauses openraft's timer while a leader is heard. It only starts elections, and would wake an idle node 100 times a second.
+//! Pauses openraft's timer while a leader is heard. It only starts elections, and would wake an
+//! idle node 100 times a second.
 
 use std::time::Duration;
 
@@ -14,8 +15,8 @@ pub(super) struct Ticks {
 }
 
 impl Ticks {
-    /// Pauses or resumes the timer, and returns the time until the next call. No election is due before the
-    /// configured lease ends.
+    /// Pauses or resumes the timer, and returns the time until the next call. No election is due
+    /// before the configured lease ends.
     pub fn adjust(&mut self, handle: &PacedHandle, leads: bool) -> Duration {
         let now = Instant::now();
         let lease = handle.timing.lease();

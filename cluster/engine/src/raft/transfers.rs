@@ -1,7 +1,8 @@
 //! Tracks which candidate the leader has asked to take over.
 //!
-//! In openraft, a vote request that claims to be part of such a transfer bypasses the leader's lease. That is safe only if the
-//! leader asked for it. So the leader announces its successor to all voters, and each voter records that here.
+//! In openraft, a vote request that claims to be part of such a transfer bypasses the leader's
+//! lease. That is safe only if the leader asked for it. So the leader announces its successor to
+//! all voters, and each voter records that here.
 
 use std::time::Duration;
 
@@ -22,8 +23,9 @@ struct Transfer {
 }
 
 impl Transfers {
-    /// Records that the leader is transferring leadership to the node `to`. The caller must have checked that this is its leader.
-    /// The record expires after `lasts`, because a leader whose transfer failed continues to lead.
+    /// Records that the leader is transferring leadership to the node `to`. The caller must have
+    /// checked that this is its leader. The record expires after `lasts`, because a leader whose
+    /// transfer failed continues to lead.
     pub fn announce(&self, leader: Vote, to: u64, lasts: Duration) {
         self.0.send_replace(Some(Transfer { leader, to, until: Instant::now() + lasts }));
     }
@@ -38,8 +40,8 @@ impl Transfers {
         self.0.borrow().is_some_and(|it| it.leader.leader_id.term == term && now < it.until)
     }
 
-    /// Returns whether the leader named this candidate. The leader notifies all voters at the same time, so the candidate's
-    /// request may arrive first. This waits up to `wait` for that case.
+    /// Returns whether the leader named this candidate. The leader notifies all voters at the same
+    /// time, so the candidate's request may arrive first. This waits up to `wait` for that case.
     pub async fn is_announced(&self, candidate: &Vote, wait: Duration) -> bool {
         let term = candidate.leader_id.term;
         let node = candidate.leader_id.voted_for;

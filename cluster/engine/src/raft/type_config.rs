@@ -1,6 +1,7 @@
 //! Openraft's two type configurations, which differ only in their runtime.
 //!
-//! A node runs on [`PacedTypes`]. The public adapters default to [`Types`], whose runtime is part of the released API.
+//! A node runs on [`PacedTypes`]. The public adapters default to [`Types`], whose runtime is part
+//! of the released API.
 
 use openraft::RaftTypeConfig;
 use openraft::type_config::alias::{LeaderIdOf, PayloadOf};

@@ -38,7 +38,8 @@ pub fn after(last: Option<LogId>) -> u64 {
     last.map_or(0, |last| last.index.saturating_add(1))
 }
 
-/// An encoded [`LogBatch`]. It is encoded once, where it is proposed, and the log, the network and the disk pass the bytes on.
+/// An encoded [`LogBatch`]. It is encoded once, where it is proposed, and the log, the network and
+/// the disk pass the bytes on.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proposal(Bytes);
 
@@ -76,7 +77,8 @@ impl fmt::Display for Proposal {
     }
 }
 
-/// The outcomes of an applied proposal, one for each of its entries. It is empty for Raft's own entries.
+/// The outcomes of an applied proposal, one for each of its entries. It is empty for Raft's own
+/// entries.
 #[derive(Clone, Debug, Default)]
 pub struct Answer(pub Vec<Outcome>);
 
@@ -87,6 +89,7 @@ pub struct PeerNode {
     pub addresses: Addresses,
     /// The `--id` of its jamd.
     pub place: u64,
-    /// The incarnation of the data folder that holds its log. A node with another folder is another node, whatever id it claims.
+    /// The incarnation of the data folder that holds its log. A node with another folder is another
+    /// node, whatever id it claims.
     pub incarnation: [u8; 16],
 }

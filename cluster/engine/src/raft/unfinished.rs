@@ -1,8 +1,10 @@
-//! Finishes a membership change that an earlier leader began, and removes members whose `--id` the log has marked as vacant.
+//! Finishes a membership change that an earlier leader began, and removes members whose `--id` the
+//! log has marked as vacant.
 //!
-//! A change takes two entries: a joint membership of the old and the new voters, and then the new voters alone. A leader that is
-//! lost in between leaves the joint membership, in which the old voters still count. If one of them is gone permanently, the
-//! cluster tolerates one failure fewer. Nobody requests the change again, since the new node already votes.
+//! A change takes two entries: a joint membership of the old and the new voters, and then the new
+//! voters alone. A leader that is lost in between leaves the joint membership, in which the old
+//! voters still count. If one of them is gone permanently, the cluster tolerates one failure fewer.
+//! Nobody requests the change again, since the new node already votes.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
@@ -49,8 +51,8 @@ impl<C: TypeConfig> Handle<C> {
         Ok(())
     }
 
-    /// If a joint membership is committed, returns the log id of its entry and the new voters. Returns `None`
-    /// unless this node leads.
+    /// If a joint membership is committed, returns the log id of its entry and the new voters.
+    /// Returns `None` unless this node leads.
     fn unfinished(&self) -> Option<(LogId, BTreeSet<u64>)> {
         let metrics = self.raft.metrics();
         let metrics = metrics.borrow_watched();

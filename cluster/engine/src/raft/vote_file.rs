@@ -1,11 +1,13 @@
-//! The small file beside sled that records this node's vote and last log id as of the last checkpoint. The journal
-//! holds what came after it.
+//! The small file beside sled that records this node's vote and last log id as of the last
+//! checkpoint. The journal holds what came after it.
 //!
-//! If a byte in the middle of sled's log has flipped, sled silently drops the rest and opens as an older, consistent database. A
-//! node that forgot a vote or an acknowledged entry would unknowingly break Raft's guarantees. So the vote and the last log id
-//! are also written here, after sled has them. If sled is behind this file, it has lost data.
+//! If a byte in the middle of sled's log has flipped, sled silently drops the rest and opens as an
+//! older, consistent database. A node that forgot a vote or an acknowledged entry would unknowingly
+//! break Raft's guarantees. So the vote and the last log id are also written here, after sled has
+//! them. If sled is behind this file, it has lost data.
 //!
-//! Two slots are written in turn, each in its own sector and with a checksum, so that a torn write leaves the other one intact.
+//! Two slots are written in turn, each in its own sector and with a checksum, so that a torn write
+//! leaves the other one intact.
 
 use std::io;
 use std::path::Path;
@@ -70,7 +72,8 @@ impl VoteFile {
     pub fn create(disk: &dyn Disk, path: &Path) -> io::Result<Self> {
         let file = disk.open(path, Open::Anew)?;
         let mut made = Self { file, sequence: 0, promise: Promise::default() };
-        // Both slots are written, so that the file never grows again and a write needs no metadata update.
+        // Both slots are written, so that the file never grows again and a write needs no metadata
+        // update.
         made.write(Promise::default())?;
         made.write(Promise::default())?;
         made.file.sync_all()?;

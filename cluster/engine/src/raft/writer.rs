@@ -1,11 +1,13 @@
 //! The single worker that writes the log.
 //!
-//! It drains the queued operations into one journal record, makes that durable with one write and one `fdatasync`, and only then
-//! completes the callbacks. The checkpointer copies the changes into sled in the background.
+//! It drains the queued operations into one journal record, makes that durable with one write and
+//! one `fdatasync`, and only then completes the callbacks. The checkpointer copies the changes into
+//! sled in the background.
 //!
 //! There is only one worker, because group commit is what makes many concurrent writes cheap.
 //!
-//! When the store has stalled, this worker reopens it. The callbacks wait meanwhile, so Raft just sees a slow disk.
+//! When the store has stalled, this worker reopens it. The callbacks wait meanwhile, so Raft just
+//! sees a slow disk.
 
 mod inbox;
 
@@ -28,10 +30,11 @@ use super::reopen::{Files, ended};
 use super::types::LogId;
 use super::vote_file::Promise;
 
-/// After this long without a write, the journal's last record is sealed, and the whole backlog is sent to sled.
+/// After this long without a write, the journal's last record is sealed, and the whole backlog is
+/// sent to sled.
 const IDLE_AFTER: Duration = Duration::from_millis(20);
-/// The backlog is sent to sled once it reaches this size or the age below. Writing changes one by one would cost
-/// several times as much.
+/// The backlog is sent to sled once it reaches this size or the age below. Writing changes one by
+/// one would cost several times as much.
 const BACKLOG_BYTES_MAX: usize = 256 << 10;
 const BACKLOG_AGE_MAX: Duration = Duration::from_millis(250);
 
@@ -189,7 +192,8 @@ impl Writer {
         drop(done.send(result));
     }
 
-    /// If the store is stalled, returns once it has been reopened or never will be. `unconfirmed` may or may not be on disk.
+    /// If the store is stalled, returns once it has been reopened or never will be. `unconfirmed`
+    /// may or may not be on disk.
     async fn resume(&mut self, unconfirmed: &[Change]) {
         let files = &self.files;
         if !files.fault.health().may_resume() {
@@ -215,7 +219,8 @@ impl Writer {
         }
     }
 
-    /// Runs `work` and records its error. After an error nothing is written until the store has been reopened.
+    /// Runs `work` and records its error. After an error nothing is written until the store has
+    /// been reopened.
     fn attempt(&mut self, work: impl FnOnce(&mut Self) -> io::Result<()>) {
         if self.files.fault.check().is_ok() {
             let result = work(self);
@@ -242,7 +247,8 @@ impl Writer {
         if backlog.changes.is_empty() { Ok(()) } else { self.files.send(Job::Log(backlog.changes)) }
     }
 
-    /// Writes a batch and completes its callbacks. Returns the reply channel of an [`Op::Close`] in it, if any.
+    /// Writes a batch and completes its callbacks. Returns the reply channel of an [`Op::Close`] in
+    /// it, if any.
     async fn write(&mut self, ops: Vec<Op>) -> Option<Done> {
         let mut batch = Batch::default();
         for op in ops {
@@ -311,8 +317,8 @@ impl Writer {
         Ok(())
     }
 
-    /// Waits until sled has applied a truncation. Once that is acknowledged, new entries replace the old ones, which must no
-    /// longer be readable from sled.
+    /// Waits until sled has applied a truncation. Once that is acknowledged, new entries replace
+    /// the old ones, which must no longer be readable from sled.
     async fn await_truncation(&mut self) -> io::Result<()> {
         self.send_backlog()?;
         let (done, settled) = oneshot::channel();
@@ -334,7 +340,8 @@ impl Writer {
         self.backlog.add(change);
     }
 
-    /// Begins the next generation, and starts the checkpoint that makes the current one durable in sled.
+    /// Begins the next generation, and starts the checkpoint that makes the current one durable in
+    /// sled.
     async fn next_generation(&mut self) -> io::Result<()> {
         self.send_backlog()?;
         self.await_checkpoint().await?;

@@ -1,7 +1,7 @@
 //! The leader closes rooms that nobody has listened to or edited for a while.
 //!
-//! Presence is not in the log. So the leader marks a room as heard, at most once a day, and the next leader continues from that
-//! mark.
+//! Presence is not in the log. So the leader marks a room as heard, at most once a day, and the
+//! next leader continues from that mark.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -45,7 +45,8 @@ impl Expiry {
         Some(self.after.saturating_sub(idle).as_secs())
     }
 
-    /// Returns the operation that is due for a room, if any. `people` returns the number of people listening, if that is known.
+    /// Returns the operation that is due for a room, if any. `people` returns the number of people
+    /// listening, if that is known.
     fn due(
         self,
         state: &Shard,

@@ -1,4 +1,5 @@
-//! Publishes a room's listeners to the streams of `Listeners.Watch`. Each message is encoded once for all streams of the room.
+//! Publishes a room's listeners to the streams of `Listeners.Watch`. Each message is encoded once
+//! for all streams of the room.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,5 +1,5 @@
-//! The leader pauses a room that has had no listeners for a while, so that people who come back find their music where they
-//! left it.
+//! The leader pauses a room that has had no listeners for a while, so that people who come back
+//! find their music where they left it.
 
 use std::sync::Arc;
 use std::time::Duration;

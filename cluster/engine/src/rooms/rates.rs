@@ -1,8 +1,8 @@
 //! Limits the rate at which each session may send commands to this node.
 //!
-//! A person sends a few commands per second, a script that queues a library some hundreds, and a client that waits for each
-//! response as many as the log commits in sequence. Only a client that sends without waiting exceeds the limit. A command that
-//! is refused here never reaches the log.
+//! A person sends a few commands per second, a script that queues a library some hundreds, and a
+//! client that waits for each response as many as the log commits in sequence. Only a client that
+//! sends without waiting exceeds the limit. A command that is refused here never reaches the log.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
@@ -19,7 +19,8 @@ const COMMANDS: Rate = Rate { every_ns: 1_000_000, burst: 2000 };
 /// Up to this many sessions are kept without sweeping.
 const SESSIONS_MIN: usize = 1024;
 
-/// The rate limiter. It stores when each session's bucket will be full again, so a full bucket needs no entry.
+/// The rate limiter. It stores when each session's bucket will be full again, so a full bucket
+/// needs no entry.
 #[derive(Debug)]
 pub struct CommandRateLimiter {
     began: Instant,

@@ -10,7 +10,8 @@ use crate::net::send_budget::Lines;
 use crate::rooms::watch::WatchHub;
 use crate::task::poll;
 
-/// Checks every second for watchers and connections that have stopped reading, and logs the counted evictions.
+/// Checks every second for watchers and connections that have stopped reading, and logs the counted
+/// evictions.
 pub async fn drop_slow(hub: Arc<WatchHub>, budgets: Arc<Lines>, metrics: Arc<Metrics>) {
     loop {
         poll::pause(Duration::from_secs(1)).await;

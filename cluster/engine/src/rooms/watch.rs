@@ -1,8 +1,9 @@
 //! Delivers committed events to watchers.
 //!
-//! The hub receives each applied entry while the state is locked, and keeps the latest events of each room. A watcher has a
-//! cursor (a revision) and reads from there at its own speed. Nothing is queued for it, so a slow watcher affects no other. A
-//! snapshot replaces events that have left the history. Each event is therefore delivered once, in order and without gaps.
+//! The hub receives each applied entry while the state is locked, and keeps the latest events of
+//! each room. A watcher has a cursor (a revision) and reads from there at its own speed. Nothing is
+//! queued for it, so a slow watcher affects no other. A snapshot replaces events that have left the
+//! history. Each event is therefore delivered once, in order and without gaps.
 //!
 //! Lock order: the group's state, then the hub.
 
@@ -69,7 +70,8 @@ pub enum Next {
     },
     /// The watcher is ahead of this node.
     Ahead,
-    /// The watcher needs a snapshot, because the events are no longer kept or the cursor lies within a batch.
+    /// The watcher needs a snapshot, because the events are no longer kept or the cursor lies
+    /// within a batch.
     Missed,
 }
 
@@ -86,7 +88,8 @@ pub struct WatchHub {
 #[derive(Debug, Default)]
 struct Inner {
     feeds: BTreeMap<RoomCode, RoomFeed>,
-    /// The room of each batch, oldest first. It decides whose oldest batch is dropped when there are too many.
+    /// The room of each batch, oldest first. It decides whose oldest batch is dropped when there
+    /// are too many.
     order: VecDeque<RoomCode>,
     /// The progress of all watchers. Entries of those that have left are removed lazily.
     watchers: Vec<Weak<Mutex<Progress>>>,
@@ -142,8 +145,8 @@ impl WatchHub {
         self.lock().watching
     }
 
-    /// Drops the watchers that have stalled for too long at `now`, and returns their number. A dropped watcher finds out when
-    /// it requests its next message.
+    /// Drops the watchers that have stalled for too long at `now`, and returns their number. A
+    /// dropped watcher finds out when it requests its next message.
     pub fn drop_slow(&self, now: Instant) -> u64 {
         let mut dropped = 0;
         self.lock().watchers.retain(|progress| {
@@ -159,8 +162,8 @@ impl WatchHub {
         dropped
     }
 
-    /// Subscribes to a room that is at `revision`, which is 0 if the room does not exist yet. Call it while the state is
-    /// locked, so that no event is missed.
+    /// Subscribes to a room that is at `revision`, which is 0 if the room does not exist yet. Call
+    /// it while the state is locked, so that no event is missed.
     pub fn subscribe(self: &Arc<Self>, room: &RoomCode, revision: Revision) -> Subscription {
         let mut inner = self.lock();
         inner.watching += 1;
@@ -182,7 +185,8 @@ impl WatchHub {
     }
 }
 
-/// Ignores poisoning, because no code that holds one of these locks can panic halfway through an important change.
+/// Ignores poisoning, because no code that holds one of these locks can panic halfway through an
+/// important change.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -262,8 +266,8 @@ impl Inner {
         if closes {
             self.drop_unused(room);
         }
-        // If a room's own limit has dropped a batch, its entry in `order` drops another one early. That may cost a watcher a
-        // snapshot, but never loses an event.
+        // If a room's own limit has dropped a batch, its entry in `order` drops another one early.
+        // That may cost a watcher a snapshot, but never loses an event.
         if self.order.len() > BATCHES_MAX
             && let Some(oldest) = self.order.pop_front()
         {
@@ -340,7 +344,8 @@ impl Subscription {
         batches
     }
 
-    /// Notes that the watcher requests its next message. Returns false if it has been dropped in the meantime.
+    /// Notes that the watcher requests its next message. Returns false if it has been dropped in
+    /// the meantime.
     pub fn note_request(&self) -> bool {
         let mut progress = lock(&self.progress);
         if matches!(*progress, Progress::Dropped) {
@@ -350,7 +355,8 @@ impl Subscription {
         true
     }
 
-    /// Returns a callback for when the watcher reads a part of its current message. Each call restarts the timeout.
+    /// Returns a callback for when the watcher reads a part of its current message. Each call
+    /// restarts the timeout.
     pub fn progress_callback(&self) -> impl Fn() + Send + use<> {
         let progress = Arc::clone(&self.progress);
         move || {

@@ -1,11 +1,13 @@
 //! Group commit for calls: items that arrive while batches are in flight go into the next batch.
 //!
-//! With one caller, each batch holds one item and nothing waits. With many, the items of a batch share its cost, and batches grow
-//! with the load. Callers are served in turn. A batch takes longer the more items it has, so one origin may fill batches only
-//! while no other origin has anything to send.
+//! With one caller, each batch holds one item and nothing waits. With many, the items of a batch
+//! share its cost, and batches grow with the load. Callers are served in turn. A batch takes longer
+//! the more items it has, so one origin may fill batches only while no other origin has anything to
+//! send.
 //!
-//! A further batch starts alongside one in flight only if it is at least as large. Otherwise the first few callers to get their
-//! replies would take the free slot, and all others would wait behind a batch that costs nearly as much as a full one.
+//! A further batch starts alongside one in flight only if it is at least as large. Otherwise the
+//! first few callers to get their replies would take the free slot, and all others would wait
+//! behind a batch that costs nearly as much as a full one.
 
 use std::time::Duration;
 
@@ -41,7 +43,8 @@ pub trait BatchSink: Send {
     /// Returns the approximate size of an item in bytes.
     fn size(item: &Self::Item) -> usize;
 
-    /// Submits a batch. Batches are submitted in order. The inner future completes when the batch is done.
+    /// Submits a batch. Batches are submitted in order. The inner future completes when the batch
+    /// is done.
     fn submit(
         &mut self,
         batch: Vec<Self::Item>,
@@ -61,7 +64,8 @@ pub async fn run_batches<C: BatchSink>(
     loop {
         let now = Instant::now();
         let has_slot = in_flight.len() < limits.in_flight;
-        // Drain the whole channel, because the last item to arrive may be the first to have its turn.
+        // Drain the whole channel, because the last item to arrive may be the first to have its
+        // turn.
         while has_slot && let Ok((sender, item)) = queue.try_recv() {
             waiting.push(sender, item, now);
         }

@@ -28,7 +28,8 @@ impl Bucket {
         is_available
     }
 
-    /// Takes `count` tokens even if that overdraws the bucket. Returns how long it takes until they are available.
+    /// Takes `count` tokens even if that overdraws the bucket. Returns how long it takes until they
+    /// are available.
     pub fn reserve(&mut self, count: u32, now: Instant) -> Duration {
         let wait = self.wait(count, now);
         self.full_at = self.full_at.max(now) + self.every * count;

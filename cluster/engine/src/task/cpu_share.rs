@@ -1,8 +1,9 @@
 //! Charges CPU time to the client that causes it.
 //!
-//! A client's requests are served by the tasks of its connection. These delegate work to Raft's runtime, and to threads that
-//! encode large responses. That work uses the same machine's CPU, so the client is charged for it too. A query that many clients
-//! share is charged to one of them, a different one each time.
+//! A client's requests are served by the tasks of its connection. These delegate work to Raft's
+//! runtime, and to threads that encode large responses. That work uses the same machine's CPU, so
+//! the client is charged for it too. A query that many clients share is charged to one of them, a
+//! different one each time.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -20,10 +21,11 @@ pub trait CpuAccount: Send + Sync {
     fn clock(&self) -> &dyn Clock;
     /// Charges `used_us` microseconds of CPU time.
     fn charge(&self, used_us: u32);
-    /// Returns a future that completes when the account is within its share again, or `None` if it already is.
+    /// Returns a future that completes when the account is within its share again, or `None` if it
+    /// already is.
     fn turn(&self) -> Option<BoxFuture<'static, ()>>;
-    /// Lets the polls up to the next clock probe run without throttling. After the first probe, this is granted only if the
-    /// client `has_waited` for its turn.
+    /// Lets the polls up to the next clock probe run without throttling. After the first probe,
+    /// this is granted only if the client `has_waited` for its turn.
     fn expect_probe(&self, has_waited: bool);
     /// See [`admit_guest`].
     fn admit_guest(&self, device: DeviceId, invite: InviteId);
@@ -34,7 +36,8 @@ tokio::task_local! {
     static CPU_ACCOUNT: Arc<dyn CpuAccount>;
 }
 
-/// Runs `work`, and charges the work that it delegates to `cpu_account`. The CPU time of `work` itself is not charged here.
+/// Runs `work`, and charges the work that it delegates to `cpu_account`. The CPU time of `work`
+/// itself is not charged here.
 pub fn on_behalf_of<T>(
     cpu_account: Arc<dyn CpuAccount>,
     work: impl Future<Output = T>,
@@ -84,8 +87,9 @@ pub fn delegated_to_thread<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
     }
 }
 
-/// Records that the running task's client has shown a valid invite. Its login is charged to the invite, and its address is
-/// refunded the cost of a page load. The caller limits how often this happens.
+/// Records that the running task's client has shown a valid invite. Its login is charged to the
+/// invite, and its address is refunded the cost of a page load. The caller limits how often this
+/// happens.
 pub fn admit_guest(device: DeviceId, invite: InviteId) {
     cpu_account().into_iter().for_each(|cpu_account| cpu_account.admit_guest(device, invite));
 }
@@ -95,8 +99,8 @@ pub fn expect_first_probe() {
     cpu_account().into_iter().for_each(|cpu_account| cpu_account.expect_probe(false));
 }
 
-/// Waits until the client is within its share. Call it between a clock probe's two stamps: the client subtracts that time, while
-/// a wait anywhere else would shift its clock.
+/// Waits until the client is within its share. Call it between a clock probe's two stamps: the
+/// client subtracts that time, while a wait anywhere else would shift its clock.
 pub async fn wait_between_stamps() {
     let Some(cpu_account) = cpu_account() else { return };
     if let Some(turn) = cpu_account.turn() {

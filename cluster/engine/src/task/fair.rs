@@ -1,7 +1,7 @@
 //! A fair queue. It serves origins round-robin, and the sessions within each origin likewise.
 //!
-//! So a hundred commands of one client do not delay another client's command. The structures read no clock; the caller passes in
-//! the time.
+//! So a hundred commands of one client do not delay another client's command. The structures read
+//! no clock; the caller passes in the time.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -84,7 +84,8 @@ pub enum Flow {
 /// The waiting items. Those of one session are taken in FIFO order.
 #[derive(Debug)]
 pub struct FairQueue<T> {
-    /// The number of items that one origin may take in each [`QUOTA_WINDOW`], while other origins are active.
+    /// The number of items that one origin may take in each [`QUOTA_WINDOW`], while other origins
+    /// are active.
     quota: usize,
     flows: BTreeMap<Flow, RoundRobin<Option<SessionId>, T>>,
     turns: VecDeque<Flow>,
@@ -101,7 +102,8 @@ struct Usage {
 }
 
 impl<T> FairQueue<T> {
-    /// Creates an empty queue. While other origins are active, at most `quota` items of one origin are taken in 16 ms.
+    /// Creates an empty queue. While other origins are active, at most `quota` items of one origin
+    /// are taken in 16 ms.
     pub fn new(quota: usize) -> Self {
         let flows = BTreeMap::new();
         let turns = VecDeque::new();
@@ -153,7 +155,8 @@ impl<T> FairQueue<T> {
         }
     }
 
-    /// Takes the items that are eligible now, for as long as `fits` accepts them. The first one is taken even if it does not fit.
+    /// Takes the items that are eligible now, for as long as `fits` accepts them. The first one is
+    /// taken even if it does not fit.
     pub fn take(&mut self, mut fits: impl FnMut(&T) -> bool, now: Instant) -> Vec<T> {
         self.usage.retain(|_, usage| now < usage.since + QUOTA_WINDOW);
         let mut taken = Vec::new();

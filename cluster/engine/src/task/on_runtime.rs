@@ -6,7 +6,8 @@ use tokio::task::JoinSet;
 use crate::task::cpu_share;
 use crate::task::request;
 
-/// Runs `work` on `runtime`, and charges its CPU time to the caller's client. Dropping the returned future cancels the work.
+/// Runs `work` on `runtime`, and charges its CPU time to the caller's client. Dropping the returned
+/// future cancels the work.
 pub async fn run<T: Send + 'static>(
     runtime: &Handle,
     work: impl Future<Output = T> + Send + 'static,
@@ -21,10 +22,11 @@ pub async fn run<T: Send + 'static>(
     }
 }
 
-/// As [`run`], on the caller's runtime: for work that takes a lock or a permit which other clients wait for.
+/// As [`run`], on the caller's runtime: for work that takes a lock or a permit which other clients
+/// wait for.
 ///
-/// A client's tasks are throttled when it has used up its CPU share. If one of them held the permit or were next to get it, all
-/// other clients would wait too, which is a priority inversion.
+/// A client's tasks are throttled when it has used up its CPU share. If one of them held the permit
+/// or were next to get it, all other clients would wait too, which is a priority inversion.
 pub async fn in_own_task<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> T {
     run(&Handle::current(), request::scope(request::current(), work)).await
 }

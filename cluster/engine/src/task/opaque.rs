@@ -1,7 +1,8 @@
 //! A shared pointer that hides the fields of its target from the compiler.
 //!
-//! For each async trait method, rustc proves `Send` again through every field of everything that the future holds. For types that
-//! reach Raft and the replicated state, that takes much of this crate's compile time. The proof stops at a trait object.
+//! For each async trait method, rustc proves `Send` again through every field of everything that
+//! the future holds. For types that reach Raft and the replicated state, that takes much of this
+//! crate's compile time. The proof stops at a trait object.
 
 use std::borrow::Borrow;
 use std::ops::Deref;

@@ -1,4 +1,5 @@
-//! Pauses for loops that poll. They end on a common grid, so that an idle node wakes once for all of them.
+//! Pauses for loops that poll. They end on a common grid, so that an idle node wakes once for all
+//! of them.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;

@@ -1,8 +1,10 @@
-//! Request ids. An id follows its request across nodes, so that the request's lines can be found in several logs.
+//! Request ids. An id follows its request across nodes, so that the request's lines can be found in
+//! several logs.
 //!
-//! The node that a client contacts creates the id. The task that serves the request can read it ([`current`]), calls to other
-//! nodes carry it, and each log line about the request includes it. Ids supplied by clients are not accepted, because they could
-//! contain anything, including data that must not be logged.
+//! The node that a client contacts creates the id. The task that serves the request can read it
+//! ([`current`]), calls to other nodes carry it, and each log line about the request includes it.
+//! Ids supplied by clients are not accepted, because they could contain anything, including data
+//! that must not be logged.
 
 use std::fmt;
 use std::str::FromStr;
@@ -67,8 +69,8 @@ pub fn current() -> Option<RequestId> {
     CURRENT.try_with(|id| *id).ok()
 }
 
-/// Runs `work` with `id` as the current request id, if there is one. This is not an `async fn`, which would store a second copy
-/// of `work`.
+/// Runs `work` with `id` as the current request id, if there is one. This is not an `async fn`,
+/// which would store a second copy of `work`.
 pub fn scope<F: Future>(
     id: Option<RequestId>,
     work: F,

@@ -1,7 +1,8 @@
 //! Coalesces concurrent identical queries into one.
 //!
-//! The result of a query in flight may be too old for a caller that arrives later, because it may lack writes that the caller
-//! knows of. So all callers that arrive during a query share the next one.
+//! The result of a query in flight may be too old for a caller that arrives later, because it may
+//! lack writes that the caller knows of. So all callers that arrive during a query share the next
+//! one.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -51,8 +52,9 @@ impl<K, T: Clone> fmt::Debug for SingleFlight<K, T> {
 }
 
 impl<K: Ord, T: Clone + Send + Sync + 'static> SingleFlight<K, T> {
-    /// Returns the result of a query that starts after this call: either `ask`, run on `runtime`, or another caller's query for
-    /// the same key. The query is cancelled when no caller waits for it any more.
+    /// Returns the result of a query that starts after this call: either `ask`, run on `runtime`,
+    /// or another caller's query for the same key. The query is cancelled when no caller waits for
+    /// it any more.
     pub fn ask<F>(
         &self,
         key: K,

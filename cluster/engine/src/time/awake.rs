@@ -1,7 +1,7 @@
 //! Detects that the machine was suspended.
 //!
-//! CLOCK_MONOTONIC stops during a suspend and CLOCK_BOOTTIME does not, so a change in their difference reveals a suspend. NTP
-//! slews both alike, which leaves the difference unchanged.
+//! CLOCK_MONOTONIC stops during a suspend and CLOCK_BOOTTIME does not, so a change in their
+//! difference reveals a suspend. NTP slews both alike, which leaves the difference unchanged.
 
 use jam_world::Clock;
 
@@ -15,11 +15,13 @@ pub struct Awake {
 }
 
 impl Awake {
-    /// Older releases saved BOOTTIME minus the raw clock, which NTP usually moves by up to 500 ppm. This allows for twice that.
+    /// Older releases saved BOOTTIME minus the raw clock, which NTP usually moves by up to 500 ppm.
+    /// This allows for twice that.
     const SLEW_PPM_MAX: u64 = 1000;
     /// The tolerance for reading the two clocks one after the other. No suspend is this short.
     const READING_NS_MAX: u64 = 20_000_000;
-    /// A thread may be preempted between two readings, so the quickest of this many attempts is used.
+    /// A thread may be preempted between two readings, so the quickest of this many attempts is
+    /// used.
     const TRIES: usize = 5;
     /// An attempt that is this quick is accepted at once.
     const TIGHT_NS: i64 = 100_000;
@@ -44,13 +46,15 @@ impl Awake {
         quickest
     }
 
-    /// Converts this sample to the form of older releases, relative to the raw clock, for comparison with one that they saved.
+    /// Converts this sample to the form of older releases, relative to the raw clock, for
+    /// comparison with one that they saved.
     pub(super) fn against_raw_clock(self, machine: &dyn Clock) -> Self {
         let slewed_ns = machine.mono_ns() - machine.raw_ns();
         Self { ahead_ns: self.ahead_ns.saturating_add(slewed_ns), ..self }
     }
 
-    /// Whether the machine was suspended between `earlier`, which must be from the same boot, and this sample.
+    /// Whether the machine was suspended between `earlier`, which must be from the same boot, and
+    /// this sample.
     pub fn slept_since(&self, earlier: &Self) -> bool {
         // `earlier` may have been read from disk, so it can hold any values.
         let slewed_ns = self.raw_ns.abs_diff(earlier.raw_ns) / 1_000_000 * Self::SLEW_PPM_MAX;

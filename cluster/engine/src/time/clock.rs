@@ -1,11 +1,12 @@
 //! The node's clock: its map from the raw clock to shared time, and the rules for changing it.
 //!
-//! Readers, such as timestamps and clock probes, take no lock. Only two things change the map: disciplining it to a leader's
-//! time, and the start of a leadership.
+//! Readers, such as timestamps and clock probes, take no lock. Only two things change the map:
+//! disciplining it to a leader's time, and the start of a leadership.
 //!
-//! The error bound is kept relative to the time of one leader, the *reference*, and grows by the possible drift between the two
-//! clocks. Each later leader states its own bound relative to its predecessor. The log sums these up ([`Succession`]), and the
-//! clock adds the sum. The bound therefore holds relative to the last leader whose `ClockEpoch` this node has applied.
+//! The error bound is kept relative to the time of one leader, the *reference*, and grows by the
+//! possible drift between the two clocks. Each later leader states its own bound relative to its
+//! predecessor. The log sums these up ([`Succession`]), and the clock adds the sum. The bound
+//! therefore holds relative to the last leader whose `ClockEpoch` this node has applied.
 
 mod contact;
 mod following;
@@ -28,9 +29,11 @@ pub use following::Learned;
 pub use state::{CONTINUED_BOUND_NS_MAX, continued_bound_ns_max};
 use state::{Role, State};
 
-/// How often the baseline for detecting a suspend is renewed, because NTP keeps steering one of the two clocks.
+/// How often the baseline for detecting a suspend is renewed, because NTP keeps steering one of the
+/// two clocks.
 const BASELINE_EVERY_NS: i64 = 1_000_000_000;
-/// The shared time at which a new cluster starts. It is not 0, so that instants shortly before it are still ordinary numbers.
+/// The shared time at which a new cluster starts. It is not 0, so that instants shortly before it
+/// are still ordinary numbers.
 const ORIGIN: SharedTime = SharedTime(Flicks::from_secs(3600).0);
 
 /// The node's clock.
@@ -41,14 +44,16 @@ pub struct NodeClock {
     /// Serializes changes to the state.
     writing: Mutex<()>,
     suspends: watch::Sender<u64>,
-    /// The baseline for detecting a suspend. It is about a second old at most, provided that it is checked every second.
+    /// The baseline for detecting a suspend. It is about a second old at most, provided that it is
+    /// checked every second.
     baseline: ArcSwap<Awake>,
     contact: Contact,
 }
 
 impl NodeClock {
-    /// Creates a clock from the saved state. Within the same boot and without a suspend, `saved` stays valid, with an error
-    /// bound that has grown with its age. Otherwise it only gives a lower bound on shared time.
+    /// Creates a clock from the saved state. Within the same boot and without a suspend, `saved`
+    /// stays valid, with an error bound that has grown with its age. Otherwise it only gives a
+    /// lower bound on shared time.
     pub fn resume(
         machine: Arc<dyn Clock>,
         saved: Option<&Saved>,
@@ -136,28 +141,30 @@ impl NodeClock {
         (state.map.at(from_raw_ns).0, state.map.at(to_raw_ns).0)
     }
 
-    /// Returns the current error bound in ns, relative to the leader of [`Self::bound_term`]. It is 0 on the leader, and
-    /// `i64::MAX` if nothing is known. Checks for a suspend first.
+    /// Returns the current error bound in ns, relative to the leader of [`Self::bound_term`]. It is
+    /// 0 on the leader, and `i64::MAX` if nothing is known. Checks for a suspend first.
     pub fn error_bound_ns(&self) -> i64 {
         self.notices_sleep();
         self.state.load().error_to_latest_at(self.raw_ns()).bound_ns
     }
 
-    /// Returns the term of the leader that the error bound refers to, or 0 if there is none. That is the last leader whose
-    /// `ClockEpoch` was applied, or whose time this clock already follows.
+    /// Returns the term of the leader that the error bound refers to, or 0 if there is none. That
+    /// is the last leader whose `ClockEpoch` was applied, or whose time this clock already follows.
     pub fn bound_term(&self) -> u64 {
         let state = self.state.load();
         state.latest.term.max(state.term)
     }
 
-    /// Takes the succession of leaders from the code that applies the log. It is cheap if nothing has changed.
+    /// Takes the succession of leaders from the code that applies the log. It is cheap if nothing
+    /// has changed.
     pub fn hear(&self, succession: &Succession) {
         if self.state.load().latest != *succession {
             self.change(|state| state.note_succession(succession));
         }
     }
 
-    /// Returns the committed epoch that this clock follows, or 0 if there is none yet. Checks for a suspend first.
+    /// Returns the committed epoch that this clock follows, or 0 if there is none yet. Checks for a
+    /// suspend first.
     pub fn epoch(&self) -> u64 {
         self.notices_sleep();
         self.state.load().epoch
@@ -183,7 +190,8 @@ impl NodeClock {
         }
     }
 
-    /// Returns the epoch and the shared time, if this clock is the reference in `term`. Checks for a suspend first.
+    /// Returns the epoch and the shared time, if this clock is the reference in `term`. Checks for
+    /// a suspend first.
     pub fn leads_at(&self, term: u64) -> Option<(u64, SharedTime)> {
         self.notices_sleep();
         let state = self.state.load();
@@ -210,7 +218,8 @@ impl NodeClock {
     /// Returns the state to save for the next start.
     pub fn to_save(&self, boot_id: &str, now: Awake) -> Saved {
         let state = self.state.load();
-        // The leaders after the reference are left out, because they are applied from the log again.
+        // The leaders after the reference are left out, because they are applied from the log
+        // again.
         let doubt = state.error_to_reference_at(now.raw_ns);
         Saved {
             boot_id: boot_id.to_owned(),
@@ -228,8 +237,8 @@ impl NodeClock {
         }
     }
 
-    /// Makes this map the reference. Call it once this node's `ClockEpoch` is committed, with the `succession` that ends with
-    /// it.
+    /// Makes this map the reference. Call it once this node's `ClockEpoch` is committed, with the
+    /// `succession` that ends with it.
     pub fn lead(&self, succession: &Succession) {
         self.change(|state| {
             state.note_succession(succession);
@@ -255,16 +264,18 @@ impl NodeClock {
         });
     }
 
-    /// Returns whether the machine was suspended since the last check. It is called every second, and before this clock reports
-    /// its status.
+    /// Returns whether the machine was suspended since the last check. It is called every second,
+    /// and before this clock reports its status.
     ///
-    /// Raw time stands still during a suspend, so the map cannot be continued. The clock then belongs to no epoch, and does not
-    /// lead until its leadership is opened again, which requires a majority. A lease would prove nothing, because the clock
-    /// that measures it has stood still too.
+    /// Raw time stands still during a suspend, so the map cannot be continued. The clock then
+    /// belongs to no epoch, and does not lead until its leadership is opened again, which requires
+    /// a majority. A lease would prove nothing, because the clock that measures it has stood still
+    /// too.
     pub fn notices_sleep(&self) -> bool {
         let last = **self.baseline.load();
         let now = Awake::look(self.machine.as_ref());
-        // Sample twice, because preemption between the two readings of one sample looks like a suspend.
+        // Sample twice, because preemption between the two readings of one sample looks like a
+        // suspend.
         let slept = now.slept_since(&last) && Awake::look(self.machine.as_ref()).slept_since(&last);
         if !slept {
             if now.raw_ns - last.raw_ns >= BASELINE_EVERY_NS {
@@ -291,7 +302,8 @@ impl NodeClock {
         true
     }
 
-    /// Changes the state under a lock, because both the follower task and the leadership task write to it.
+    /// Changes the state under a lock, because both the follower task and the leadership task write
+    /// to it.
     fn change<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
         let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         let mut state = **self.state.load();
@@ -301,8 +313,8 @@ impl NodeClock {
     }
 }
 
-/// Watches for a suspend, during which the raw clock stands still. A response to a request from before a suspend is older than
-/// it appears.
+/// Watches for a suspend, during which the raw clock stands still. A response to a request from
+/// before a suspend is older than it appears.
 #[derive(Debug)]
 pub struct SleepWatch<'a> {
     clock: &'a NodeClock,

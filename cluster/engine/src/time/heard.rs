@@ -1,4 +1,5 @@
-//! Works out how much of a room a listener heard during an outage, from its first report afterwards.
+//! Works out how much of a room a listener heard during an outage, from its first report
+//! afterwards.
 
 use jam_proto::room::Room;
 use jam_proto::time::{Flicks, SharedTime};
@@ -40,7 +41,8 @@ impl ReturnReport {
             "playing" => State::Playing,
             "starved" => State::Starved,
             "ended" => State::Ended,
-            // It may have lost its clock or its output since, but it did play the time that it has counted.
+            // It may have lost its clock or its output since, but it did play the time that it has
+            // counted.
             _ if listener.played_on_ns.is_some_and(|ns| ns > 0) => State::Starved,
             _ => return None,
         };
@@ -72,7 +74,8 @@ pub(super) struct Interval {
 }
 
 impl Interval {
-    /// Returns how far `listener` has heard `room`. Its claim is capped at the time that has passed.
+    /// Returns how far `listener` has heard `room`. Its claim is capped at the time that has
+    /// passed.
     pub fn heard(&self, room: &Room, listener: &ReturnReport) -> Heard {
         let now = self.from + self.passed;
         let span = room.spans(now).next();
@@ -94,13 +97,15 @@ impl Interval {
         }
     }
 
-    /// For how long the listener still heard the old leader after `from`. A power cut loses the last seconds of a saved clock.
+    /// For how long the listener still heard the old leader after `from`. A power cut loses the
+    /// last seconds of a saved clock.
     fn unrecorded(&self, listener: &ReturnReport) -> Flicks {
         let since = listener.played_since.unwrap_or(self.from);
         since.clamp(self.from, self.from + MARKED_WITHIN).since(self.from)
     }
 
-    /// Whether a listener that reports only its silence can have played for all the rest of the time.
+    /// Whether a listener that reports only its silence can have played for all the rest of the
+    /// time.
     fn is_plausible(&self, room: &Room, listener: &ReturnReport, is_queue_empty: bool) -> bool {
         let fetched_until = room.spans(self.from).nth(SONGS_AHEAD - 1).and_then(|span| span.until);
         let claimed_until = self.from + (self.passed - listener.silent);

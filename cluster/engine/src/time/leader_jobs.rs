@@ -1,7 +1,7 @@
 //! The runner of the leader's background jobs.
 //!
-//! Every node runs every job's loop, and only the leader does the work. What is due follows from replicated or stored state, so
-//! the next leader continues where this one stopped.
+//! Every node runs every job's loop, and only the leader does the work. What is due follows from
+//! replicated or stored state, so the next leader continues where this one stopped.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,8 +20,8 @@ const FOLLOWER_INTERVAL_MIN: Duration = Duration::from_secs(1);
 pub enum Needs {
     /// A majority has confirmed it recently.
     Lease,
-    /// It has committed its clock epoch, so its time is the shared time and listeners report to it. Rooms have resumed from any
-    /// outage.
+    /// It has committed its clock epoch, so its time is the shared time and listeners report to it.
+    /// Rooms have resumed from any outage.
     Clock,
     LeaseAndClock,
 }

@@ -1,5 +1,6 @@
-//! Opens each leadership of this node with a `ClockEpoch`. Nothing is timestamped before that entry is applied, because it
-//! tells all nodes whose clock is the reference, and whether the time was continued.
+//! Opens each leadership of this node with a `ClockEpoch`. Nothing is timestamped before that entry
+//! is applied, because it tells all nodes whose clock is the reference, and whether the time was
+//! continued.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -83,7 +84,8 @@ async fn open(
     id: u64,
 ) -> Result<Option<Outage>, ProposeError> {
     let Voters { group, clock, .. } = voters;
-    // The last timestamp and the current epoch must include all that earlier leaders have committed.
+    // The last timestamp and the current epoch must include all that earlier leaders have
+    // committed.
     group.read_barrier(ATTEMPT_TIMEOUT).await?;
     let shard = group.read(Shard::clone);
     let succession = shard.succession();

@@ -1,8 +1,8 @@
-//! Logs changes of leader: one line when a leader has been established, however many terms that took, and a warning when there
-//! has been none for long.
+//! Logs changes of leader: one line when a leader has been established, however many terms that
+//! took, and a warning when there has been none for long.
 //!
-//! An election under load may take several terms, and each node sees each of them begin. An operator only wants to know who
-//! leads now, and for how long there was no leader.
+//! An election under load may take several terms, and each node sees each of them begin. An
+//! operator only wants to know who leads now, and for how long there was no leader.
 
 use std::time::Duration;
 

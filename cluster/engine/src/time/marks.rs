@@ -1,7 +1,8 @@
 //! The leader commits the current time when nothing else has been committed for a while.
 //!
-//! If every node's clock file is lost, the log's timestamps are the only record of the time, and frequent marks keep short the
-//! music that is repeated. A new epoch also begins at most two hours after the last timestamp, so there must be one every hour.
+//! If every node's clock file is lost, the log's timestamps are the only record of the time, and
+//! frequent marks keep short the music that is repeated. A new epoch also begins at most two hours
+//! after the last timestamp, so there must be one every hour.
 
 use std::time::Duration;
 
@@ -15,10 +16,11 @@ use crate::time::leader_jobs::{Job, Leader, Needs};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const MARK_TIMEOUT: Duration = Duration::from_secs(2);
-/// The interval while a room plays. At most this much music is repeated if every clock file is lost. Ten log entries a minute
-/// would be a sixth of what one busy host produces.
+/// The interval while a room plays. At most this much music is repeated if every clock file is
+/// lost. Ten log entries a minute would be a sixth of what one busy host produces.
 const PLAYING_EVERY: Flicks = Flicks::from_secs(10);
-/// The interval while no room plays, when nothing can be repeated. It is half of how far a new epoch may jump ahead.
+/// The interval while no room plays, when nothing can be repeated. It is half of how far a new
+/// epoch may jump ahead.
 const IDLE_EVERY: Flicks = Flicks::from_secs(3600);
 
 /// The job that commits time marks, once the feature level supports them.

@@ -1,7 +1,8 @@
-//! The leader's side of an outage: it finds the gap, waits for the listeners that played on, and resumes the rooms.
+//! The leader's side of an outage: it finds the gap, waits for the listeners that played on, and
+//! resumes the rooms.
 //!
-//! Listeners report only to a node that serves the time as the leader. So the leadership opens first, with the instant at which
-//! the last one ended, and a second entry resumes the rooms.
+//! Listeners report only to a node that serves the time as the leader. So the leadership opens
+//! first, with the instant at which the last one ended, and a second entry resumes the rooms.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,8 +20,8 @@ use super::heard::{Heard, Interval, MARKED_WITHIN};
 use super::presence::Presence;
 use crate::group::shard::Group;
 
-/// How long rooms wait for their listeners. A terminal client tries to connect every second. A relayed listener takes up to
-/// three seconds, and its node forwards the report within one more.
+/// How long rooms wait for their listeners. A terminal client tries to connect every second. A
+/// relayed listener takes up to three seconds, and its node forwards the report within one more.
 const RETURN_WITHIN: Duration = Duration::from_secs(5);
 /// This many rooms fit into one log entry.
 const HEARD_PER_ENTRY: usize = 1_000;
@@ -37,7 +38,8 @@ pub(super) struct Gap {
 }
 
 impl Gap {
-    /// Detects a gap between the state in `shard` and `opened`, which is the new leader's `ClockEpoch`.
+    /// Detects a gap between the state in `shard` and `opened`, which is the new leader's
+    /// `ClockEpoch`.
     pub fn find(shard: &Shard, clock: &NodeClock, opened: &ClockEpoch) -> Option<Self> {
         #[cfg(feature = "planted")]
         if jam_proto::planted::ignores_outages() {
@@ -118,7 +120,8 @@ impl Outage {
         }
     }
 
-    /// Resumes the rooms if all of them have been heard throughout, or if the wait is over. Returns whether they have resumed.
+    /// Resumes the rooms if all of them have been heard throughout, or if the wait is over. Returns
+    /// whether they have resumed.
     pub async fn end_if_due(&self, group: &Group, presence: &Presence) -> bool {
         let shard = group.read(Shard::clone);
         let passed = self.clock.now().since(self.stopped_at) + self.uncounted;

@@ -1,8 +1,8 @@
-//! Tracks who is listening. This is soft state on the leader, built from the listeners' own reports, from reports that other
-//! nodes relay, and from the summaries of edges.
+//! Tracks who is listening. This is soft state on the leader, built from the listeners' own
+//! reports, from reports that other nodes relay, and from the summaries of edges.
 //!
-//! None of it is in the Raft log. A new leader knows no listeners until the reports arrive, so it counts a room as idle only
-//! from the start of its leadership.
+//! None of it is in the Raft log. A new leader knows no listeners until the reports arrive, so it
+//! counts a room as idle only from the start of its leadership.
 
 mod edges;
 mod guests;
@@ -34,12 +34,14 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
 pub const LISTED_MAX: usize = 10_000;
 /// The most names that are pushed to listeners, or included in a summary.
 pub const NAMES_MAX: usize = 50;
-/// The lead of an entry that concerns all rooms is computed from this many. Codes are random, so the first are a fair sample.
+/// The lead of an entry that concerns all rooms is computed from this many. Codes are random, so
+/// the first are a fair sample.
 const SAMPLE_ROOMS: usize = 64;
-/// How long a room's [`Audience`] is cached. Computing it visits every listener, and thousands of commands may arrive in this
-/// time.
+/// How long a room's [`Audience`] is cached. Computing it visits every listener, and thousands of
+/// commands may arrive in this time.
 const AUDIENCE_TTL: Duration = Duration::from_millis(100);
-/// Listeners report about once a second, so after this long a new leader knows what lead time they need.
+/// Listeners report about once a second, so after this long a new leader knows what lead time they
+/// need.
 const KNOWN_AFTER: Duration = Duration::from_secs(2);
 
 /// Identifies one listener's stream of reports. Numbers are never reused while the node runs.
@@ -68,7 +70,8 @@ pub struct Presence {
 #[derive(Debug, Default)]
 struct Inner {
     rooms: BTreeMap<RoomCode, RoomPresence>,
-    /// The room of each stream, which is needed when the stream ends, and the time of its last report.
+    /// The room of each stream, which is needed when the stream ends, and the time of its last
+    /// report.
     streams: BTreeMap<StreamId, (RoomCode, Instant)>,
     /// By node id.
     edges: BTreeMap<u64, edges::Edge>,
@@ -76,7 +79,8 @@ struct Inner {
     edge_devices: u64,
     /// The last version that a room was given.
     version: u64,
-    /// Since when each room has had no listeners. It covers the rooms that had some, or may have had.
+    /// Since when each room has had no listeners. It covers the rooms that had some, or may have
+    /// had.
     idle_since: BTreeMap<RoomCode, Instant>,
     /// The cached audience for entries that concern all rooms.
     global_audience: Option<(Audience, Instant)>,
@@ -94,7 +98,8 @@ pub(crate) fn identity(listener: &Listener) -> [&str; 3] {
 }
 
 impl Presence {
-    /// Records a report from a stream, together with what the node has `measured` about that stream.
+    /// Records a report from a stream, together with what the node has `measured` about that
+    /// stream.
     pub fn report(
         &self,
         stream: StreamId,
@@ -159,8 +164,8 @@ impl Presence {
         }
     }
 
-    /// Notes that this node has become the leader. It does not know who listened to the `playing` rooms, so their listeners get
-    /// the full idle time to report.
+    /// Notes that this node has become the leader. It does not know who listened to the `playing`
+    /// rooms, so their listeners get the full idle time to report.
     pub fn begin_leading(&self, playing: Vec<RoomCode>, now: Instant) {
         let mut inner = self.lock();
         inner.known_from = Some(now + KNOWN_AFTER);
@@ -180,7 +185,8 @@ impl Presence {
         }
     }
 
-    /// Returns the rooms that have had no listeners for `long`. They stay listed until [`Self::clear_idle`].
+    /// Returns the rooms that have had no listeners for `long`. They stay listed until
+    /// [`Self::clear_idle`].
     pub fn rooms_idle_for(&self, long: Duration, now: Instant) -> Vec<RoomCode> {
         let inner = self.lock();
         let idle_since = inner.idle_since.iter();
@@ -202,8 +208,8 @@ impl Presence {
         listeners.take(LISTED_MAX).map(|direct| direct.listener.clone()).collect()
     }
 
-    /// Returns the counts of a room, and up to `names` listeners unless the caller's `known` version is current. Versions
-    /// differ between terms.
+    /// Returns the counts of a room, and up to `names` listeners unless the caller's `known`
+    /// version is current. Versions differ between terms.
     pub fn room_listeners(
         &self,
         room: &RoomCode,
@@ -223,15 +229,16 @@ impl Presence {
         }
     }
 
-    /// Returns the people who listen to `room`, once for each device. For an edge, it includes only those that its summary
-    /// names.
+    /// Returns the people who listen to `room`, once for each device. For an edge, it includes only
+    /// those that its summary names.
     pub fn authors(&self, room: &RoomCode) -> Vec<Author> {
         let inner = self.lock();
         let named = inner.rooms.get(room).into_iter().flat_map(|in_room| in_room.named());
         named.map(|(id, listener)| Author::new(id, &listener.user)).collect()
     }
 
-    /// Returns the rooms in which a listener fetches renditions, each with the highest bitrate that is wanted.
+    /// Returns the rooms in which a listener fetches renditions, each with the highest bitrate that
+    /// is wanted.
     pub fn wanted_kbps(&self) -> BTreeMap<RoomCode, u32> {
         let inner = self.lock();
         let rooms = inner.rooms.iter();
@@ -262,8 +269,8 @@ impl Presence {
         self.lock().rooms.get(room).map_or(0, |in_room| in_room.listeners.len())
     }
 
-    /// The number of people who listen to `room`, on any number of devices. It is `None` if this node has only just become the
-    /// leader.
+    /// The number of people who listen to `room`, on any number of devices. It is `None` if this
+    /// node has only just become the leader.
     pub fn people(&self, room: &RoomCode, now: Instant) -> Option<usize> {
         let inner = self.lock();
         let is_known = inner.known_from.is_none_or(|known_from| known_from <= now);
@@ -284,8 +291,8 @@ impl Presence {
         self.lock().streams.len()
     }
 
-    /// Returns the lead time for a command in `room`, or with `None` for an entry that concerns all rooms. `foreseen` means
-    /// that the listeners already have the audio that the command needs.
+    /// Returns the lead time for a command in `room`, or with `None` for an entry that concerns all
+    /// rooms. `foreseen` means that the listeners already have the audio that the command needs.
     pub fn lead(
         &self,
         room: Option<&RoomCode>,

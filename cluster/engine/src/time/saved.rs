@@ -1,9 +1,10 @@
-//! The node's map on disk. A node that restarts within the same boot continues its clock, because the raw clock, and so shared
-//! time, kept running while it was down.
+//! The node's map on disk. A node that restarts within the same boot continues its clock, because
+//! the raw clock, and so shared time, kept running while it was down.
 //!
-//! There are two files. `clock.json` is overwritten every second while a room plays, and is not synced, which would cost one disk
-//! sync per second. `clock.synced.json` is synced occasionally, and is certain to survive a power cut. The first line of each
-//! holds the format number and a checksum of the rest. An unusable file is treated as missing.
+//! There are two files. `clock.json` is overwritten every second while a room plays, and is not
+//! synced, which would cost one disk sync per second. `clock.synced.json` is synced occasionally,
+//! and is certain to survive a power cut. The first line of each holds the format number and a
+//! checksum of the rest. An unusable file is treated as missing.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -29,7 +30,8 @@ pub struct Saved {
     pub shared: i64,
     /// How much faster shared time runs than the raw clock, as a fraction.
     pub drift: f64,
-    /// The raw clock when the map was last stepped rather than slewed, ns. It is 0 in the files of older builds.
+    /// The raw clock when the map was last stepped rather than slewed, ns. It is 0 in the files of
+    /// older builds.
     #[serde(default)]
     pub set_raw_ns: i64,
     /// The committed clock epoch that the map belongs to, or 0 for none.
@@ -53,8 +55,8 @@ pub(crate) struct LastLed {
     pub epoch: u64,
     /// Flicks of shared time.
     pub shared: i64,
-    /// The wall clock in ms since 1970, which is the only evidence of how long a reboot took. `None` if an older release saved
-    /// the clock.
+    /// The wall clock in ms since 1970, which is the only evidence of how long a reboot took.
+    /// `None` if an older release saved the clock.
     pub wall_ms: Option<i64>,
 }
 
@@ -235,7 +237,8 @@ impl Files {
 
     pub(super) fn write(&self, disk: &dyn Disk, saved: &Contents) -> io::Result<()> {
         let text = saved.to_padded_text(PADDED_BODY_BYTES)?;
-        // ext4 flushes a file that replaces another, but writes one that changes in place only twice a minute.
+        // ext4 flushes a file that replaces another, but writes one that changes in place only
+        // twice a minute.
         if disk.look(&self.last).is_ok_and(|meta| meta.len == text.len() as u64) {
             return disk.open(&self.last, Open::Change)?.write_at(&text, 0);
         }
@@ -256,9 +259,9 @@ impl Files {
         disk.sync_folder(&self.data)
     }
 
-    /// Reads the later of the usable files. If there is none, it returns `None`, and the node gets shared time from its leader
-    /// or the voters, or opens a new epoch. A file of the first release, which has no checksum, is trusted until this build has
-    /// written a synced file.
+    /// Reads the later of the usable files. If there is none, it returns `None`, and the node gets
+    /// shared time from its leader or the voters, or opens a new epoch. A file of the first
+    /// release, which has no checksum, is trusted until this build has written a synced file.
     pub fn load(&self, disk: &dyn Disk) -> io::Result<Option<Saved>> {
         Ok(self.read(disk)?.map(|contents| contents.clock))
     }

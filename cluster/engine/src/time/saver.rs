@@ -1,7 +1,8 @@
 //! Saves the node's map, and checks whether the machine was suspended.
 //!
-//! While a room plays, the map is saved each second, so that the music resumes within a second of where it stopped. Otherwise
-//! it is saved only with the log, which is once an hour on an idle node, so that the disk can sleep.
+//! While a room plays, the map is saved each second, so that the music resumes within a second of
+//! where it stopped. Otherwise it is saved only with the log, which is once an hour on an idle
+//! node, so that the disk can sleep.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,8 +17,8 @@ use crate::group::shard::Group;
 use crate::task::poll;
 
 const SAVE_EVERY: Duration = Duration::from_secs(1);
-/// One in this many saves is synced, beginning with the first. A power cut then loses at most 30 s of time, at the cost of two
-/// disk syncs in that period.
+/// One in this many saves is synced, beginning with the first. A power cut then loses at most 30 s
+/// of time, at the cost of two disk syncs in that period.
 const SYNC_ONE_IN: u32 = 30;
 
 /// Keeps the node's clock in its data folder.
@@ -38,7 +39,8 @@ struct Written {
 }
 
 impl Written {
-    /// A follower learns its drift within minutes, and a restart continues the time only if the file has that.
+    /// A follower learns its drift within minutes, and a restart continues the time only if the
+    /// file has that.
     fn is_outdated(&self, now: &Saved, last_stamp: SharedTime) -> bool {
         let source = |it: &Saved| (it.epoch, it.term, it.set_raw_ns);
         self.last_stamp != last_stamp
@@ -87,19 +89,21 @@ impl ClockSaver {
             self.clock.notices_sleep();
             let clock = self.now().clock;
             let last_stamp = group.read(|shard| shard.last_stamp());
-            // No room starts playing without a log entry. The save after the last song records that it has ended.
+            // No room starts playing without a log entry. The save after the last song records that
+            // it has ended.
             let is_due = written.as_mut().is_none_or(|last| {
                 last.is_outdated(&clock, last_stamp)
                     || !self.clock.is_in_outage() && last.was_playing(&group)
             });
             if is_due {
                 let may_play_at = Some(self.clock.now());
-                // After a power cut, only a synced wall-clock time from this epoch shows how long the outage lasted.
+                // After a power cut, only a synced wall-clock time from this epoch shows how long
+                // the outage lasted.
                 let led_epoch =
                     self.clock.last_led().filter(|it| it.wall_ms.is_some()).map(|it| it.epoch);
                 let is_synced = saves.is_multiple_of(SYNC_ONE_IN) || led_epoch != synced_epoch;
-                // A slow disk must not delay the clock, and a full disk must not stop the node. Without the file, the next
-                // start opens a new epoch.
+                // A slow disk must not delay the clock, and a full disk must not stop the node.
+                // Without the file, the next start opens a new epoch.
                 let saved = self.save_in_background(is_synced).await;
                 if let (Err(error), false) = (&saved, has_failed) {
                     tracing::warn!(%error, "could not save the clock; retrying");

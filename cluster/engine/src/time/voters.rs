@@ -16,17 +16,19 @@ use super::clock::{CONTINUED_BOUND_NS_MAX, NodeClock};
 use crate::group::shard::{Group, Member};
 use crate::net::peers::NodeChannels;
 
-/// The timeout for reading all voters in parallel. Commands wait meanwhile, so a voter that is down must not cost more than an
-/// election.
+/// The timeout for reading all voters in parallel. Commands wait meanwhile, so a voter that is down
+/// must not cost more than an election.
 const READ_TIMEOUT: Duration = Duration::from_millis(300);
 /// A node that already votes may need another moment to start serving its ports.
 const RETRY_EVERY: Duration = Duration::from_millis(20);
-/// The number of readings per voter. The first one opens the connection, and the quickest one is used.
+/// The number of readings per voter. The first one opens the connection, and the quickest one is
+/// used.
 const READINGS: usize = 3;
-/// Error bounds near or above the limit for continuing a clock, which a quicker exchange on a busy machine may bring below it,
-/// ns.
+/// Error bounds near or above the limit for continuing a clock, which a quicker exchange on a busy
+/// machine may bring below it, ns.
 const IMPROVABLE_BOUND_NS: Range<i64> = CONTINUED_BOUND_NS_MAX * 4 / 5..CONTINUED_BOUND_NS_MAX * 4;
-/// The timeout for those further exchanges. They delay commands, but a new epoch would interrupt the music.
+/// The timeout for those further exchanges. They delay commands, but a new epoch would interrupt
+/// the music.
 const IMPROVE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Reads the clocks of a group's other voters.
@@ -41,8 +43,8 @@ pub struct Voters {
 }
 
 impl Voters {
-    /// Returns the quickest reading of each voter that replies within [`READ_TIMEOUT`]. The best running clock is read again if
-    /// it narrowly misses the limit.
+    /// Returns the quickest reading of each voter that replies within [`READ_TIMEOUT`]. The best
+    /// running clock is read again if it narrowly misses the limit.
     pub async fn read(&self) -> Vec<Reading> {
         let deadline = Instant::now() + self.group.distance().extend_timeout(READ_TIMEOUT);
         let status = self.group.status();

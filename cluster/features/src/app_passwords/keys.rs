@@ -1,8 +1,8 @@
 //! The keys from which app passwords are derived, and which encrypt scrobbling tokens.
 //! Nodes pass them to each other directly, so no log or backup has them.
 //!
-//! A cluster normally has one. Two nodes may each create a first key at the same time, so nodes keep the union of what they have
-//! seen, and each password names its key. That needs no consensus.
+//! A cluster normally has one. Two nodes may each create a first key at the same time, so nodes
+//! keep the union of what they have seen, and each password names its key. That needs no consensus.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -56,7 +56,8 @@ impl Keys {
         self.ring.load().get(&stored.key).map(|key| key.password(&stored.salt))
     }
 
-    /// Encrypts a secret for the log, with a key that a majority has. It is valid only with the same `context`.
+    /// Encrypts a secret for the log, with a key that a majority has. It is valid only with the
+    /// same `context`.
     pub(crate) async fn seal(
         self: &Arc<Self>,
         secret: &str,
@@ -110,7 +111,8 @@ impl Keys {
         .await
     }
 
-    /// Exchanges keys with all members but edges. Returns whether a majority of the voters now has this node's.
+    /// Exchanges keys with all members but edges. Returns whether a majority of the voters now has
+    /// this node's.
     pub(super) async fn synchronize(&self) -> Result<bool, ApiError> {
         self.store(Vec::new()).await?;
         let mut members = self.changes.group.status().members;

@@ -94,8 +94,9 @@ impl AppPasswords {
         }))
     }
 
-    /// Every attempt counts against its address, and over the limit a right guess is refused like a wrong one. The exception is a
-    /// password that the address has used before, so that one app with a revoked password does not lock out a household.
+    /// Every attempt counts against its address, and over the limit a right guess is refused like a
+    /// wrong one. The exception is a password that the address has used before, so that one app
+    /// with a revoked password does not lock out a household.
     fn limit(&self, given: &Credentials, from: Option<IpAddr>) -> Result<(), ApiError> {
         let found = self.changes.group.read(|state| self.identify(state.people(), given));
         let mut known = self.known.lock();

@@ -1,5 +1,6 @@
-//! How a password follows from a key, and its id and tokens from the password. The key also encrypts the tokens of scrobbling
-//! services. Stored passwords and tokens depend on every constant here.
+//! How a password follows from a key, and its id and tokens from the password. The key also
+//! encrypts the tokens of scrobbling services. Stored passwords and tokens depend on every constant
+//! here.
 
 use jam_proto::ids::DeviceId;
 use jam_proto::people::secrets::digest;

@@ -1,4 +1,5 @@
-//! The leader's soft state of bridges: their last reports, the changes that wait for them, and who may control them.
+//! The leader's soft state of bridges: their last reports, the changes that wait for them, and who
+//! may control them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -44,7 +45,8 @@ struct Entry {
     bridge: Bridge,
     sequence: i64,
     seen: Instant,
-    /// A change stays until its outcome arrives or its caller gives up, so a lost answer loses none.
+    /// A change stays until its outcome arrives or its caller gives up, so a lost answer loses
+    /// none.
     pending: Vec<(ChangeBridgeRequest, oneshot::Sender<Outcome>)>,
     waiting: watch::Sender<Vec<ChangeBridgeRequest>>,
 }
@@ -117,7 +119,8 @@ impl Registry {
         self.in_room(room).any(|entry| id.is_none_or(|id| id == entry.bridge.id))
     }
 
-    /// Drops the room's bridges whose person may no longer enter it. They can't report that they leave.
+    /// Drops the room's bridges whose person may no longer enter it. They can't report that they
+    /// leave.
     pub fn expel(&mut self, room: &RoomCode, may_enter: impl Fn(&Author) -> bool) {
         self.0.retain(|(code, _), entry| code != room || may_enter(&entry.run_by));
     }

@@ -1,6 +1,8 @@
-//! Keeps the copies of songs within their budget and the free disk space, and uses what is left to copy songs ahead.
+//! Keeps the copies of songs within their budget and the free disk space, and uses what is left to
+//! copy songs ahead.
 //!
-//! The leader enforces the budget. Each node copies from its own sources, and looks after its own disk.
+//! The leader enforces the budget. Each node copies from its own sources, and looks after its own
+//! disk.
 
 mod defer;
 mod restore;
@@ -43,7 +45,8 @@ pub struct Copies {
     pub leader: Leader,
 }
 
-/// Items that were evicted, or could not be copied. Bounds the work for damaged files and for a budget that is nearly used.
+/// Items that were evicted, or could not be copied. Bounds the work for damaged files and for a
+/// budget that is nearly used.
 type Tried = Arc<BTreeSet<ItemId>>;
 
 impl Copies {
@@ -191,7 +194,8 @@ fn fitting_budget(space_bytes: u64) -> u64 {
     (space_bytes / 4 / GIB).max(1) * GIB
 }
 
-/// The least recently queued first, and those in playlists and likes last. Also returns whether they make up the excess.
+/// The least recently queued first, and those in playlists and likes last. Also returns whether
+/// they make up the excess.
 fn to_evict(
     state: &Shard,
     now: SharedTime,

@@ -1,7 +1,8 @@
 //! The `Catalog` service: search and browsing, from this node's own state.
 //!
-//! The search index and the sorted lists are derived from the replicated library. Each request first brings them up to date, so no
-//! answer is older than the state. One search and two listings run at a time, which bounds what they take from the music.
+//! The search index and the sorted lists are derived from the replicated library. Each request
+//! first brings them up to date, so no answer is older than the state. One search and two listings
+//! run at a time, which bounds what they take from the music.
 
 mod artists;
 mod browse;
@@ -76,7 +77,8 @@ impl CatalogService {
         }
     }
 
-    /// The best matches of each type in the catalog itself, without playlists and the uploads of rooms.
+    /// The best matches of each type in the catalog itself, without playlists and the uploads of
+    /// rooms.
     pub async fn find<const N: usize>(
         &self,
         viewer: Viewer,
@@ -110,7 +112,8 @@ impl CatalogService {
         .await
     }
 
-    /// Works off the threads that serve clients. The work holds its permit, since it goes on when the caller hangs up.
+    /// Works off the threads that serve clients. The work holds its permit, since it goes on when
+    /// the caller hangs up.
     async fn with_lists<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Lists, &Shard) -> T + Send + 'static,
@@ -125,7 +128,8 @@ impl CatalogService {
         self.changes.compute(work).await
     }
 
-    /// Works on a view, off the threads that serve clients. The state is read under the lock, so a view never moves backwards.
+    /// Works on a view, off the threads that serve clients. The state is read under the lock, so a
+    /// view never moves backwards.
     async fn with<View: Send + 'static, T: Send + 'static>(
         &self,
         view: &Arc<Mutex<View>>,

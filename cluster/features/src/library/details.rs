@@ -1,4 +1,5 @@
-//! Turns a song's tags and path into its catalog entry. What depends on other files is left to [`albums`].
+//! Turns a song's tags and path into its catalog entry. What depends on other files is left to
+//! [`albums`].
 
 pub(super) mod album_credit;
 pub mod albums;
@@ -26,7 +27,8 @@ pub(crate) fn of_upload(file: Arc<dyn File>, track: &Track, folder: &str) -> Ite
     of_upload_at(file, track, folder, "")
 }
 
-/// `folder` is where its file was on the uploader's machine, and `path` the end of its path there. Blocks.
+/// `folder` is where its file was on the uploader's machine, and `path` the end of its path there.
+/// Blocks.
 pub fn of_upload_at(file: Arc<dyn File>, track: &Track, folder: &str, path: &str) -> ItemDetails {
     let source = || jam_media::source(Cursor::new(file.clone()), track.bytes);
     let (mut header, more) = jam_media::read_header_and_more(source(), LIMITS).unwrap_or_default();
@@ -78,7 +80,8 @@ pub(super) fn in_source(tagged: ItemDetails, source: &str) -> ItemDetails {
     completed(tagged, whole.parent().unwrap_or(&whole), &path)
 }
 
-/// An entry from below feature level 12 as it is made now, as far as that is possible without its file.
+/// An entry from below feature level 12 as it is made now, as far as that is possible without its
+/// file.
 pub(super) fn upgraded(mut old: ItemDetails, source: &str) -> ItemDetails {
     let name = names::display(path_of(&old).file_name().unwrap_or_default());
     if old.file.is_some()

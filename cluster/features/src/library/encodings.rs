@@ -1,4 +1,5 @@
-//! What the encodings of a song share. Likes, ratings and plays are stored by file, but lists show only the best file.
+//! What the encodings of a song share. Likes, ratings and plays are stored by file, but lists show
+//! only the best file.
 
 use std::sync::Arc;
 
@@ -31,8 +32,8 @@ pub(crate) fn siblings<'a>(state: &'a Shard, item: &Item) -> Vec<&'a Arc<Item>> 
         .collect()
 }
 
-/// Whether an item can be read now, and its source excludes nobody. Equal restrictions are not enough, since each source is opened
-/// to a room's guests separately.
+/// Whether an item can be read now, and its source excludes nobody. Equal restrictions are not
+/// enough, since each source is opened to a room's guests separately.
 fn is_open(state: &Shard, item: &Item) -> bool {
     let is_open = |it: &Source| it.accounts.is_none() && it.regions.is_empty() && !it.is_dropped;
     state.state_of(item).is_playable()

@@ -1,4 +1,5 @@
-//! The songs of the lists that rooms play. Long lists are kept until the library changes, since sorting one reads all its tags.
+//! The songs of the lists that rooms play. Long lists are kept until the library changes, since
+//! sorting one reads all its tags.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,7 +19,8 @@ const CACHED_LISTS_MAX: usize = 32;
 /// A shorter list is read each time, and evicts no other.
 const CACHED_SONGS_MIN: usize = 200;
 
-/// Except for [`Self::generation`], its methods may look at every item: call them off the threads that serve clients.
+/// Except for [`Self::generation`], its methods may look at every item: call them off the threads
+/// that serve clients.
 #[derive(Default)]
 pub struct Members {
     cache: Mutex<Cache>,
@@ -130,7 +132,8 @@ impl Cache {
     }
 }
 
-/// 0 unless the list is a playlist that its author can still read, or is filtered by their likes or ratings.
+/// 0 unless the list is a playlist that its author can still read, or is filtered by their likes or
+/// ratings.
 pub(crate) fn playlist_revision(state: &Shard, room: &RoomCode, list: &List) -> u64 {
     let own = filtering_user(list).map_or(0, |user| state.playlists().revision_for(&user));
     let revision = |playlist: &Playlist| match playlist.rules {

@@ -1,4 +1,5 @@
-//! Queues a song, or the first of many. The song is on a majority of the nodes before its entry is proposed.
+//! Queues a song, or the first of many. The song is on a majority of the nodes before its entry is
+//! proposed.
 
 mod prepare;
 mod reply;
@@ -174,8 +175,9 @@ impl Queueing {
         }
     }
 
-    /// Proposes an operation that queues `item`, which had a copy a moment ago. An entry ahead of it in the log may defer or
-    /// evict that copy, or find its file changed. The song is then copied again.
+    /// Proposes an operation that queues `item`, which had a copy a moment ago. An entry ahead of
+    /// it in the log may defer or evict that copy, or find its file changed. The song is then
+    /// copied again.
     pub(crate) async fn propose(&self, op: Op, item: ItemId) -> Result<Answer, ApiError> {
         for _ in 0..PROPOSALS_MAX {
             match self.changes.propose(op.clone()).await {
@@ -188,7 +190,8 @@ impl Queueing {
     }
 }
 
-/// The error of a copy, for a request that has queued nothing. Its outcome is known, whatever became of the copy.
+/// The error of a copy, for a request that has queued nothing. Its outcome is known, whatever
+/// became of the copy.
 pub(crate) fn not_queued(error: ApiError) -> ApiError {
     match error {
         ApiError::Unknown => still_copying(),

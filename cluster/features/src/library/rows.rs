@@ -60,7 +60,8 @@ pub fn path(state: &Shard, viewer: &Viewer, item: &Item) -> String {
     file.map(|file| String::from_utf8_lossy(&file.path).into_owned()).unwrap_or_default()
 }
 
-/// A song by its track alone: an upload that is not in the catalog, or an entry whose item the caller does not see.
+/// A song by its track alone: an upload that is not in the catalog, or an entry whose item the
+/// caller does not see.
 pub fn track(id: TrackId, track: &Track) -> Row {
     let name = Selection::Track(id).to_string();
     let has_cover = track.derived.iter().any(|made| made.name == "cover");
@@ -120,7 +121,8 @@ pub(super) fn playlist_of<'a>(
         .map(AsRef::as_ref)
 }
 
-/// The id of what a room plays, for everybody in it. That of a playlist is also its link, so it is left out.
+/// The id of what a room plays, for everybody in it. That of a playlist is also its link, so it is
+/// left out.
 pub fn shown_id(selection: &str) -> String {
     match Selection::parse(selection) {
         Some(Selection::Playlist(_)) => String::new(),

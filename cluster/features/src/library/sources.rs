@@ -1,12 +1,13 @@
 //! Music folders: indexed in place, and copied into the cluster one song at a time.
 //!
-//! The log names the one node that reads each source. That node probes the folder (`monitor`), lists it (`walk`), reads the headers of
-//! changed files (`headers`), matches them to items (`identity`) and commits the result (`scan`). Other nodes reach it through `peers`.
-//! Every access to a folder goes through `root`, so a hung mount holds only a few threads of its own.
-//! Songs follow their files out of a `dropped` source (`arrivals`, `doubles`), and `compare` checks the copies of changed files.
-//! A scan leaves out the files that are being written (`writing`), and songs wait for files that can't be read (`unreachable`).
-//! Uploads of the songs of a folder merge into those songs (`uploads`).
-//! A source may also be a Subsonic server (`remote`).
+//! The log names the one node that reads each source. That node probes the folder (`monitor`),
+//! lists it (`walk`), reads the headers of changed files (`headers`), matches them to items
+//! (`identity`) and commits the result (`scan`). Other nodes reach it through `peers`. Every access
+//! to a folder goes through `root`, so a hung mount holds only a few threads of its own. Songs
+//! follow their files out of a `dropped` source (`arrivals`, `doubles`), and `compare` checks the
+//! copies of changed files. A scan leaves out the files that are being written (`writing`), and
+//! songs wait for files that can't be read (`unreachable`). Uploads of the songs of a folder merge
+//! into those songs (`uploads`). A source may also be a Subsonic server (`remote`).
 
 mod arrivals;
 mod artists;

@@ -1,4 +1,5 @@
-//! The gRPC services of chunks: `LiveChunks` for senders and listeners, and `LiveRelay` for other nodes.
+//! The gRPC services of chunks: `LiveChunks` for senders and listeners, and `LiveRelay` for other
+//! nodes.
 
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! Relays the chunks of live sound from senders to listeners, in memory.
 //!
-//! The node that takes a push checks it, and passes it on to every voter. A sender pushes to two nodes, so each voter gets each
-//! chunk twice, and no single failure delays it. Other nodes pull from two voters while they have listeners. Nothing here waits for
-//! the leader or the disk.
+//! The node that takes a push checks it, and passes it on to every voter. A sender pushes to two
+//! nodes, so each voter gets each chunk twice, and no single failure delays it. Other nodes pull
+//! from two voters while they have listeners. Nothing here waits for the leader or the disk.
 
 mod buffer;
 mod pcm;
@@ -29,7 +29,8 @@ use self::buffer::{Buffer, POLL_HOLD};
 pub use self::buffer::{Fetched, Kept, Signs};
 use crate::changes::{Changes, operation};
 
-/// Chunks are kept for this long after they were due, as preroll and for outputs whose clock is behind.
+/// Chunks are kept for this long after they were due, as preroll and for outputs whose clock is
+/// behind.
 const KEPT_PAST: Flicks = Flicks::from_secs(3);
 /// A chunk may be due this much later than its delay explains, since a sender's buffer varies.
 const AHEAD_SLACK: Flicks = Flicks::from_secs(2);
@@ -80,7 +81,8 @@ impl Relay {
         self.push_own(&(room.clone(), stream), vec![chunk], String::new())
     }
 
-    /// Says why a station has no sound at the moment. Every member sees `problem`, until the next chunk.
+    /// Says why a station has no sound at the moment. Every member sees `problem`, until the next
+    /// chunk.
     pub fn report(&self, room: &RoomCode, stream: EntryId, problem: &str) {
         let key = (room.clone(), stream);
         if let Err(error) = self.push_own(&key, Vec::new(), chunk::clean_text(problem)) {
@@ -103,7 +105,8 @@ impl Relay {
     ) -> Result<Fetched, ApiError> {
         let key = (who.enter(&asked.room).await?, EntryId(asked.stream));
         let live = self.live(&key)?;
-        // The sender of a paused microphone goes on pushing, and nobody may hear that, not even afterwards.
+        // The sender of a paused microphone goes on pushing, and nobody may hear that, not even
+        // afterwards.
         if !live.is_relayed() {
             sleep(POLL_HOLD).await;
             return Ok(Fetched::default());
@@ -148,7 +151,8 @@ impl Relay {
         shown
     }
 
-    /// Takes a push that another node has checked. This node may not have applied the stream's start yet.
+    /// Takes a push that another node has checked. This node may not have applied the stream's
+    /// start yet.
     pub(super) fn take_from_node(&self, pushed: PushChunksRequest) -> Result<(), ApiError> {
         let key = key_of(&pushed.room, pushed.stream)?;
         self.buffer(&key).insert(pushed.chunks, pushed.problem);
@@ -167,7 +171,8 @@ impl Relay {
         self.lock().get(key).map(|buffer| buffer.signs()).unwrap_or_default()
     }
 
-    /// Commits a change that this node has decided on. A failure is logged, and whatever caused the change causes it again.
+    /// Commits a change that this node has decided on. A failure is logged, and whatever caused the
+    /// change causes it again.
     pub(super) async fn propose(&self, room: &RoomCode, stream: EntryId, kind: Change) {
         let change = ChangeLive { room: room.to_string(), stream: stream.0, kind: Some(kind) };
         let op = operation(None, library_change::Kind::ChangeLive(change));

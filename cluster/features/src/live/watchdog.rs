@@ -1,4 +1,5 @@
-//! The leader ends live sound whose sender is gone, and returns a room to its station when the requests are over.
+//! The leader ends live sound whose sender is gone, and returns a room to its station when the
+//! requests are over.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -19,7 +20,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const SENDER_TIMEOUT: Duration = Duration::from_secs(15);
 /// A station reconnects meanwhile, and its server may take that long to restart.
 const STATION_TIMEOUT: Duration = Duration::from_secs(60);
-/// After a longer break between two rounds, this node was not leading or not running, and may have missed pushes.
+/// After a longer break between two rounds, this node was not leading or not running, and may have
+/// missed pushes.
 const BREAK_MAX: Duration = Duration::from_secs(3);
 
 /// It ends the problem of a station for as long as that is tried again.

@@ -1,4 +1,5 @@
-//! The leader copies the songs that each room's order has next, and keeps the excerpt of its list up to date.
+//! The leader copies the songs that each room's order has next, and keeps the excerpt of its list
+//! up to date.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -133,7 +134,8 @@ impl Filling {
             stalled = item.filter(|it| state.state_of(it) == ItemState::Indexed).map(|it| it.id);
             let is_last = state.room(&self.room).is_some_and(|room| room.queue_len_at(now) <= 1);
             self.only_copied = stalled.is_some() && (self.only_copied || is_last);
-            // A mark that comes and goes between two looks at the library must still count as a change.
+            // A mark that comes and goes between two looks at the library must still count as a
+            // change.
             if state.library().unreachable_items().next().is_some() {
                 self.queueing.members.generation(state.library());
             }
@@ -169,7 +171,8 @@ impl Filling {
         Err(ApiError::Unavailable("this node no longer leads".to_owned()))
     }
 
-    /// Starts a copied song of a shuffle in a silent room. The songs before that one may all fail in turn.
+    /// Starts a copied song of a shuffle in a silent room. The songs before that one may all fail
+    /// in turn.
     async fn end_silence(&mut self, leader: &Leader) -> Result<(), ApiError> {
         let state = leader.group.read(Shard::clone);
         let now = leader.clock.now();
@@ -213,7 +216,8 @@ impl Filling {
         (new != Excerpt { version: new.version, total, ..old }).then_some(new)
     }
 
-    /// Sorts a shuffled list while the library is at rest, so that turning the shuffle off need not wait for that.
+    /// Sorts a shuffled list while the library is at rest, so that turning the shuffle off need not
+    /// wait for that.
     fn sort_ahead(&self) {
         let Self { queueing: Queueing { changes, members, .. }, room, generation, .. } =
             self.clone();

@@ -133,7 +133,8 @@ impl View {
         self.waiting.get(&row.id)
     }
 
-    /// Everybody in the room sees a queued song. Of the others, the caller sees what they would in the library.
+    /// Everybody in the room sees a queued song. Of the others, the caller sees what they would in
+    /// the library.
     pub fn song(&self, row: &Row, entry: Option<&Entry>) -> wire::Row {
         let (library, track) = (self.state.library(), entry.map(|entry| entry.track));
         let of_track = track.into_iter().flat_map(|track| library.items_of(track));

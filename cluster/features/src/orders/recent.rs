@@ -1,4 +1,5 @@
-//! The lists that were paged through last. After a change, every client of the room asks for the same one.
+//! The lists that were paged through last. After a change, every client of the room asks for the
+//! same one.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Reactions never reach the log. The leader holds each room's for a few seconds, so a phone and a wall may use different nodes.
+//! Reactions never reach the log. The leader holds each room's for a few seconds, so a phone and a
+//! wall may use different nodes.
 
 use std::collections::VecDeque;
 use std::num::NonZeroUsize;

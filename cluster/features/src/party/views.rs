@@ -44,7 +44,8 @@ pub(super) fn recap(
     }))
 }
 
-/// Everybody sees the names that the room showed. Ids and covers are for those who can still play the song.
+/// Everybody sees the names that the room showed. Ids and covers are for those who can still play
+/// the song.
 fn row(state: &Shard, viewer: &Viewer, user: &User, song: &SetListSong) -> Row {
     let item = state.item_for(viewer, ItemId(song.item)).ok();
     let upload = || {

@@ -85,7 +85,8 @@ impl Change for wire::ChangePlaylistRequest {
 
     fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
         let list = reader.playlist(&self.playlist)?;
-        // An editor without a login can be removed by name, also if an account has taken that name since.
+        // An editor without a login can be removed by name, also if an account has taken that name
+        // since.
         let person = |text: &String| {
             let is_meant =
                 |user: &&User| reader.state.name_of(user) == text || user.to_string() == *text;

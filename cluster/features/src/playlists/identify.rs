@@ -1,4 +1,5 @@
-//! Finds the songs of an imported list. A wrong song is worse than a reported gap, so unlike search this allows no typos.
+//! Finds the songs of an imported list. A wrong song is worse than a reported gap, so unlike search
+//! this allows no typos.
 
 mod clues;
 mod files;
@@ -71,7 +72,8 @@ fn best_encoding(Reader { state, viewer, .. }: &Reader, id: ItemId) -> ItemId {
     all.find(|it| viewer.sees(it) && state.is_best_encoding(viewer, it)).map_or(id, |it| it.id)
 }
 
-/// Jam's own exports name an upload by its address on a node. It gets the id that a playlist shows for it.
+/// Jam's own exports name an upload by its address on a node. It gets the id that a playlist shows
+/// for it.
 fn exported_track(reader: &Reader, location: &str) -> Option<String> {
     let id = format!("track-{}", location.split('?').next()?.rsplit_once("/audio/")?.1);
     let Selection::Track(track) = Selection::parse(&id)? else { return None };

@@ -15,7 +15,8 @@ use super::edits::{Change, ForLog, songs};
 use super::reader::{Reader, expect_one_page, not_an_id, page_size};
 use crate::library::catalog::group_row;
 
-/// A caller's marks by their current ids. Renames can make one album or artist out of several that were saved.
+/// A caller's marks by their current ids. Renames can make one album or artist out of several that
+/// were saved.
 type Marks<'a> = BTreeMap<Mark, Vec<(&'a Mark, &'a Marked)>>;
 
 impl Change for wire::LikeRequest {

@@ -34,7 +34,8 @@ impl Reader {
         Self { state, user, viewer, smart: smart.clone() }
     }
 
-    /// With its songs, also if it is a smart playlist. This may look at every item, as do the methods that describe a playlist.
+    /// With its songs, also if it is a smart playlist. This may look at every item, as do the
+    /// methods that describe a playlist.
     pub(super) fn filled(&self, list: &Arc<Playlist>) -> Arc<Playlist> {
         self.smart.filled(&self.state, &self.viewer, list)
     }
@@ -56,7 +57,8 @@ impl Reader {
             .clone())
     }
 
-    /// A person by id or by name. Only a caller without a login can name somebody without one, since a typo would let anybody in.
+    /// A person by id or by name. Only a caller without a login can name somebody without one,
+    /// since a typo would let anybody in.
     pub(super) fn person(&self, text: &str) -> Result<User, ApiError> {
         let user = User::parse(text)
             .or_else(|| User::parse(&format!("user-{text}")))

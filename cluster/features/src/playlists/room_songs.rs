@@ -20,7 +20,8 @@ use crate::library::members::Members;
 
 /// So long a time between two plays ends an evening.
 const BREAK_SECS: u32 = 6 * 3600;
-/// Leaves space for the playlist's name and description. An item takes up to 4 bytes, and a track 34.
+/// Leaves space for the playlist's name and description. An item takes up to 4 bytes, and a track
+/// 34.
 const SONGS_BYTES_MAX: usize = OPERATION_BYTES_MAX - (4 << 10);
 
 type Song = (Option<ItemId>, Option<TrackId>);
@@ -82,7 +83,8 @@ pub(super) fn count(reader: &Reader, room: &str, now: SharedTime) -> usize {
     rows.map_or(0, |rows| rows.len())
 }
 
-/// The item and the queued track of each song from the current one on. `None`: the room has only its queue.
+/// The item and the queued track of each song from the current one on. `None`: the room has only
+/// its queue.
 fn ordered_rows(reader: &Reader, code: &RoomCode, now: SharedTime) -> Option<Vec<Song>> {
     let (state, room) = (&reader.state, reader.state.room(code)?);
     let order = state
@@ -119,8 +121,9 @@ fn add_rows(reader: &Reader, rows: &[Song], songs: &mut SongList) {
     }
 }
 
-/// A room's history has no times and a fixed length, so its plays (time, entry, song) say where the evening begins. Cuts earlier days
-/// from the history, and returns the evening's songs that have dropped out of it.
+/// A room's history has no times and a fixed length, so its plays (time, entry, song) say where the
+/// evening begins. Cuts earlier days from the history, and returns the evening's songs that have
+/// dropped out of it.
 fn fit_to_evening<T: Copy + Ord>(history: &mut Vec<u64>, mut plays: Vec<(u32, u64, T)>) -> Vec<T> {
     plays.sort_unstable();
     let start = plays

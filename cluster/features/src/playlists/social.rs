@@ -1,4 +1,5 @@
-//! The `Social` service. Its answers are derived from follows, playlists, plays and the catalog when they are asked for.
+//! The `Social` service. Its answers are derived from follows, playlists, plays and the catalog
+//! when they are asked for.
 
 mod arrivals;
 mod export;

@@ -85,7 +85,8 @@ impl Reader {
         self.state.plays().room(code).map(|room| room.name.clone()).unwrap_or_default()
     }
 
-    /// Of a song that the caller may not use, it tells only what the room's queue told, and its genres.
+    /// Of a song that the caller may not use, it tells only what the room's queue told, and its
+    /// genres.
     pub fn song(&self, id: ItemId) -> Row {
         let state = ItemState::Missing.as_str().to_owned();
         let bare = Row { r#type: "song".into(), id: id.to_string(), state, ..Row::default() };
@@ -153,7 +154,8 @@ pub(super) fn period(from_unix: i64, to_unix: i64) -> Result<Range<i64>, ApiErro
     Some(period).filter(|period| !period.is_empty()).ok_or_else(wrong)
 }
 
-/// Monthly counts are by UTC, so a local month or year touches a neighboring month for some hours. That one is left out.
+/// Monthly counts are by UTC, so a local month or year touches a neighboring month for some hours.
+/// That one is left out.
 pub(super) fn is_in(period: &Range<i64>, play: &Play) -> bool {
     if play.month().is_none() || period.end.saturating_sub(period.start) < MONTH_SECS_MIN {
         return play.is_within(period);

@@ -79,7 +79,8 @@ impl Reader {
         let is_episode = |item: &Item| {
             library.is_spoken(item.id) && item.details().spoken.is_some_and(|it| it.key != 0)
         };
-        // A file that was heard before it became an episode has a second item, which gets the plays.
+        // A file that was heard before it became an episode has a second item, which gets the
+        // plays.
         is_episode(item)
             || item.track.is_some_and(|track| library.items_of(track).any(|it| is_episode(it)))
     }

@@ -1,7 +1,8 @@
 //! The leader turns old plays into monthly counts.
 //!
-//! Folding can't be undone, and the date may be wrong. So the calendar must call plays old throughout [`CONFIRMATION`], which is
-//! measured in shared time. The wait is kept in a file, since a node at home may never run that long at a stretch.
+//! Folding can't be undone, and the date may be wrong. So the calendar must call plays old
+//! throughout [`CONFIRMATION`], which is measured in shared time. The wait is kept in a file, since
+//! a node at home may never run that long at a stretch.
 
 use std::io;
 use std::path::Path;

@@ -58,7 +58,8 @@ impl<'a> Tally<'a> {
 
     /// Adds all that one person has heard, in whichever rooms.
     ///
-    /// The cap holds for the day on which plays were reported as well as for their date, so back-dating them gains nothing.
+    /// The cap holds for the day on which plays were reported as well as for their date, so
+    /// back-dating them gains nothing.
     pub fn add_listener(&mut self, heard: &[Listens]) {
         let mut unused_by_date = BTreeMap::new();
         let mut unused_by_report = BTreeMap::new();
@@ -90,8 +91,8 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// Adds the plays of deleted people, of whom only the number for each entry is known. They count as the fewest people who
-    /// can have heard all that, so deleting an account lifts no cap.
+    /// Adds the plays of deleted people, of whom only the number for each entry is known. They
+    /// count as the fewest people who can have heard all that, so deleting an account lifts no cap.
     pub fn add_forgotten(&mut self, mut heard: Vec<Listens>) {
         while !heard.is_empty() {
             let one = Vec::from_iter(heard.iter_mut().map(take_one_listener));

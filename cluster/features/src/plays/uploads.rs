@@ -1,4 +1,5 @@
-//! Reports and statistics need tags that a track lacks. So when a plain upload is first heard, its node reads them from the file.
+//! Reports and statistics need tags that a track lacks. So when a plain upload is first heard, its
+//! node reads them from the file.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

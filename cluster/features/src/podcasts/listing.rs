@@ -1,4 +1,5 @@
-//! Shows and episodes as one person sees them: their own, and the spoken items of the shared library.
+//! Shows and episodes as one person sees them: their own, and the spoken items of the shared
+//! library.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -65,7 +66,8 @@ impl Reader {
         })
     }
 
-    /// The notes of a private feed are for its subscriber. Others get what a queue shows, and the chapters.
+    /// The notes of a private feed are for its subscriber. Others get what a queue shows, and the
+    /// chapters.
     pub fn episode(&self, item: &Item) -> Episode {
         let spoken = item.details().spoken.unwrap_or_default();
         let position = self.position(item).cloned().unwrap_or_default();

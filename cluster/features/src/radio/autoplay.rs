@@ -27,7 +27,8 @@ use crate::library::catalog::SmartLists;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// After a round that found no song.
 const BACKOFF: Duration = Duration::from_secs(1);
-/// A room that nobody hears gets so many picks, and then none until somebody comes. It would otherwise copy the whole library.
+/// A room that nobody hears gets so many picks, and then none until somebody comes. It would
+/// otherwise copy the whole library.
 const UNHEARD_PICKS_MAX: u64 = 200;
 /// Without any taste, autoplay continues from so many of the room's last songs.
 const ROOM_SEEDS: usize = 10;
@@ -118,7 +119,8 @@ impl Picker {
         }
     }
 
-    /// The listeners, and the connected guests who have added songs: at a party, most phones stay silent.
+    /// The listeners, and the connected guests who have added songs: at a party, most phones stay
+    /// silent.
     fn present(&self, state: &Shard, room: &Room, now: SharedTime) -> BTreeSet<Author> {
         let adders = recent_entries(room, now).into_iter().map(|entry| entry.added_by);
         let connected = adders

@@ -13,7 +13,8 @@ use super::tastes;
 
 /// A library up to this size always has a current model.
 const ALWAYS_CURRENT_ITEMS: usize = 5_000;
-/// For each further song, the model may lag this much more, so rebuilding takes a constant, small share of a core.
+/// For each further song, the model may lag this much more, so rebuilding takes a constant, small
+/// share of a core.
 const LAG_PER_ITEM: Duration = Duration::from_millis(1);
 
 /// A model, and what it was built from.

@@ -1,4 +1,5 @@
-//! The leader measures the tempo and timbre of songs that have a copy, one at a time, on a thread of low priority.
+//! The leader measures the tempo and timbre of songs that have a copy, one at a time, on a thread
+//! of low priority.
 //!
 //! That costs about as much as copying the song. A list copies half an hour of music at once, so
 //! each of its songs is analyzed only when it starts to play or leaves the queue.
@@ -31,7 +32,8 @@ const CHUNK_FRAMES: usize = 8192;
 pub struct AnalyzeSongs {
     changes: Changes,
     blobs: Arc<Blobs>,
-    /// The library's revision at the last search. A song that failed is tried again after the next change.
+    /// The library's revision at the last search. A song that failed is tried again after the next
+    /// change.
     searched: u64,
     pending: Vec<TrackId>,
     /// Songs that a list has queued ahead.

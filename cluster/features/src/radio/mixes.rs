@@ -1,4 +1,5 @@
-//! A person's mixes. The first request of a period commits them, so later plays change nothing and all nodes agree.
+//! A person's mixes. The first request of a period commits them, so later plays change nothing and
+//! all nodes agree.
 
 use std::collections::BTreeSet;
 
@@ -85,7 +86,8 @@ impl Recommender {
         Ok(list(&changes.group.read(Shard::clone), &viewer, &user, &kinds, asked.export))
     }
 
-    /// The first of a person's daily mixes. One that they have not asked for today is made, but not stored.
+    /// The first of a person's daily mixes. One that they have not asked for today is made, but not
+    /// stored.
     pub(crate) async fn daily_mix(&self, person: &Author) -> Result<Option<StoredMix>, ApiError> {
         let changes = &self.queueing.changes;
         let state = changes.group.read(Shard::clone);

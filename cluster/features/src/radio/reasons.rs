@@ -1,7 +1,7 @@
 //! Why a song was chosen, in words.
 //!
-//! Everybody in a room reads these. They are built from the chosen song's own tags, so they can't name a person, or another song
-//! that somebody has played.
+//! Everybody in a room reads these. They are built from the chosen song's own tags, so they can't
+//! name a person, or another song that somebody has played.
 
 use jam_proto::library::Item;
 use jam_proto::wire::log::v1::Credit;

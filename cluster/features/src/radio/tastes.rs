@@ -11,7 +11,8 @@ use jam_recommend::Taste;
 /// A followed artist or a saved album counts as so many of its songs.
 const SONGS_PER_MARK: usize = 5;
 
-/// The sets of songs that go together: what one person has played in one room, each list of likes, and each playlist.
+/// The sets of songs that go together: what one person has played in one room, each list of likes,
+/// and each playlist.
 pub(super) fn of_everybody(state: &Shard) -> Vec<Taste> {
     let mut tastes = Vec::new();
     for history in state.plays().rooms().flat_map(|(_, room)| room.histories()) {

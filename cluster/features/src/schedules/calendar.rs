@@ -1,4 +1,5 @@
-//! When weekly times are due. The zone database is part of the program, so it is the same on every machine.
+//! When weekly times are due. The zone database is part of the program, so it is the same on every
+//! machine.
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::wire::log::v1::{StoredSchedule, StoredTime};
@@ -26,7 +27,8 @@ pub(super) fn zone_name(name: &str) -> Result<String, ApiError> {
     known.ok_or_else(|| ApiError::Invalid(advice.to_owned()))
 }
 
-/// The occurrences from a week ago to a week ahead that have neither fired nor been missed, earliest first.
+/// The occurrences from a week ago to a week ahead that have neither fired nor been missed,
+/// earliest first.
 pub(super) fn pending(stored: &StoredTime, now_unix: i64) -> Vec<Occurrence> {
     let all = stored.time.as_ref().and_then(|time| around(time, now_unix));
     let mut all = all.unwrap_or_default();
@@ -59,7 +61,8 @@ fn on(date: Date, time: &WeeklyTime, zone: &TimeZone) -> Option<Occurrence> {
     }
     let hour = i8::try_from(time.minute / 60).ok()?;
     let clock = Time::new(hour, (time.minute % 60) as i8, 0, 0).ok()?;
-    // As in RFC 5545: a skipped time moves on by the length of the gap, and of a repeated one the first counts.
+    // As in RFC 5545: a skipped time moves on by the length of the gap, and of a repeated one the
+    // first counts.
     let due = zone.to_timestamp(date.to_datetime(clock)).ok()?;
     let date =
         i32::from(date.year()) * 10_000 + i32::from(date.month()) * 100 + i32::from(date.day());

@@ -27,8 +27,8 @@ impl ScheduledMusic {
         Ok(if title.trim().is_empty() { time.list.clone() } else { title })
     }
 
-    /// Copies the first song, and commits the operation that `op` makes of the list's start. `seed` decides a shuffle.
-    /// A `mix` takes the place of the time's list.
+    /// Copies the first song, and commits the operation that `op` makes of the list's start. `seed`
+    /// decides a shuffle. A `mix` takes the place of the time's list.
     pub(super) async fn start_list(
         &self,
         code: &RoomCode,

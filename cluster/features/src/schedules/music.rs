@@ -73,7 +73,8 @@ impl ScheduledMusic {
         (!error.is_temporary()).then(|| error.to_string())
     }
 
-    /// Commits the operation that `op` makes of the start of a list, or of none for a station. `seed` decides a shuffle.
+    /// Commits the operation that `op` makes of the start of a list, or of none for a station.
+    /// `seed` decides a shuffle.
     pub(super) async fn start(
         &self,
         code: &RoomCode,
@@ -85,7 +86,8 @@ impl ScheduledMusic {
         let changes = &self.queueing.changes;
         let state = changes.group.read(Shard::clone);
         if let Some(station) = state.schedules().scheduled_station(state.stations(), time, by)? {
-            // Once the time has fired, a station that is down would be no miss, and nobody would try it again.
+            // Once the time has fired, a station that is down would be no miss, and nobody would
+            // try it again.
             let url = address::parse(&station.url).map_err(refusal)?;
             probe::name(&self.fetcher, &url).await.map_err(|why| ApiError::Relayed {
                 grpc: Code::FailedPrecondition,

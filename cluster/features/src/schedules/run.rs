@@ -38,7 +38,8 @@ const SPEAKERS_RETURN_SECS: i64 = 20;
 /// The same for a borrowed speaker, which stays listed for 30 s without a heartbeat.
 const BORROWED_RETURN_SECS: i64 = 36;
 
-/// Each room fires in a task of its own, one time after the other, so that a slow source holds up no other room.
+/// Each room fires in a task of its own, one time after the other, so that a slow source holds up
+/// no other room.
 pub struct RunSchedules {
     music: ScheduledMusic,
     presence: Arc<Presence>,
@@ -165,7 +166,8 @@ impl Firing {
         })
     }
 
-    /// Goes on with the room's later times at once, because after an outage the room plays until its closing time is reached.
+    /// Goes on with the room's later times at once, because after an outage the room plays until
+    /// its closing time is reached.
     async fn run_backlog(mut self, leader: Leader, leading_since: Instant) {
         loop {
             self.clone().run(leader.clone(), leading_since).await;
@@ -280,7 +282,8 @@ impl Firing {
     }
 }
 
-/// A lease outlasts the majority by a moment. An entry that is proposed then would wait in the log, and fire after the outage.
+/// A lease outlasts the majority by a moment. An entry that is proposed then would wait in the log,
+/// and fire after the outage.
 async fn has_majority(leader: &Leader) -> bool {
     leader.has(RunSchedules::NEEDS)
         && leader.group.propose(Op::TimeMark(TimeMark {}), MARK_TIMEOUT).await.is_ok()

@@ -1,7 +1,7 @@
 //! The API of Last.fm: <https://www.last.fm/api/scrobbling>.
 //!
-//! People connect as for a [desktop application](https://www.last.fm/api/desktopauth). So Jam sees no password, and needs no public
-//! address for a callback.
+//! People connect as for a [desktop application](https://www.last.fm/api/desktopauth). So Jam sees
+//! no password, and needs no public address for a callback.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -132,7 +132,8 @@ fn outcome(answer: &Answer) -> Result<(), Failure> {
     Err(Failure::Rejected(why.to_owned()))
 }
 
-/// Last.fm advises to retry only 11 and 16. But most other errors are not the listen's fault either, so it is kept.
+/// Last.fm advises to retry only 11 and 16. But most other errors are not the listen's fault
+/// either, so it is kept.
 fn failure(answer: &Answer) -> Failure {
     let message = answer.message.clone();
     match number(&answer.body["error"]) {

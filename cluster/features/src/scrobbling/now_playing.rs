@@ -63,7 +63,8 @@ async fn send(client: ScrobbleClient, person: PersonId, listen: Listen) {
     }
 }
 
-/// The leader announces the songs of Jam's own players, since it knows where each account's speakers sound.
+/// The leader announces the songs of Jam's own players, since it knows where each account's
+/// speakers sound.
 pub struct AnnounceSongs {
     now_playing: NowPlaying,
     announced: BTreeMap<PersonId, (RoomCode, EntryId)>,

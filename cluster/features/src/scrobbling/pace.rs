@@ -1,7 +1,7 @@
 //! When a connection's next listen is sent, and which one. A new leader starts afresh.
 //!
-//! Some servers answer a listen that they cannot process as they answer during an outage. Such a listen goes behind the others,
-//! and is given up only if it keeps failing while they get through.
+//! Some servers answer a listen that they cannot process as they answer during an outage. Such a
+//! listen goes behind the others, and is given up only if it keeps failing while they get through.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,7 +14,8 @@ const FIRST_WAIT: Duration = Duration::from_secs(2);
 const WAIT_MAX: Duration = Duration::from_secs(600);
 /// Limits what a service can ask for.
 const REQUESTED_WAIT_MAX: Duration = Duration::from_secs(24 * 3600);
-/// Even if a server fails every second request at random, a good listen reaches this once in a thousand times.
+/// Even if a server fails every second request at random, a good listen reaches this once in a
+/// thousand times.
 const STRIKES_MAX: u32 = 10;
 
 #[derive(Default)]

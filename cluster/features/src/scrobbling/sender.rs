@@ -1,7 +1,8 @@
 //! The leader sends the listens that wait, and commits each answer.
 //!
-//! A request has one listen. Servers differ in what they keep of a batch with a duplicate or a bad listen: Maloja drops the rest
-//! and reports success. One a second is also within the rate limits of both services.
+//! A request has one listen. Servers differ in what they keep of a batch with a duplicate or a bad
+//! listen: Maloja drops the rest and reports success. One a second is also within the rate limits
+//! of both services.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,5 @@
-//! Which speakers are alive. Each node collects heartbeats and relays them in one call a second; the leader removes the silent.
+//! Which speakers are alive. Each node collects heartbeats and relays them in one call a second;
+//! the leader removes the silent.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -24,7 +25,8 @@ use tonic::{Request, Response, Status};
 use crate::bridges::BridgesService;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Rounds of the leader without a heartbeat after which a speaker is dead. A leader that stalls counts none, and blames nobody.
+/// Rounds of the leader without a heartbeat after which a speaker is dead. A leader that stalls
+/// counts none, and blames nobody.
 const SILENT_ROUNDS_MAX: u32 = 5;
 /// A borrowed speaker loses its room with its place in the list, so it gets the time to reconnect.
 const BORROWED_SILENT_ROUNDS_MAX: u32 = 30;

@@ -13,7 +13,8 @@ use tokio::time::sleep;
 use super::heartbeats::operation;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// More than an interval and the lead together, or the end of a song could pass unseen. A second proposal changes nothing.
+/// More than an interval and the lead together, or the end of a song could pass unseen. A second
+/// proposal changes nothing.
 const LOOK_AHEAD: Flicks = Flicks::from_secs(2);
 /// The pause has to reach the players before the next song does.
 const LEAD: Flicks = Flicks::from_millis(500);

@@ -1,7 +1,8 @@
 //! The leader fetches each station that a room hears, and relays it as live sound.
 //!
-//! The stations follow from the replicated state, and chunks lie on an absolute grid. So a new leader takes over by starting them
-//! again, and a station that is held or over is disconnected by dropping its task.
+//! The stations follow from the replicated state, and chunks lie on an absolute grid. So a new
+//! leader takes over by starting them again, and a station that is held or over is disconnected by
+//! dropping its task.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -86,8 +87,9 @@ impl Fetching {
         self.relay.fail(&station.room, station.stream, &problem).await;
     }
 
-    /// Returns a problem that a new connection would not solve. Once a station has played, any failure may pass: servers answer
-    /// with 404 while their source reconnects. The relay ends a station that stays silent.
+    /// Returns a problem that a new connection would not solve. Once a station has played, any
+    /// failure may pass: servers answer with 404 while their source reconnects. The relay ends a
+    /// station that stays silent.
     async fn stay_connected(&self, station: &Station, sender: &Sender) -> String {
         let mut pause = RETRY_PAUSE_MIN;
         loop {
@@ -120,7 +122,8 @@ impl Fetching {
         }
     }
 
-    /// Returns only with an error. Gaps are left out, so that the relay notices a station without sound.
+    /// Returns only with an error. Gaps are left out, so that the relay notices a station without
+    /// sound.
     async fn publish(&self, station: &Station, sender: &Sender) -> anyhow::Result<()> {
         let Changes { world, clock, .. } = &self.changes;
         let mut encoder = Encoder::new()?;
@@ -131,7 +134,8 @@ impl Fetching {
             let encode = move || encoder.encode(&sound).map(|chunk| (encoder, chunk));
             let (returned, chunk) = world.blocking(encode).await??;
             encoder = returned;
-            // The stream has just ended, or this node has lost its clock. The job then drops this task.
+            // The stream has just ended, or this node has lost its clock. The job then drops this
+            // task.
             if let Err(error) = self.relay.publish(&station.room, station.stream, chunk) {
                 tracing::debug!(stream = station.stream.0, ?error, "a station's chunk was refused");
             }

@@ -18,7 +18,8 @@ use super::{Directory, LEADER_TIMEOUT};
 use crate::approvals::Table;
 
 impl Directory {
-    /// Asks for a waiting device. `offer` is the secret of a QR code, or empty. `None`: the device is logged in.
+    /// Asks for a waiting device. `offer` is the secret of a QR code, or empty. `None`: the device
+    /// is logged in.
     pub async fn poll_approval(
         &self,
         token: RefreshToken,

@@ -9,14 +9,15 @@ use tokio::time::sleep;
 use super::Directory;
 use crate::tokens::{Grant, Payload};
 
-/// A node gives everybody the same URL for a track for this long, so a cache checks it once. It stays valid for as long again.
+/// A node gives everybody the same URL for a track for this long, so a cache checks it once. It
+/// stays valid for as long again.
 const URL_SECS: i64 = 3600;
 const PUBLISH_RETRY: Duration = Duration::from_secs(1);
 const PUBLISH_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Directory {
-    /// A track's signed URL and its expiry. `None` without a CDN, or until this node's key is published: sound never waits for a
-    /// commit.
+    /// A track's signed URL and its expiry. `None` without a CDN, or until this node's key is
+    /// published: sound never waits for a commit.
     pub fn signed_url(&self, track: TrackId) -> Option<(String, i64)> {
         let (cdn, key) = (self.settings.cdn_url.as_ref()?, self.key.get()?);
         let node = self.group.status().id;

@@ -15,7 +15,8 @@ use crate::names;
 const NAME_BYTES_MAX: usize = 48;
 
 impl Directory {
-    /// Logs a device in. With `names`, an unknown identity gets an account, under one of these or a similar name.
+    /// Logs a device in. With `names`, an unknown identity gets an account, under one of these or a
+    /// similar name.
     pub async fn log_in_identity(
         &self,
         identity: Identity,
@@ -39,7 +40,8 @@ impl Directory {
         outcome
     }
 
-    /// As [`Self::change`], for the kinds of an [`IdentityRequest`]. `device` is the one that asks, or that logs in.
+    /// As [`Self::change`], for the kinds of an [`IdentityRequest`]. `device` is the one that asks,
+    /// or that logs in.
     pub async fn change_identity(&self, device: DeviceId, kind: Kind) -> Result<(), ApiError> {
         let action = match kind {
             Kind::Link(_) => "link_identity",
@@ -63,7 +65,8 @@ impl Directory {
     }
 }
 
-/// Valid names for a new account, best first. A user name may be an e-mail address, which others are not to see.
+/// Valid names for a new account, best first. A user name may be an e-mail address, which others
+/// are not to see.
 fn candidates(suggested: &[String]) -> Vec<Name> {
     let cleaned = suggested.iter().filter_map(|name| {
         let local = name.split('@').next()?.char_indices();

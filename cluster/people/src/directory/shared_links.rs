@@ -1,7 +1,7 @@
 //! The one guest link of a room that replaces those which a ban has ended.
 //!
-//! The sender of the ban, `jam host` and each wall all ask for it. The first makes it, and the others get its secret. The log has
-//! only hashes, so the secret stays in this node's memory.
+//! The sender of the ban, `jam host` and each wall all ask for it. The first makes it, and the
+//! others get its secret. The log has only hashes, so the secret stays in this node's memory.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,8 @@ use super::Directory;
 pub(super) type Table = tokio::sync::Mutex<BTreeMap<RoomCode, InviteSecret>>;
 
 impl Directory {
-    /// The room's shared link if that is open, or else a new one with `secret`. Either way, `actor` needs the right to make it.
+    /// The room's shared link if that is open, or else a new one with `secret`. Either way, `actor`
+    /// needs the right to make it.
     pub async fn shared_link(
         &self,
         actor: Actor,

@@ -1,6 +1,8 @@
-//! A connection presents the same token again and again, and HTTP/2 hands out the same bytes for a header that it has indexed.
+//! A connection presents the same token again and again, and HTTP/2 hands out the same bytes for a
+//! header that it has indexed.
 //!
-//! So a token is known again by its address. That reads none of its 300 bytes, and tells nothing about them.
+//! So a token is known again by its address. That reads none of its 300 bytes, and tells nothing
+//! about them.
 
 use std::ptr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -9,7 +11,8 @@ use http::HeaderValue;
 
 use super::Verified;
 
-/// The last header of one connection whose token was good. While it is kept here, nothing else can have its address.
+/// The last header of one connection whose token was good. While it is kept here, nothing else can
+/// have its address.
 #[derive(Default)]
 pub struct LastToken(Mutex<Option<(HeaderValue, Verified)>>);
 

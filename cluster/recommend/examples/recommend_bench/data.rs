@@ -1,4 +1,5 @@
-//! Reads `split.tsv` (userID, artistID, part) and `user_taggedartists.dat` (userID, artistID, tagID).
+//! Reads `split.tsv` (userID, artistID, part) and `user_taggedartists.dat` (userID, artistID,
+//! tagID).
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -7,7 +8,8 @@ use std::path::Path;
 pub struct Data {
     /// In a fixed, scrambled order.
     pub people: Vec<Person>,
-    /// Each artist's most frequent tag, or 0. Artists are numbered in a scrambled order, since their ids give away popularity.
+    /// Each artist's most frequent tag, or 0. Artists are numbered in a scrambled order, since
+    /// their ids give away popularity.
     pub genres: Vec<u64>,
 }
 

@@ -1,4 +1,5 @@
-//! `scripts/bench recommend [DIR] [--valid]`: recall on the Last.fm data of HetRec 2011 or on generated data, and the time of a pick.
+//! `scripts/bench recommend [DIR] [--valid]`: recall on the Last.fm data of HetRec 2011 or on
+//! generated data, and the time of a pick.
 
 mod baselines;
 mod data;

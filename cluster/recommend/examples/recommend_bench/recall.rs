@@ -1,4 +1,5 @@
-//! Recall for everybody together, and for groups that each know only their own listening. An artist stands for a song.
+//! Recall for everybody together, and for groups that each know only their own listening. An artist
+//! stands for a song.
 
 use std::sync::Arc;
 

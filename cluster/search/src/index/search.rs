@@ -16,7 +16,8 @@ use crate::slots::{Numbered, Slots};
 pub struct Rule {
     /// Added to the cost of a full match; a typo costs 100.
     pub bias: u8,
-    /// Added to the cost of a close match; a missing word costs up to 210. `None`: only full matches count.
+    /// Added to the cost of a close match; a missing word costs up to 210. `None`: only full
+    /// matches count.
     pub close_bias: Option<u8>,
     /// [`Options::filter`] decides on each document.
     pub is_filtered: bool,
@@ -85,7 +86,8 @@ impl<'a> Search<'a> {
         })
     }
 
-    /// Returns how many match. A first letter matches much of an index, but the titles that begin with it usually fill the page.
+    /// Returns how many match. A first letter matches much of an index, but the titles that begin
+    /// with it usually fill the page.
     fn add_full(&mut self, full: &Slots) -> usize {
         let [readings] = &self.readings[..] else { return self.score_full(full) };
         let entries = &self.index.entries[..];
@@ -157,7 +159,8 @@ impl<'a> Search<'a> {
         count
     }
 
-    /// The documents that have two words, or the only one; and all that may be close. Adds the readings of close matches.
+    /// The documents that have two words, or the only one; and all that may be close. Adds the
+    /// readings of close matches.
     fn close_candidates(&mut self) -> Option<(Slots, Slots)> {
         let closeness = Some(self.options.closeness).filter(|it| *it != Closeness::Full)?;
         let has_numbers = self.query.add_numbers(&self.index.dictionary, &mut self.readings);
@@ -200,7 +203,8 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Visits the occurrences of one word in the candidates, with the candidate's number and the positions.
+/// Visits the occurrences of one word in the candidates, with the candidate's number and the
+/// positions.
 #[inline]
 fn each_occurrence(
     readings: &[Reading],

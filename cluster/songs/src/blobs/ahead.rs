@@ -1,8 +1,9 @@
 //! Songs on their way to the other nodes while they are still judged here.
 //!
-//! Judging a song takes the processor; copying it takes the line and the disks. So the other nodes copy its bytes meanwhile. What they
-//! have so counts for nothing and nobody sees it. Once the song is taken they are asked to hold it, and check and keep what came. If it
-//! is refused, or the node that judges it is gone, its call ends, and they drop it.
+//! Judging a song takes the processor; copying it takes the line and the disks. So the other nodes
+//! copy its bytes meanwhile. What they have so counts for nothing and nobody sees it. Once the song
+//! is taken they are asked to hold it, and check and keep what came. If it is refused, or the node
+//! that judges it is gone, its call ends, and they drop it.
 
 use std::collections::BTreeMap;
 use std::future::pending;
@@ -43,7 +44,8 @@ impl Drop for Ahead {
 }
 
 impl Blobs {
-    /// Has the other nodes copy an upload whose bytes are all here and right, and the disk make them durable.
+    /// Has the other nodes copy an upload whose bytes are all here and right, and the disk make
+    /// them durable.
     pub(super) fn copy_ahead(
         self: &Arc<Self>,
         lock: &BlobLock,
@@ -108,8 +110,8 @@ impl Blobs {
         Some(Box::pin(chunks.map_err(|error| SongError::Disk(error).into())))
     }
 
-    /// Copies a song that another node judges, and keeps what came until the caller ends its call: then it goes, unless
-    /// somebody has asked for the song meanwhile.
+    /// Copies a song that another node judges, and keeps what came until the caller ends its call:
+    /// then it goes, unless somebody has asked for the song meanwhile.
     pub(super) async fn take_ahead(
         &self,
         from: &Neighbour,

@@ -54,7 +54,8 @@ impl Arrival {
         self.more.notify_all();
     }
 
-    /// Waits until there are more than so many bytes, and says how many; not more: there won't be. Blocks.
+    /// Waits until there are more than so many bytes, and says how many; not more: there won't be.
+    /// Blocks.
     pub(super) fn past(&self, offset: u64) -> u64 {
         let is_short = |so_far: &mut SoFar| so_far.bytes <= offset && !so_far.is_over;
         let waited = self.more.wait_while(self.lock(), is_short);

@@ -1,4 +1,5 @@
-//! The order in which missing songs are fetched: queued ones first, and then a sweep by hash that continues where it was.
+//! The order in which missing songs are fetched: queued ones first, and then a sweep by hash that
+//! continues where it was.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Bound;

@@ -1,6 +1,8 @@
-//! The disk as a cache, on an edge or while the song store is the songs' home: the least recently used files are evicted.
+//! The disk as a cache, on an edge or while the song store is the songs' home: the least recently
+//! used files are evicted.
 //!
-//! A voter keeps every queued song, and evicts a file only right after it has read the stored object and checked its hash.
+//! A voter keeps every queued song, and evicts a file only right after it has read the stored
+//! object and checked its hash.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -25,7 +27,8 @@ const IDLE_FACTOR: u32 = 20;
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 /// A new song stays for this long, in which it is usually queued.
 const RESIDENCE_MIN: Duration = Duration::from_secs(2);
-/// A request to delete an object may still arrive after the song was added again. S3 refuses one that is 15 minutes old.
+/// A request to delete an object may still arrive after the song was added again. S3 refuses one
+/// that is 15 minutes old.
 const DELETE_IN_FLIGHT_MAX: Duration = Duration::from_secs(3600);
 const FETCHED_AT_ONCE: usize = 16;
 const EVICTED_AT_ONCE: usize = 8;
@@ -136,7 +139,8 @@ impl Blobs {
         queued
     }
 
-    /// The files to evict, least recently used first. Uncommitted ones are left to the garbage collection.
+    /// The files to evict, least recently used first. Uncommitted ones are left to the garbage
+    /// collection.
     fn surplus(
         &self,
         state: &Shard,
@@ -186,7 +190,8 @@ impl Blobs {
             }
             let mut checked = join_all(checks).await.into_iter();
             if !self.is_edge {
-                // A node that lags may not know that an object is being deleted, or that the setting has changed.
+                // A node that lags may not know that an object is being deleted, or that the
+                // setting has changed.
                 self.cluster.catch_up().await.map_err(SongError::Relayed)?;
             }
             let mut outcome = Ok(());

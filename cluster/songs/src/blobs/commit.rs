@@ -15,8 +15,8 @@ use super::{Blobs, SongError};
 const COMMIT_TRIES: u32 = 4;
 
 impl Blobs {
-    /// Copies a song to a majority and registers it. If the leader counts fewer copies, since the members have changed
-    /// meanwhile, this node catches up with the log and copies it further.
+    /// Copies a song to a majority and registers it. If the leader counts fewer copies, since the
+    /// members have changed meanwhile, this node catches up with the log and copies it further.
     pub(super) async fn commit(
         self: &Arc<Self>,
         id: TrackId,
@@ -30,7 +30,8 @@ impl Blobs {
                 self.make_durable(id.into(), track.bytes, Urgency::Now),
                 self.spread(&track.derived),
             );
-            // Both to their end: a call that is given up leaves the error of its connection to the next one.
+            // Both to their end: a call that is given up leaves the error of its connection to the
+            // next one.
             let (holders, spread) = tokio::join!(copies.0, copies.1);
             let (holders, ()) = (holders?, spread?);
             tries -= 1;
@@ -46,7 +47,8 @@ impl Blobs {
         }
     }
 
-    /// Registers a song as deferred, if the cluster allows that. The other nodes then fetch it in the background.
+    /// Registers a song as deferred, if the cluster allows that. The other nodes then fetch it in
+    /// the background.
     pub(super) async fn commit_deferred(
         self: &Arc<Self>,
         id: TrackId,

@@ -17,11 +17,13 @@ use super::peers::{BACKGROUND_HEADER, TO_STORE_HEADER, signed};
 use super::throttle::Urgency;
 use super::{Blobs, Neighbour, SongError};
 
-/// A node that copies says so at least once a second; one that says nothing for this long is not waited for.
+/// A node that copies says so at least once a second; one that says nothing for this long is not
+/// waited for.
 const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Blobs {
-    /// As [`Blobs::copy_to_majority`]. If the song store is the home of songs, the file is also verified there.
+    /// As [`Blobs::copy_to_majority`]. If the song store is the home of songs, the file is also
+    /// verified there.
     pub(super) async fn make_durable(
         self: &Arc<Self>,
         id: ContentHash,
@@ -49,8 +51,9 @@ impl Blobs {
         Err(failure)
     }
 
-    /// Returns once a majority of the voters, this node counted if it votes, holds the song durably, with the nodes that do.
-    /// A voter whose place was given away does not count: it will lose its vote. The rest go on copying.
+    /// Returns once a majority of the voters, this node counted if it votes, holds the song
+    /// durably, with the nodes that do. A voter whose place was given away does not count: it will
+    /// lose its vote. The rest go on copying.
     async fn copy_to_majority(
         self: &Arc<Self>,
         id: ContentHash,
@@ -114,7 +117,8 @@ impl Blobs {
             timeout(STALL_TIMEOUT, self.peers.to(node)?.hold(request)).await.map_err(stalled)?
         };
         let mut progress = match ask().await {
-            // A channel gives the error of an attempt to connect to the next call if its own caller has gone.
+            // A channel gives the error of an attempt to connect to the next call if its own caller
+            // has gone.
             Err(status) if never_sent(&status) => ask().await?,
             asked => asked?,
         }

@@ -10,7 +10,8 @@ use super::throttle::Urgency;
 use super::{Blobs, SongError, Want};
 
 impl Blobs {
-    /// Returns when a committed file is here, or could not be fetched. The fetch continues if the caller gives up.
+    /// Returns when a committed file is here, or could not be fetched. The fetch continues if the
+    /// caller gives up.
     pub(crate) async fn demand(self: &Arc<Self>, id: ContentHash) -> Result<(), SongError> {
         let _lease = self.lease(id);
         if let Some(mut running) = self.start_demand(id) {
@@ -20,7 +21,8 @@ impl Blobs {
         self.store.held(&id).map(drop).ok_or_else(|| self.not_fetched(id))
     }
 
-    /// As [`Blobs::demand`], for a node without the store. It asks no node, so two nodes never wait for each other.
+    /// As [`Blobs::demand`], for a node without the store. It asks no node, so two nodes never wait
+    /// for each other.
     pub(super) async fn demand_for_peer(&self, id: ContentHash) {
         if self.reaches_store()
             && self.store.held(&id).is_none()

@@ -1,4 +1,5 @@
-//! What is made of songs here: covers, waveforms, renditions. Each is named by its hash, and kept as durably as a song.
+//! What is made of songs here: covers, waveforms, renditions. Each is named by its hash, and kept
+//! as durably as a song.
 
 use std::io;
 use std::sync::Arc;

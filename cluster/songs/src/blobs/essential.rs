@@ -1,4 +1,5 @@
-//! Which files a node needs before it votes, and how a deferred song gets onto a majority when somebody wants it.
+//! Which files a node needs before it votes, and how a deferred song gets onto a majority when
+//! somebody wants it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,7 +23,8 @@ pub struct Lacking {
 }
 
 impl Blobs {
-    /// A track's original, cover, waveform and lyrics, with their lengths. Renditions can be made from these.
+    /// A track's original, cover, waveform and lyrics, with their lengths. Renditions can be made
+    /// from these.
     #[doc(hidden)]
     pub fn files_of(state: &Shard, id: TrackId) -> Vec<(ContentHash, u64)> {
         let Some(track) = state.track(&id) else { return Vec::new() };
@@ -44,7 +46,8 @@ impl Blobs {
         tracks.flat_map(|id| Self::files_of(state, id)).collect()
     }
 
-    /// What this node lacks of [`Blobs::essential`]. A cover or lyrics that no running node provides hold nothing up.
+    /// What this node lacks of [`Blobs::essential`]. A cover or lyrics that no running node
+    /// provides hold nothing up.
     #[doc(hidden)]
     pub fn lacking_essential(&self, state: &Shard) -> Lacking {
         let mut lacking = Self::essential(state);
@@ -55,7 +58,8 @@ impl Blobs {
         Lacking { files: lacking.len() as u64, bytes: lacking.values().sum() }
     }
 
-    /// The missing files that go before all others, and those that come next. Looks at every room and track.
+    /// The missing files that go before all others, and those that come next. Looks at every room
+    /// and track.
     pub(super) async fn rank(&self) -> (Vec<ContentHash>, Vec<ContentHash>) {
         let (cluster, store) = (self.cluster.clone(), self.store.clone());
         let rank = move || {

@@ -31,14 +31,15 @@ const RANK_EVERY: Duration = Duration::from_secs(5);
 /// Between two rounds over what could not be fetched.
 const RETRY_FIRST: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
-/// For a node that first gets the whole file from the song store. The connection's keep-alive detects a dead one sooner.
+/// For a node that first gets the whole file from the song store. The connection's keep-alive
+/// detects a dead one sooner.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(60);
 /// For telling another node that it gave wrong bytes.
 const DOUBT_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Blobs {
-    /// Fetches what this node lacks, looks after what it holds and clears away what nobody needs, for as long as it is
-    /// polled.
+    /// Fetches what this node lacks, looks after what it holds and clears away what nobody needs,
+    /// for as long as it is polled.
     pub async fn run(self: Arc<Self>) {
         tokio::join!(
             self.keep_complete(),
@@ -192,8 +193,9 @@ impl Blobs {
         }
     }
 
-    /// A damaged copy that was set aside may take the very room that the repair needs. It may be the only one, so it goes
-    /// only once another node has given all the right bytes: they are checked as they come, and kept nowhere.
+    /// A damaged copy that was set aside may take the very room that the repair needs. It may be
+    /// the only one, so it goes only once another node has given all the right bytes: they are
+    /// checked as they come, and kept nowhere.
     async fn make_room(&self, id: ContentHash, bytes: u64) {
         if !self.store.has_quarantined(&id) {
             return;
@@ -268,7 +270,8 @@ impl Blobs {
         })
     }
 
-    /// Copies a song from a node, verifies it and makes it durable. `progress` hears how many bytes are here.
+    /// Copies a song from a node, verifies it and makes it durable. `progress` hears how many bytes
+    /// are here.
     pub(super) async fn pull(
         &self,
         from: &Neighbour,
@@ -301,7 +304,8 @@ impl Blobs {
         pulled
     }
 
-    /// As [`Blobs::pull`], from wherever `open` gets the bytes behind an offset: it is asked once, unless all are here.
+    /// As [`Blobs::pull`], from wherever `open` gets the bytes behind an offset: it is asked once,
+    /// unless all are here.
     pub(super) async fn take(
         &self,
         id: ContentHash,

@@ -1,4 +1,5 @@
-//! Clears away what nobody needs: unfinished files, and songs that the log does not have, or not any more.
+//! Clears away what nobody needs: unfinished files, and songs that the log does not have, or not
+//! any more.
 
 use std::time::Duration;
 
@@ -14,8 +15,8 @@ const TIDY_EVERY: Duration = Duration::from_secs(3600);
 impl Blobs {
     /// The log has forgotten a song. Quick: may be called for each applied entry.
     ///
-    /// Its bytes go at once, unless somebody counted on them within a day: that may be an upload of the same song that is to be
-    /// committed behind this entry.
+    /// Its bytes go at once, unless somebody counted on them within a day: that may be an upload of
+    /// the same song that is to be committed behind this entry.
     pub fn forget(&self, id: &ContentHash) {
         self.wanted().remove(id);
         if let Some(mirror) = &self.mirror {
@@ -34,7 +35,8 @@ impl Blobs {
 
     pub(super) async fn collect_garbage(&self) {
         loop {
-            // The wait comes first: a file's age is by the calendar, and a start with a wrong date must delete nothing.
+            // The wait comes first: a file's age is by the calendar, and a start with a wrong date
+            // must delete nothing.
             let all_again = sleep(TIDY_EVERY);
             tokio::pin!(all_again);
             loop {
@@ -54,11 +56,12 @@ impl Blobs {
         }
     }
 
-    /// Removes those of these songs that are not committed and that nobody counted on within a day: songs that were
-    /// forgotten, and uploads that found no quorum, and whose clients never came back.
+    /// Removes those of these songs that are not committed and that nobody counted on within a day:
+    /// songs that were forgotten, and uploads that found no quorum, and whose clients never came
+    /// back.
     ///
-    /// A copy here may be one of a majority whose commit this node has not applied yet, so it first catches
-    /// up with the log.
+    /// A copy here may be one of a majority whose commit this node has not applied yet, so it first
+    /// catches up with the log.
     pub(super) async fn drop_uncommitted(&self, mut songs: Vec<ContentHash>, is_early: bool) {
         songs.retain(|id| self.cluster.blob(id).is_none());
         if songs.is_empty() {

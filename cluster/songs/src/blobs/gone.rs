@@ -1,8 +1,9 @@
 //! Songs that this node lacks, and what the others said when they were asked for them.
 //!
-//! A song is lost when every other node, and the songs' store if there is one, says that it has none, and says so again a
-//! minute later. A node that does not answer, that is still starting (it looks through its folder before it serves songs)
-//! or that could not read its copy has not said so. Only a node whose place was given to another one is not asked for.
+//! A song is lost when every other node, and the songs' store if there is one, says that it has
+//! none, and says so again a minute later. A node that does not answer, that is still starting (it
+//! looks through its folder before it serves songs) or that could not read its copy has not said
+//! so. Only a node whose place was given to another one is not asked for.
 
 use std::time::Duration;
 
@@ -11,7 +12,8 @@ use tokio::time::Instant;
 
 use super::Blobs;
 
-/// Between the two times. A copy that was read wrong once is read again meanwhile, and may be right.
+/// Between the two times. A copy that was read wrong once is read again meanwhile, and may be
+/// right.
 const AGAIN_AFTER: Duration = Duration::from_secs(60);
 
 /// A song that is to be fetched.
@@ -68,7 +70,8 @@ impl Blobs {
         self.lacks(|gone| gone != Gone::No)
     }
 
-    /// What this node lacks, and no node that answered has provided. A node that is off may still have it.
+    /// What this node lacks, and no node that answered has provided. A node that is off may still
+    /// have it.
     #[doc(hidden)]
     pub fn unobtainable(&self) -> Vec<ContentHash> {
         let wanted = self.wanted();

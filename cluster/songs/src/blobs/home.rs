@@ -1,4 +1,5 @@
-//! Where songs are kept: on every voter, or in the song store. Follows the setting `songs-home`, and checks a change of it.
+//! Where songs are kept: on every voter, or in the song store. Follows the setting `songs-home`,
+//! and checks a change of it.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -77,7 +78,8 @@ impl Blobs {
         }
     }
 
-    /// Checks that the cluster can move its songs, and returns the value of `songs-home` to propose.
+    /// Checks that the cluster can move its songs, and returns the value of `songs-home` to
+    /// propose.
     #[doc(hidden)]
     pub async fn prepare_home(&self, to_store: bool, state: &Shard) -> Result<String, ApiError> {
         if self.is_edge {
@@ -111,7 +113,8 @@ impl Blobs {
         answer.map_err(|_| Status::deadline_exceeded("the node does not answer"))?.map(drop)
     }
 
-    /// Whether this node reaches the store with this marker or, without one, has space for all songs.
+    /// Whether this node reaches the store with this marker or, without one, has space for all
+    /// songs.
     async fn check_ready(&self, store_id: Option<u64>) -> Result<(), String> {
         if let Some(id) = store_id {
             return self.find_marker(id).await;

@@ -1,4 +1,5 @@
-//! Tells the leader which files a node holds. After the first answer, only new files cross the network.
+//! Tells the leader which files a node holds. After the first answer, only new files cross the
+//! network.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -35,7 +36,8 @@ impl Blobs {
         members.filter(|node| !node.is_replaced && !jam_proto::place::is_edge(node.id)).collect()
     }
 
-    /// Brings a node's inventory up to date. Of the files in `check`, it then has only those that the node still holds.
+    /// Brings a node's inventory up to date. Of the files in `check`, it then has only those that
+    /// the node still holds.
     #[doc(hidden)]
     pub async fn update_inventory(
         &self,

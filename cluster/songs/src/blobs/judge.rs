@@ -1,4 +1,5 @@
-//! Finds out what an upload is, or why it can't be taken: from its first bytes on where these tell, and while the others copy it.
+//! Finds out what an upload is, or why it can't be taken: from its first bytes on where these tell,
+//! and while the others copy it.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -51,8 +52,9 @@ impl Drop for Early {
 }
 
 impl Blobs {
-    /// Begins to judge an upload that is written to `path`, unless others are judged so. A client may take an hour to send a song, and
-    /// has this place as long; whoever finds none is judged when all is here.
+    /// Begins to judge an upload that is written to `path`, unless others are judged so. A client
+    /// may take an hour to send a song, and has this place as long; whoever finds none is judged
+    /// when all is here.
     pub(super) fn judge_early(
         &self,
         start: &Received,
@@ -127,7 +129,8 @@ impl Blobs {
         Ok(Judged { lock, song, pack, ahead })
     }
 
-    /// Whether a song of this size gets a pack at once. Where songs are only cached, the pack may outlast its song.
+    /// Whether a song of this size gets a pack at once. Where songs are only cached, the pack may
+    /// outlast its song.
     pub(crate) fn needs_pack(&self, bytes: u64) -> bool {
         bytes > self.packs.loose_bytes_max || self.fetches_on_demand()
     }
@@ -162,7 +165,8 @@ impl Blobs {
         self.world.awaited(inspect).await?.map(Some)
     }
 
-    /// What a long song is, without decoding all of it, if the cluster can correct its loudness later.
+    /// What a long song is, without decoding all of it, if the cluster can correct its loudness
+    /// later.
     async fn estimate(
         &self,
         start: &Received,

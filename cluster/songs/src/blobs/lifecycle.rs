@@ -1,7 +1,7 @@
 //! What happens to whole songs in the store: they are installed, pinned, quarantined and removed.
 //!
-//! All of it is done under the song's lock ([`LockKind::Song`]), so that nobody counts on a copy that another one is about
-//! to remove.
+//! All of it is done under the song's lock ([`LockKind::Song`]), so that nobody counts on a copy
+//! that another one is about to remove.
 
 use std::io;
 use std::path::Path;
@@ -74,8 +74,8 @@ impl Store {
         Ok(())
     }
 
-    /// For somebody who is about to count on a copy: it is read, and won't be cleared away as one that nobody came back for,
-    /// also after a power cut. `None`: there is none.
+    /// For somebody who is about to count on a copy: it is read, and won't be cleared away as one
+    /// that nobody came back for, also after a power cut. `None`: there is none.
     pub async fn pin(self: &Arc<Self>, id: ContentHash) -> io::Result<Option<Found<Copied>>> {
         let lock = self.lock_blob(id, LockKind::Song).await;
         let Some(copy) = self.copy(&id) else { return Ok(None) };
@@ -96,8 +96,8 @@ impl Store {
         self.world.try_blocking(read).await
     }
 
-    /// Moves a disowned copy out of the way. There is one for each song at most, and it goes a day after the last try to repair
-    /// the song.
+    /// Moves a disowned copy out of the way. There is one for each song at most, and it goes a day
+    /// after the last try to repair the song.
     pub async fn quarantine(self: &Arc<Self>, id: ContentHash) -> io::Result<()> {
         let lock = self.lock_blob(id, LockKind::Song).await;
         let work = move || {
@@ -119,7 +119,8 @@ impl Store {
         self.world.try_blocking(work).await
     }
 
-    /// Reads a copy once more that was set aside: what was misread may be right. If it is, it is back in its place.
+    /// Reads a copy once more that was set aside: what was misread may be right. If it is, it is
+    /// back in its place.
     pub async fn unquarantine(self: &Arc<Self>, id: ContentHash) -> io::Result<bool> {
         let lock = self.lock_blob(id, LockKind::Song).await;
         let work = move || {
@@ -158,7 +159,8 @@ impl Store {
         self.world.try_blocking(work).await
     }
 
-    /// Removes a whole song that is not committed, if nobody has counted on it for a day, and says whether it did.
+    /// Removes a whole song that is not committed, if nobody has counted on it for a day, and says
+    /// whether it did.
     pub async fn remove_left(
         self: &Arc<Self>,
         id: ContentHash,
@@ -187,7 +189,8 @@ impl Store {
                 return Ok(false);
             }
             store.remove(&id);
-            // A commit that came before this look is seen here, and one that comes behind it finds no copy.
+            // A commit that came before this look is seen here, and one that comes behind it finds
+            // no copy.
             let removed = match is_committed() {
                 true => Ok(false),
                 false => store.disk().remove(&place).map(|()| true),

@@ -18,8 +18,8 @@ use super::store::{Store, has_hash};
 /// Chunks that may wait for the disk.
 const CHUNKS_QUEUED: usize = 4;
 
-/// Which file of a song is locked. Each source of bytes writes its own file, so that a slow client never
-/// keeps a node from copying the song.
+/// Which file of a song is locked. Each source of bytes writes its own file, so that a slow client
+/// never keeps a node from copying the song.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LockKind {
     /// The file that a client uploads.
@@ -62,8 +62,8 @@ impl BlobLock {
         self.store.unfinished(&self.id, self.kind)
     }
 
-    /// Starts to write on. The lock comes back when all is written: whoever else waits for it never sees a
-    /// write that is still on its way, also if the one who writes is cancelled.
+    /// Starts to write on. The lock comes back when all is written: whoever else waits for it never
+    /// sees a write that is still on its way, also if the one who writes is cancelled.
     pub fn write_on(self, expected: u64, mut promise: Promise) -> Writer {
         let (chunks, mut queue) = mpsc::channel::<Bytes>(CHUNKS_QUEUED);
         let (reached, arrival) = arrival();
@@ -108,7 +108,8 @@ impl BlobLock {
         Ok(())
     }
 
-    /// Makes it a whole song that survives a power cut. It was verified. What had its place is gone.
+    /// Makes it a whole song that survives a power cut. It was verified. What had its place is
+    /// gone.
     pub async fn finish(self) -> io::Result<()> {
         let place = self.store.lock_blob(self.id, LockKind::Song).await;
         let world = self.store.world.clone();

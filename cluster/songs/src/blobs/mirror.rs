@@ -1,12 +1,14 @@
-//! Songs outside the nodes: a mirror holds a second copy of every committed song, so that losing all the nodes' disks is not
-//! losing the songs.
+//! Songs outside the nodes: a mirror holds a second copy of every committed song, so that losing
+//! all the nodes' disks is not losing the songs.
 //!
-//! Nothing rests on it. A song is acknowledged by a majority of the nodes' disks alone, listeners are served from those, and
-//! a mirror that is slow, down or lost costs nothing but itself. The leader keeps it complete behind what is committed
-//! (`sync.rs`), and a node that gets a song from no peer takes it from there and checks it as always (`restore.rs`). Why:
+//! Nothing rests on it. A song is acknowledged by a majority of the nodes' disks alone, listeners
+//! are served from those, and a mirror that is slow, down or lost costs nothing but itself. The
+//! leader keeps it complete behind what is committed (`sync.rs`), and a node that gets a song from
+//! no peer takes it from there and checks it as always (`restore.rs`). Why:
 //! `docs/decisions/0019-songs-outside-the-nodes.md`.
 //!
-//! The setting `songs-home` can make the same store the home of songs. Then they do depend on it (`primary.rs`).
+//! The setting `songs-home` can make the same store the home of songs. Then they do depend on it
+//! (`primary.rs`).
 
 mod claim;
 mod metrics;
@@ -38,21 +40,25 @@ pub type Listing = BTreeMap<ContentHash, Stored>;
 
 /// A place for songs that is none of the nodes.
 ///
-/// Every call may take as long as it likes and may be dropped at any time: who calls has the patience.
+/// Every call may take as long as it likes and may be dropped at any time: who calls has the
+/// patience.
 #[tonic::async_trait]
 pub trait MirrorStore: fmt::Debug + Send + Sync + 'static {
-    /// Makes it the mirror of this cluster, if it is nobody's or this cluster's, and finds out whether it can be written to.
+    /// Makes it the mirror of this cluster, if it is nobody's or this cluster's, and finds out
+    /// whether it can be written to.
     async fn claim(&self, cluster: &str) -> Result<(), MirrorError>;
-    /// Puts a song there, in place of what was there under its id. Nobody sees any of it before all of it is durable, and
-    /// nothing comes of it if `data` ends in an error.
+    /// Puts a song there, in place of what was there under its id. Nobody sees any of it before all
+    /// of it is durable, and nothing comes of it if `data` ends in an error.
     async fn put(&self, id: &ContentHash, data: Data) -> Result<(), MirrorError>;
-    /// A song's bytes from `offset`, which is below its length, to the end. They are as they are: who reads checks them.
+    /// A song's bytes from `offset`, which is below its length, to the end. They are as they are:
+    /// who reads checks them.
     async fn read(&self, id: &ContentHash, offset: u64) -> Result<Data, MirrorError>;
     /// All that is there.
     async fn list(&self) -> Result<Listing, MirrorError>;
     /// Removes a song. It is no error if there is none.
     async fn remove(&self, id: &ContentHash) -> Result<(), MirrorError>;
-    /// Writes a marker by which all nodes recognize this store. One without markers can't be the home of songs.
+    /// Writes a marker by which all nodes recognize this store. One without markers can't be the
+    /// home of songs.
     async fn put_marker(&self, _id: u64) -> Result<(), MirrorError> {
         Err(failed(io::ErrorKind::Unsupported.into()))
     }

@@ -1,4 +1,5 @@
-//! Calls to the other nodes. Song data has connections of its own, so that nothing else waits behind it.
+//! Calls to the other nodes. Song data has connections of its own, so that nothing else waits
+//! behind it.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! The free space that copies made ahead leave alone, and how they give way to a song that somebody wants.
+//! The free space that copies made ahead leave alone, and how they give way to a song that somebody
+//! wants.
 
 use std::time::Duration;
 
@@ -13,7 +14,8 @@ const RESERVE_BYTES_MAX: u64 = 2 << 30;
 const MARGIN_BYTES: u64 = 1 << 20;
 const EVICTION_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Asks for copies of so many bytes to be evicted. The sender is dropped when that is done, or can't be.
+/// Asks for copies of so many bytes to be evicted. The sender is dropped when that is done, or
+/// can't be.
 pub(crate) type Shortage = (u64, oneshot::Sender<()>);
 
 /// The space for songs on a node's disk, in bytes.
@@ -57,7 +59,8 @@ impl Blobs {
         receiver
     }
 
-    /// Tries to free space for a wanted file. The write that follows finds out whether it is enough.
+    /// Tries to free space for a wanted file. The write that follows finds out whether it is
+    /// enough.
     pub(super) async fn free_space_for(&self, bytes: u64) {
         let Some(evictor) = self.evictor.get() else { return };
         if self.shortage(bytes).await == 0 {
@@ -82,7 +85,8 @@ impl Blobs {
         self.space().await.map_or(0, |space| space.short_of(bytes + MARGIN_BYTES))
     }
 
-    /// Removes the files that the log has forgotten without the usual day's wait, unless an upload may still count on them.
+    /// Removes the files that the log has forgotten without the usual day's wait, unless an upload
+    /// may still count on them.
     #[doc(hidden)]
     pub async fn remove_released(&self) {
         let released = lock(&self.released).iter().copied().collect();

@@ -1,8 +1,10 @@
-//! Looks after the copies here: each is read now and then and checked against its hash. One that is damaged, cut off or
-//! gone is not served or counted from the moment it is found, and fetched anew from a peer.
+//! Looks after the copies here: each is read now and then and checked against its hash. One that is
+//! damaged, cut off or gone is not served or counted from the moment it is found, and fetched anew
+//! from a peer.
 //!
-//! Whoever got wrong bytes from here says so ([`Blobs::doubt`]), and that copy is read next. Doubted copies are read at the
-//! same pace as all others, one at a time, so that doubting costs a node no more than that.
+//! Whoever got wrong bytes from here says so ([`Blobs::doubt`]), and that copy is read next.
+//! Doubted copies are read at the same pace as all others, one at a time, so that doubting costs a
+//! node no more than that.
 
 use std::io;
 use std::time::Duration;
@@ -35,7 +37,8 @@ impl Pace {
 const CHUNK_BYTES: u64 = 256 << 10;
 /// A restart repeats about this much of a pass.
 const SAVE_EVERY_BYTES: u64 = 1 << 20;
-/// A file that is gone, or is longer or shorter, is noticed without reading it: so many files are looked at, so often.
+/// A file that is gone, or is longer or shorter, is noticed without reading it: so many files are
+/// looked at, so often.
 const LOOKED_AT_ONCE: usize = 512;
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// A sole voter reads songs only for this long after a log entry, so that its disk can sleep. There
@@ -184,7 +187,8 @@ impl Blobs {
         Ok(if is_right { Ok(()) } else { Err(Damage::Bytes) })
     }
 
-    /// A copy is no good: from here on it is not served and does not count, and a good one is fetched.
+    /// A copy is no good: from here on it is not served and does not count, and a good one is
+    /// fetched.
     pub(super) async fn lose(&self, id: ContentHash, copy: Copied, damage: Damage) {
         if !self.store.disown(&id, copy) {
             return;
@@ -201,7 +205,8 @@ impl Blobs {
         }
     }
 
-    /// For somebody who is about to count on the copy here: whether there is one, and it is right. It is read in full.
+    /// For somebody who is about to count on the copy here: whether there is one, and it is right.
+    /// It is read in full.
     pub(super) async fn pin(&self, id: ContentHash) -> Result<Option<u64>, SongError> {
         let Some(before) = self.store.copy(&id) else { return Ok(None) };
         match self.store.pin(id).await? {

@@ -94,7 +94,8 @@ impl blobs_server::Blobs for ForPeers {
             if let Some(chunks) = self.blobs.unjudged_chunks(&request, &id) {
                 return Ok(Response::new(chunks));
             }
-            // Gone is said only where there is no copy: one that can't be opened just now may be the only one.
+            // Gone is said only where there is no copy: one that can't be opened just now may be
+            // the only one.
             let is_held = self.blobs.store.held(&id).is_some();
             return Err(if is_held { SongError::NotHere(id) } else { SongError::Gone(id) }.into());
         };
@@ -179,7 +180,8 @@ pub struct Song {
 }
 
 impl Blobs {
-    /// The song, if it is here and looks whole. One that turns out not to be is repaired from here on.
+    /// The song, if it is here and looks whole. One that turns out not to be is repaired from here
+    /// on.
     pub(super) async fn held_song(self: &Arc<Self>, id: &ContentHash) -> Option<Song> {
         self.open_song(id).await.map(|(song, _)| song)
     }
@@ -254,8 +256,8 @@ impl Song {
         Ok(Box::pin(chunks.map_err(|error| SongError::Disk(error).into())))
     }
 
-    /// `left` of its bytes from `offset` on, in chunks that are read as they are taken. They end in an error once the copy is
-    /// known to be no good.
+    /// `left` of its bytes from `offset` on, in chunks that are read as they are taken. They end in
+    /// an error once the copy is known to be no good.
     pub fn bytes(self, offset: u64, left: u64) -> ByteStream {
         Box::pin(stream::try_unfold((self, offset, left), |(song, offset, left)| async move {
             if left == 0 {

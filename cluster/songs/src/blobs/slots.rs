@@ -11,7 +11,8 @@ const AT_ONCE: usize = 32;
 /// Of one origin: the others find room whatever it does.
 const AT_ONCE_PER_ORIGIN: usize = 8;
 
-/// Where uploads come from, as far as is known: an IPv4 address, or the first 64 bits of an IPv6 one.
+/// Where uploads come from, as far as is known: an IPv4 address, or the first 64 bits of an IPv6
+/// one.
 pub type Origin = Option<IpAddr>;
 
 /// Slots for uploads.

@@ -1,11 +1,13 @@
 //! Songs as files, named by their hash.
 //!
-//! `songs/ab/<hash>` is a whole song: its bytes were hashed, synced, and only then given that name, so
-//! whatever has such a name is right and survives a power cut. `uploads/<hash>.part` and
-//! `.pull` are on their way from a client and from another node; nobody sees them, they can be gone on
-//! with, and they go a day after the last write. So does `.aside`, a damaged song that could not be repaired.
+//! `songs/ab/<hash>` is a whole song: its bytes were hashed, synced, and only then given that name,
+//! so whatever has such a name is right and survives a power cut. `uploads/<hash>.part` and `.pull`
+//! are on their way from a client and from another node; nobody sees them, they can be gone on
+//! with, and they go a day after the last write. So does `.aside`, a damaged song that could not be
+//! repaired.
 //!
-//! No file can be renamed to another file system. So where `songs` is on another disk than the data folder, `uploads` lies within it.
+//! No file can be renamed to another file system. So where `songs` is on another disk than the data
+//! folder, `uploads` lies within it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -49,7 +51,8 @@ pub struct Store {
     /// Those of them whose commit has not been seen since.
     pending: Mutex<BTreeMap<ContentHash, Instant>>,
     pub(super) writing: Mutex<BTreeSet<(ContentHash, LockKind)>>,
-    /// Where the uploads came from that have not ended; not known of those that an earlier process took.
+    /// Where the uploads came from that have not ended; not known of those that an earlier process
+    /// took.
     pub(super) origins: Mutex<BTreeMap<ContentHash, Origin>>,
     pub(super) room: DiskRoom,
     freed: Notify,
@@ -88,7 +91,8 @@ impl Holdings {
 }
 
 impl Store {
-    /// Opens the folder within a node's data folder, and makes it if it is not there. `room`: on its disk.
+    /// Opens the folder within a node's data folder, and makes it if it is not there. `room`: on
+    /// its disk.
     pub fn open(world: &World, data: &Path, room: DiskRoom) -> io::Result<Self> {
         let disk = world.disk.as_ref();
         let songs = data.join(SONGS);
@@ -274,7 +278,8 @@ fn make_songs_folder(disk: &dyn Disk, songs: &Path) -> io::Result<()> {
     })
 }
 
-/// Linux compares the mounts of a rename before it looks for the file. So this needs no file, and no room for one.
+/// Linux compares the mounts of a rename before it looks for the file. So this needs no file, and
+/// no room for one.
 fn is_on_another_disk(disk: &dyn Disk, data: &Path, songs: &Path) -> bool {
     let renamed = disk.rename(&data.join("no-such-file"), &songs.join("no-such-file"));
     renamed.is_err_and(|error| error.kind() == io::ErrorKind::CrossesDevices)
@@ -284,7 +289,8 @@ fn scan(disk: &dyn Disk, songs: &Path) -> io::Result<Holdings> {
     let mut held = Holdings::default();
     disk.sync_folder(songs)?;
     for (folder, _) in disk.list(songs)?.iter().filter(|(_, meta)| meta.is_folder) {
-        // What has a name here counts as durable, and an earlier process may have failed to make the name so.
+        // What has a name here counts as durable, and an earlier process may have failed to make
+        // the name so.
         disk.sync_folder(&songs.join(folder))?;
         for (name, meta) in disk.list(&songs.join(folder))? {
             if let Some(id) = parse_name(&name) {

@@ -1,8 +1,9 @@
 //! Fetches files that nobody waits for in slices, so that they leave the network to others.
 //!
-//! TCP fills the queue of the slowest link. On shared Wi-Fi that delays every phone, and it delays clock replies in one direction,
-//! which puts speakers out of step. One short slice at a time bounds the queue, and pauses let probes find it empty. The wait for a
-//! slice's first response is a round trip: its excess over the recent minimum is other traffic, and lengthens the pause.
+//! TCP fills the queue of the slowest link. On shared Wi-Fi that delays every phone, and it delays
+//! clock replies in one direction, which puts speakers out of step. One short slice at a time
+//! bounds the queue, and pauses let probes find it empty. The wait for a slice's first response is
+//! a round trip: its excess over the recent minimum is other traffic, and lengthens the pause.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -52,7 +53,8 @@ pub(super) struct Throttle {
     lanes: Mutex<BTreeMap<u64, Arc<Lanes>>>,
 }
 
-/// Each is locked for one slice and the pause before it. They are separate, so that no queued song waits for another file's pause.
+/// Each is locked for one slice and the pause before it. They are separate, so that no queued song
+/// waits for another file's pause.
 struct Lanes {
     soon: tokio::sync::Mutex<Link>,
     later: tokio::sync::Mutex<Link>,
@@ -95,7 +97,8 @@ impl Link {
         Self { slice_bytes: SLICE_BYTES_MIN, next_slice: now, minima, period_began: now }
     }
 
-    /// Plans the next slice after one of `bytes` that was requested, answered and complete at these times.
+    /// Plans the next slice after one of `bytes` that was requested, answered and complete at these
+    /// times.
     fn adapt(&mut self, is_sparing: bool, bytes: u64, [asked, answered, ended]: [Instant; 3]) {
         if ended - self.period_began > MINIMUM_PERIOD {
             (self.minima, self.period_began) = ([Duration::MAX, self.minima[0]], ended);
@@ -127,12 +130,14 @@ struct Slices {
     offset: u64,
     /// Whether a room was playing when the transfer began.
     has_music: bool,
-    /// The cluster's members were set up by hand. Slices would keep a replaced node on a jittery route from ever voting.
+    /// The cluster's members were set up by hand. Slices would keep a replaced node on a jittery
+    /// route from ever voting.
     is_between_servers: bool,
 }
 
 impl Blobs {
-    /// A file's bytes from `offset` on. It is as urgent as the most urgent [`Transfer`] of that file.
+    /// A file's bytes from `offset` on. It is as urgent as the most urgent [`Transfer`] of that
+    /// file.
     pub(super) async fn read_throttled(
         &self,
         from: &Neighbour,
@@ -201,7 +206,8 @@ impl Slices {
 }
 
 impl Lanes {
-    /// Waits until a file may take its next slice. `None`: somebody waits for the file, so it needs no turn.
+    /// Waits until a file may take its next slice. `None`: somebody waits for the file, so it needs
+    /// no turn.
     async fn turn(
         &self,
         mut running: watch::Receiver<Vec<(ContentHash, Urgency)>>,
@@ -246,7 +252,8 @@ mod tests {
 
     const MILLI: Duration = Duration::from_millis(1);
 
-    /// The share of a link's time that slices take, and the longest slice. Others add `queued` to all round trips but the first.
+    /// The share of a link's time that slices take, and the longest slice. Others add `queued` to
+    /// all round trips but the first.
     fn load(is_sparing: bool, mbit: f64, queued: Duration) -> (f64, Duration) {
         let began = Instant::now();
         let (mut link, mut slices) = (Link::new(began), Vec::new());

@@ -32,8 +32,9 @@ struct Left {
 }
 
 impl Store {
-    /// Makes way for `needed` more bytes of an upload from `origin`, and promises them. What has lain the longest goes first: beyond
-    /// what is kept of one origin or of all, and as long as the disk lacks room. Blocks.
+    /// Makes way for `needed` more bytes of an upload from `origin`, and promises them. What has
+    /// lain the longest goes first: beyond what is kept of one origin or of all, and as long as the
+    /// disk lacks room. Blocks.
     pub(super) fn make_way(
         &self,
         id: ContentHash,

@@ -1,5 +1,5 @@
-//! Uploads whose hash is not known beforehand, as those of a web page. They are received under a random name, hashed on the way,
-//! and then go on as an upload whose bytes are all here.
+//! Uploads whose hash is not known beforehand, as those of a web page. They are received under a
+//! random name, hashed on the way, and then go on as an upload whose bytes are all here.
 
 use std::sync::Arc;
 
@@ -60,7 +60,8 @@ impl WholeFile {
 }
 
 impl Blobs {
-    /// Takes a song of so many `bytes`, and returns once it is committed. What breaks off can't be gone on with.
+    /// Takes a song of so many `bytes`, and returns once it is committed. What breaks off can't be
+    /// gone on with.
     pub async fn upload_unnamed<E>(
         self: &Arc<Self>,
         (bytes, file_name): (u64, String),
@@ -74,7 +75,8 @@ impl Blobs {
         self.adopt(unnamed, id, start, None).await
     }
 
-    /// Appends a piece to the unfinished file `start.id`, unless it begins elsewhere than at the file's end.
+    /// Appends a piece to the unfinished file `start.id`, unless it begins elsewhere than at the
+    /// file's end.
     #[doc(hidden)]
     pub async fn upload_piece<E>(
         self: &Arc<Self>,

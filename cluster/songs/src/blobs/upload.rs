@@ -25,7 +25,8 @@ use crate::ingest;
 use crate::ingest::Found;
 use crate::packs;
 
-/// In so much time that it was waited for, a client sends at least [`SLOWEST_BYTES`], or is dropped; what it sent stays.
+/// In so much time that it was waited for, a client sends at least [`SLOWEST_BYTES`], or is
+/// dropped; what it sent stays.
 const SLOWEST_SPAN: Duration = Duration::from_secs(20);
 /// 8 KiB/s: a song takes an hour so, and a slot meanwhile.
 const SLOWEST_BYTES: usize = 160 << 10;
@@ -113,7 +114,8 @@ impl Blobs {
         self.kept(id).filter(|_| !self.is_deferred(id)).ok_or_else(held)
     }
 
-    /// The committed track, unless its bytes are lost or may be out of reach: then it is taken like a new one.
+    /// The committed track, unless its bytes are lost or may be out of reach: then it is taken like
+    /// a new one.
     pub(super) fn kept(&self, id: &TrackId) -> Option<Track> {
         let hash = ContentHash::from(*id);
         // The log never marks a replaceable song as lost.
@@ -127,8 +129,8 @@ impl Blobs {
             .filter(|_| !self.cluster.is_lost(id) && !self.is_beyond_repair(&(*id).into()))
     }
 
-    /// Takes a song and returns once it is committed. Whatever goes wrong, nobody sees any of it, and what came
-    /// stays for the next try.
+    /// Takes a song and returns once it is committed. Whatever goes wrong, nobody sees any of it,
+    /// and what came stays for the next try.
     pub async fn upload(
         self: &Arc<Self>,
         start: Received,
@@ -294,8 +296,8 @@ impl Blobs {
         Ok((lock, early))
     }
 
-    /// The bytes of a committed song, from here or, if they are not here yet, straight from a node that has
-    /// them. `length` 0: to the end.
+    /// The bytes of a committed song, from here or, if they are not here yet, straight from a node
+    /// that has them. `length` 0: to the end.
     pub async fn read(self: &Arc<Self>, request: &FetchRequest) -> Result<ChunkStream, SongError> {
         let id = TrackId::from_wire(&request.id)?;
         self.read_anywhere(id.into(), self.committed(&id).await?.bytes, request).await
@@ -307,7 +309,8 @@ impl Blobs {
         self.cluster.blob(hash).or_else(|| self.store.held(hash))
     }
 
-    /// What `request` asks for of the `bytes` that have this hash: from here, or else from another node.
+    /// What `request` asks for of the `bytes` that have this hash: from here, or else from another
+    /// node.
     #[doc(hidden)]
     pub async fn read_anywhere(
         self: &Arc<Self>,

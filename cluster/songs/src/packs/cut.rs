@@ -23,8 +23,8 @@ pub enum CutError {
     Disk(#[from] io::Error),
 }
 
-/// Cuts a song that is about to be taken, so that one that can't be cut is refused. Blocks. Without a need or room for the
-/// pack it is cut all the same, for the sake of the refusal.
+/// Cuts a song that is about to be taken, so that one that can't be cut is refused. Blocks. Without
+/// a need or room for the pack it is cut all the same, for the sake of the refusal.
 ///
 /// # Errors
 /// Those of the song.

@@ -1,7 +1,9 @@
-//! One file with all the segments of a song at one quality, and the manifest that says what they are.
+//! One file with all the segments of a song at one quality, and the manifest that says what they
+//! are.
 //!
-//! The segments, one behind the other; the manifest; its BLAKE3 hash (32 bytes); its length (4 bytes, little endian); and `JAMPACK1`.
-//! The list comes last since it is known last. So a pack is written in one go, and one that is cut off is none.
+//! The segments, one behind the other; the manifest; its BLAKE3 hash (32 bytes); its length (4
+//! bytes, little endian); and `JAMPACK1`. The list comes last since it is known last. So a pack is
+//! written in one go, and one that is cut off is none.
 
 use std::io;
 use std::sync::Arc;

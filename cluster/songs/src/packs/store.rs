@@ -1,6 +1,7 @@
 //! The folder of packs, and a bound on what they take together.
 //!
-//! Nothing here is synced: what a power cut leaves of a pack is no whole one, or fails its hashes, and is made again.
+//! Nothing here is synced: what a power cut leaves of a pack is no whole one, or fails its hashes,
+//! and is made again.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -17,7 +18,8 @@ use super::Rendition;
 
 /// What a pack's name ends in while it is written.
 const DRAFT: &str = "draft";
-/// A node cuts a song up to this size when it is asked for, which takes some milliseconds and spares the disk a second copy.
+/// A node cuts a song up to this size when it is asked for, which takes some milliseconds and
+/// spares the disk a second copy.
 const LOOSE_BYTES_MAX: u64 = 64 << 20;
 
 /// Packs on a disk.

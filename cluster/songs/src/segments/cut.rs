@@ -58,7 +58,8 @@ impl Segments {
         made?.ok_or_else(|| self.suspect(of.track.into()))
     }
 
-    /// Returns a segment of a song that has no pack. If the song keeps falling out of memory, it gets one.
+    /// Returns a segment of a song that has no pack. If the song keeps falling out of memory, it
+    /// gets one.
     pub(super) async fn cut_again(
         self: Arc<Self>,
         of: Rendition,
@@ -80,7 +81,8 @@ impl Segments {
         wanted.ok_or(SongError::ManifestChanged)
     }
 
-    /// Cuts a song that is here, and keeps its segments from `index` on in memory, as many as one song may have there.
+    /// Cuts a song that is here, and keeps its segments from `index` on in memory, as many as one
+    /// song may have there.
     pub(super) async fn cut_to_memory(
         &self,
         of: Rendition,
@@ -117,7 +119,8 @@ impl Segments {
         Ok(InMemory { manifest, first })
     }
 
-    /// Counts one more cut of a song. After a `true` it counts afresh, since the disk may have no room for the pack.
+    /// Counts one more cut of a song. After a `true` it counts afresh, since the disk may have no
+    /// room for the pack.
     pub(super) fn is_cut_too_often(&self, of: Rendition, track: &Track) -> bool {
         let cuts_for_one_pass = track.bytes.div_ceil(self.kept_bytes_max());
         let mut counted = self.cuts.lock().unwrap_or_else(PoisonError::into_inner);

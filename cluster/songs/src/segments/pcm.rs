@@ -1,4 +1,5 @@
-//! Segments as plain samples, for browsers that have no decoder. One decoding serves all who ask for a segment.
+//! Segments as plain samples, for browsers that have no decoder. One decoding serves all who ask
+//! for a segment.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};

@@ -21,8 +21,8 @@ use super::Segments;
 use crate::blobs::SongError;
 use crate::packs::Rendition;
 
-/// Bytes of one message: a listener measures its line by what has come, and sees only whole ones. With the 8 bytes in front of them they
-/// fill one frame of HTTP/2.
+/// Bytes of one message: a listener measures its line by what has come, and sees only whole ones.
+/// With the 8 bytes in front of them they fill one frame of HTTP/2.
 const CHUNK_BYTES: usize = (16 << 10) - 8;
 /// What is given to the connection at once. Each piece costs a turn of its task, and a system call.
 const PIECE_BYTES: usize = 128 << 10;

@@ -1,6 +1,7 @@
-//! The process's allocator: mimalloc. Most of what a node allocates is freed by another thread, or in another
-//! order, than it came in; glibc's arenas take a fifth more of a command's time for that, and more memory.
-//! Huge pages are off (`no_thp`): they make a node at rest three times as large.
+//! The process's allocator: mimalloc. Most of what a node allocates is freed by another thread, or
+//! in another order, than it came in; glibc's arenas take a fifth more of a command's time for
+//! that, and more memory. Huge pages are off (`no_thp`): they make a node at rest three times as
+//! large.
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -13,7 +13,8 @@ use tokio::time::timeout;
 const QUITTING: &[u8] = b"quitting";
 /// At a shutdown, both processes get their signals within this time.
 const NOTICE_WITHIN: Duration = Duration::from_secs(1);
-/// Longer than `jam host` takes to pause the party and move the votes, and shorter than systemd waits.
+/// Longer than `jam host` takes to pause the party and move the votes, and shorter than systemd
+/// waits.
 const QUIT_WITHIN: Duration = Duration::from_secs(60);
 
 /// What standard input has told of the process that started this one.
@@ -24,7 +25,8 @@ enum Parent {
     Gone,
 }
 
-/// Answers mDNS queries for `NAME.local` until the result is dropped. A node on loopback sends nothing.
+/// Answers mDNS queries for `NAME.local` until the result is dropped. A node on loopback sends
+/// nothing.
 pub fn announce(name: &str, startup: &Startup) -> Option<Announcement> {
     let listen = startup.config.listen;
     let service = Service {
@@ -41,9 +43,11 @@ pub fn announce(name: &str, startup: &Startup) -> Option<Announcement> {
     })
 }
 
-/// Resolves when the node is to stop: once standard input closes, or at a signal. A pipe closes however its writer ends.
+/// Resolves when the node is to stop: once standard input closes, or at a signal. A pipe closes
+/// however its writer ends.
 ///
-/// A parent that is quitting needs its node until it has done so. Then the node waits for standard input, or for a second signal.
+/// A parent that is quitting needs its node until it has done so. Then the node waits for standard
+/// input, or for a second signal.
 pub fn stop_with_parent() -> io::Result<impl Future<Output = ()> + Send> {
     let (sender, mut parent) = watch::channel(Parent::Running);
     let read = move || {

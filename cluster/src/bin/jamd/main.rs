@@ -110,7 +110,8 @@ fn run(line: CommandLine, log: &LogLines) -> Result<(), (u8, String)> {
     let hangups = hangups.context("can't handle SIGHUP").map_err(failed)?;
     let running = node::run_with_reload(startup, world, observer, Some(log.lost()), hangups, stop);
     let ended = runtime.block_on(running);
-    // What still runs (a song being decoded, a peer that does not answer) must not hold the exit up.
+    // What still runs (a song being decoded, a peer that does not answer) must not hold the exit
+    // up.
     runtime.shutdown_background();
     ended.map_err(failed)
 }
@@ -131,7 +132,8 @@ fn observer(world: &World, record: Option<&Path>, url: String) -> anyhow::Result
             .with_context(|| format!("--record {}", path.display()))?
             .observer(),
     };
-    // Not into the log, which holds no secrets. If nobody reads this, the data folder has the claim.
+    // Not into the log, which holds no secrets. If nobody reads this, the data folder has the
+    // claim.
     observer.claim = Arc::new(move |secret| {
         let address = format!("The web page is at {url}\nFor a terminal: export JAM_SERVERS={url}");
         drop(writeln!(std::io::stdout(), "{address}\n{}", claim::advice(secret)));
@@ -174,7 +176,8 @@ fn start_logging(log: &LogLines, format: LogFormat, filter: &str) -> Result<(), 
     Ok(())
 }
 
-/// The last line of the log. It goes the way of the others, so that a log that can't be written holds up no end.
+/// The last line of the log. It goes the way of the others, so that a log that can't be written
+/// holds up no end.
 fn fail(log: &LogLines, format: LogFormat, code: u8, sentence: &str) -> ExitCode {
     log.say(&match format {
         LogFormat::Text => format!("jamd: {sentence}"),

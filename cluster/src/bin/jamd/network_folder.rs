@@ -1,7 +1,8 @@
 //! Refuses a data folder on a network file system.
 //!
-//! The folder's lock must keep a second process out, and `fsync` must mean that the bytes are durable. Over a network both depend on
-//! options of the mount and of the server, which a node can't see.
+//! The folder's lock must keep a second process out, and `fsync` must mean that the bytes are
+//! durable. Over a network both depend on options of the mount and of the server, which a node
+//! can't see.
 
 use std::path::Path;
 

@@ -1,7 +1,8 @@
-//! Where `jamd` has its settings from: the file of `--config`, the environment, and the command line. Each goes before the one
-//! before it.
+//! Where `jamd` has its settings from: the file of `--config`, the environment, and the command
+//! line. Each goes before the one before it.
 //!
-//! The keys of the file are the flags, as clap knows them. So a new flag is a new key, and one parser checks both.
+//! The keys of the file are the flags, as clap knows them. So a new flag is a new key, and one
+//! parser checks both.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -25,7 +26,8 @@ const SIMILARITY_MIN: f64 = 0.7;
 /// Reads this process's settings.
 ///
 /// # Errors
-/// If there is nothing more to do: what was asked for is printed, or the settings are wrong. This is the exit code.
+/// If there is nothing more to do: what was asked for is printed, or the settings are wrong. This
+/// is the exit code.
 pub fn read(program: &Program) -> Result<CommandLine, ExitCode> {
     let typed: Vec<OsString> = std::env::args_os().collect();
     // Until the file is read, nobody knows which flags are missing.
@@ -140,7 +142,8 @@ fn scalar(value: &Value) -> Result<String, &'static str> {
     }
 }
 
-/// The settings in force as a file, each with where it came from. `given` is `all` without the file.
+/// The settings in force as a file, each with where it came from. `given` is `all` without the
+/// file.
 fn listing(command: &Command, given: &ArgMatches, all: &ArgMatches, file: Option<&Path>) -> String {
     let line = |(flag, arg): (&str, &Arg)| {
         let id = arg.get_id().as_str();

@@ -1,4 +1,5 @@
-//! Tells systemd that the node has started, and that it still works. Without systemd, it does nothing.
+//! Tells systemd that the node has started, and that it still works. Without systemd, it does
+//! nothing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +11,8 @@ use sd_notify::NotifyState;
 /// So many signs of life are due within the watchdog's timeout: one that is late ends nothing.
 const SIGNS_PER_TIMEOUT: u32 = 4;
 
-/// Has a node say that it is ready once it serves. That takes no quorum: a restart would not bring one back.
+/// Has a node say that it is ready once it serves. That takes no quorum: a restart would not bring
+/// one back.
 pub fn notify_from(observer: &mut NodeObserver) {
     let before = observer.started.clone();
     observer.started = Arc::new(move |group, clock| {
@@ -22,7 +24,8 @@ pub fn notify_from(observer: &mut NodeObserver) {
     });
 }
 
-/// Runs where clients are served, and waits for Raft each time. So systemd hears nothing if either of them hangs.
+/// Runs where clients are served, and waits for Raft each time. So systemd hears nothing if either
+/// of them hangs.
 async fn feed_watchdog(group: Group, every: Duration) {
     while group.responds().await {
         notify(NotifyState::Watchdog);

@@ -80,7 +80,8 @@ fn make_claim(world: &World, data: &Path) -> anyhow::Result<()> {
     let disk = world.disk.as_ref();
     refuse_legacy_mode(disk, data)?;
     let mut secret = propose_claim(disk, data)?;
-    // A node that has just founded its cluster writes a code of its own, which may have replaced this one.
+    // A node that has just founded its cluster writes a code of its own, which may have replaced
+    // this one.
     if secret.is_none() && is_waiting(disk, data).context("can't read the setup code")? {
         secret = propose_claim(disk, data)?;
     }

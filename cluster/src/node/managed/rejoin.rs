@@ -13,7 +13,8 @@ use jam_world::{Disk, World, exists, make_lasting_folder};
 
 use crate::node::enroll::enroll;
 
-/// What belongs to one node id. `cluster` moves last, so that the same command continues after a crash.
+/// What belongs to one node id. `cluster` moves last, so that the same command continues after a
+/// crash.
 const MOVED: [&str; 7] =
     [RAFT, FILE, SONGS, "signing-key", "clock.json", "clock.synced.json", "cluster"];
 

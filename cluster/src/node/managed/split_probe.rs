@@ -1,4 +1,5 @@
-//! Asks whether a recovered or restored copy of this cluster runs where a member is missing, or where mDNS has announced one.
+//! Asks whether a recovered or restored copy of this cluster runs where a member is missing, or
+//! where mDNS has announced one.
 //!
 //! The call also tells that copy about this cluster, whose addresses it does not know.
 
@@ -37,8 +38,8 @@ pub(super) async fn run(world: World, group: Group) {
     }
 }
 
-/// Peer addresses, each with the name of the member that had it. Followers leave the calls to their leader, which knows who is
-/// missing.
+/// Peer addresses, each with the name of the member that had it. Followers leave the calls to their
+/// leader, which knows who is missing.
 fn targets(group: &Group, is_cut_off: bool) -> BTreeMap<String, Option<String>> {
     let status = group.status();
     if !is_cut_off && status.leader != Some(status.id) {

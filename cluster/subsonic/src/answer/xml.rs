@@ -45,7 +45,8 @@ fn write_value(out: &mut String, name: &str, value: &Value) {
     }
 }
 
-/// A parser turns literal line breaks in attributes into spaces, and rejects the whole document for one forbidden character.
+/// A parser turns literal line breaks in attributes into spaces, and rejects the whole document for
+/// one forbidden character.
 fn write_text(out: &mut String, text: &str) {
     for letter in text.chars() {
         match letter {

@@ -5,7 +5,8 @@ use std::fmt;
 use md5::{Digest, Md5};
 use url::{Host, Url};
 
-/// The first versions of the protocol with tokens, and with browsing by tags. Servers refuse a version above their own.
+/// The first versions of the protocol with tokens, and with browsing by tags. Servers refuse a
+/// version above their own.
 const TOKEN_VERSION: &str = "1.13.0";
 const PASSWORD_VERSION: &str = "1.8.0";
 const MESSAGE_WORDS_MAX: usize = 40;
@@ -19,7 +20,8 @@ pub struct Account {
 }
 
 impl Account {
-    /// `user` overrides a name in the URL. The error says what to write, and does not repeat the URL, which may hold a secret.
+    /// `user` overrides a name in the URL. The error says what to write, and does not repeat the
+    /// URL, which may hold a secret.
     pub fn new(url: &str, user: Option<&str>, password: String) -> Result<Self, &'static str> {
         let base = Url::parse(url).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
         let mut base = base.ok_or("write a URL such as https://USER@music.example.net")?;

@@ -1,5 +1,5 @@
-//! The envelope of an answer, and its values. Servers that convert XML to JSON send `1984` for a title, `"3"` for a number, and an
-//! object for a list of one.
+//! The envelope of an answer, and its values. Servers that convert XML to JSON send `1984` for a
+//! title, `"3"` for a number, and an object for a list of one.
 
 use quick_xml::events::Event;
 use serde_json::{Value, json};
@@ -10,7 +10,8 @@ use super::error::Error;
 const ID_BYTES_MAX: usize = 1024;
 const TEXT_CHARS_MAX: usize = 1024;
 
-/// The contents of a successful answer. The protocol's own error counts whatever the HTTP status is.
+/// The contents of a successful answer. The protocol's own error counts whatever the HTTP status
+/// is.
 pub(super) fn parse(status: u16, body: &[u8], account: &Account) -> Result<Value, Error> {
     let body = String::from_utf8_lossy(body);
     let body = body.trim_start_matches('\u{feff}');

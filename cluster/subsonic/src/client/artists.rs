@@ -1,4 +1,5 @@
-//! What a server knows about artists. A server that lacks one of these methods counts as knowing nothing.
+//! What a server knows about artists. A server that lacks one of these methods counts as knowing
+//! nothing.
 
 use serde_json::Value;
 

@@ -1,4 +1,5 @@
-//! The body of a response. Its start tells a file from an error, since neither the status nor the content type does.
+//! The body of a response. Its start tells a file from an error, since neither the status nor the
+//! content type does.
 
 use reqwest::Response;
 use reqwest::header::TRANSFER_ENCODING;

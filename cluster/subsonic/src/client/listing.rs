@@ -1,7 +1,8 @@
 //! Lists all songs of a server.
 //!
-//! The albums come first, then the pages of an empty search. Each album that the search left incomplete is then read by itself, which
-//! covers servers without an empty search, and pages that shift while they are read.
+//! The albums come first, then the pages of an empty search. Each album that the search left
+//! incomplete is then read by itself, which covers servers without an empty search, and pages that
+//! shift while they are read.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -47,7 +48,8 @@ struct Album {
 }
 
 impl Listing {
-    /// Makes one request, and returns the songs that are new, which may be none. `None`: the listing is complete.
+    /// Makes one request, and returns the songs that are new, which may be none. `None`: the
+    /// listing is complete.
     ///
     /// After an error, the next call repeats the request.
     pub async fn advance(&mut self, client: &Client) -> Result<Option<Vec<Song>>, Error> {

@@ -1,4 +1,5 @@
-//! The addresses that a party and its bridge give out, on machines with several interfaces and with IPv6.
+//! The addresses that a party and its bridge give out, on machines with several interfaces and with
+//! IPv6.
 
 use std::net::Ipv6Addr;
 
@@ -7,7 +8,8 @@ use super::lan::{host, line};
 use crate::cluster::wait;
 use crate::manual::lan::Lan;
 
-/// Sends a one-shot query (RFC 6762, section 5.1) to a group, for a name and a record type. Prints the response in hex.
+/// Sends a one-shot query (RFC 6762, section 5.1) to a group, for a name and a record type. Prints
+/// the response in hex.
 const MDNS_QUERY: &str = r#"
 import sys
 from socket import *
@@ -120,7 +122,8 @@ async fn snapdroid_finds_the_bridge_and_the_link_follows_the_default_route() {
     line(&lan, 1, "http://192.168.1.1:7700/j/").await;
     lan.done(2, "curl -gfsS 'http://[fd00::1]:7700/livez'");
 
-    // Snapdroid's NsdHelper resolves only instances that start with "Snapcast", and drops a result with an IPv6 address.
+    // Snapdroid's NsdHelper resolves only instances that start with "Snapcast", and drops a result
+    // with an IPv6 address.
     let group = "224.0.0.251";
     let start = b"\x15Snapcast ";
     let found = mdns(&lan, group, "_snapcast._tcp.local", PTR, start).await;

@@ -12,7 +12,8 @@ use crate::jam::Running;
 
 const QUESTION: &str = "Music? [Y/n";
 
-/// Types `answers`, waits for the party, and quits. Returns how often it asked, and how many folders the party has.
+/// Types `answers`, waits for the party, and quits. Returns how often it asked, and how many
+/// folders the party has.
 async fn host_at_terminal(home: &Home, flags: &str, answers: &str) -> (usize, usize) {
     let (jam, mut script) = (home.host(&[]), Command::new("/usr/bin/script"));
     let line = format!("echo $$ >pid; exec \"$PROGRAM\" host --output=none {flags}");

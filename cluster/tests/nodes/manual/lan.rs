@@ -1,4 +1,5 @@
-//! Machines on a private LAN, made of unprivileged namespaces. Each has its own `/etc`, `/var/lib` and `/mnt`.
+//! Machines on a private LAN, made of unprivileged namespaces. Each has its own `/etc`, `/var/lib`
+//! and `/mnt`.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
@@ -12,7 +13,8 @@ use crate::jam::{Ran, Running};
 /// Machine 0, which holds the switch. The hosts are machines 1 to 3.
 pub const LAPTOP: usize = 0;
 
-/// Only one user id is mapped, so `jam` is another name for root. The programs may be below a folder that gets hidden.
+/// Only one user id is mapped, so `jam` is another name for root. The programs may be below a
+/// folder that gets hidden.
 const LAPTOP_SETUP: &str = r#"
     mkdir bin etc
     mount --bind "$PROGRAMS" bin

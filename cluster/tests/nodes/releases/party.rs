@@ -1,4 +1,5 @@
-//! A release's `jam host` party, as `scripts/compat.d/party_data.py` left it: Ann hosts, and Bob's machine has joined.
+//! A release's `jam host` party, as `scripts/compat.d/party_data.py` left it: Ann hosts, and Bob's
+//! machine has joined.
 
 mod house;
 
@@ -18,7 +19,8 @@ use crate::hosting::host::{last_line, text};
 use crate::jam::Running;
 use crate::manual::lan::Lan;
 
-/// This machine of the LAN has the recorded address, and a `/var/lib` of its own for the recorded paths.
+/// This machine of the LAN has the recorded address, and a `/var/lib` of its own for the recorded
+/// paths.
 const MACHINE: usize = 1;
 const ANN: &str = "192.0.2.1:7700";
 const BOB: &str = "192.0.2.1:7710";
@@ -151,7 +153,8 @@ struct List {
     status: Value,
     rules: Value,
     is_shuffled: bool,
-    /// The titles from the current song on: those with a queue entry, and all of them in the list's own order.
+    /// The titles from the current song on: those with a queue entry, and all of them in the list's
+    /// own order.
     queued: Vec<String>,
     left: Vec<String>,
 }
@@ -159,7 +162,8 @@ struct List {
 struct Party {
     lan: Lan,
     facts: Facts,
-    /// Sets the date to an hour after the recording, so that no link, lease or certificate has expired.
+    /// Sets the date to an hour after the recording, so that no link, lease or certificate has
+    /// expired.
     clock_offset_secs: i64,
 }
 
@@ -286,7 +290,8 @@ impl Party {
         }
     }
 
-    /// Bob's machine is not in the restored cluster. After a reset he has an ordinary account, and is no DJ of the party.
+    /// Bob's machine is not in the restored cluster. After a reset he has an ordinary account, and
+    /// is no DJ of the party.
     fn reset_locked_account(&mut self, login: &str, password: &str) {
         let refused = self.lan.run(MACHINE, &self.script("bob", &format!("jam --json {login}")));
         assert!(refused.stdout.contains("wrong_password"), "{}", refused.stdout);

@@ -1,4 +1,5 @@
-//! `jam import`, with one cluster as the Subsonic server of another; and whose plays order a search.
+//! `jam import`, with one cluster as the Subsonic server of another; and whose plays order a
+//! search.
 
 use std::fs;
 

@@ -1,4 +1,5 @@
-//! A mock S3 bucket behind a 0.5 Mbit/s uplink. Like some real stores, it has no conditional puts and no bulk deletion.
+//! A mock S3 bucket behind a 0.5 Mbit/s uplink. Like some real stores, it has no conditional puts
+//! and no bulk deletion.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

@@ -1,8 +1,8 @@
 //! One node becomes five and one again, and each change loses its leader on the way.
 //!
-//! Adding takes four log entries: the place, the learner, the joint membership and the new one. Removing takes three: the place,
-//! and the two memberships. There is a test for each step. The leader halts while it applies that entry, so it can't propose the
-//! next one, and is killed.
+//! Adding takes four log entries: the place, the learner, the joint membership and the new one.
+//! Removing takes three: the place, and the two memberships. There is a test for each step. The
+//! leader halts while it applies that entry, so it can't propose the next one, and is killed.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -107,7 +107,8 @@ impl Cluster {
         }
     }
 
-    /// Waits until all but the node `gone` vote, and nobody else is a member. Then the node that was `killed` comes back.
+    /// Waits until all but the node `gone` vote, and nobody else is a member. Then the node that
+    /// was `killed` comes back.
     fn finish_change(&mut self, killed: u64, gone: u64) {
         let places = self.nodes.keys().copied().chain([killed]).filter(|place| *place != gone);
         let wanted: BTreeMap<u64, bool> = places.map(|place| (place, true)).collect();

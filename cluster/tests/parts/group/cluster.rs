@@ -176,7 +176,8 @@ impl Cluster {
         found.expect("waited for")
     }
 
-    /// Registers tracks, each acknowledged, whoever leads. Refusals are tried again, as is what is unknown.
+    /// Registers tracks, each acknowledged, whoever leads. Refusals are tried again, as is what is
+    /// unknown.
     pub fn register(&self, numbers: std::ops::Range<u32>) {
         for number in numbers {
             let began = Instant::now();
@@ -303,7 +304,8 @@ pub fn start_with(
     }
 }
 
-/// Opens a node's folder and port, and serves its peers. Its predecessor, killed a moment ago, may still be letting go of both.
+/// Opens a node's folder and port, and serves its peers. Its predecessor, killed a moment ago, may
+/// still be letting go of both.
 async fn serve(config: &GroupConfig, listen: &str, began: Instant) -> Local {
     let local = loop {
         match Local::open(&World::real(), config.clone()) {

@@ -1,5 +1,5 @@
-//! Messages that no node of the cluster sent, or none that may still send them. Whoever sends them knows the cluster's id, its
-//! members, and their data folders.
+//! Messages that no node of the cluster sent, or none that may still send them. Whoever sends them
+//! knows the cluster's id, its members, and their data folders.
 
 use bytes::Bytes;
 use jam_cluster::disk::identity::{Id, Identity};
@@ -97,7 +97,8 @@ impl Cluster {
         identity.incarnation
     }
 
-    /// Somebody who says to be the node `from` with that folder, and calls the node at the place `to`.
+    /// Somebody who says to be the node `from` with that folder, and calls the node at the place
+    /// `to`.
     fn forger(&self, from: u64, incarnation: Id, to: u64) -> Forger {
         let callee = &self.nodes[&to];
         let cluster = Some(callee.group.cluster_id());

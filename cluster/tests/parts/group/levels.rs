@@ -1,5 +1,5 @@
-//! Nodes of two builds in one cluster: the feature level waits for the older one, which then stops at what it does not
-//! know, and one log gives the same state to all who replay it.
+//! Nodes of two builds in one cluster: the feature level waits for the older one, which then stops
+//! at what it does not know, and one log gives the same state to all who replay it.
 
 use jam_cluster::group::formation::StartError;
 use jam_cluster::group::shard::RaiseError;
@@ -81,7 +81,8 @@ fn one_log_of_two_levels_gives_one_state_to_a_mixed_trio() {
     cluster.all_have(230);
     cluster.all_equal();
 
-    // The old build meets what it does not know, on its disk: it stops with a sentence, and its folder is no loss.
+    // The old build meets what it does not know, on its disk: it stops with a sentence, and its
+    // folder is no loss.
     cluster.kill(3);
     let refusal = cluster.start_with(OLD, [3]).expect_err("it is too old");
     let StartError::Raft(sentence) = &refusal else { panic!("{refusal:?}") };

@@ -1,5 +1,5 @@
-//! Nodes that take the place of others: what they must hold before they vote, and what becomes of those that are lost
-//! before that.
+//! Nodes that take the place of others: what they must hold before they vote, and what becomes of
+//! those that are lost before that.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -103,7 +103,8 @@ fn assert_is_copy(said: &str) {
     assert!(said.contains("runs as node 3") && said.contains("Remove the copy"), "{said}");
 }
 
-/// What a node of place 3 says when it ends, which listens elsewhere: at its start, or soon after if its peers had no time for it.
+/// What a node of place 3 says when it ends, which listens elsewhere: at its start, or soon after
+/// if its peers had no time for it.
 fn end_of(cluster: &Cluster, data: &Path) -> String {
     match start_with(elsewhere(), 3, cluster.peers.clone(), data) {
         Err(StartError::Unfit(unfit)) => unfit.to_string(),

@@ -31,8 +31,8 @@ impl Node {
         }
     }
 
-    /// Returns once it has removed the forgotten song. A copy that a peer asked for may have been counted on a moment ago, so
-    /// its age is set again until then.
+    /// Returns once it has removed the forgotten song. A copy that a peer asked for may have been
+    /// counted on a moment ago, so its age is set again until then.
     async fn until_collected(&self, id: TrackId) {
         while self.file(id).exists() || self.has(id) {
             self.age(id);

@@ -104,7 +104,8 @@ impl Nodes {
         }
     }
 
-    /// The log gives a node's place to another one, as far as those know that are started from here on.
+    /// The log gives a node's place to another one, as far as those know that are started from here
+    /// on.
     pub fn replace(&mut self, id: usize) {
         self.members[id - 1].is_replaced = true;
     }

@@ -1,4 +1,5 @@
-//! This machine's disk, on which chosen operations fail. As in Linux, a sync that fails forgets what it was to write.
+//! This machine's disk, on which chosen operations fail. As in Linux, a sync that fails forgets
+//! what it was to write.
 
 use std::collections::BTreeMap;
 use std::io;

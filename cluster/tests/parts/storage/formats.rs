@@ -1,4 +1,5 @@
-//! Raft's records on the disk and its messages between nodes, byte for byte as earlier builds have them.
+//! Raft's records on the disk and its messages between nodes, byte for byte as earlier builds have
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -47,7 +47,8 @@ async fn work(store: &Store, flaky: &Flaky) -> io::Result<()> {
     Ok(())
 }
 
-/// Works while `count` operations fail, from the `first` one on. Answers how many there were in all, and which failed.
+/// Works while `count` operations fail, from the `first` one on. Answers how many there were in
+/// all, and which failed.
 async fn work_through(first: u64, count: u64) -> io::Result<(u64, Vec<&'static str>)> {
     let ((flaky, world), folder) = (Flaky::new(), tempfile::tempdir()?);
     let store = Store::open(&world, folder.path(), 1, JOURNAL_BYTES).await;

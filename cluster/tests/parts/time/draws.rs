@@ -1,6 +1,7 @@
 //! Draws from a seed: the same ones every time.
 
-/// SplitMix64's increment (Steele, Lea, Flood: "Fast splittable pseudorandom number generators", 2014).
+/// SplitMix64's increment (Steele, Lea, Flood: "Fast splittable pseudorandom number generators",
+/// 2014).
 const GAMMA: u64 = 0x9e37_79b9_7f4a_7c15;
 
 /// A stream of draws for one purpose.

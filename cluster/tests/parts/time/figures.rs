@@ -2,7 +2,8 @@
 
 use std::fmt;
 
-/// Bars of the histogram: errors in halves of the stated sigma, the last one for all that are larger.
+/// Bars of the histogram: errors in halves of the stated sigma, the last one for all that are
+/// larger.
 const BARS: usize = 9;
 /// Rungs of a ladder of errors, four to a doubling: up to some seconds.
 const RUNGS: usize = 136;
@@ -115,8 +116,8 @@ pub struct Figures {
     pub pauses: u64,
     /// Machines all of whose clocks stood still for a while.
     pub stood_still: u64,
-    /// Of those, the ones that led before they had measured anything, and did not go on with their own time; and
-    /// followers that were contradicted by a probe.
+    /// Of those, the ones that led before they had measured anything, and did not go on with their
+    /// own time; and followers that were contradicted by a probe.
     pub caught: u64,
     pub contradicted: u64,
     /// Leaderships that went on with time, and those that began an epoch.

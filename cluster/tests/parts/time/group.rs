@@ -1,4 +1,5 @@
-//! Who leads, and what is in the log: Raft's outcomes without Raft, and what `cluster/engine/src/time/leadership.rs` does at each.
+//! Who leads, and what is in the log: Raft's outcomes without Raft, and what
+//! `cluster/engine/src/time/leadership.rs` does at each.
 
 use jam_proto::shard::Shard;
 use jam_proto::sync::readings::Reading;
@@ -50,7 +51,8 @@ impl Site {
         (0..NODES).filter(well).collect()
     }
 
-    /// Its clocks stood still, and no stamp shows it: it would go on with a time that is behind, and nobody could know.
+    /// Its clocks stood still, and no stamp shows it: it would go on with a time that is behind,
+    /// and nobody could know.
     fn is_off_unseen(&self, node: usize) -> bool {
         let (this, shard) = (&self.nodes[node], &self.group.shard);
         this.stood_still && this.clock.continues(shard.succession(), shard.last_stamp())

@@ -18,13 +18,15 @@ const AHEAD_NS_MAX: i64 = 100_000_000;
 /// Faults that are written out; more of them say no more.
 const FAULTS_MAX: usize = 8;
 
-/// One leader's time: it runs at one rate for as long as it leads, and is what it would be after that.
+/// One leader's time: it runs at one rate for as long as it leads, and is what it would be after
+/// that.
 #[derive(Clone, Debug)]
 pub struct Tenure {
     pub machine: Arc<Machine>,
     pub map: SharedMap,
     pub succession: Succession,
-    /// For how long the machine's clocks had stood still: what it was the reference for went on when they do so later.
+    /// For how long the machine's clocks had stood still: what it was the reference for went on
+    /// when they do so later.
     pub stood_ns: i64,
 }
 
@@ -65,7 +67,8 @@ impl Judge {
         }
     }
 
-    /// A leader opens: is it as near to the leader before as it says? `asked`: the voters said what time they have.
+    /// A leader opens: is it as near to the leader before as it says? `asked`: the voters said what
+    /// time they have.
     pub fn opens(
         &mut self,
         opened: &ClockEpoch,
@@ -92,7 +95,8 @@ impl Judge {
         }
     }
 
-    /// No new epoch begins after where the one before would be by now: time stands still between two, and never goes ahead.
+    /// No new epoch begins after where the one before would be by now: time stands still between
+    /// two, and never goes ahead.
     fn begins_anew(&mut self, opened: &ClockEpoch, true_ns: i64) {
         let Some((_, before)) = self.tenures.last_key_value() else { return };
         let ahead_ns = before.error_ns(SharedTime(opened.floor), true_ns);

@@ -26,7 +26,8 @@ pub struct Machine {
     phase: f64,
     /// CLOCK_BOOTTIME at true time 0. NTP keeps it at the rate of true time.
     booted_ns: i64,
-    /// From when to when all of its clocks stood still, as those of a virtual machine that was paused.
+    /// From when to when all of its clocks stood still, as those of a virtual machine that was
+    /// paused.
     stood: Mutex<Vec<(i64, i64)>>,
 }
 

@@ -1,4 +1,5 @@
-//! A node's side of shared time: its real clock, and what the tasks of `cluster/engine/src/time` do with it.
+//! A node's side of shared time: its real clock, and what the tasks of `cluster/engine/src/time` do
+//! with it.
 
 use std::sync::Arc;
 
@@ -50,7 +51,8 @@ pub struct Node {
     saved: Vec<u8>,
     /// An earlier one, and saves since then.
     copy: (Vec<u8>, u32),
-    /// Its machine's clocks stood still, and it has not measured anything since: what it says of its bound is not true.
+    /// Its machine's clocks stood still, and it has not measured anything since: what it says of
+    /// its bound is not true.
     pub stood_still: bool,
     /// Read last, and in which epoch.
     read: Option<(u64, SharedTime)>,

@@ -60,8 +60,8 @@ impl Path {
         }
     }
 
-    /// By how much a clock at the other end seems to be ahead though it is not, ns: nobody who only exchanges probes
-    /// can know it.
+    /// By how much a clock at the other end seems to be ahead though it is not, ns: nobody who only
+    /// exchanges probes can know it.
     pub fn unseen_ns(&self) -> i64 {
         ((self.there.least_ns - self.back.least_ns) / 2.0).round() as i64
     }
@@ -73,7 +73,8 @@ pub struct Way {
     queue_ns: f64,
     /// How heavy the tail is: smaller is heavier.
     alpha: f64,
-    /// For some seconds a queue is this many times as long as usual: each way has its own hard times.
+    /// For some seconds a queue is this many times as long as usual: each way has its own hard
+    /// times.
     load: f64,
     load_until_ns: i64,
     draws: Draws,

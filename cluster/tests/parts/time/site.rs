@@ -74,7 +74,8 @@ pub struct Site {
     pub now_ns: i64,
     now: TrueTime,
     pub draws: Draws,
-    /// What becomes of saved maps while their node is down. Of its own, so that a seed means what it meant before.
+    /// What becomes of saved maps while their node is down. Of its own, so that a seed means what
+    /// it meant before.
     pub file_draws: Draws,
     queue: BinaryHeap<Reverse<(i64, u64, Event)>>,
     order: u64,

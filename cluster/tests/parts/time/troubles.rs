@@ -85,7 +85,8 @@ impl Site {
         }
     }
 
-    /// Whoever stands still already does so for no shorter time than before: what it has to do waits until then.
+    /// Whoever stands still already does so for no shorter time than before: what it has to do
+    /// waits until then.
     fn pauses_until(&mut self, host: usize, until_ns: i64) {
         let host = &mut self.hosts[host];
         host.paused_until_ns = host.paused_until_ns.max(until_ns);

@@ -1,6 +1,7 @@
 //! The leader fetches a station while a room hears it.
 //!
-//! Its decoder is a real thread, which simulated time may outrun. The node then reconnects, so connections are not counted exactly.
+//! Its decoder is a real thread, which simulated time may outrun. The node then reconnects, so
+//! connections are not counted exactly.
 
 use std::io;
 use std::sync::Arc;

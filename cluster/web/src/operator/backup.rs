@@ -28,7 +28,8 @@ use crate::cookie::Caller;
 /// At one node. Each holds an encoded copy of the state.
 pub(super) const DOWNLOADS_MAX: usize = 2;
 
-/// Says what a backup would hold, and lets this browser start one. A page can't read why a download is refused, so this checks the same.
+/// Says what a backup would hold, and lets this browser start one. A page can't read why a download
+/// is refused, so this checks the same.
 pub(super) async fn prepare(
     State(operator): State<Arc<Operator>>,
     extensions: Extensions,

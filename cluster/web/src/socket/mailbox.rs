@@ -1,7 +1,8 @@
 //! A socket's messages between one HTTP request and the next.
 //!
-//! Each side numbers its messages from 0, and repeats them until the other side has acknowledged them. So requests and responses
-//! may be lost, repeated or reordered, and each message is still delivered once and in order.
+//! Each side numbers its messages from 0, and repeats them until the other side has acknowledged
+//! them. So requests and responses may be lost, repeated or reordered, and each message is still
+//! delivered once and in order.
 
 use std::collections::VecDeque;
 

@@ -1,4 +1,5 @@
-//! The name of a backup in a store, such as `2026-12-25T184230Z_5b915550_12_scheduled.jam`: time, cluster, log index and maker.
+//! The name of a backup in a store, such as `2026-12-25T184230Z_5b915550_12_scheduled.jam`: time,
+//! cluster, log index and maker.
 
 use std::fmt;
 use std::str::FromStr;

@@ -18,10 +18,12 @@ pub struct Pruned {
 }
 
 impl BackupStore {
-    /// Keeps the last `keep` scheduled backups of a cluster, all manual ones, and all of other clusters.
+    /// Keeps the last `keep` scheduled backups of a cluster, all manual ones, and all of other
+    /// clusters.
     ///
     /// # Errors
-    /// If the store can't be used, or a backup can't be read that may need a song. Then no song is removed.
+    /// If the store can't be used, or a backup can't be read that may need a song. Then no song is
+    /// removed.
     pub async fn prune(
         &self,
         cluster_id: &[u8],

@@ -15,7 +15,8 @@ use crate::restore::seed_writer;
 use crate::songs::SongHasher;
 
 impl BackupStore {
-    /// The backup of this name, or the latest one of any cluster. See [`Self::latest_per_cluster`] before restoring that.
+    /// The backup of this name, or the latest one of any cluster. See [`Self::latest_per_cluster`]
+    /// before restoring that.
     ///
     /// # Errors
     /// If there is none, or the store can't be used.
@@ -55,7 +56,8 @@ impl BackupStore {
         Contents::of(state, &has).complete().at(&self.url_of(name))
     }
 
-    /// As [`crate::restore`]. It fetches no song that an earlier attempt has left in the data folder.
+    /// As [`crate::restore`]. It fetches no song that an earlier attempt has left in the data
+    /// folder.
     ///
     /// # Errors
     /// If the folder is in use, or the backup is not whole.

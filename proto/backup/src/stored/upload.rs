@@ -1,4 +1,5 @@
-//! Writes a backup into a store. It sends only the songs that the store lacks, so it goes on where an earlier attempt broke off.
+//! Writes a backup into a store. It sends only the songs that the store lacks, so it goes on where
+//! an earlier attempt broke off.
 
 use std::collections::BTreeSet;
 
@@ -66,7 +67,8 @@ impl Upload {
         Ok(songs.filter(|(id, bytes)| there.get(id) != Some(bytes)).collect())
     }
 
-    /// Takes the next piece of a song. The song appears in the store once it is whole and has its hash.
+    /// Takes the next piece of a song. The song appears in the store once it is whole and has its
+    /// hash.
     ///
     /// # Errors
     /// If the song does not have its hash, or the store can't be used.
@@ -85,7 +87,8 @@ impl Upload {
         }
     }
 
-    /// Gives the backup its name if `sent` says that the songs were sent, and gives it up otherwise. Whole songs stay either way.
+    /// Gives the backup its name if `sent` says that the songs were sent, and gives it up
+    /// otherwise. Whole songs stay either way.
     ///
     /// # Errors
     /// That of `sent`; or if the store can't be used, or lacks a song that the backup is to have.
@@ -100,7 +103,8 @@ impl Upload {
         match named {
             Ok(has) => Ok((self.name, Contents::of(self.state, &has))),
             Err(error) => {
-                // If these fail too, the store's rule for unfinished uploads and a later pruning clear it away.
+                // If these fail too, the store's rule for unfinished uploads and a later pruning
+                // clear it away.
                 if let Some(mut song) = self.song {
                     let _ = song.abort().await;
                 }

@@ -1,4 +1,5 @@
-//! Backups as files and folders: whole ones are read, all others are refused, and one that broke off is continued.
+//! Backups as files and folders: whole ones are read, all others are refused, and one that broke
+//! off is continued.
 #![allow(missing_docs)]
 
 mod downloads;

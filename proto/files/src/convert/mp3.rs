@@ -1,4 +1,5 @@
-//! Encodes MP3 with ffmpeg. It gets only raw samples, so it parses nothing of a song, which may be an upload.
+//! Encodes MP3 with ffmpeg. It gets only raw samples, so it parses nothing of a song, which may be
+//! an upload.
 
 use std::io::{self, Read, Write};
 use std::process::{Command, Stdio};

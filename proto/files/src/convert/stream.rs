@@ -1,7 +1,7 @@
 //! Decodes a radio station's stream with ffmpeg.
 //!
-//! Anybody may have written these bytes. So the demuxer is fixed to one that follows no references, only the pipes can be opened,
-//! and only the decoders that such a stream needs may run.
+//! Anybody may have written these bytes. So the demuxer is fixed to one that follows no references,
+//! only the pipes can be opened, and only the decoders that such a stream needs may run.
 
 use std::io;
 use std::process::{Child, Command, Stdio};
@@ -11,7 +11,8 @@ use jam_media::stream::Foreign;
 use super::Ffmpeg;
 
 impl Ffmpeg {
-    /// Starts a process that reads the stream from its standard input, and writes WAV to its standard output.
+    /// Starts a process that reads the stream from its standard input, and writes WAV to its
+    /// standard output.
     ///
     /// # Errors
     /// If the process can't be started.

@@ -1,9 +1,11 @@
-//! The names that collectors and rippers use: discographies, scene releases and the sides of records.
+//! The names that collectors and rippers use: discographies, scene releases and the sides of
+//! records.
 
 use super::{DASH, SEPARATORS, digits, is_year};
 use crate::names::{self, words};
 
-/// Folders that sort an artist's releases. Only their names tell `Artist/Albums/Album` from `Genre/Artist/Album`.
+/// Folders that sort an artist's releases. Only their names tell `Artist/Albums/Album` from
+/// `Genre/Artist/Album`.
 const RELEASE_TYPES: [&str; 6] = ["albums", "bootlegs", "eps", "lps", "remixes", "singles"];
 /// How the word starts in most European languages.
 const DISCOGRAPHY: [&str; 4] = ["discogra", "diskogra", "dyskogra", "дискогра"];
@@ -30,7 +32,8 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// Whose albums a folder holds: `Ann` for `Ann Discography (1999-2018) [320]`. Empty for `Studio Albums`.
+/// Whose albums a folder holds: `Ann` for `Ann Discography (1999-2018) [320]`. Empty for
+/// `Studio Albums`.
 pub(super) fn owner(folder: &str) -> &str {
     let mut at = 0;
     for token in folder.split(' ') {

@@ -1,7 +1,7 @@
 //! The XML that iTunes and Apple Music export, of one playlist or of a whole library.
 //!
-//! It is a property list with `Tracks` by id, and `Playlists` that refer to them. It is read as a stream, so only the fields that
-//! are needed take memory. Entities from a DTD are never expanded.
+//! It is a property list with `Tracks` by id, and `Playlists` that refer to them. It is read as a
+//! stream, so only the fields that are needed take memory. Entities from a DTD are never expanded.
 
 #[cfg(test)]
 mod tests;
@@ -29,7 +29,8 @@ const PROLOG_BYTES_MAX: usize = 1024;
 pub struct Library {
     /// In the order of the file.
     pub tracks: Vec<Track>,
-    /// Those with songs, without folders. The player's own, such as "Music", are left out of a whole library.
+    /// Those with songs, without folders. The player's own, such as "Music", are left out of a
+    /// whole library.
     pub playlists: Vec<Playlist>,
 }
 
@@ -57,7 +58,8 @@ pub struct Track {
 pub struct Opinion {
     /// "Loved" or "Favorited".
     pub is_loved: bool,
-    /// From 1 to 5, with half stars rounded up. 0: none, or one that the player computed from other ratings.
+    /// From 1 to 5, with half stars rounded up. 0: none, or one that the player computed from other
+    /// ratings.
     pub stars: u32,
 }
 
@@ -154,7 +156,8 @@ struct RawList {
 }
 
 impl Builder {
-    /// Takes the element that has just ended. `path` has the keys that lead to it, with an empty one for the member of an array.
+    /// Takes the element that has just ended. `path` has the keys that lead to it, with an empty
+    /// one for the member of an array.
     fn close(&mut self, path: &[String], value: &str) -> Result<(), ListError> {
         let Some((section, path)) = path.split_first() else { return Ok(()) };
         match (section.as_str(), path) {

@@ -2,7 +2,8 @@
 
 use std::str::Chars;
 
-/// Without comments, trailing commas and unusual spaces. Lines keep their numbers, so that errors name the right one.
+/// Without comments, trailing commas and unusual spaces. Lines keep their numbers, so that errors
+/// name the right one.
 pub(super) fn strict(text: &str) -> String {
     let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n");
     let mut strict = String::with_capacity(text.len());

@@ -2,7 +2,8 @@
 
 use super::*;
 
-/// Addresses are `INTERFACE ADDRESS/BITS [REMARK]`, oldest first. Default routes are `INTERFACE GATEWAY METRIC`.
+/// Addresses are `INTERFACE ADDRESS/BITS [REMARK]`, oldest first. Default routes are
+/// `INTERFACE GATEWAY METRIC`.
 fn network(addresses: &str, routes: &str) -> Network {
     let mut network = Network { addresses: Vec::new(), routes: Vec::new(), states: Vec::new() };
     for item in addresses.split_terminator(',') {

@@ -15,7 +15,8 @@ use super::explain::explained;
 
 /// What the first record of every handshake begins with (RFC 8446, 5.1). HTTP begins with a letter.
 const HANDSHAKE: u8 = 22;
-/// The start of the HTTP/2 preface. Such a client can't read an HTTP/1 response, and gets a TLS alert.
+/// The start of the HTTP/2 preface. Such a client can't read an HTTP/1 response, and gets a TLS
+/// alert.
 const HTTP2: [u8; 2] = *b"PR";
 const USE_HTTPS: &[u8] =
     b"HTTP/1.1 400 Bad Request\r\ncontent-type: text/plain\r\nconnection: close\r\n\r\n\
@@ -54,7 +55,8 @@ impl Acceptor {
         self.config.store(Arc::new(config));
     }
 
-    /// Sets the configuration for clients that offer one of its ALPN protocols, such as an ACME challenge.
+    /// Sets the configuration for clients that offer one of its ALPN protocols, such as an ACME
+    /// challenge.
     pub fn set_alternative(&self, config: Option<ServerConfig>) {
         self.alternative.store(config.map(Arc::new));
     }

@@ -9,7 +9,8 @@ pub(super) fn speaks_no_tls(error: &io::Error) -> bool {
     matches!(cause(error), Some(Error::InvalidMessage(InvalidMessage::InvalidContentType)))
 }
 
-/// The same error in words that say what to do, if it is about TLS. Its kind is then [`io::ErrorKind::InvalidData`].
+/// The same error in words that say what to do, if it is about TLS. Its kind is then
+/// [`io::ErrorKind::InvalidData`].
 pub(super) fn explained(error: io::Error) -> io::Error {
     match cause(&error) {
         Some(why) => io::Error::new(io::ErrorKind::InvalidData, explain(why)),

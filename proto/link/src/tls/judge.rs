@@ -10,7 +10,8 @@ use rustls::{DigitallySignedStruct, Error, SignatureScheme};
 
 /// Says whose certificates count.
 pub(super) trait Rule: Debug + Send + Sync {
-    /// Judges the certificate of what was called by `name`; `others` came with it. That it has the key is judged elsewhere.
+    /// Judges the certificate of what was called by `name`; `others` came with it. That it has the
+    /// key is judged elsewhere.
     fn judge(
         &self,
         certificate: &CertificateDer<'_>,

@@ -40,7 +40,8 @@ pub struct NodeConfigs {
 }
 
 impl NodeIdentity {
-    /// What both ends say. Sessions are never resumed: each connection is judged by the certificate that holds then.
+    /// What both ends say. Sessions are never resumed: each connection is judged by the certificate
+    /// that holds then.
     ///
     /// # Errors
     /// The library refuses a certificate.

@@ -72,7 +72,8 @@ impl Trust {
         Ok(config)
     }
 
-    /// Accepts any certificate. Only for a call that reveals no secret, and whose answer is not trusted.
+    /// Accepts any certificate. Only for a call that reveals no secret, and whose answer is not
+    /// trusted.
     #[doc(hidden)]
     pub fn unverified_config(clock: Arc<dyn Clock>) -> Result<ClientConfig, NoTrust> {
         let versions = ClientConfig::builder_with_details(provider(), Arc::new(TimeOfDay(clock)))
@@ -97,8 +98,8 @@ impl Rule for AnyCertificate {
     }
 }
 
-/// One certificate is known. What shows it as its own is right, whatever it is called; what has one that it signed must have the
-/// name by which it was called.
+/// One certificate is known. What shows it as its own is right, whatever it is called; what has one
+/// that it signed must have the name by which it was called.
 #[derive(Debug)]
 struct Pinned(Fingerprint);
 

@@ -47,7 +47,8 @@ pub struct Upgradable {
 pub struct Declined {
     /// The whole request, to be sent over HTTP/2.
     pub request: Request<Body>,
-    /// False if a node refused this caller. True for an older node, or a proxy that only passes gRPC.
+    /// False if a node refused this caller. True for an older node, or a proxy that only passes
+    /// gRPC.
     pub is_unsupported: bool,
 }
 
@@ -73,7 +74,8 @@ impl Upgradable {
         Self { connection, address: Address::parse("node:1").expect("an address") }
     }
 
-    /// Makes a call that the node answers without further messages. No task runs for it: the request's messages are sent only while the response's body is polled.
+    /// Makes a call that the node answers without further messages. No task runs for it: the
+    /// request's messages are sent only while the response's body is polled.
     ///
     /// # Errors
     /// If the other end did not accept the upgrade.

@@ -1,4 +1,5 @@
-//! What both ends read and write: frames of a flag, a length and a payload, and HTTP/1.1 header blocks.
+//! What both ends read and write: frames of a flag, a length and a payload, and HTTP/1.1 header
+//! blocks.
 
 use bytes::{BufMut, Bytes};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};

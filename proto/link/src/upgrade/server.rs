@@ -25,8 +25,8 @@ pub(super) const SILENCE_TIMEOUT: Duration = Duration::from_secs(30);
 
 type Incoming = Frames<ReadHalf<Stream>>;
 
-/// Serves one call on a connection whose upgrade was accepted, until its answer has ended or the client is gone.
-/// `call` answers the request that has this body.
+/// Serves one call on a connection whose upgrade was accepted, until its answer has ended or the
+/// client is gone. `call` answers the request that has this body.
 pub async fn serve(
     connection: Stream,
     call: impl FnOnce(Body) -> BoxFuture<'static, Response<Body>>,
@@ -47,7 +47,8 @@ pub async fn serve(
     }
 }
 
-/// The service reads from the connection itself, so that no task lies between a probe and its timestamp.
+/// The service reads from the connection itself, so that no task lies between a probe and its
+/// timestamp.
 fn request_body(incoming: Incoming, return_reader: oneshot::Sender<Box<Incoming>>) -> Body {
     let state = (Box::new(incoming), return_reader);
     let messages = stream::try_unfold(state, |(mut incoming, return_reader)| async move {

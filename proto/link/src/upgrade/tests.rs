@@ -36,7 +36,8 @@ fn status(code: &'static str) -> HeaderMap {
     HeaderMap::from_iter([(Status::GRPC_STATUS, code.parse().expect("a value"))])
 }
 
-/// A connection that carries `window` bytes at a time, to a node that answers the head with `head` and then runs `then`.
+/// A connection that carries `window` bytes at a time, to a node that answers the head with `head`
+/// and then runs `then`.
 fn connect<F: Future<Output = ()> + Send>(
     window: usize,
     head: &'static [u8],

@@ -16,7 +16,8 @@ use jam_link::Address;
 use jam_world::{Listener, Net, Stream, World};
 use tokio::io::{DuplexStream, duplex};
 
-/// A network where every name has the same addresses, or is one itself. Whoever is dialled takes the connection and says nothing on it.
+/// A network where every name has the same addresses, or is one itself. Whoever is dialled takes
+/// the connection and says nothing on it.
 #[derive(Debug)]
 struct Mute {
     addresses: &'static [&'static str],

@@ -1,4 +1,5 @@
-//! Chapters in MP4, which neither symphonia nor lofty reads: a QuickTime text track, or Nero's `chpl` box.
+//! Chapters in MP4, which neither symphonia nor lofty reads: a QuickTime text track, or Nero's
+//! `chpl` box.
 
 use std::io::{Read, Seek, SeekFrom};
 use std::ops::Range;

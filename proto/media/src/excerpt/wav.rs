@@ -21,7 +21,8 @@ impl Wav {
     /// Opens a song from `start_secs` on.
     ///
     /// # Errors
-    /// If Jam does not play the source, if reading fails, or if the file would have more than 2 GiB.
+    /// If Jam does not play the source, if reading fails, or if the file would have more than 2
+    /// GiB.
     pub fn open(source: Source, limits: Limits, start_secs: u32) -> Result<Self, Refusal> {
         guarded(source, |file| {
             let mut demux = identify::open(file.open())?;

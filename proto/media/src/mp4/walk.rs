@@ -11,12 +11,14 @@ use crate::{Refusal, foreign};
 const DEPTH_MAX: usize = 8;
 /// Boxes in a file. A long fragmented film has tens of thousands.
 const BOXES_MAX: usize = 1_000_000;
-/// Fragments, of which symphonia keeps each that it passed, a kilobyte for the smallest; and the bytes of their tables.
-/// Encoders make one every second or ten; six hours have some 10 MB of tables.
+/// Fragments, of which symphonia keeps each that it passed, a kilobyte for the smallest; and the
+/// bytes of their tables. Encoders make one every second or ten; six hours have some 10 MB of
+/// tables.
 const FRAGMENTS_MAX: u64 = 1 << 16;
 const FRAGMENT_TABLES_MIB_MAX: u64 = 32;
-/// Durations in a track's table, times its packets: symphonia looks for each packet from the table's start. That is 70 minutes of
-/// AAC with a duration for each packet, and about a minute of work; nearly all files have two or three durations.
+/// Durations in a track's table, times its packets: symphonia looks for each packet from the
+/// table's start. That is 70 minutes of AAC with a duration for each packet, and about a minute of
+/// work; nearly all files have two or three durations.
 const LOOKUPS_MAX: u64 = 1 << 35;
 /// Bytes of a header box that is read whole: the ones here are small.
 const HEADER_BYTES_MAX: u64 = 1 << 16;
@@ -69,7 +71,8 @@ struct Walk<'a, F> {
     has_sound: bool,
     /// There was a box that tells of what is no track.
     has_items: bool,
-    /// The boxes that the file ends within, as far as is known: where they begin, and the bytes of their headers.
+    /// The boxes that the file ends within, as far as is known: where they begin, and the bytes of
+    /// their headers.
     cut_boxes: Vec<(u64, u64)>,
     /// The end of the last whole box.
     walked_to: u64,
@@ -77,7 +80,8 @@ struct Walk<'a, F> {
 
 /// Boxes on the way to those that tell where packets are.
 const AROUND_TABLES: [&[u8; 4]; 5] = [b"moov", b"trak", b"mdia", b"minf", b"stbl"];
-/// Kinds, durations, sizes and places of packets, and how many lie together (ISO 14496-12, 8.5 to 8.7).
+/// Kinds, durations, sizes and places of packets, and how many lie together (ISO 14496-12, 8.5 to
+/// 8.7).
 const TABLES: usize = 5;
 
 impl<F: Read + Seek> Walk<'_, F> {
@@ -127,7 +131,8 @@ impl<F: Read + Seek> Walk<'_, F> {
         Ok(())
     }
 
-    /// A box that the file ends within, behind its sound. Tables that are whole are enough; what follows them are tags and the like.
+    /// A box that the file ends within, behind its sound. Tables that are whole are enough; what
+    /// follows them are tags and the like.
     fn cut_box(
         &mut self,
         kind: [u8; 4],

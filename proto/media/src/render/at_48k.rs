@@ -3,8 +3,8 @@
 use super::RENDITION_RATE;
 use crate::{Decoder, Filter, Refusal};
 
-/// Reads a song in order, resampled if need be: frame k is the song's sound k/48000 s after its first frame. What lies
-/// before it and behind its end is silence.
+/// Reads a song in order, resampled if need be: frame k is the song's sound k/48000 s after its
+/// first frame. What lies before it and behind its end is silence.
 pub(super) struct At48k {
     decoder: Decoder,
     /// None: it has the rate already.
@@ -43,7 +43,8 @@ impl At48k {
     /// Fills `out` with the next interleaved stereo frames.
     ///
     /// # Errors
-    /// If the song can't be read: what would be a moment's silence to a player would stay in a rendition.
+    /// If the song can't be read: what would be a moment's silence to a player would stay in a
+    /// rendition.
     pub(super) fn read(&mut self, out: &mut [f32]) -> Result<(), Refusal> {
         match &mut self.resampler {
             Some(resampler) => resampler.read(&mut self.decoder, out),

@@ -1,7 +1,8 @@
 //! A song as an MP3 file that is encoded as it is read, from any offset.
 //!
-//! At 48 kHz all packets (MPEG frames) of a constant bitrate have one size, so the offset of each is known in advance. Without the bit
-//! reservoir none refers to the bytes of another, so each block can come from its own run of the encoder.
+//! At 48 kHz all packets (MPEG frames) of a constant bitrate have one size, so the offset of each
+//! is known in advance. Without the bit reservoir none refers to the bytes of another, so each
+//! block can come from its own run of the encoder.
 
 use std::io;
 
@@ -18,7 +19,8 @@ type Encode<'a> = &'a dyn Fn(&[f32], u32) -> io::Result<Vec<u8>>;
 const PACKET_FRAMES: u64 = 1152;
 /// 15 s, which takes longer to encode than the encoder takes to start.
 const BLOCK_PACKETS: u64 = 625;
-/// Encoded and discarded on each side of a block, so that both encoders choose the same window where two blocks meet.
+/// Encoded and discarded on each side of a block, so that both encoders choose the same window
+/// where two blocks meet.
 const OVERLAP_PACKETS: u64 = 16;
 /// LAME's, and that of every decoder.
 const ENCODER_DELAY_FRAMES: u64 = 576;
@@ -30,7 +32,8 @@ const INFO_KBPS_MIN: u32 = 64;
 
 /// A song as an MP3 file. Reading it takes time in proportion to the bytes that are read.
 pub struct Mp3 {
-    /// For even and for odd blocks. Blocks overlap, and in most formats a step back means reading from the start.
+    /// For even and for odd blocks. Blocks overlap, and in most formats a step back means reading
+    /// from the start.
     readers: [At48k; 2],
     headers: Vec<u8>,
     kbps: u32,
@@ -42,7 +45,8 @@ pub struct Mp3 {
 }
 
 impl Mp3 {
-    /// Opens a song from `start_secs` on. `kbps` is rounded down to a bitrate of the format, from 32 to 320.
+    /// Opens a song from `start_secs` on. `kbps` is rounded down to a bitrate of the format, from
+    /// 32 to 320.
     ///
     /// # Errors
     /// If Jam does not play the source, or if reading fails.
@@ -87,9 +91,11 @@ impl Mp3 {
         self.block.is_some()
     }
 
-    /// The bytes from `offset` to the end of its block; none at the end of the file. The first block includes the headers.
+    /// The bytes from `offset` to the end of its block; none at the end of the file. The first
+    /// block includes the headers.
     ///
-    /// `encode` gets interleaved stereo at 48 kHz and a bitrate, and returns LAME's packets without a bit reservoir or tags.
+    /// `encode` gets interleaved stereo at 48 kHz and a bitrate, and returns LAME's packets without
+    /// a bit reservoir or tags.
     ///
     /// # Errors
     /// If the song can't be read, or the encoder fails.

@@ -1,7 +1,8 @@
 //! A song as an Ogg Opus file that is encoded as it is read, from any offset.
 //!
-//! The bitrate is constant, so the size of the file and the offset of each page are known in advance. Each block of ten seconds has an
-//! encoder of its own, so its bytes do not depend on what was read before.
+//! The bitrate is constant, so the size of the file and the offset of each page are known in
+//! advance. Each block of ten seconds has an encoder of its own, so its bytes do not depend on what
+//! was read before.
 
 use opusic_c::{Application, Bitrate, Channels, Encoder, ErrorCode, SampleRate, Signal};
 
@@ -14,16 +15,19 @@ use crate::segments::RATE_MAX;
 use crate::{Decoder, Limits, Refusal, Source, identify};
 
 const BLOCK_PACKETS: u64 = 10 * PAGE_PACKETS;
-/// Encoded and discarded before each block, so that its encoder reaches the state of the previous one.
+/// Encoded and discarded before each block, so that its encoder reaches the state of the previous
+/// one.
 const WARM_UP_PACKETS: u64 = 15;
 const KBPS_MIN: u32 = 16;
 const KBPS_MAX: u32 = 320;
-/// Of 10. From 5 on libopus uses a pitch filter, whose state differs between two encoders and adds noise at each seam.
+/// Of 10. From 5 on libopus uses a pitch filter, whose state differs between two encoders and adds
+/// noise at each seam.
 const COMPLEXITY: u8 = 4;
 
 /// A song as a file of Opus in Ogg. Reading it takes time in proportion to the bytes that are read.
 pub struct OggOpus {
-    /// For even and for odd blocks. Blocks overlap, and in most formats a step back means reading from the start.
+    /// For even and for odd blocks. Blocks overlap, and in most formats a step back means reading
+    /// from the start.
     readers: [At48k; 2],
     headers: Vec<u8>,
     packet_bytes: u64,
@@ -36,7 +40,8 @@ pub struct OggOpus {
 }
 
 impl OggOpus {
-    /// Opens a song from `start_secs` on. `kbps` includes the container, and is clamped to 16 to 320.
+    /// Opens a song from `start_secs` on. `kbps` includes the container, and is clamped to 16 to
+    /// 320.
     ///
     /// # Errors
     /// If Jam does not play the source, or if reading fails.

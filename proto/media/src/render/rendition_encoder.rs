@@ -13,14 +13,15 @@ use crate::preroll::Preroll;
 use crate::segments::{Cutter, FrameLine, Segment, Sound};
 use crate::{Manifest, Refusal};
 
-/// Frames of a packet: 20 ms, what libopus is tuned for. Longer ones are no better in music, shorter ones cost more.
+/// Frames of a packet: 20 ms, what libopus is tuned for. Longer ones are no better in music,
+/// shorter ones cost more.
 pub(super) const PACKET_FRAMES: usize = 960;
 /// Bytes of a packet of 20 ms at most (RFC 6716, 3.2.1), its first one included.
 const PACKET_BYTES_MAX: usize = 1276;
 /// What Opus has (RFC 6716, 2.1.1).
 const KBPS: std::ops::RangeInclusive<u32> = 6..=510;
-/// How hard the encoder tries, 0 to 10. Half of it would be up to twice as fast, for 0.6 to 1.2 dB less; a song is
-/// rendered once and heard often.
+/// How hard the encoder tries, 0 to 10. Half of it would be up to twice as fast, for 0.6 to 1.2 dB
+/// less; a song is rendered once and heard often.
 const COMPLEXITY: u8 = 10;
 
 pub(super) struct RenditionEncoder {
@@ -47,7 +48,8 @@ impl RenditionEncoder {
         })
     }
 
-    /// Whether more sound is needed. It may be silence past the song's end, since what went in comes out late.
+    /// Whether more sound is needed. It may be silence past the song's end, since what went in
+    /// comes out late.
     pub(super) fn is_open(&self) -> bool {
         self.line.left().is_some()
     }
@@ -86,8 +88,8 @@ fn encoder(kbps: u32) -> Result<Encoder, ErrorCode> {
     encoder.set_vbr(true)?;
     encoder.set_vbr_constraint(false)?;
     encoder.set_complexity(COMPLEXITY)?;
-    // For speech at 24 kbit/s libopus would take its other codec, SILK, which comes out 1.3 to 2 frames early, and go to
-    // and fro between the two. Taken for music, all is in place.
+    // For speech at 24 kbit/s libopus would take its other codec, SILK, which comes out 1.3 to 2
+    // frames early, and go to and fro between the two. Taken for music, all is in place.
     encoder.set_signal(Signal::Music)?;
     Ok(encoder)
 }
@@ -97,7 +99,8 @@ pub(super) fn failed(error: ErrorCode) -> Refusal {
     Refusal::Unreadable(format!("libopus did not encode it: {}", error.message()))
 }
 
-/// What a decoder must be told: the header of RFC 7845, 5.1, with no pre-skip, since only the manifest trims.
+/// What a decoder must be told: the header of RFC 7845, 5.1, with no pre-skip, since only the
+/// manifest trims.
 fn params() -> AudioCodecParameters {
     let mut head = b"OpusHead\x01\x02\0\0".to_vec();
     head.extend_from_slice(&RENDITION_RATE.to_le_bytes());

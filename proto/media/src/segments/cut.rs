@@ -10,16 +10,17 @@ use crate::demux::{Demux, PositionedPacket};
 use crate::preroll::Preroll;
 use crate::{Refusal, Source};
 
-/// Cuts a song that [`inspect`](crate::inspect()) took, of the length and rate that it found, and gives each
-/// segment and its bytes to `take`, in order. Decodes nothing: reads the song once.
+/// Cuts a song that [`inspect`](crate::inspect()) took, of the length and rate that it found, and
+/// gives each segment and its bytes to `take`, in order. Decodes nothing: reads the song once.
 ///
-/// Holds one segment (at most 1 MiB) and the preroll of the next one, 64 bytes for each that was cut, and what
-/// symphonia keeps of the container, such as an MP4's tables. A process that does nothing else took at
-/// most 6.1 MB for two hours of MP3, AAC and Opus, and 4.9 for 70 s.
+/// Holds one segment (at most 1 MiB) and the preroll of the next one, 64 bytes for each that was
+/// cut, and what symphonia keeps of the container, such as an MP4's tables. A process that does
+/// nothing else took at most 6.1 MB for two hours of MP3, AAC and Opus, and 4.9 for 70 s.
 ///
 /// # Errors
-/// Those of `take`. [`Refusal::Unsegmentable`] if a packet, with what its decoder needs before it, is larger or
-/// longer than a segment may be, or if there are too many of them; others if the bytes are not such a song.
+/// Those of `take`. [`Refusal::Unsegmentable`] if a packet, with what its decoder needs before it,
+/// is larger or longer than a segment may be, or if there are too many of them; others if the bytes
+/// are not such a song.
 pub fn cut<E: From<Refusal>>(
     source: Source,
     committed_frames: u64,
@@ -150,8 +151,8 @@ impl Cutter {
 }
 
 impl Draft {
-    /// Only frames that follow its own without a gap are added: where some in between are not heard, the next
-    /// segment has them as preroll.
+    /// Only frames that follow its own without a gap are added: where some in between are not
+    /// heard, the next segment has them as preroll.
     fn fits(&self, piece: &SongPacket, frames_max: u64) -> bool {
         let (data, frames) = (&piece.placed.packet.data, decoded(&piece.placed));
         let follows = piece.lead == 0 && (piece.own > 0 || frames == 0);

@@ -13,12 +13,12 @@ use crate::Refusal;
 use crate::demux::PositionedPacket;
 use crate::packet_decoder::PacketDecoder;
 
-/// Decodes a song's segments, one at a time, in any order: always stereo, exactly the frames that the manifest
-/// says.
+/// Decodes a song's segments, one at a time, in any order: always stereo, exactly the frames that
+/// the manifest says.
 ///
-/// What is read of a segment that was taken up by itself depends on its bytes and the manifest alone. One
-/// that is taken up when the one before it was read to its end goes on with the decoder's state, as if the
-/// song had never been cut.
+/// What is read of a segment that was taken up by itself depends on its bytes and the manifest
+/// alone. One that is taken up when the one before it was read to its end goes on with the
+/// decoder's state, as if the song had never been cut.
 ///
 /// ```no_run
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -150,7 +150,8 @@ impl SegmentDecoder {
         self.position
     }
 
-    /// Goes to a frame of the song within the segment, or to its nearest end. Decodes all that is in between.
+    /// Goes to a frame of the song within the segment, or to its nearest end. Decodes all that is
+    /// in between.
     pub fn seek(&mut self, frame: u64) {
         let Some(taken) = &mut self.taken else { return };
         let frame = frame.clamp(taken.info.first_frame, taken.info.end());
@@ -163,8 +164,8 @@ impl SegmentDecoder {
         self.position = frame;
     }
 
-    /// Fills `out` with interleaved stereo frames and returns how many: all that fit, or all up to the
-    /// segment's end. 0 only there. What does not decode is silence.
+    /// Fills `out` with interleaved stereo frames and returns how many: all that fit, or all up to
+    /// the segment's end. 0 only there. What does not decode is silence.
     pub fn read(&mut self, out: &mut [f32]) -> usize {
         let Some(info) = self.taken.as_ref().map(|taken| taken.info) else { return 0 };
         let left = usize::try_from(info.end() - self.position).unwrap_or(usize::MAX);
@@ -184,7 +185,8 @@ impl SegmentDecoder {
         want
     }
 
-    /// All frames up to the segment's end: interleaved stereo, 16 bits, little-endian. What exceeds full scale is clipped.
+    /// All frames up to the segment's end: interleaved stereo, 16 bits, little-endian. What exceeds
+    /// full scale is clipped.
     pub fn read_s16(&mut self) -> Vec<u8> {
         let left = self.taken.as_ref().map_or(0, |taken| taken.info.end() - self.position);
         let mut samples = vec![0.0; 2 * left as usize];
@@ -217,7 +219,8 @@ impl SegmentDecoder {
         taken.decoded += frames;
         self.sound.clear();
         let placed = PositionedPacket { packet: data, start: 0, frames, skip: 0, decoded: frames };
-        // A long song is accepted before all of it was decoded, so this may be the first decoder that sees the packet.
+        // A long song is accepted before all of it was decoded, so this may be the first decoder
+        // that sees the packet.
         let decode = AssertUnwindSafe(|| self.packet_decoder.decode(&placed, &mut self.sound));
         if catch_unwind(decode).is_err() {
             self.packet_decoder = fresh(&self.manifest);

@@ -51,8 +51,8 @@ impl FrameLine {
     }
 }
 
-/// Walks a container, and ends at the committed length. What the container lost, or does not have up to
-/// there, is holes: packets without bytes, as [`Decoder`](crate::Decoder) has silence there.
+/// Walks a container, and ends at the committed length. What the container lost, or does not have
+/// up to there, is holes: packets without bytes, as [`Decoder`](crate::Decoder) has silence there.
 pub(super) struct PacketWalker {
     demux: Demux,
     line: FrameLine,

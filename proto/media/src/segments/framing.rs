@@ -101,8 +101,8 @@ pub(super) struct Place {
     frames: Option<u64>,
 }
 
-/// Whether a segment's packets are `frames` frames and no more: none begins after the last of them, and none has
-/// more than `packet_max`.
+/// Whether a segment's packets are `frames` frames and no more: none begins after the last of them,
+/// and none has more than `packet_max`.
 pub(super) fn check(segment: &[u8], frames: u64, packet_max: u64) -> Result<(), Fault> {
     let mut packets = Packets::of(segment)?;
     let mut held = 0;

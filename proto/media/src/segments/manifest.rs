@@ -10,10 +10,10 @@ const ENTRY_BYTES_MIN: usize = 32 + 3;
 
 /// What a song's segments are: enough to fetch, check and decode any of them by itself.
 ///
-/// Its wire form has one shape only, so it can be named by its hash: a version (1), the segmenter, the
-/// codec (name, sample rate, channels, layout, bits, headers), the song's frames, the number of segments,
-/// and of each its hash, bytes, frames and preroll. That is 40 bytes a segment: 59 KB for two hours, 300 KB if
-/// they are 192 kHz and 24 bits, and never more than 1 MiB.
+/// Its wire form has one shape only, so it can be named by its hash: a version (1), the segmenter,
+/// the codec (name, sample rate, channels, layout, bits, headers), the song's frames, the number of
+/// segments, and of each its hash, bytes, frames and preroll. That is 40 bytes a segment: 59 KB for
+/// two hours, 300 KB if they are 192 kHz and 24 bits, and never more than 1 MiB.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Manifest {
     pub(super) segmenter: u32,
@@ -72,7 +72,8 @@ impl Manifest {
         self.segmenter == segmenter_of(&self.sound)
     }
 
-    /// The codec: `mp3`, `mp2`, `aac`, `vorbis`, `opus`, `flac`, `alac`, or `pcm_` and how its samples are written.
+    /// The codec: `mp3`, `mp2`, `aac`, `vorbis`, `opus`, `flac`, `alac`, or `pcm_` and how its
+    /// samples are written.
     pub fn codec(&self) -> &'static str {
         self.sound.codec
     }
@@ -97,8 +98,8 @@ impl Manifest {
         self.frames
     }
 
-    /// Frames that were decoded before the song's first one when the original was, as far as they matter: the
-    /// first segment's preroll.
+    /// Frames that were decoded before the song's first one when the original was, as far as they
+    /// matter: the first segment's preroll.
     pub fn leading_trim(&self) -> u64 {
         self.segments.first().map_or(0, |segment| segment.preroll_frames)
     }

@@ -1,5 +1,5 @@
-//! Bytes and numbers as manifests and segments have them: each has one form only, so what was parsed
-//! is encoded to the same bytes, and so to the same hash.
+//! Bytes and numbers as manifests and segments have them: each has one form only, so what was
+//! parsed is encoded to the same bytes, and so to the same hash.
 
 /// What is wrong with them.
 pub(super) type Fault = &'static str;

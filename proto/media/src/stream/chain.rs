@@ -1,4 +1,5 @@
-//! Reads a chain of Ogg streams (RFC 3533, 4). A station starts a new link, with its own headers and tags, for each song.
+//! Reads a chain of Ogg streams (RFC 3533, 4). A station starts a new link, with its own headers
+//! and tags, for each song.
 
 use std::io::ErrorKind;
 
@@ -11,7 +12,8 @@ use symphonia::default::formats::OggReader;
 use super::{Bytes, Item, StreamError};
 use crate::tags;
 
-/// A Vorbis decoder is costly to set up, so each link must be paid for with this many packets, about a second of sound.
+/// A Vorbis decoder is costly to set up, so each link must be paid for with this many packets,
+/// about a second of sound.
 const LINK_PACKETS: u32 = 50;
 /// This many short links may follow each other.
 const SHORT_LINKS_MAX: u32 = 16;
@@ -45,7 +47,8 @@ impl Chain {
                 Ok(Some(mut packet)) if packet.track_id == track => {
                     self.credit_packets =
                         (self.credit_packets + 1).min(LINK_PACKETS * SHORT_LINKS_MAX);
-                    // Trimming follows the granule positions, which a listener that joins late can't rely on.
+                    // Trimming follows the granule positions, which a listener that joins late
+                    // can't rely on.
                     packet.trim_start = Duration::ZERO;
                     packet.trim_end = Duration::ZERO;
                     return Ok(Item::Packet(packet));

@@ -1,7 +1,8 @@
 //! Finds the frames of an MP3, MP2 or ADTS stream.
 //!
-//! Icecast starts a listener at any byte, and a station's advertisements may have another sample rate. Symphonia's readers keep
-//! the format of the first header that they find, which in ADTS may be chance.
+//! Icecast starts a listener at any byte, and a station's advertisements may have another sample
+//! rate. Symphonia's readers keep the format of the first header that they find, which in ADTS may
+//! be chance.
 
 use std::io::{self, Cursor, Read};
 
@@ -135,7 +136,8 @@ impl Frames {
         }
     }
 
-    /// Reads until `length` bytes follow the current position. Returns `false` if the stream ends first.
+    /// Reads until `length` bytes follow the current position. Returns `false` if the stream ends
+    /// first.
     fn fill(&mut self, length: usize) -> io::Result<bool> {
         while self.buffer.len() - self.at < length {
             let mut block = [0; READ_BYTES];

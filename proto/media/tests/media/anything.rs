@@ -1,5 +1,6 @@
-//! Real files of every format, cut off anywhere and changed anyhow: never a panic, and whatever is taken is of exactly the length
-//! that it was found to have, for who decodes it in one piece and for who cuts it.
+//! Real files of every format, cut off anywhere and changed anyhow: never a panic, and whatever is
+//! taken is of exactly the length that it was found to have, for who decodes it in one piece and
+//! for who cuts it.
 #![allow(missing_docs)]
 
 use std::io::Cursor;
@@ -48,7 +49,8 @@ fn of(bytes: &[u8]) -> Source {
     source(Cursor::new(bytes.to_vec()), bytes.len() as u64)
 }
 
-/// What is taken is what it was found to be, to the frame; what is refused is refused again, by the same name.
+/// What is taken is what it was found to be, to the frame; what is refused is refused again, by the
+/// same name.
 fn is_consistent(bytes: &[u8], what: &str) -> Result<SongInfo, Refusal> {
     let found = inspect(of(bytes), LIMITS);
     assert_eq!(found, inspect(of(bytes), LIMITS), "{what}");
@@ -96,8 +98,8 @@ fn files_that_are_changed_anyhow() {
     });
 }
 
-/// One to four changes: bits flipped, bytes at an extreme, a stretch lost, doubled or overwritten. Half of them near the start,
-/// where the headers are.
+/// One to four changes: bits flipped, bytes at an extreme, a stretch lost, doubled or overwritten.
+/// Half of them near the start, where the headers are.
 fn changed(bytes: &[u8], seed: u64) -> Vec<u8> {
     let mut bytes = bytes.to_vec();
     let dice = noise(64, seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) + 1);

@@ -1,4 +1,5 @@
-//! Songs in containers that are not mainly for music: WebM, Matroska, CAF, and MPEG layers in RIFF and by themselves.
+//! Songs in containers that are not mainly for music: WebM, Matroska, CAF, and MPEG layers in RIFF
+//! and by themselves.
 #![allow(missing_docs)]
 
 use jam_media::{Refusal, Tags};
@@ -254,7 +255,8 @@ fn aac_in_caf() {
     assert!(caf[..] == raw[2048..][..caf.len()]);
 }
 
-/// What a DASH server has: in front of each fragment an index (`sidx`) that tells of this one alone.
+/// What a DASH server has: in front of each fragment an index (`sidx`) that tells of this one
+/// alone.
 #[test]
 fn an_mp4_is_played_to_the_end_of_its_last_fragment() {
     let songs = Songs::new();

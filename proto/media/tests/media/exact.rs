@@ -1,5 +1,5 @@
-//! Every format, against the original it was made from: as long to the frame, in place to the frame, and
-//! the same from wherever it is read.
+//! Every format, against the original it was made from: as long to the frame, in place to the
+//! frame, and the same from wherever it is read.
 #![allow(missing_docs)]
 
 use crate::common::{FRAMES, Songs, all};
@@ -8,7 +8,8 @@ struct Case {
     file: &'static str,
     /// What ffmpeg makes it with; lame if it starts with `lame`.
     with: &'static [&'static str],
-    /// Frames that it must have; `None`: of an encoder that does not say, so at least the original's.
+    /// Frames that it must have; `None`: of an encoder that does not say, so at least the
+    /// original's.
     frames: Option<u64>,
     /// The largest difference of a sample read after a seek from the one read in passing.
     seek_error: f32,
@@ -116,7 +117,8 @@ fn length_is_exact(songs: &Songs, case: &Case) {
     assert_eq!(samples.len() as u64, info.frames * 2, "{}", case.file);
 }
 
-/// The lag at which the song matches its original best is the encoder's delay: none, where it is known.
+/// The lag at which the song matches its original best is the encoder's delay: none, where it is
+/// known.
 fn in_place(songs: &Songs, case: &Case, original: &[f32]) {
     let samples = all(&mut songs.open(case.file, &songs.info(case.file)));
     let lags = -2400..=2400i64;

@@ -81,7 +81,8 @@ pub fn vorbis_bomb() -> Vec<u8> {
     let mut setup = Bits::default();
     setup.put(255, 8);
     for _ in 0..256 {
-        // Its entries are ordered by length, and all have 17 bits; one multiplicand makes all vectors.
+        // Its entries are ordered by length, and all have 17 bits; one multiplicand makes all
+        // vectors.
         setup.put(0x56_4342, 24);
         setup.put(31, 16);
         setup.put(131_072, 24);

@@ -1,4 +1,5 @@
-//! What is cut today is what was cut yesterday: manifests by their hashes, which cover every byte of every segment.
+//! What is cut today is what was cut yesterday: manifests by their hashes, which cover every byte
+//! of every segment.
 #![allow(missing_docs)]
 
 use std::io::Cursor;
@@ -43,8 +44,8 @@ fn the_bundled_tunes() {
     );
 }
 
-/// Twelve seconds of 24-bit stereo noise, made of whole numbers only, so that it is the same everywhere: three
-/// segments, the last of them short.
+/// Twelve seconds of 24-bit stereo noise, made of whole numbers only, so that it is the same
+/// everywhere: three segments, the last of them short.
 #[test]
 fn a_wav() {
     let (rate, frames) = (44_100u32, 529_201u32);

@@ -1,4 +1,5 @@
-//! Files that lie, to take a node's memory or its time. Each is refused by name, or is the song that it is.
+//! Files that lie, to take a node's memory or its time. Each is refused by name, or is the song
+//! that it is.
 #![allow(missing_docs)]
 
 use std::process::Command;
@@ -8,7 +9,8 @@ use jam_media::{Decoder, Refusal, cut, file, inspect};
 use crate::common::{FRAMES, LIMITS, Songs, all, open};
 use crate::forge::{noise, patch, picture_tag, reboxed, vorbis_bomb, wav, words};
 
-/// What a process may take for any file here but those with pictures, in MB. It takes 5 to 7 for any short song.
+/// What a process may take for any file here but those with pictures, in MB. It takes 5 to 7 for
+/// any short song.
 const MEMORY_MB: u64 = 64;
 
 /// What becomes of a file, in a process of its own, and the memory that it takes to find out.
@@ -206,7 +208,8 @@ fn pictures_are_taken_up_to_a_limit() {
     assert!(outcome.parse::<u64>().is_err() && mb <= MEMORY_MB, "{outcome}, {mb} MB");
 }
 
-/// Bytes that are no sound, between frames that are: those are found again, and the length is what they have.
+/// Bytes that are no sound, between frames that are: those are found again, and the length is what
+/// they have.
 #[test]
 fn junk_in_the_middle_of_an_mp3() {
     let songs = Songs::new();

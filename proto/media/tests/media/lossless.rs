@@ -36,7 +36,8 @@ fn alac_and_flac_are_what_was_encoded() {
     }
 }
 
-/// Matroska counts milliseconds. Of a packet that ffmpeg encodes from it, an MP4 then says that it is a little longer or shorter than it is.
+/// Matroska counts milliseconds. Of a packet that ffmpeg encodes from it, an MP4 then says that it
+/// is a little longer or shorter than it is.
 #[test]
 fn packets_know_their_length_better_than_an_mp4() {
     let songs = Songs::new();

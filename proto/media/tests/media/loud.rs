@@ -1,5 +1,6 @@
-//! What is measured of a song while it is decoded in runs, several at one time, is what its samples say that are decoded in one go: the
-//! loudness by the `ebur128` crate, and the waveform. In every format, and over several runs.
+//! What is measured of a song while it is decoded in runs, several at one time, is what its samples
+//! say that are decoded in one go: the loudness by the `ebur128` crate, and the waveform. In every
+//! format, and over several runs.
 #![allow(missing_docs)]
 
 use ebur128::{EbuR128, Mode};

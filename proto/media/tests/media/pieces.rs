@@ -14,8 +14,9 @@ use crate::common::{LIMITS, all, open};
 pub const EXACT: f32 = 0.0;
 /// Opus never forgets all it heard. At most 0.0015 was measured, with noise at 24 kbit/s.
 pub const OPUS: f32 = 5e-3;
-/// Perceptual noise substitution: each decoder makes up noise of its own, of the loudness that the packet
-/// says. At most 0.17 was measured, where the noise is 0.1 loud and the limit of two such is what counts.
+/// Perceptual noise substitution: each decoder makes up noise of its own, of the loudness that the
+/// packet says. At most 0.17 was measured, where the noise is 0.1 loud and the limit of two such is
+/// what counts.
 pub const AAC_NOISE: f32 = 0.3;
 
 /// A song in pieces.

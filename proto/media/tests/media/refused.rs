@@ -115,7 +115,8 @@ fn cut_off_songs() {
         let whole = songs.bytes(name);
         let keep = whole.len() * 6 / 10;
         songs.put("half", &whole[..keep]);
-        // These promise no length, and their packets are whole but for the last. A page of Ogg promises no more than its own end.
+        // These promise no length, and their packets are whole but for the last. A page of Ogg
+        // promises no more than its own end.
         if ["untagged.mp3", "a.aac", "a.opus"].contains(&name) {
             assert!(songs.info("half").missing_frames > 0, "{name}");
         } else {
@@ -242,8 +243,8 @@ fn he_aac_is_found_without_being_told() {
     assert_eq!(songs.inspect("he.m4a"), Err(Refusal::HeAac));
 }
 
-/// Puts a fill element with SBR data before the end mark of each frame. The end mark is the last three set
-/// bits, since only zeros follow it.
+/// Puts a fill element with SBR data before the end mark of each frame. The end mark is the last
+/// three set bits, since only zeros follow it.
 fn with_sbr(adts: &[u8]) -> Vec<u8> {
     let mut out = Vec::new();
     let mut rest = adts;

@@ -1,5 +1,5 @@
-//! Songs rendered in Opus: as long as the original, in place to half a frame, the same twice, and in segments that
-//! stand alone.
+//! Songs rendered in Opus: as long as the original, in place to half a frame, the same twice, and
+//! in segments that stand alone.
 #![allow(missing_docs)]
 
 use std::io::Cursor;
@@ -76,8 +76,8 @@ fn is_rendition(name: &str, pieces: &Pieces, info: &SongInfo, tones: &Tones, ali
     }
 }
 
-/// How alike each rung is at least to the original. At most 0.33 of a frame late was measured, at 24 kbit/s, and 0.015
-/// above that.
+/// How alike each rung is at least to the original. At most 0.33 of a frame late was measured, at
+/// 24 kbit/s, and 0.015 above that.
 const ALIKE: [f64; 4] = [0.6, 0.99, 0.995, 0.995];
 
 fn all_rungs(name: &str, rungs: &[Pieces], info: &SongInfo, tones: &Tones) {

@@ -1,4 +1,5 @@
-//! A sound that is known at every moment: sines of odd frequencies, so that no shift of it is like it.
+//! A sound that is known at every moment: sines of odd frequencies, so that no shift of it is like
+//! it.
 #![allow(missing_docs, dead_code)]
 
 use std::f64::consts::TAU;
@@ -53,8 +54,8 @@ impl Tones {
         wav
     }
 
-    /// How late samples are that should begin at frame `from` at this rate, in frames, and how alike they are there,
-    /// from -1 to 1. Looks two frames to either side, in between frames too.
+    /// How late samples are that should begin at frame `from` at this rate, in frames, and how
+    /// alike they are there, from -1 to 1. Looks two frames to either side, in between frames too.
     pub fn lateness(&self, samples: &[f64], from: u64, sample_rate: u32) -> (f64, f64) {
         const STEPS: i32 = 4;
         let rate = f64::from(sample_rate);

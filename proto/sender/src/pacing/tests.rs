@@ -31,7 +31,8 @@ impl Rig {
         Self { pacing, ms: 0, polls: 0, read: 0.0, queued: 0.0, last: None }
     }
 
-    /// `written` gives the frames that the source has written by a time in seconds, from those that were read of it.
+    /// `written` gives the frames that the source has written by a time in seconds, from those that
+    /// were read of it.
     fn run(&mut self, secs: f64, written: impl Fn(f64, f64) -> f64) -> Heard {
         let mut heard = Heard::default();
         let end_ms = self.ms + (secs * 1000.0) as i64;
@@ -64,7 +65,8 @@ impl Rig {
     }
 }
 
-/// A source with its own clock. It has `head_secs` of sound at once, and then writes blocks of `block_secs`.
+/// A source with its own clock. It has `head_secs` of sound at once, and then writes blocks of
+/// `block_secs`.
 fn clocked(ppm: f64, head_secs: f64, block_secs: f64) -> impl Fn(f64, f64) -> f64 + Copy {
     move |secs: f64, _read: f64| {
         let blocks = (secs * (1.0 + ppm / 1e6) / block_secs).floor();

@@ -3,7 +3,8 @@ use proptest::test_runner::RngSeed;
 
 use super::*;
 
-/// 16-bit WAV with a chunk of odd length before the samples. As in a file, a stated length lets tags follow.
+/// 16-bit WAV with a chunk of odd length before the samples. As in a file, a stated length lets
+/// tags follow.
 fn wav(rate: u32, channels: u16, samples: &[i16], is_piped: bool) -> Vec<u8> {
     let mut bytes = b"RIFF\xff\xff\xff\xffWAVEfmt \x10\0\0\0\x01\0".to_vec();
     bytes.extend(channels.to_le_bytes());

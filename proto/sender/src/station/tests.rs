@@ -118,7 +118,8 @@ fn ffmpeg_decodes_what_jam_cannot() {
 
 #[test]
 fn he_aac_is_recognised_by_its_packets() {
-    // AAC-LC at 22.05 kHz. After five bytes come a fill element with two bytes of SBR data, and the end mark.
+    // AAC-LC at 22.05 kHz. After five bytes come a fill element with two bytes of SBR data, and the
+    // end mark.
     let frame = [0xff, 0xf1, 0x5c, 0x80, 0x02, 0x1f, 0xfc, 0, 0, 0, 0, 0, 0xc5, 0xa0, 0x01, 0xc0];
     let ended = Heard::of(frame.repeat(20), 0, None).ended;
     assert!(matches!(ended, Err(SourceError::NeedsFfmpeg)), "{ended:?}");

@@ -1,4 +1,5 @@
-//! Compares levelling with a naive implementation that walks whole runs, and measures the cost of each edit of a long queue.
+//! Compares levelling with a naive implementation that walks whole runs, and measures the cost of
+//! each edit of a long queue.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,7 +16,8 @@ use crate::loudness::Gain;
 use crate::time::{Flicks, SharedTime};
 use crate::wire::v1::Track;
 
-/// The naive implementation, with the upcoming entries and the other state of a room that levelling needs.
+/// The naive implementation, with the upcoming entries and the other state of a room that levelling
+/// needs.
 struct Naive {
     upcoming: Vec<Entry>,
     current: Option<Entry>,
@@ -207,7 +209,8 @@ impl LongQueue {
             ("enqueue another album", self.enqueue("other", None)),
         ];
         let other = id(self.queued);
-        // Moving another album's song into the middle splits the run in two, and moving it away joins them again.
+        // Moving another album's song into the middle splits the run in two, and moving it away
+        // joins them again.
         let mut edit = |name, kind, secs| costs.push((name, self.steps(kind, secs)));
         edit("part the album", EventKind::Moved { entry: other, before: Some(id(middle)) }, 0);
         edit("join it", EventKind::Moved { entry: other, before: None }, 0);
@@ -239,7 +242,8 @@ fn an_edit_of_ten_thousand_entries_of_one_album_is_little_work() {
     let many = LongQueue::new(10_000).costs();
     for ((name, few), (_, many)) in few.into_iter().zip(many) {
         println!("{name}: {few} nodes of 100, {many} of 10,000");
-        // The logarithm of 10,000 is twice that of 100. An edit splits and joins the tree some dozen times.
+        // The logarithm of 10,000 is twice that of 100. An edit splits and joins the tree some
+        // dozen times.
         assert!(many <= 3 * few + 20, "{name}: {few} of 100, {many} of 10,000");
         assert!(many <= 8000, "{name}: {many}");
     }

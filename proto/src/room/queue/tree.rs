@@ -1,11 +1,12 @@
 //! A sequence of entries, stored as a balanced tree with an aggregate for each subtree.
 //!
-//! The tree is weight-balanced with the parameters (3, 2), which Hirai and Yamamoto ("Balancing weight-balanced trees", JFP 21,
-//! 2011) prove correct. Every change is built from splitting and linking (Blelloch, Ferizovic and Sun, "Just join for parallel
-//! ordered sets", SPAA 2016), so it takes logarithmic time. Clones share their nodes.
+//! The tree is weight-balanced with the parameters (3, 2), which Hirai and Yamamoto ("Balancing
+//! weight-balanced trees", JFP 21, 2011) prove correct. Every change is built from splitting and
+//! linking (Blelloch, Ferizovic and Sun, "Just join for parallel ordered sets", SPAA 2016), so it
+//! takes logarithmic time. Clones share their nodes.
 //!
-//! Every node holds the aggregates of its subtree. Gains propagate lazily: a gain for a whole subtree is stored at its root, and
-//! is pushed down when that root is taken apart.
+//! Every node holds the aggregates of its subtree. Gains propagate lazily: a gain for a whole
+//! subtree is stored at its root, and is pushed down when that root is taken apart.
 
 use std::sync::Arc;
 
@@ -127,8 +128,8 @@ impl Tree {
         *self = link(before, slot, after);
     }
 
-    /// Returns the index and start offset of the song that plays `offset` after the first one started. Past the end, it returns
-    /// the number of entries and their total duration.
+    /// Returns the index and start offset of the song that plays `offset` after the first one
+    /// started. Past the end, it returns the number of entries and their total duration.
     pub fn sounding(&self, mut offset: Flicks) -> (usize, Flicks) {
         let mut tree = self;
         let mut index = 0;
@@ -317,7 +318,8 @@ fn link(left: Tree, slot: Slot, right: Tree) -> Tree {
     }
 }
 
-/// Builds a node from two trees that one link may have unbalanced, with a single or double rotation if needed.
+/// Builds a node from two trees that one link may have unbalanced, with a single or double rotation
+/// if needed.
 fn balance(left: Tree, slot: Slot, right: Tree) -> Tree {
     let is_single = |inner: &Tree, outer: &Tree| inner.weight() < 2 * outer.weight();
     if is_heavier(&right, &left) {

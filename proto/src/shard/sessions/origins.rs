@@ -41,7 +41,8 @@ impl Origins {
         self.by_use.insert((origin, used, id));
     }
 
-    /// The origin with the most sessions. The highest digest breaks a tie: any rule would do, as long as all nodes agree.
+    /// The origin with the most sessions. The highest digest breaks a tie: any rule would do, as
+    /// long as all nodes agree.
     pub fn largest(&self) -> Option<Option<Origin>> {
         self.by_count.get_max().map(|&(_, origin)| origin)
     }

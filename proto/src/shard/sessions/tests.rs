@@ -1,5 +1,5 @@
-//! Compares the session table with a naive model, and runs correct clients over a network that loses, repeats and delays
-//! messages.
+//! Compares the session table with a naive model, and runs correct clients over a network that
+//! loses, repeats and delays messages.
 
 use proptest::prelude::*;
 
@@ -97,7 +97,8 @@ fn below_the_feature_level_the_least_recently_used_goes() {
     assert_eq!(open(&sessions), [2, 3], "although session 1 was used a moment ago");
 }
 
-/// This is why a client opens a session only once, and why a session with a command in flight is not evicted.
+/// This is why a client opens a session only once, and why a session with a command in flight is
+/// not evicted.
 #[test]
 fn a_session_that_is_opened_again_remembers_nothing() {
     let mut sessions = Sessions::with_limit(1);
@@ -289,7 +290,8 @@ impl Story {
             self.in_flight[client] = Some((session, last + 1));
             self.lost.push((session, last + 1));
         } else if answer == Response::Refused {
-            // Its first attempt was refused, so it was not applied. The client opens a new session for its next command.
+            // Its first attempt was refused, so it was not applied. The client opens a new session
+            // for its next command.
             assert_eq!(self.applied.get(&(session, last + 1)), None);
             self.open[client] = None;
         }

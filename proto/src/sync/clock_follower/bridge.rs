@@ -1,7 +1,7 @@
 //! Keeps using the previous reference while the estimate of a new one is still coarse.
 //!
-//! A listener has usually not measured the next leader. On a noisy path, its first estimates are off by far more than two leaders
-//! differ, and steering towards them would move listeners apart.
+//! A listener has usually not measured the next leader. On a noisy path, its first estimates are
+//! off by far more than two leaders differ, and steering towards them would move listeners apart.
 
 use crate::sync::{ClockFilter, Estimate};
 
@@ -17,8 +17,9 @@ pub(super) struct Bridge {
 }
 
 impl Bridge {
-    /// Returns the estimate for playback, with a bound that holds against the `new` reference. Returns `None` once `new` is good
-    /// enough or shows that the time has moved, and after `LASTS_NS_MAX`.
+    /// Returns the estimate for playback, with a bound that holds against the `new` reference.
+    /// Returns `None` once `new` is good enough or shows that the time has moved, and after
+    /// `LASTS_NS_MAX`.
     pub fn estimate(&self, new: &Estimate, raw_now_ns: i64) -> Option<Estimate> {
         let old = self.filter.estimate(raw_now_ns)?;
         let apart_ns = new.map.at(raw_now_ns).since(old.map.at(raw_now_ns)).as_nanos().abs();

@@ -17,7 +17,8 @@ pub struct Burst {
 }
 
 impl Burst {
-    /// Adds an exchange. If the node has a new term or map, the earlier probes measured a different clock and are discarded.
+    /// Adds an exchange. If the node has a new term or map, the earlier probes measured a different
+    /// clock and are discarded.
     pub fn take(&mut self, probe: Probe, reply: TimeReply) {
         let time_of = |reply: &TimeReply| (reply.term, MapId::of(reply));
         if time_of(&reply) != time_of(&self.last) {

@@ -23,8 +23,8 @@ impl Handover {
         self.new_leader_raw_ns.get_or_insert(raw_ns);
     }
 
-    /// Completes the handover to `to`, and returns the change to report, or `None` if the same node leads again. `clocks` holds
-    /// the old and the new reference, unless their times are unrelated.
+    /// Completes the handover to `to`, and returns the change to report, or `None` if the same node
+    /// leads again. `clocks` holds the old and the new reference, unless their times are unrelated.
     pub fn finish(
         self,
         to: u64,

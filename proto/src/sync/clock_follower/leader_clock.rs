@@ -1,5 +1,5 @@
-//! A node's estimate of the leader's clock. A node needs one because it may lead next. Raft tells it who leads, so it probes only
-//! the leader.
+//! A node's estimate of the leader's clock. A node needs one because it may lead next. Raft tells
+//! it who leads, so it probes only the leader.
 
 use std::time::Duration;
 
@@ -8,13 +8,14 @@ use super::burst::{Burst, PROBES};
 use crate::sync::{ClockFilter, Estimate, Probe};
 use crate::wire::v1::TimeReply;
 
-/// The first bursts follow each other quickly, so that a node that has just started is soon able to lead.
+/// The first bursts follow each other quickly, so that a node that has just started is soon able to
+/// lead.
 const QUICK_BURSTS: u32 = 4;
 const QUICK_PAUSE: Duration = Duration::from_millis(150);
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// The estimate of one leader's clock in one term. It survives a lost connection but not a new term, because a node that leads
-/// again may have followed another leader in between.
+/// The estimate of one leader's clock in one term. It survives a lost connection but not a new
+/// term, because a node that leads again may have followed another leader in between.
 #[derive(Clone, Debug, Default)]
 pub struct LeaderClock {
     source: TimeSource,
@@ -25,7 +26,8 @@ pub struct LeaderClock {
 }
 
 impl LeaderClock {
-    /// The retry interval while the leader has not yet opened its term, which it does right after its election.
+    /// The retry interval while the leader has not yet opened its term, which it does right after
+    /// its election.
     pub const OPENING_PAUSE: Duration = Duration::from_millis(20);
     /// The delay before reconnecting after a missed reply.
     pub const RETRY_PAUSE: Duration = QUICK_PAUSE;
@@ -57,8 +59,8 @@ impl LeaderClock {
         *self = Self { sleeps: self.sleeps, ..Self::default() };
     }
 
-    /// Reports how often this machine has slept. If that has changed since the last call, it discards all measurements and
-    /// returns true.
+    /// Reports how often this machine has slept. If that has changed since the last call, it
+    /// discards all measurements and returns true.
     pub fn slept(&mut self, sleeps: u64) -> bool {
         let slept = sleeps != std::mem::replace(&mut self.sleeps, sleeps);
         if slept {
@@ -82,8 +84,8 @@ impl LeaderClock {
     }
 }
 
-/// A node's burst of probes to the leader. It ends at the first reply in which the other node does not claim to lead. The earlier
-/// replies, made while that node held its lease, still count.
+/// A node's burst of probes to the leader. It ends at the first reply in which the other node does
+/// not claim to lead. The earlier replies, made while that node held its lease, still count.
 #[derive(Debug, Default)]
 pub struct LeaderBurst {
     burst: Burst,

@@ -3,7 +3,8 @@
 use super::burst::Burst;
 use crate::sync::{ClockFilter, MapId, Probe};
 
-/// Followers slew an offset out over `SLEWED_OVER_NS`, and change their rate by at most `SLEWED_PPB_MAX` to do so.
+/// Followers slew an offset out over `SLEWED_OVER_NS`, and change their rate by at most
+/// `SLEWED_PPB_MAX` to do so.
 const SLEWED_OVER_NS: i64 = 2_000_000_000;
 const SLEWED_PPB_MAX: i64 = 300_000;
 /// The tolerance by which a valid exchange may still disagree with a correct bound.
@@ -16,7 +17,8 @@ pub(super) struct MeasuredClock {
     map: MapId,
     /// The term of the node's last reply.
     term: u64,
-    /// The error bound that the node last reported as a follower, ns, or 0 if its last reply was as the leader.
+    /// The error bound that the node last reported as a follower, ns, or 0 if its last reply was as
+    /// the leader.
     followed_within_ns: i64,
 }
 
@@ -30,7 +32,8 @@ impl MeasuredClock {
         &self.filter
     }
 
-    /// Adds a burst of probes to the node. If it `leads`, its clock runs at a constant rate from now on.
+    /// Adds a burst of probes to the node. If it `leads`, its clock runs at a constant rate from
+    /// now on.
     pub fn observe(&mut self, burst: &Burst, leads: bool) {
         let last = &burst.last;
         let map = MapId::of(&burst.last);
@@ -43,14 +46,16 @@ impl MeasuredClock {
         self.followed_within_ns = if leads { 0 } else { last.error_bound_ns };
     }
 
-    /// How far the node's rate may have differed from its crystal's since its last reply, parts in 10^9. Followers slew towards
-    /// the leader's time.
+    /// How far the node's rate may have differed from its crystal's since its last reply, parts in
+    /// 10^9. Followers slew towards the leader's time.
     fn slewed_ppb(&self, term: u64, leads: bool) -> i64 {
-        // A term has one leader. If no other node can have led since the last reply, the node had no more to slew than its bound.
+        // A term has one leader. If no other node can have led since the last reply, the node had
+        // no more to slew than its bound.
         let had_one_leader = term <= self.term.saturating_add(u64::from(leads));
         match (had_one_leader, leads) {
             (false, _) => SLEWED_PPB_MAX,
-            // It slews so little that its drift can still be learnt, which matters because it may lead next.
+            // It slews so little that its drift can still be learnt, which matters because it may
+            // lead next.
             (true, false) => 0,
             (true, true) => {
                 let within_ns = self.followed_within_ns.saturating_mul(1_000_000_000);
@@ -59,8 +64,9 @@ impl MeasuredClock {
         }
     }
 
-    /// Whether the probes contradict the estimate. An exchange bounds the offset strictly, by half of its round trip. If the
-    /// estimate lies outside that bound, the node's clock was restarted instead of continued.
+    /// Whether the probes contradict the estimate. An exchange bounds the offset strictly, by half
+    /// of its round trip. If the estimate lies outside that bound, the node's clock was restarted
+    /// instead of continued.
     fn is_refuted_by(&self, probes: &[Probe]) -> bool {
         let Some(best) = probes.iter().min_by_key(|probe| probe.rtt_ns()) else { return false };
         let Some(estimate) = self.filter.estimate(best.back_ns) else { return false };

@@ -1,5 +1,5 @@
-//! Schedules the probes on a listener's connection to one node: how often to probe, how long to wait for a reply, and when a
-//! burst is complete.
+//! Schedules the probes on a listener's connection to one node: how often to probe, how long to
+//! wait for a reply, and when a burst is complete.
 
 use std::time::Duration;
 
@@ -8,36 +8,43 @@ use super::{LinkId, ProbePolicy};
 use crate::sync::Probe;
 use crate::wire::v1::TimeReply;
 
-/// On a slow path, a burst ends after this long so as not to delay playback. It still has at least two probes, because the node
-/// measures the round trip from the second one.
+/// On a slow path, a burst ends after this long so as not to delay playback. It still has at least
+/// two probes, because the node measures the round trip from the second one.
 const BURST_NS_MAX: i64 = 400_000_000;
-/// A node counts as stopped or unreachable if a reply takes longer than both this and twice the previous exchange.
+/// A node counts as stopped or unreachable if a reply takes longer than both this and twice the
+/// previous exchange.
 const REPLY_TIMEOUT: Duration = Duration::from_millis(1500);
 /// The first reply gets longer, because the round trip is not known yet.
 const FIRST_REPLY_TIMEOUT: Duration = Duration::from_secs(5);
-/// The number of quick bursts after the first one to a new leader. They all fall within its first half second.
+/// The number of quick bursts after the first one to a new leader. They all fall within its first
+/// half second.
 const QUICK_BURSTS: u32 = 3;
 const QUICK_PAUSE: Duration = Duration::from_millis(150);
-/// The pause between quick bursts while playback is waiting. It is long enough for a busy machine to switch to other work.
+/// The pause between quick bursts while playback is waiting. It is long enough for a busy machine
+/// to switch to other work.
 const URGENT_PAUSE: Duration = Duration::from_millis(5);
-/// After the quick bursts, there is a burst every second for ten seconds. Then bursts alternate with single probes.
+/// After the quick bursts, there is a burst every second for ten seconds. Then bursts alternate
+/// with single probes.
 const SETTLED_AFTER: u32 = 14;
-/// After half a minute on a quiet path the drift is known, and one short burst in eight seconds is enough. Probes are most of what
-/// a listener costs a node.
+/// After half a minute on a quiet path the drift is known, and one short burst in eight seconds is
+/// enough. Probes are most of what a listener costs a node.
 const STEADY_AFTER: u32 = 32;
 const STEADY_BURST_EVERY: u32 = 8;
-/// The first probe wakes both machines. On a quiet path, the fastest of three more is nearly as good as that of seven.
+/// The first probe wakes both machines. On a quiet path, the fastest of three more is nearly as
+/// good as that of seven.
 const STEADY_PROBES: usize = 4;
 const LEADER_PAUSE: Duration = Duration::from_secs(1);
-/// With high jitter, bursts are `EAGER_PAUSE` apart for the first `EAGER_FOR` bursts, and `EAGER_LATER_PAUSE` apart afterwards.
+/// With high jitter, bursts are `EAGER_PAUSE` apart for the first `EAGER_FOR` bursts, and
+/// `EAGER_LATER_PAUSE` apart afterwards.
 const EAGER_PAUSE: Duration = Duration::from_millis(200);
 const EAGER_FOR: u32 = 200;
 const EAGER_LATER_PAUSE: Duration = Duration::from_millis(500);
-/// A path is poor if its round trip and its jitter both reach these values. Sequential probes give too few samples there.
+/// A path is poor if its round trip and its jitter both reach these values. Sequential probes give
+/// too few samples there.
 const POOR_RTT_NS_MIN: i64 = 15_000_000;
 const POOR_SCATTER_NS_MIN: i64 = 5_000_000;
-/// On a poor path, a burst has two sequential probes and then a pipelined train. More closely spaced probes would only queue
-/// behind a slow one.
+/// On a poor path, a burst has two sequential probes and then a pipelined train. More closely
+/// spaced probes would only queue behind a slow one.
 const BEFORE_TRAIN: usize = 2;
 const TRAIN: Train = Train { probes: 22, spacing: Duration::from_millis(20) };
 /// Bursts with a train are this far apart for a minute, and one second apart afterwards.
@@ -45,7 +52,8 @@ const TRAIN_PAUSE: Duration = Duration::from_millis(500);
 const TRAINS_FOR: u32 = 120;
 /// The pause between bursts to a follower, which keep its estimate warm.
 const WARM_PAUSE: Duration = Duration::from_secs(10);
-/// After so many bursts to a follower its usual round trip is known, and on a quiet path the bursts become short.
+/// After so many bursts to a follower its usual round trip is known, and on a quiet path the bursts
+/// become short.
 const WARM_AFTER: u32 = 8;
 /// While there is no leader, each node is asked this often whether it leads.
 const SEARCH_PAUSE: Duration = Duration::from_millis(100);
@@ -98,13 +106,14 @@ impl Prober {
         }
     }
 
-    /// Returns the delay before reconnecting after a missed reply. Callers shorten it by a random amount, so that listeners who
-    /// lost the same node do not all reconnect at once.
+    /// Returns the delay before reconnecting after a missed reply. Callers shorten it by a random
+    /// amount, so that listeners who lost the same node do not all reconnect at once.
     pub fn retry_pause(policy: ProbePolicy) -> Duration {
         if policy.leader.is_none() { SEARCH_PAUSE } else { UNREACHABLE_PAUSE }
     }
 
-    /// Begins a burst at a raw reading. Returns the time from then until the next burst is due, unless the policy changes.
+    /// Begins a burst at a raw reading. Returns the time from then until the next burst is due,
+    /// unless the policy changes.
     pub fn begin(&mut self, policy: ProbePolicy, raw_now_ns: i64) -> Duration {
         let leads = policy.leader == Some(self.link);
         self.led_for = if leads { self.led_for.saturating_add(1) } else { 0 };
@@ -139,8 +148,8 @@ impl Prober {
         pause
     }
 
-    /// Whether the next probe is sent as soon as the previous reply arrives. The first probe of a burst follows a pause, so the
-    /// node cannot measure a round trip from it.
+    /// Whether the next probe is sent as soon as the previous reply arrives. The first probe of a
+    /// burst follows a pause, so the node cannot measure a round trip from it.
     pub fn is_immediate(&self) -> bool {
         self.made > 0
     }
@@ -173,8 +182,8 @@ impl Prober {
         Some(std::mem::take(&mut self.burst))
     }
 
-    /// Restarts the burst after the machine has slept. The raw clock stops during sleep, so earlier probes are older than they
-    /// appear.
+    /// Restarts the burst after the machine has slept. The raw clock stops during sleep, so earlier
+    /// probes are older than they appear.
     pub fn forget(&mut self) {
         self.burst = Burst::default();
         self.made = 0;

@@ -1,13 +1,15 @@
-//! Turns the estimate of the reference into the published time. It decides when to publish first, and when the time may step.
+//! Turns the estimate of the reference into the published time. It decides when to publish first,
+//! and when the time may step.
 
 use crate::sync::slew::{Holdover, STEP_NS, Steered};
 use crate::sync::{Estimate, SharedMap};
 
-/// Nothing is published until the error bound is this small, or a new leader's quick bursts are over.
+/// Nothing is published until the error bound is this small, or a new leader's quick bursts are
+/// over.
 const FIRST_BOUND_NS_MAX: i64 = 1_000_000;
 const FIRST_BURSTS_MAX: u32 = 4;
-/// For this long after the first publication, a coarse first estimate is corrected by a step. One small jump at the start is
-/// better than half a minute of echo.
+/// For this long after the first publication, a coarse first estimate is corrected by a step. One
+/// small jump at the start is better than half a minute of echo.
 const SETTLING_NS: i64 = 5_000_000_000;
 const SETTLING_STEP_NS: i64 = 1_000_000;
 
@@ -20,8 +22,9 @@ pub(super) struct Publisher {
 }
 
 impl Publisher {
-    /// Steers the published time towards the estimate of the reference, which belongs to `epoch` and has had `bursts` bursts.
-    /// Returns `None` while the first estimate is too coarse. The time may step unless audio is `sounding`.
+    /// Steers the published time towards the estimate of the reference, which belongs to `epoch`
+    /// and has had `bursts` bursts. Returns `None` while the first estimate is too coarse. The time
+    /// may step unless audio is `sounding`.
     pub fn publish(
         &mut self,
         raw_now_ns: i64,

@@ -77,7 +77,8 @@ impl Listener {
         self.publishes();
     }
 
-    /// Starts playback, and waits out the settling period in which a coarse estimate is corrected by a step.
+    /// Starts playback, and waits out the settling period in which a coarse estimate is corrected
+    /// by a step.
     fn listens_for_long(&mut self) {
         self.sounding = true;
         self.raw_ns += 6 * SECOND;
@@ -227,8 +228,8 @@ fn a_node_that_leads_again_with_another_map_is_measured_anew() {
         |term, set_raw_ns| TimeReply { leads: true, set_raw_ns, ..reply(source(1, term, 1)) };
     (0..4).for_each(|_| listener.takes(leads(1, 5), 8, 2 * MILLI, &truth(0)));
     listener.listens_for_long();
-    // The node restarted, took the voters' time, and leads the same epoch. Its clock is now 4 ms ahead, which exchanges of 20 ms
-    // cannot detect.
+    // The node restarted, took the voters' time, and leads the same epoch. Its clock is now 4 ms
+    // ahead, which exchanges of 20 ms cannot detect.
     let ahead = truth(4 * MILLI);
     for _ in 0..4 {
         listener.takes(leads(2, 9), 8, 20 * MILLI, &ahead);
@@ -249,7 +250,8 @@ fn the_bound_covers_a_follower_that_slewed_towards_another_leader() {
         listener.hears_follower(source(2, 1, 1), &truth(0));
         listener.raw_ns += 10 * SECOND;
     }
-    // Another node leads in between. This one slews a millisecond towards that leader's time, and then leads.
+    // Another node leads in between. This one slews a millisecond towards that leader's time, and
+    // then leads.
     listener.hears_follower(source(2, 2, 1), &truth(MILLI));
     listener.raw_ns += SECOND;
     for _ in 0..2 {
@@ -287,7 +289,8 @@ fn a_leader_with_two_addresses_is_lost_with_the_one_that_is_asked() {
     assert_eq!(follower.policy().leader, Some(LinkId(1)));
 }
 
-/// For each burst to the leader, returns its number of probes and the time from its start until the next burst, ms.
+/// For each burst to the leader, returns its number of probes and the time from its start until the
+/// next burst, ms.
 fn schedule(eager: bool, bursts: usize) -> Vec<(usize, u128)> {
     schedule_of(link(1), eager, bursts)
 }

@@ -1,15 +1,17 @@
-//! Estimates the minimum delay in each direction from several of the fastest exchanges, not only from the fastest one.
+//! Estimates the minimum delay in each direction from several of the fastest exchanges, not only
+//! from the fastest one.
 //!
-//! A real path has no hard floor. A probe that meets no queue still waits for a CPU to wake up, which takes sometimes 50 µs and
-//! sometimes 300. The fastest exchange is then mostly luck, and those just above it are equally informative.
+//! A real path has no hard floor. A probe that meets no queue still waits for a CPU to wake up,
+//! which takes sometimes 50 µs and sometimes 300. The fastest exchange is then mostly luck, and
+//! those just above it are equally informative.
 
 use super::{LOWEST, STAMP_NS};
 
 /// The limits on the number of points that are used: an absolute one, and a fraction of all points.
 const COUNTED_MAX: usize = 48;
 const COUNTED_ONE_IN: usize = 4;
-/// The scale of the soft minimum. A point has e times less weight than one that is lower by `SOFT_SPACINGS` spacings, or by the
-/// duration of a slow wake-up (`SOFT_NS_MAX`) if that is less.
+/// The scale of the soft minimum. A point has e times less weight than one that is lower by
+/// `SOFT_SPACINGS` spacings, or by the duration of a slow wake-up (`SOFT_NS_MAX`) if that is less.
 const SOFT_SPACINGS: f64 = 6.0;
 const SOFT_NS_MAX: f64 = 150_000.0;
 
@@ -68,7 +70,8 @@ impl Floor {
     }
 }
 
-/// A smooth minimum (log-sum-exp), to which all values within about `soft` of the smallest one contribute.
+/// A smooth minimum (log-sum-exp), to which all values within about `soft` of the smallest one
+/// contribute.
 fn soft_minimum(values: impl Iterator<Item = f64> + Clone, soft: f64) -> f64 {
     let least = values.clone().fold(f64::INFINITY, f64::min);
     least - soft * values.map(|value| ((least - value) / soft).exp()).sum::<f64>().ln()

@@ -50,7 +50,8 @@ fn jitter_of_20_ms_leaves_a_submillisecond_error() {
     assert!(within >= 190 && worst < 300e3, "{within} of 200, worst {worst} ns");
 }
 
-/// The root mean square of the error after `count` exchanges, ns, and the share of errors within two sigmas.
+/// The root mean square of the error after `count` exchanges, ns, and the share of errors within
+/// two sigmas.
 fn error_after(count: u64, ppm: f64) -> (f64, f64) {
     let mut squares = 0.0;
     let mut within = 0.0;

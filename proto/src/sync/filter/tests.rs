@@ -41,8 +41,8 @@ impl Path {
         probes
     }
 
-    /// Returns the sorted errors just before each next burst, without the first `warm` bursts. Asserts that no error exceeds its
-    /// stated bound.
+    /// Returns the sorted errors just before each next burst, without the first `warm` bursts.
+    /// Asserts that no error exceeds its stated bound.
     fn errors_ns(&mut self, warm: i64) -> Vec<i64> {
         let mut filter = ClockFilter::default();
         let mut errors = Vec::new();

@@ -7,11 +7,13 @@ use crate::wire::v1::ListenerReport;
 pub struct Need {
     /// The largest need that the listener has reported recently, nanoseconds.
     pub ns: i64,
-    /// Whether the listener is late for more than one change in twenty, although it gets the lead time that it asked for.
+    /// Whether the listener is late for more than one change in twenty, although it gets the lead
+    /// time that it asked for.
     pub is_unsteady: bool,
 }
 
-/// A summary of one listener's reports. An increase of the need applies at once, and a decrease is spread over a minute.
+/// A summary of one listener's reports. An increase of the need applies at once, and a decrease is
+/// spread over a minute.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Reported {
     need_ns: Option<i64>,
@@ -41,7 +43,8 @@ impl Reported {
     pub fn take(&mut self, report: &ListenerReport, since_ns: i64) {
         let changes = report.changes.checked_sub(self.counted).unwrap_or(report.changes);
         self.counted = report.changes;
-        // A listener without audio at the moment reports no need. That says nothing about its future need.
+        // A listener without audio at the moment reports no need. That says nothing about its
+        // future need.
         let Some(latest_ns) = report.need_ns.map(|ns| ns.clamp(0, NEED_NS_MAX)) else { return };
         let Some(before_ns) = self.need_ns else {
             self.need_ns = Some(latest_ns);

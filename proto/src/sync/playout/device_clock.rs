@@ -1,14 +1,17 @@
 //! Estimates when an output device plays each frame.
 
-/// A line, fitted to an output device's timestamps, that maps frames to the raw clock time at which they are heard.
+/// A line, fitted to an output device's timestamps, that maps frames to the raw clock time at which
+/// they are heard.
 ///
-/// This is a two-state Kalman filter (offset and drift) that is robust against outliers. On a good card, the noise of the stamps
-/// is about ±12 µs. If the hardware pointer moves in steps, a late callback makes its stamp *late* by up to one step, which is
-/// milliseconds on a busy machine. Such a stamp is never early. So innovations are weighted and clipped by their own measured
-/// spread, and late ones are clipped harder than early ones.
+/// This is a two-state Kalman filter (offset and drift) that is robust against outliers. On a good
+/// card, the noise of the stamps is about ±12 µs. If the hardware pointer moves in steps, a late
+/// callback makes its stamp *late* by up to one step, which is milliseconds on a busy machine. Such
+/// a stamp is never early. So innovations are weighted and clipped by their own measured spread,
+/// and late ones are clipped harder than early ones.
 ///
-/// Some sound systems move the pointer by a whole period at a time, so that most stamps are late by up to a period. Such *coarse*
-/// stamps are recognized by how often they jump, and only the earliest of each window of them is used.
+/// Some sound systems move the pointer by a whole period at a time, so that most stamps are late by
+/// up to a period. Such *coarse* stamps are recognized by how often they jump, and only the
+/// earliest of each window of them is used.
 #[derive(Clone, Debug)]
 pub struct DeviceClock {
     nominal_ns: f64,
@@ -24,7 +27,8 @@ pub struct DeviceClock {
     last_frame: u64,
     /// Offset from the nominal line through the base, at `last_frame`, ns.
     offset_ns: f64,
-    /// How much longer than nominal a frame lasts, as a ratio. It survives a restart, because it is a property of the crystal.
+    /// How much longer than nominal a frame lasts, as a ratio. It survives a restart, because it is
+    /// a property of the crystal.
     drift: f64,
     /// Covariance of (offset, drift).
     p: [[f64; 2]; 2],
@@ -32,8 +36,8 @@ pub struct DeviceClock {
     spread: f64,
     /// One bit for each recent stamp, set if it was far from the line.
     outliers: u16,
-    /// How late the last stamp was relative to the nominal line through the base. `jumps` has one bit for each recent stamp, set
-    /// if it jumped relative to the previous one.
+    /// How late the last stamp was relative to the nominal line through the base. `jumps` has one
+    /// bit for each recent stamp, set if it jumped relative to the previous one.
     last_late_ns: Option<f64>,
     jumps: u64,
     coarse: Option<Window>,
@@ -58,29 +62,33 @@ impl Window {
 /// The initial and the minimum standard deviation of the stamps.
 const STAMP_SIGMA_NS: f64 = 30e3;
 const STAMP_SIGMA_MIN_NS: f64 = 2e3;
-/// The limits at which innovations are clipped, in sigmas. With a limit of 1.5 or more, frequent late stamps would widen the
-/// spread that clips them without bound.
+/// The limits at which innovations are clipped, in sigmas. With a limit of 1.5 or more, frequent
+/// late stamps would widen the spread that clips them without bound.
 const CLIP_LATE: f64 = 1.0;
 const CLIP_EARLY: f64 = 4.0;
 /// Crystals are within ±100 ppm, most within ±30.
 const DRIFT_SIGMA: f64 = 60e-6;
-/// The random walk of the offset (ns/√s) and of the drift (1/√s). The drift's value is that of a crystal that is warming up.
+/// The random walk of the offset (ns/√s) and of the drift (1/√s). The drift's value is that of a
+/// crystal that is warming up.
 const OFFSET_WANDER_NS: f64 = 200.0;
 const DRIFT_WANDER: f64 = 1e-8;
-/// A device fills its buffer in this many callbacks before it starts. Their stamps agree with each other even if they are wrong.
+/// A device fills its buffer in this many callbacks before it starts. Their stamps agree with each
+/// other even if they are wrong.
 const FILLING_STAMPS: u32 = 2;
-/// If two consecutive stamps after those fit one line this closely, they are correct and the device has settled.
+/// If two consecutive stamps after those fit one line this closely, they are correct and the device
+/// has settled.
 const AGREE_NS: f64 = 50e3;
 /// The line is anchored at the earliest of this many stamps, which is the least likely to be wrong.
 const ANCHOR_STAMPS: usize = 3;
 /// The number of stamps for the anchor if stamps are coarse.
 const COARSE_ANCHOR_STAMPS: usize = 16;
-/// If at least seven of the last eight stamps are this far off, there was a discontinuity: the device lost frames or stalled. If
-/// stamps are often late, it takes fifteen of sixteen.
+/// If at least seven of the last eight stamps are this far off, there was a discontinuity: the
+/// device lost frames or stalled. If stamps are often late, it takes fifteen of sixteen.
 const OUTLIER_NS: f64 = 2e6;
 const OUTLIER_STAMPS: u32 = 8;
-/// A stamp jumps if its lateness differs from the previous one's by more than `JUMP_NS`. Among the last 64 stamps,
-/// `JITTERY_JUMPS` jumps are more than a good card has, and `COARSE_JUMPS` jumps mean that the stamps are coarse.
+/// A stamp jumps if its lateness differs from the previous one's by more than `JUMP_NS`. Among the
+/// last 64 stamps, `JITTERY_JUMPS` jumps are more than a good card has, and `COARSE_JUMPS` jumps
+/// mean that the stamps are coarse.
 const JUMP_NS: f64 = 1e6;
 const JITTERY_JUMPS: u32 = 5;
 const COARSE_JUMPS: u32 = 16;
@@ -88,16 +96,17 @@ const COARSE_JUMPS: u32 = 16;
 const DIVERGED_SPREAD_NS: f64 = 200e3;
 /// The number of coarse stamps in a window, of which the earliest is used.
 const WINDOW_STAMPS: u32 = 32;
-/// This many consecutive late stamps cannot be explained by late callbacks, so the line itself is early.
+/// This many consecutive late stamps cannot be explained by late callbacks, so the line itself is
+/// early.
 const LATE_STAMPS: u32 = 48;
-/// The reported delay has shifted if this many consecutive stamps are off by at least `SHIFTED_NS`, and are within half of that
-/// of each other.
+/// The reported delay has shifted if this many consecutive stamps are off by at least `SHIFTED_NS`,
+/// and are within half of that of each other.
 const SHIFTED_STAMPS: u32 = 16;
 const SHIFTED_NS: f64 = 800e3;
 
 impl DeviceClock {
-    /// Creates a clock for a device with `rate` frames per second, whose first `settle` stamps after a start or an underrun may
-    /// be wrong. Pass 0 for a device whose stamps are exact.
+    /// Creates a clock for a device with `rate` frames per second, whose first `settle` stamps
+    /// after a start or an underrun may be wrong. Pass 0 for a device whose stamps are exact.
     pub fn new(rate: u32, settle: u32) -> Self {
         Self {
             nominal_ns: 1e9 / f64::from(rate),
@@ -122,7 +131,8 @@ impl DeviceClock {
         }
     }
 
-    /// Discards the line after a discontinuity such as an underrun. The next stamps anchor a new one, and the drift is kept.
+    /// Discards the line after a discontinuity such as an underrun. The next stamps anchor a new
+    /// one, and the drift is kept.
     pub fn restart(&mut self) {
         self.to_drop = self.settle;
         self.dropped = None;
@@ -134,7 +144,8 @@ impl DeviceClock {
         self.coarse = self.coarse.map(|_| Window::EMPTY);
     }
 
-    /// Whether stamps move in steps of milliseconds, so that the line is only accurate to a fraction of a step.
+    /// Whether stamps move in steps of milliseconds, so that the line is only accurate to a
+    /// fraction of a step.
     pub fn is_coarse(&self) -> bool {
         self.coarse.is_some()
     }
@@ -154,8 +165,8 @@ impl DeviceClock {
         -self.drift * 1e6
     }
 
-    /// Adds a stamp, which says that `frame` is heard at `raw_ns`. Returns false if it detected a discontinuity and restarted the
-    /// line.
+    /// Adds a stamp, which says that `frame` is heard at `raw_ns`. Returns false if it detected a
+    /// discontinuity and restarted the line.
     pub fn observe(&mut self, frame: u64, raw_ns: i64) -> bool {
         if self.to_drop > 0 {
             self.observe_early(frame, raw_ns);
@@ -184,8 +195,9 @@ impl DeviceClock {
         !is_discontinuous
     }
 
-    /// Handles one of the first stamps. It is dropped, unless it shows that the device has already settled. The line is then
-    /// anchored early, because a listener is waiting for playback to start.
+    /// Handles one of the first stamps. It is dropped, unless it shows that the device has already
+    /// settled. The line is then anchored early, because a listener is waiting for playback to
+    /// start.
     fn observe_early(&mut self, frame: u64, raw_ns: i64) {
         self.to_drop -= 1;
         if self.settle - self.to_drop <= FILLING_STAMPS || self.is_coarse() {
@@ -203,7 +215,8 @@ impl DeviceClock {
         }
     }
 
-    /// Filters one innovation while stamps are not coarse. Returns whether there was a discontinuity.
+    /// Filters one innovation while stamps are not coarse. Returns whether there was a
+    /// discontinuity.
     fn observe_fine(&mut self, innovation: f64) -> bool {
         self.outliers = self.outliers << 1 | u16::from(innovation.abs() > OUTLIER_NS);
         let is_jittery = self.jumps.count_ones() >= JITTERY_JUMPS;
@@ -221,8 +234,9 @@ impl DeviceClock {
         false
     }
 
-    /// Moves the line to stamps that agree on a shift, and returns the size of the move. A sound server revises its delay faster
-    /// than a crystal drifts, so without this the error would grow until it counted as a discontinuity.
+    /// Moves the line to stamps that agree on a shift, and returns the size of the move. A sound
+    /// server revises its delay faster than a crystal drifts, so without this the error would grow
+    /// until it counted as a discontinuity.
     fn follow_shift(&mut self, innovation: f64) -> f64 {
         let Window { taken, earliest_ns, latest_ns } =
             std::mem::replace(&mut self.shifted, Window::EMPTY);
@@ -242,8 +256,9 @@ impl DeviceClock {
         earliest_ns
     }
 
-    /// Moves an early line to the earliest of many late stamps, and returns the size of the move. Clipped stamps never widen the
-    /// spread, so they cannot correct a wrong drift on their own, and the error would grow until it counted as a discontinuity.
+    /// Moves an early line to the earliest of many late stamps, and returns the size of the move.
+    /// Clipped stamps never widen the spread, so they cannot correct a wrong drift on their own,
+    /// and the error would grow until it counted as a discontinuity.
     fn catch_up(&mut self, innovation: f64, sigma: f64) -> f64 {
         if innovation <= CLIP_LATE * sigma {
             self.late = Window::EMPTY;
@@ -263,7 +278,8 @@ impl DeviceClock {
         early_ns
     }
 
-    /// Adds one innovation to the window of coarse stamps. Returns whether there was a discontinuity.
+    /// Adds one innovation to the window of coarse stamps. Returns whether there was a
+    /// discontinuity.
     fn observe_coarse(&mut self, window: Window, innovation: f64) -> bool {
         let window = Window {
             taken: window.taken + 1,
@@ -279,7 +295,8 @@ impl DeviceClock {
         if window.earliest_ns.abs() > OUTLIER_NS.max(range / 2.0) {
             return true;
         }
-        // This is the expected error of the minimum of samples that are spread evenly over the range.
+        // This is the expected error of the minimum of samples that are spread evenly over the
+        // range.
         let sigma = self.noise().sqrt().max(range / f64::from(WINDOW_STAMPS));
         let clipped = window.earliest_ns.clamp(-CLIP_EARLY * sigma, CLIP_EARLY * sigma);
         self.spread += 0.2 * (clipped * clipped - self.spread);
@@ -287,7 +304,8 @@ impl DeviceClock {
         false
     }
 
-    /// Detects coarse stamps from the differences between consecutive ones. This works before the line is anchored.
+    /// Detects coarse stamps from the differences between consecutive ones. This works before the
+    /// line is anchored.
     fn note_jump(&mut self, frame: u64, raw_ns: i64) {
         let from_base = (frame as i64 - self.base_frame as i64) as f64 * self.nominal_ns;
         let late_ns = (raw_ns - self.base_ns) as f64 - from_base;
@@ -315,7 +333,8 @@ impl DeviceClock {
         self.base_ns + (from_base + self.offset_ns + self.drift * from_last).round() as i64
     }
 
-    /// Returns the frame that is heard at a reading of the raw clock. The result is negative before frame 0.
+    /// Returns the frame that is heard at a reading of the raw clock. The result is negative before
+    /// frame 0.
     pub fn frame_at(&self, raw_ns: i64) -> i64 {
         let since_last = (raw_ns - self.raw_at(self.last_frame)) as f64;
         let frames = since_last / (self.nominal_ns * (1.0 + self.drift));

@@ -144,8 +144,8 @@ fn one_late_stamp_is_not_a_discontinuity() {
 /// One period of the card, which is the step by which its pointer moves.
 const PERIOD_NS: f64 = 1024.0 / 48_000.0 * 1e9;
 
-/// Runs for 90 s. Returns how often late stamps were mistaken for a discontinuity, and the minimum and maximum error of the line
-/// after the first 30 s, ns.
+/// Runs for 90 s. Returns how often late stamps were mistaken for a discontinuity, and the minimum
+/// and maximum error of the line after the first 30 s, ns.
 fn with_late_stamps(ppm: f64, late: impl Fn(u64) -> f64) -> (u32, f64, f64) {
     let card = Card { ppm, jitter_ns: 12e3 };
     let mut clock = DeviceClock::new(48_000, 4);

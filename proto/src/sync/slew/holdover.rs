@@ -1,16 +1,18 @@
 //! Turns clock estimates into the map that a player uses, which never steps during playback.
 //!
-//! Estimates change: each burst of probes moves them a little, a new leader's clock may differ by its error bound, and for a
-//! while there may be no leader at all. The published map only ever changes its slope. It continues from its current value
-//! towards the newest estimate, at a rate that is inaudible and that the player's controller can follow. Without new estimates,
-//! it continues at the last known drift, which is called holdover.
+//! Estimates change: each burst of probes moves them a little, a new leader's clock may differ by
+//! its error bound, and for a while there may be no leader at all. The published map only ever
+//! changes its slope. It continues from its current value towards the newest estimate, at a rate
+//! that is inaudible and that the player's controller can follow. Without new estimates, it
+//! continues at the last known drift, which is called holdover.
 
 use crate::sync::SharedMap;
 
-/// The maximum slew rate. 200 µs per second is a third of a cent of pitch, and far below the 500 ppm that a player can follow.
+/// The maximum slew rate. 200 µs per second is a third of a cent of pitch, and far below the 500
+/// ppm that a player can follow.
 const SLEW_MAX: f64 = 200e-6;
-/// The time constant of the correction, so that small errors decay without overshoot. `steer` must be called at intervals well
-/// below this.
+/// The time constant of the correction, so that small errors decay without overshoot. `steer` must
+/// be called at intervals well below this.
 const FADE_SECS: f64 = 1.0;
 
 /// The published map, which slews towards the latest estimate.
@@ -24,13 +26,14 @@ pub struct Holdover {
 pub struct Steered {
     /// The map for playback, anchored at the raw reading of this step.
     pub map: SharedMap,
-    /// The remaining offset, ns: shared time according to the estimate minus shared time according to the map.
+    /// The remaining offset, ns: shared time according to the estimate minus shared time according
+    /// to the map.
     pub left_ns: i64,
 }
 
 impl Holdover {
-    /// Slews towards `estimate`. With `may_step`, it steps there at once, which is for when nothing is playing or the published
-    /// map is known to be wrong.
+    /// Slews towards `estimate`. With `may_step`, it steps there at once, which is for when nothing
+    /// is playing or the published map is known to be wrong.
     pub fn steer(&mut self, raw_now_ns: i64, estimate: &SharedMap, may_step: bool) -> Steered {
         let estimate = estimate.anchored(raw_now_ns);
         let steered = match &self.published {
@@ -100,7 +103,8 @@ mod tests {
     }
 
     proptest! {
-        /// However the estimates change within an epoch, the map never steps and never exceeds the maximum slew rate.
+        /// However the estimates change within an epoch, the map never steps and never exceeds the
+        /// maximum slew rate.
         #[test]
         fn never_steps(moves in prop::collection::vec((-2_000_000i64..2_000_000, -50e-6..50e-6f64, 1i64..20), 1..60)) {
             let mut holdover = Holdover::default();

@@ -3,7 +3,8 @@
 use crate::sync::SharedMap;
 use crate::time::SharedTime;
 
-/// A piecewise linear map. It follows `slewing` until `slew_end_raw_ns`, where the two lines meet, and `settled` afterwards.
+/// A piecewise linear map. It follows `slewing` until `slew_end_raw_ns`, where the two lines meet,
+/// and `settled` afterwards.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct SlewedMap {
     slewing: SharedMap,
@@ -12,11 +13,12 @@ pub struct SlewedMap {
 }
 
 impl SlewedMap {
-    /// The maximum slew rate. Nobody hears a follower's clock, but a follower may become the leader at any time, and then all
-    /// listeners steer by its rate. They can still follow this much extra.
+    /// The maximum slew rate. Nobody hears a follower's clock, but a follower may become the leader
+    /// at any time, and then all listeners steer by its rate. They can still follow this much
+    /// extra.
     const SLEW_MAX: f64 = 300e-6;
-    /// The minimum duration of a slew, which is two rounds of probes. Each round then removes half of the remaining offset, which
-    /// smooths the noise of single rounds.
+    /// The minimum duration of a slew, which is two rounds of probes. Each round then removes half
+    /// of the remaining offset, which smooths the noise of single rounds.
     const SLEW_NS_MIN: i64 = 2_000_000_000;
 
     /// Creates a map that is not slewing.
@@ -38,7 +40,8 @@ impl SlewedMap {
         self.settled.drift
     }
 
-    /// Returns a map that slews from this map's value at `raw_ns` to `target`, and then follows `target`.
+    /// Returns a map that slews from this map's value at `raw_ns` to `target`, and then follows
+    /// `target`.
     pub fn towards(&self, target: &SharedMap, raw_ns: i64) -> Self {
         self.slew(target, raw_ns, |distance_ns| {
             let at_full_slew_ns = (distance_ns as f64 / Self::SLEW_MAX) as i64;
@@ -65,7 +68,8 @@ impl SlewedMap {
         let slew_end_raw_ns = raw_ns.saturating_add(slew_ns);
         let extra = off_ns as f64 / slew_ns as f64;
         let slewing = SharedMap { raw_ns, shared: here, drift: target.drift + extra };
-        // Anchor the second line at the end of the slew, so that rounding cannot cause a step there.
+        // Anchor the second line at the end of the slew, so that rounding cannot cause a step
+        // there.
         let settled = SharedMap {
             raw_ns: slew_end_raw_ns,
             shared: slewing.at(slew_end_raw_ns),

@@ -1,4 +1,5 @@
-//! Which plays are queued for a scrobbling service, and what is left of that after a restore or a deletion.
+//! Which plays are queued for a scrobbling service, and what is left of that after a restore or a
+//! deletion.
 
 use jam_proto::author::User;
 use jam_proto::command::{Command, Rejection};
@@ -35,7 +36,8 @@ fn set_key() -> Kind {
     Kind::SetLastfmKey(log::LastFmKey { secret: secret(), ..Default::default() })
 }
 
-/// Bob has connected a service. His room plays a song of 200 s from second 100 on, and it is second 299.
+/// Bob has connected a service. His room plays a song of 200 s from second 100 on, and it is second
+/// 299.
 fn connected() -> Result<Cluster, Rejection> {
     let mut cluster = Cluster::with_rules();
     cluster.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::LIBRARY.0 }));

@@ -81,7 +81,8 @@ impl Cluster {
         speakers.into_iter().filter(|it| it.sounds).map(|it| it.name).collect()
     }
 
-    /// After a change at some second: whether the personal room plays, its entry, and the seconds into that.
+    /// After a change at some second: whether the personal room plays, its entry, and the seconds
+    /// into that.
     fn position_after(&mut self, secs: i64, change: Kind) -> (bool, u64, f64) {
         self.now_secs = secs;
         self.sounding_after([change]);

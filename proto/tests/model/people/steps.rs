@@ -1,4 +1,5 @@
-//! A shard with one room and one track, and changes of people in few words. A number names a person and their first device.
+//! A shard with one room and one track, and changes of people in few words. A number names a person
+//! and their first device.
 
 use jam_proto::command::{Command, Rejection, RoomCommand};
 use jam_proto::ids::{DeviceId, PersonId, RoomCode, SessionId, TrackId};

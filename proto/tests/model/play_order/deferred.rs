@@ -1,4 +1,5 @@
-//! Copies that may be on no majority get no entry. [`Jam::apply`] checks that after every operation.
+//! Copies that may be on no majority get no entry. [`Jam::apply`] checks that after every
+//! operation.
 
 use jam_proto::command::Command;
 use jam_proto::error_code::ErrorCode;

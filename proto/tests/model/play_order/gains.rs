@@ -1,4 +1,5 @@
-//! An album has one gain, whenever its songs are measured. [`Jam`] checks that a listener's room has the same.
+//! An album has one gain, whenever its songs are measured. [`Jam`] checks that a listener's room
+//! has the same.
 
 use jam_proto::command::{Command, RoomCommand};
 use jam_proto::ids::SessionId;

@@ -292,7 +292,8 @@ impl Jam {
         self.now = self.now + left + TICK;
     }
 
-    /// The next songs that are heard with a working leader, from the current one on, until there is silence.
+    /// The next songs that are heard with a working leader, from the current one on, until there is
+    /// silence.
     pub fn listen(&mut self, count: usize) -> Vec<Song> {
         let next = |_| {
             self.catch_up();

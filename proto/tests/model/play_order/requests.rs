@@ -13,7 +13,8 @@ use log::people_change::Kind as People;
 
 use super::jam::{ANN, Answer, CAT, DAN, Jam, code, song};
 
-/// An album of 40 songs plays, and Cat has requested another of 20, most of which have no queue entry.
+/// An album of 40 songs plays, and Cat has requested another of 20, most of which have no queue
+/// entry.
 fn party() -> Jam {
     let mut jam = Jam::at_level(FeatureLevel::RESUME, &[40, 20]);
     jam.play_album(0);

@@ -104,8 +104,8 @@ impl Disk for FileSystem {
             Err(TryLockError::WouldBlock) => return Ok(None),
             Err(TryLockError::Error(error)) => return Err(error),
         }
-        // Between our opening and our locking it, whoever had it may have given it another name: then the
-        // name is not locked.
+        // Between our opening and our locking it, whoever had it may have given it another name:
+        // then the name is not locked.
         match system::is_named(&file, path) {
             Ok(true) => Ok(Some(Box::new(file))),
             Ok(false) => Ok(None),
@@ -148,7 +148,8 @@ impl File for fs::File {
         system::write_all_at(self, bytes, offset)
     }
 
-    /// In small pieces. Linux caches a large write as large folios, and each later write and sync walks all blocks of its folio.
+    /// In small pieces. Linux caches a large write as large folios, and each later write and sync
+    /// walks all blocks of its folio.
     fn write_zeros(&self, range: Range<u64>) -> io::Result<()> {
         const PIECE: &[u8] = &[0; 16 << 10];
         range.clone().step_by(PIECE.len()).try_for_each(|at| {

@@ -1,13 +1,16 @@
 //! sled, made durable.
 //!
-//! Its flush ends in `sync_file_range`, which survives no power cut, so each is followed by an `fdatasync` of its
-//! file through a handle of our own. One thread flushes at a time: its asynchronous flush deadlocks under a
-//! handful of callers. A leaf above 128 KiB would go to files that are never synced: the values stay small.
+//! Its flush ends in `sync_file_range`, which survives no power cut, so each is followed by an
+//! `fdatasync` of its file through a handle of our own. One thread flushes at a time: its
+//! asynchronous flush deadlocks under a handful of callers. A leaf above 128 KiB would go to files
+//! that are never synced: the values stay small.
 //!
-//! It takes a snapshot of its own that it could not finish (the disk was full, the process was killed) for its newest one,
-//! finds it corrupted, and opens no more. So what is half-made is removed before it looks.
+//! It takes a snapshot of its own that it could not finish (the disk was full, the process was
+//! killed) for its newest one, finds it corrupted, and opens no more. So what is half-made is
+//! removed before it looks.
 //!
-//! It takes a read error at its start for the end of its log, and clears what follows. So its file is read once before it looks.
+//! It takes a read error at its start for the end of its log, and clears what follows. So its file
+//! is read once before it looks.
 //!
 //! Its cache has 256 shards, and each evicts only after 64 accesses. Large values that are used
 //! once, as those of a Raft snapshot are, would all stay in memory. So they count as several.
@@ -35,14 +38,15 @@ pub(super) struct Sled {
     _released: Released,
 }
 
-/// Waits in its drop until sled has let go of its file. sled's own threads hold it for a moment after the database was dropped, and
-/// whoever opens the folder in that moment is refused.
+/// Waits in its drop until sled has let go of its file. sled's own threads hold it for a moment
+/// after the database was dropped, and whoever opens the folder in that moment is refused.
 #[derive(Debug)]
 struct Released(File);
 
 impl Drop for Released {
     fn drop(&mut self) {
-        // Closing this handle takes the lock back. If it can't be had, whoever opens the folder next hears of it from sled.
+        // Closing this handle takes the lock back. If it can't be had, whoever opens the folder
+        // next hears of it from sled.
         let _ = self.0.lock();
     }
 }

@@ -1,4 +1,5 @@
-//! Reading folders that other programs write: names in any encoding, symbolic links and special files.
+//! Reading folders that other programs write: names in any encoding, symbolic links and special
+//! files.
 
 use std::ffi::OsString;
 use std::path::{Component, Path};

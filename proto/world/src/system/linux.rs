@@ -58,7 +58,8 @@ pub fn lower_thread_priority() {
     let _ = setpriority_process(None, LOWERED_NICE);
 }
 
-/// Gives the calling thread the lowest real-time priority, or else a low nice value. A real-time thread keeps its priority.
+/// Gives the calling thread the lowest real-time priority, or else a low nice value. A real-time
+/// thread keeps its priority.
 ///
 /// # Errors
 /// Neither is allowed.
@@ -101,7 +102,8 @@ impl FolderWatches {
         Ok(Self(inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?))
     }
 
-    /// Watches a folder without its subfolders; a repeat changes nothing. `StorageFull`: the user has too many watches.
+    /// Watches a folder without its subfolders; a repeat changes nothing. `StorageFull`: the user
+    /// has too many watches.
     pub fn add(&self, folder: &Path) -> io::Result<()> {
         self.watch(folder).map(drop)
     }

@@ -10,7 +10,8 @@ use rustix::io::Errno;
 
 /// cpal's name for the default audio backend.
 pub const AUDIO_HOST: &str = "coreaudio";
-/// The highest soft limit of open files that the system accepts, whatever the hard limit is: `OPEN_MAX`.
+/// The highest soft limit of open files that the system accepts, whatever the hard limit is:
+/// `OPEN_MAX`.
 pub const OPEN_FILES_MAX: Option<u64> = Some(10_240);
 
 const NETWORK_FILE_SYSTEMS: [(&CStr, &str); 4] =
@@ -57,7 +58,8 @@ pub fn lower_thread_priority() {
     let _ = set_thread_class(qos_class_t::QOS_CLASS_UTILITY);
 }
 
-/// Gives the calling thread the highest quality of service. Setting a scheduling policy would replace that of Core Audio's thread.
+/// Gives the calling thread the highest quality of service. Setting a scheduling policy would
+/// replace that of Core Audio's thread.
 ///
 /// # Errors
 /// The system refuses.

@@ -1,4 +1,5 @@
-//! What Linux's `/proc` says about mounts and open files. Reading it wakes no disk, and does not hang on a mount.
+//! What Linux's `/proc` says about mounts and open files. Reading it wakes no disk, and does not
+//! hang on a mount.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -6,7 +7,8 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-/// Describes the mounts above, at and below a folder, whose path must have no links. Compare the result for equality only.
+/// Describes the mounts above, at and below a folder, whose path must have no links. Compare the
+/// result for equality only.
 ///
 /// # Errors
 /// If the table of mounts can't be read.
@@ -14,7 +16,8 @@ pub fn mounts_around(folder: &Path) -> io::Result<Vec<u8>> {
     Ok(select_mounts(&fs::read("/proc/self/mountinfo")?, folder))
 }
 
-/// `table` has the format of proc_pid_mountinfo(5). The options that follow the mount point change no file, and are left out.
+/// `table` has the format of proc_pid_mountinfo(5). The options that follow the mount point change
+/// no file, and are left out.
 fn select_mounts(table: &[u8], folder: &Path) -> Vec<u8> {
     const MOUNT_POINT: usize = 4;
     let escape = |byte: &u8| match byte {
@@ -50,8 +53,8 @@ pub(crate) fn check_mount_parser(table: &[u8]) {
     assert_ne!(select_mounts(&with_nested, folder), selected);
 }
 
-/// The files below a folder that a process has open for writing, relative to it. The folder's path must have no links.
-/// Only root sees the processes of other users.
+/// The files below a folder that a process has open for writing, relative to it. The folder's path
+/// must have no links. Only root sees the processes of other users.
 pub fn files_open_for_writing(folder: &Path) -> BTreeSet<PathBuf> {
     let entries = |path: &Path| fs::read_dir(path).into_iter().flatten().flatten();
     let mut files = BTreeSet::new();

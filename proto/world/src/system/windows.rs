@@ -1,5 +1,6 @@
-//! Windows 10 and later. `scripts/cross windows` runs this under Wine, which is more lenient about syncs, locks and access
-//! rights. `docs/internals/releases.md` lists the documentation that those parts follow.
+//! Windows 10 and later. `scripts/cross windows` runs this under Wine, which is more lenient about
+//! syncs, locks and access rights. `docs/internals/releases.md` lists the documentation that those
+//! parts follow.
 #![allow(unsafe_code, reason = "the standard library has none of these calls")]
 
 mod clocks;
@@ -23,7 +24,8 @@ pub use terminal::*;
 /// cpal's name for the default audio backend.
 pub const AUDIO_HOST: &str = "wasapi";
 
-// The stack protector of the bundled libopus needs this with MinGW. The full name picks the archive over the DLL.
+// The stack protector of the bundled libopus needs this with MinGW. The full name picks the archive
+// over the DLL.
 #[cfg(target_env = "gnu")]
 #[link(name = "libssp.a", modifiers = "+verbatim")]
 #[link(name = "advapi32")]

@@ -101,7 +101,8 @@ fn per_rooms(curves: &Curves) -> Option<f64> {
     Some((mean_rss(&many.at_rest) - mean_rss(&few.at_rest)) / more * PER_ROOMS)
 }
 
-/// What a node's memory grows by for each 1,000 watchers that it serves, where the most came to the fewest rooms.
+/// What a node's memory grows by for each 1,000 watchers that it serves, where the most came to the
+/// fewest rooms.
 fn per_watchers(curves: &Curves) -> Option<f64> {
     let point = curves
         .watching

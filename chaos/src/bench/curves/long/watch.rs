@@ -35,7 +35,8 @@ pub struct Sample {
     pub commands: u64,
     /// The longest time without any acknowledgement that ended, or went on, in this second.
     pub pause_ms: f64,
-    /// How long the loader itself was held up, at most: pauses below that are not the nodes' for certain.
+    /// How long the loader itself was held up, at most: pauses below that are not the nodes' for
+    /// certain.
     pub stall_ms: f64,
     /// Each node's memory, MiB.
     pub rss_mib: Vec<Option<f64>>,
@@ -70,8 +71,8 @@ impl Acks {
         self.pause_us.fetch_max(now_us.saturating_sub(before_us), Relaxed);
     }
 
-    /// The longest pause since the last call, ms. One that still goes on counts as far as it has come; what comes
-    /// after the last command is none.
+    /// The longest pause since the last call, ms. One that still goes on counts as far as it has
+    /// come; what comes after the last command is none.
     fn take_pause_ms(&self) -> f64 {
         let since_us = self.now_us().saturating_sub(self.last_us.load(Relaxed));
         let going_on_us = if self.wanted() { since_us } else { 0 };

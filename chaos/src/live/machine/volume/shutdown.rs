@@ -21,7 +21,7 @@ pub(super) enum How {
 
 /// Shuts down the file system that an open file or folder is on. Takes root.
 pub(super) fn shut_down(on: &File, how: How) -> io::Result<()> {
-    // SAFETY: the kernel reads one u32 from where it is told, which is `how`, and writes nothing. A file system other
-    // than ext4 either has the same call (XFS, F2FS) or refuses it.
+    // SAFETY: the kernel reads one u32 from where it is told, which is `how`, and writes nothing. A
+    // file system other than ext4 either has the same call (XFS, F2FS) or refuses it.
     unsafe { ioctl(on, Setter::<SHUTDOWN, u32>::new(how as u32)) }.map_err(io::Error::from)
 }

@@ -12,14 +12,15 @@ use super::Volume;
 use crate::harness::cluster::wait_until;
 
 impl Volume {
-    /// Takes all the room there is; writes that need more then fail with ENOSPC. To be called again if room
-    /// that was freed since is to be taken, too.
+    /// Takes all the room there is; writes that need more then fail with ENOSPC. To be called again
+    /// if room that was freed since is to be taken, too.
     pub fn fill(&self) -> anyhow::Result<()> {
         let path = self.filler();
         let filler = || format!("can't fill {}", self.mount.display());
         let mut file =
             File::options().create(true).append(true).open(&path).with_context(filler)?;
-        // Bytes that are reserved need not be written. What is left then is too scattered, and is taken by writing.
+        // Bytes that are reserved need not be written. What is left then is too scattered, and is
+        // taken by writing.
         let mut step = self.free_bytes()?;
         while step >= 4096 {
             match fallocate(&file, FallocateFlags::empty(), file.metadata()?.len(), step) {

@@ -1,6 +1,8 @@
-//! `jam-chaos sim --growth`: two machines join a founder that has copied its library, while songs are queued in every way.
+//! `jam-chaos sim --growth`: two machines join a founder that has copied its library, while songs
+//! are queued in every way.
 //!
-//! They must vote before they hold the library, and hold it in the end. The [census](crate::sim::census) checks each queue entry.
+//! They must vote before they hold the library, and hold it in the end. The
+//! [census](crate::sim::census) checks each queue entry.
 
 use std::path::Path;
 use std::time::Duration;

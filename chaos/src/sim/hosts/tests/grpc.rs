@@ -94,7 +94,8 @@ async fn serve_time(world: World) -> Outcome {
     Ok(routes.serve_with_incoming(incoming).await?)
 }
 
-/// Sends a probe each 100 ms, and says how many were answered before the stream broke, or a hundred were.
+/// Sends a probe each 100 ms, and says how many were answered before the stream broke, or a hundred
+/// were.
 async fn probe(channel: Channel, world: &World) -> Result<u64, Status> {
     let probes = stream::unfold(0, |seq| async move {
         tokio::time::sleep(Duration::from_millis(100)).await;

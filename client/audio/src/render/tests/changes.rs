@@ -1,4 +1,5 @@
-//! A room that changes again before its last change is heard: keys pressed in a row, a seek bar that is dragged.
+//! A room that changes again before its last change is heard: keys pressed in a row, a seek bar
+//! that is dragged.
 
 use std::sync::Mutex;
 
@@ -24,7 +25,8 @@ impl Sim {
     }
 }
 
-/// Asserts that each change takes effect at its frame, whatever came before, and that no old audio sounds after it.
+/// Asserts that each change takes effect at its frame, whatever came before, and that no old audio
+/// sounds after it.
 fn assert_followed(sim: &Sim, changes: &[f64]) {
     let first = changes[0];
     let last = changes[changes.len() - 1];
@@ -160,7 +162,8 @@ fn a_device_that_is_quicker_than_the_player_plays_on_until_there_is_new_sound() 
     let songs = SlowSongs(sim.songs.clone(), busy.clone());
     sim.renderer.mixer.library = Library::new(Arc::new(songs), true, true);
     sim.run_until(3.0);
-    // The seek has already taken effect. While its first audio is decoded, the device consumes three periods of the old audio.
+    // The seek has already taken effect. While its first audio is decoded, the device consumes
+    // three periods of the old audio.
     sim.event(3.0, EventKind::Sought { entry: EntryId(1), position: Flicks::from_secs(9) });
     sim.publish();
     let (_, spare) = ring(DEVICE_RATE, 1.0);

@@ -69,7 +69,8 @@ fn a_new_device_resumes_at_the_current_position() {
     let pulled = sim.sounds(sim.reader.next_frame());
     sim.plug(44_100, -90.0);
     sim.run_until(9.0);
-    // Audio returns within a tenth of a second, and the controller removes the drift that the first stamp can't reveal.
+    // Audio returns within a tenth of a second, and the controller removes the drift that the first
+    // stamp can't reveal.
     assert!(sim.worst(pulled + 0.1, pulled + 3.0, &[]) < 4.0 * CLOSE);
     assert!(sim.worst(pulled + 3.0, 9.0, &[]) < CLOSE, "{}", sim.worst(pulled + 3.0, 9.0, &[]));
     // The silence in between is counted once, and not blamed on a busy machine.

@@ -1,4 +1,5 @@
-//! Live sound. The test signal is a function of shared time, so each frame that comes out shows when it was due.
+//! Live sound. The test signal is a function of shared time, so each frame that comes out shows
+//! when it was due.
 
 use std::ops::Range;
 

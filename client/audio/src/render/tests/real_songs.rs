@@ -1,7 +1,8 @@
-//! Plays real songs in sequence and checks the output with `jam_ear`, which must recognize each song and find no fault.
+//! Plays real songs in sequence and checks the output with `jam_ear`, which must recognize each
+//! song and find no fault.
 //!
-//! This tests both sides. It fails if the player breaks off at a seam, and also if the checker mistakes a fade, a loop or a
-//! filter's ringing for a fault.
+//! This tests both sides. It fails if the player breaks off at a seam, and also if the checker
+//! mistakes a fade, a loop or a filter's ringing for a fault.
 
 use std::path::PathBuf;
 

@@ -68,7 +68,8 @@ const FLAC: Format = format("a.flac", 44_100, &[], 0.002, 0.001);
 const FLAC_96: Format = format("b.flac", 96_000, &[], 0.002, 0.001);
 const ALAC: Format = format("alac.m4a", 44_100, &["-c:a", "alac"], 0.002, 0.001);
 const MP3: Format = format("a.mp3", 44_100, &["-b", "256"], 0.1, 0.01);
-/// The encoder distorts the onset of a tone: when ffmpeg decodes the second half alone, its start is off by 0.116.
+/// The encoder distorts the onset of a tone: when ffmpeg decodes the second half alone, its start
+/// is off by 0.116.
 const AAC: Format = format("aac.m4a", 44_100, &["-c:a", "aac", "-b:a", "192k"], 0.15, 0.01);
 const VORBIS: Format = format("a.ogg", 44_100, &["-c:a", "libvorbis", "-q:a", "8"], 0.1, 0.01);
 const OPUS: Format = format("a.opus", 48_000, &["-c:a", "libopus", "-b:a", "160k"], 0.1, 0.01);
@@ -91,7 +92,8 @@ fn played(first: Format, second: Format) -> Sim {
     sim
 }
 
-/// The peak and the RMS of the difference between the output and the sweep, within `from..to` seconds of the sweep.
+/// The peak and the RMS of the difference between the output and the sweep, within `from..to`
+/// seconds of the sweep.
 fn error(sim: &Sim, from: f64, to: f64) -> (f64, f64) {
     let part = sim.heard.iter().filter(|(at, _)| (from..to).contains(&(at - BEGIN_S)));
     let errors = part.map(|(at, heard)| (f64::from(*heard) - sweep(at - BEGIN_S)).abs());
@@ -115,7 +117,8 @@ fn a_sweep_that_was_cut_in_two_comes_out_whole() {
     for (first, second) in same.into_iter().chain(across) {
         let sim = played(first, second);
         let name = format!("{} at {}, {} at {}", first.name, first.rate, second.name, second.rate);
-        // One frame too many or too few causes an error of 0.1 at the seam, which grows towards the end.
+        // One frame too many or too few causes an error of 0.1 at the seam, which grows towards the
+        // end.
         let (_, before) = error(&sim, 0.5, CUT_S - 0.02);
         let (_, after) = error(&sim, CUT_S + 0.02, LENGTH_S - 0.02);
         let (seam, _) = error(&sim, CUT_S - 0.02, CUT_S + 0.02);

@@ -14,7 +14,8 @@ use tokio::sync::Mutex;
 
 use super::Editor;
 
-/// Sends the edits that keys stand for, all over the connection of `target`. The room itself tells what came of them.
+/// Sends the edits that keys stand for, all over the connection of `target`. The room itself tells
+/// what came of them.
 pub fn edits(options: &Options, target: Target) -> Edit<'_> {
     let editor = Rc::new(Mutex::new(Editor::of(options, target, Output::silent())));
     Box::new(move |pressed| {

@@ -1,4 +1,5 @@
-//! Reads a room's order. Each function returns `None` for a cluster below feature level 12, which has only queues.
+//! Reads a room's order. Each function returns `None` for a cluster below feature level 12, which
+//! has only queues.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,8 @@ use crate::common::view::View;
 
 /// Enough for the queued songs of most rooms.
 const FIRST_ROWS: u32 = 50;
-/// Offsets shift whenever a song ends or a scan finds one, so pages overlap and are joined at a row that both have.
+/// Offsets shift whenever a song ends or a scan finds one, so pages overlap and are joined at a row
+/// that both have.
 const OVERLAP_ROWS: u32 = 20;
 /// How often the reading starts again because two pages could not be joined.
 const READS_MAX: usize = 5;

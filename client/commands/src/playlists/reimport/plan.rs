@@ -1,7 +1,8 @@
 //! Which playlist a list was imported into before, and what importing it again changes.
 //!
-//! A playlist that nobody has edited becomes what its file is now. Any other only gains, at its end, the songs that no import
-//! has brought before. So what the user added, removed or moved stays that way.
+//! A playlist that nobody has edited becomes what its file is now. Any other only gains, at its
+//! end, the songs that no import has brought before. So what the user added, removed or moved stays
+//! that way.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -37,7 +38,8 @@ impl Candidate {
         let has_grown = shared > 0 && shared == old.len();
         let is_similar = has_grown || 2 * shared > old.len().max(listed.len());
         let is_same_file = self.record.as_ref().is_some_and(|it| it.file == new.file);
-        // Some programs export every list under one file name, and the user then renames the playlists.
+        // Some programs export every list under one file name, and the user then renames the
+        // playlists.
         let has_name = self.list.row.as_ref().is_some_and(|row| row.title == new.name);
         (is_similar || is_same_file && has_name).then_some((is_same_file, shared))
     }
@@ -48,7 +50,8 @@ impl Candidate {
 }
 
 impl Plan {
-    /// Unless the list `is_complete`, nothing is removed: a song that was not found may be any of the playlist's.
+    /// Unless the list `is_complete`, nothing is removed: a song that was not found may be any of
+    /// the playlist's.
     pub fn new(earlier: &Candidate, new: &Record, is_complete: bool) -> Self {
         let present = earlier.songs();
         let record = earlier.record.as_ref();
@@ -142,7 +145,8 @@ mod tests {
         Candidate { list: Playlist { row, ..Playlist::default() }, entries: entries(songs), record }
     }
 
-    /// The playlist after an import of `listed`, and the new record. `!` is a song that was not found.
+    /// The playlist after an import of `listed`, and the new record. `!` is a song that was not
+    /// found.
     fn import(earlier: Option<Record>, present: &str, listed: &str) -> (String, Record) {
         let earlier = candidate("mix", earlier, present);
         let found = listed.replace('!', "");

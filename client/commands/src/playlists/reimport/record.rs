@@ -1,4 +1,5 @@
-//! What this machine has imported into each playlist. With that, a later import tells the user's edits from those of the file.
+//! What this machine has imported into each playlist. With that, a later import tells the user's
+//! edits from those of the file.
 
 use std::fs;
 use std::io::{self, Write};
@@ -20,7 +21,8 @@ pub(super) struct Record {
     pub songs: Vec<String>,
 }
 
-/// A file for each playlist. Ids of playlists are random, so all clusters and users can share the folder.
+/// A file for each playlist. Ids of playlists are random, so all clusters and users can share the
+/// folder.
 pub(super) struct Records(PathBuf);
 
 impl Records {

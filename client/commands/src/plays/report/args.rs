@@ -52,7 +52,8 @@ pub(crate) struct RoyaltyArgs {
     /// Give each listener an equal part of the pool, which goes to the songs that they heard
     #[arg(long, requires = "pool")]
     pub per_listener: bool,
-    /// Pay several holders for a song: a CSV file with the columns ISRC, Holder and Share (in percent)
+    /// Pay several holders for a song: a CSV file with the columns ISRC, Holder and Share (in
+    /// percent)
     #[arg(long, value_name = "FILE", requires = "pool")]
     pub shares: Option<PathBuf>,
 }

@@ -1,5 +1,5 @@
-//! What `--daily-cap`, `--per-listener` and `--shares` need. A node counts the songs, and the sum is split here, because a table of
-//! shares can be larger than a request.
+//! What `--daily-cap`, `--per-listener` and `--shares` need. A node counts the songs, and the sum
+//! is split here, because a table of shares can be larger than a request.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

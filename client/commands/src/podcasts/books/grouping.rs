@@ -1,4 +1,5 @@
-//! Which files form a book, in which order, and whether they belong to one that the person has already.
+//! Which files form a book, in which order, and whether they belong to one that the person has
+//! already.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -203,7 +204,8 @@ fn number(file: &BookFile, index: u32) -> u32 {
     ((file.disc - 1) * FILES_PER_DISC + index.min(FILES_PER_DISC - 1)) * PARTS_MAX + 1
 }
 
-/// The folder of a book, which may not exist, and the disc that `folder` holds of it; 0: it is that folder. Blocks.
+/// The folder of a book, which may not exist, and the disc that `folder` holds of it; 0: it is that
+/// folder. Blocks.
 fn book_folder(folder: &Path) -> (PathBuf, u32) {
     match as_part(folder) {
         Some((above, disc)) => match as_part(&above) {
@@ -214,7 +216,8 @@ fn book_folder(folder: &Path) -> (PathBuf, u32) {
     }
 }
 
-/// `Part 2` is told from `Catch 22` by its neighbours: parts count up from 1, and are most of their book's folders.
+/// `Part 2` is told from `Catch 22` by its neighbours: parts count up from 1, and are most of their
+/// book's folders.
 fn as_part(folder: &Path) -> Option<(PathBuf, u32)> {
     let (own, parent) = (name(folder), folder.parent()?);
     if let Some((title, disc)) = layout::split_disc(&own) {

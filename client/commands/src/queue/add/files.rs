@@ -138,8 +138,8 @@ impl Adding<'_> {
     async fn run(mut self, plan: &Plan) -> Result<(), Failure> {
         let total = plan.files.len();
         let first = self.add_all(plan).await.inspect_err(|failure| {
-            // What is left was not refused, it was not asked for: the command line stays unfinished, so that running it
-            // again adds the rest and nothing twice.
+            // What is left was not refused, it was not asked for: the command line stays
+            // unfinished, so that running it again adds the rest and nothing twice.
             if matches!(failure, Failure::Refused { .. }) && total > 1 && !self.has_items {
                 self.output.remark("run the same command again to add the rest; what is queued already is not queued twice");
             }
@@ -180,8 +180,8 @@ impl Adding<'_> {
                         self.jump(EntryId(entry)).await?;
                     }
                 }
-                // Each goes right behind the current song, so the last one goes first; the uploads come before, lest
-                // a song ends in between.
+                // Each goes right behind the current song, so the last one goes first; the uploads
+                // come before, lest a song ends in between.
                 Ok(song) if self.goes_next() => ready.push((place, song)),
                 Ok(song) => first = first.or(self.queue_and_show(plan, place, song).await?),
                 Err(failure) => self.note(&plan.files[place], failure, plan.files.len())?,
@@ -202,7 +202,8 @@ impl Adding<'_> {
         Ok(())
     }
 
-    /// Has the cluster copy a song of its library, or hashes a file and uploads what the cluster lacks of it.
+    /// Has the cluster copy a song of its library, or hashes a file and uploads what the cluster
+    /// lacks of it.
     async fn bring<'p>(&mut self, plan: &'p Plan, place: usize) -> Result<Ready<'p>, Failure> {
         let (path, listed) =
             (plan.files[place].as_path(), plan.titles.get(&place).map(String::as_str));
@@ -324,8 +325,8 @@ impl Adding<'_> {
     }
 }
 
-/// What the song is called here, if its track has another title: as a list or the library has it, or as its file does, if the
-/// cluster had its bytes already. Else nothing.
+/// What the song is called here, if its track has another title: as a list or the library has it,
+/// or as its file does, if the cluster had its bytes already. Else nothing.
 fn other_title(song: &Ready<'_>, hosted: Option<&wire::IdentifiedSong>) -> String {
     let track = &song.uploaded.track;
     let own = song.file.as_ref().and_then(|file| file.details.as_ref().ok());

@@ -1,4 +1,5 @@
-//! Queues what `--find`, `--item` or `--all` name. Words may also stand for a decade, an episode or a station, which no search of the library returns.
+//! Queues what `--find`, `--item` or `--all` name. Words may also stand for a decade, an episode or
+//! a station, which no search of the library returns.
 
 mod decade_songs;
 
@@ -17,7 +18,8 @@ use crate::common::catalog::Catalog;
 use crate::common::{room_library, stations};
 use crate::podcasts::Episodes;
 
-/// An exact name in the library wins. Then come a decade, an episode's exact name, any full match, and last a close match.
+/// An exact name in the library wins. Then come a decade, an episode's exact name, any full match,
+/// and last a close match.
 pub(crate) async fn add(
     options: &Options,
     mut target: Target,
@@ -51,7 +53,8 @@ pub(crate) async fn add(
         {
             return episodes.add(target, words, args).boxed_local().await;
         }
-        // A station silences the queue, so only `jam play` finds one by words. Older nodes have none.
+        // A station silences the queue, so only `jam play` finds one by words. Older nodes have
+        // none.
         if args.flags.now
             && let Ok(found) =
                 stations::matching(options, &mut target.cluster, words).boxed_local().await

@@ -4,7 +4,8 @@ use std::path::{Path, PathBuf};
 
 use glob::{MatchOptions, Pattern, glob_with};
 
-/// Replaces each word with `*` or `?` by the paths that it matches, in their order. Without a match, the word stays.
+/// Replaces each word with `*` or `?` by the paths that it matches, in their order. Without a
+/// match, the word stays.
 pub(super) fn expand(words: &[PathBuf]) -> Vec<PathBuf> {
     words.iter().flat_map(|word| matches(word).unwrap_or_else(|| vec![word.clone()])).collect()
 }

@@ -1,4 +1,5 @@
-//! `jam room open-sources`: the restricted sources that a room's guests and automatic picks may use.
+//! `jam room open-sources`: the restricted sources that a room's guests and automatic picks may
+//! use.
 
 use jam_listener::error::Failure;
 use jam_listener::options::Options;

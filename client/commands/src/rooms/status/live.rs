@@ -44,7 +44,8 @@ pub(super) fn field(live: &Live, details: &LiveDetails, field: EntryField) -> St
     }
 }
 
-/// Adds `live` to a status. While it takes the place of the current song, the fields about that song follow.
+/// Adds `live` to a status. While it takes the place of the current song, the fields about that
+/// song follow.
 pub(super) fn put_into(status: &mut Value, view: &View, details: &LiveDetails) {
     let Some(live) = view.room.live() else { return };
     status["live"] = json!({

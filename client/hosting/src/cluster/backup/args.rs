@@ -33,7 +33,9 @@ impl FromStr for BackupPlace {
 #[derive(Args, Debug, Clone)]
 #[command(subcommand_negates_reqs = true)]
 pub struct BackupArgs {
-    /// The destination: a file, a folder (one that exists, or a name that ends with /), or a store: s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER. Folders and stores reuse songs from earlier backups; a store also keeps each backup
+    /// The destination: a file, a folder (one that exists, or a name that ends with /), or a store:
+    /// s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar variables) or file:///FOLDER. Folders and
+    /// stores reuse songs from earlier backups; a store also keeps each backup
     #[arg(value_name = "FILE|DIR|URL", required = true)]
     pub to: Option<BackupPlace>,
     /// Also copy the files of all songs

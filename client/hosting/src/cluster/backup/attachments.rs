@@ -50,14 +50,15 @@ pub(crate) fn read(file: &Path, keys: &SecretKeys) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// The songs that the backup's node cannot copy again, with their covers and lyrics, which may have come from other files.
+/// The songs that the backup's node cannot copy again, with their covers and lyrics, which may have
+/// come from other files.
 pub(crate) fn irreplaceable(state: &State) -> Vec<ContentHash> {
     let tracks = state.shard.tracks().filter(|(id, _)| !has_original(state, **id));
     tracks.flat_map(|(id, track)| files_of(*id, track)).collect()
 }
 
-/// How many of the files that a backup lacks must stop it. It can do without what its node makes again, and without the deferred
-/// copies of a machine that is off, which were never acknowledged.
+/// How many of the files that a backup lacks must stop it. It can do without what its node makes
+/// again, and without the deferred copies of a machine that is off, which were never acknowledged.
 pub(super) fn count_required(state: &State, lacking: &[(ContentHash, u64)]) -> usize {
     let deferred = state
         .shard

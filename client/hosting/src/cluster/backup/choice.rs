@@ -1,7 +1,8 @@
 //! Finds the newest backup in a folder.
 //!
-//! It goes by the backups' headers, because copying changes the times of files. The log orders the backups of one cluster. Only
-//! their dates can order clusters, so the user is told of the runner-up.
+//! It goes by the backups' headers, because copying changes the times of files. The log orders the
+//! backups of one cluster. Only their dates can order clusters, so the user is told of the
+//! runner-up.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;

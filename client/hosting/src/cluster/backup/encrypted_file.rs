@@ -1,4 +1,5 @@
-//! `jam cluster backup FILE --encrypt-to KEY`. No plain byte reaches the disk, so an interrupted backup starts again.
+//! `jam cluster backup FILE --encrypt-to KEY`. No plain byte reaches the disk, so an interrupted
+//! backup starts again.
 
 use std::io;
 use std::path::Path;

@@ -1,4 +1,5 @@
-//! Encryption in the [age](https://age-encryption.org/v1) format. The machine that makes backups needs only a public key.
+//! Encryption in the [age](https://age-encryption.org/v1) format. The machine that makes backups
+//! needs only a public key.
 //!
 //! No error repeats a key, because a user may give the secret one by mistake.
 

@@ -18,7 +18,8 @@ pub struct CertsArgs {
     /// The folder for the CA and the certificates; an existing CA there is reused
     #[arg(long, value_name = "DIR")]
     pub out: PathBuf,
-    /// Each node's --id and a host name or IP address for its certificate; repeat the id for more names
+    /// Each node's --id and a host name or IP address for its certificate; repeat the id for more
+    /// names
     #[arg(long, value_name = "1=HOST,2=…")]
     pub nodes: Option<NodeHosts>,
     /// The cluster's name, as in jamd --cluster-name; required for a new CA

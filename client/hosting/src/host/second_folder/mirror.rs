@@ -1,4 +1,5 @@
-//! Keeps a folder equal to one cluster's local backups. It reads no copy, and needs neither hard links nor the times of files.
+//! Keeps a folder equal to one cluster's local backups. It reads no copy, and needs neither hard
+//! links nor the times of files.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -89,7 +90,8 @@ impl Mirror {
         heads.max_by_key(|head| (head.index, head.taken_unix))
     }
 
-    /// The state comes last, so a backup that has its name is whole. Adds the paths of its songs' copies to `songs`.
+    /// The state comes last, so a backup that has its name is whole. Adds the paths of its songs'
+    /// copies to `songs`.
     fn copy_backup(&self, name: &str, songs: &mut BTreeSet<PathBuf>) -> io::Result<()> {
         let source = self.from.join(name);
         let state = File::open(&source)?;
@@ -154,7 +156,8 @@ impl Mirror {
         }
     }
 
-    /// Deletes what the local folder has rotated out. If that folder was lost, the copies stay until it is full again.
+    /// Deletes what the local folder has rotated out. If that folder was lost, the copies stay
+    /// until it is full again.
     fn prune(&self, local: &BTreeSet<String>, songs: &BTreeSet<PathBuf>) -> io::Result<()> {
         let copies = backups_in(&self.to, &self.suffix)?;
         let is_full = local.iter().filter(|name| !is_latest(name)).count() >= BACKUPS_KEPT;

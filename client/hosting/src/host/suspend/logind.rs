@@ -1,4 +1,5 @@
-//! Follows logind's announcements of sleep on the system bus. See <https://systemd.io/INHIBITOR_LOCKS/>.
+//! Follows logind's announcements of sleep on the system bus. See
+//! <https://systemd.io/INHIBITOR_LOCKS/>.
 
 use std::time::Duration;
 
@@ -42,7 +43,8 @@ pub(super) async fn follow(admin: &Options) -> zbus::Result<()> {
         is_asleep = is_starting;
         if is_asleep {
             has_left = true;
-            // logind waits only a few seconds. The call is awaited even so, or it could reach the node after the one that undoes it.
+            // logind waits only a few seconds. The call is awaited even so, or it could reach the
+            // node after the one that undoes it.
             let reply = quit::request_leave(admin, open.clone(), false).await;
             quit::report_votes(admin, &reply).await;
             drop(lock.take());
@@ -56,7 +58,8 @@ pub(super) async fn follow(admin: &Options) -> zbus::Result<()> {
     Ok(())
 }
 
-/// Takes a lock that delays sleep until it is dropped. Without one, the vote moves only if the machine is slow to sleep.
+/// Takes a lock that delays sleep until it is dropped. Without one, the vote moves only if the
+/// machine is slow to sleep.
 async fn inhibit(logind: &Proxy<'_>) -> Option<OwnedFd> {
     let arguments = ("sleep", "Jam", "Hands back this machine's vote in the party", "delay");
     let reply = timeout(INHIBIT_TIMEOUT, logind.call_method("Inhibit", &arguments)).await.ok()?;

@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// How long a node may take to forward a committed entry. An idle node reports its progress once a second, so a shorter limit
-/// would make healthy nodes seem late.
+/// How long a node may take to forward a committed entry. An idle node reports its progress once a
+/// second, so a shorter limit would make healthy nodes seem late.
 pub const BEHIND_MAX: Duration = Duration::from_secs(2);
 
-/// The commit indexes that leaders reported recently. The clock records them, and the room's follower reads them.
+/// The commit indexes that leaders reported recently. The clock records them, and the room's
+/// follower reads them.
 #[derive(Debug, Default)]
 pub struct Commits(Mutex<Reported>);
 
@@ -23,7 +24,8 @@ struct Reported {
 }
 
 impl Commits {
-    /// Records that the leader reported `index` as its commit index at `at`. An index of 0 means that it reported none.
+    /// Records that the leader reported `index` as its commit index at `at`. An index of 0 means
+    /// that it reported none.
     pub fn name(&self, index: u64, at: Instant) {
         let mut reported = self.lock();
         let last = reported.recent.back().map_or(reported.due, |(_, last)| *last);

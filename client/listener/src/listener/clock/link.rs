@@ -23,7 +23,8 @@ const PROBES: Options = Options { keep_alive: None, ..OPTIONS };
 const REPORT_PAUSE: Duration = Duration::from_millis(700);
 /// While connections keep failing, the least time between two of them grows to this.
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
-/// A connection that lasted this long resets the backoff. An answered probe does not: the report after it may be refused.
+/// A connection that lasted this long resets the backoff. An answered probe does not: the report
+/// after it may be refused.
 const STABLE_AFTER: Duration = Duration::from_secs(5);
 
 /// The result of one burst of probes on a link.
@@ -113,7 +114,8 @@ impl Link {
         self.answers.send(BurstResult { link: self.id, burst }).await.is_ok()
     }
 
-    /// Sleeps until `until`, or until the policy changes. Returns `false` if the clock task has ended.
+    /// Sleeps until `until`, or until the policy changes. Returns `false` if the clock task has
+    /// ended.
     async fn pause_until(&mut self, until: Instant) -> bool {
         tokio::select! {
             () = sleep_until(until) => true,

@@ -1,4 +1,5 @@
-//! For how long this listener has played without a leader. After an outage, its room resumes that much later than it stopped.
+//! For how long this listener has played without a leader. After an outage, its room resumes that
+//! much later than it stopped.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -33,7 +33,8 @@ use edge_time::EdgeTime;
 use links::Links;
 use unheard::LeaderSilence;
 
-/// How often the published map is steered. This is well within the second over which it slews out errors.
+/// How often the published map is steered. This is well within the second over which it slews out
+/// errors.
 const TICK: Duration = Duration::from_millis(200);
 
 /// Keeps time until the other end of `until` is dropped.
@@ -175,7 +176,8 @@ impl ClockTask {
         self.silence.answered(address, last, Instant::now());
         nodes.note_reply(address, last);
         self.config.commits.name(last.commit_index, Instant::now());
-        // The clock follower treats the chosen edge as the leader, and no reply from another node deposes it.
+        // The clock follower treats the chosen edge as the leader, and no reply from another node
+        // deposes it.
         if place::is_edge(last.node) && self.choice.edge.as_ref() == Some(address) {
             last.leads = true;
             if let Some(news) = self.edge_time.observe(last, raw_ns) {
@@ -191,7 +193,8 @@ impl ClockTask {
         if last.leads && !last.is_in_outage {
             self.played_on.reset(SharedTime(last.sent));
         }
-        // A follower's list may be stale, so it only adds addresses, and only while the leader is silent.
+        // A follower's list may be stale, so it only adds addresses, and only while the leader is
+        // silent.
         if last.leads {
             nodes.set_members(parse_all(&last.members), address);
         } else if !self.follower.hears_leader() {
@@ -255,7 +258,8 @@ impl ClockTask {
         }
     }
 
-    /// Starts over after a suspend. The raw clock stops during one, which invalidates all earlier measurements.
+    /// Starts over after a suspend. The raw clock stops during one, which invalidates all earlier
+    /// measurements.
     fn reset_after_suspend(&mut self) {
         let slept_ns = slept_ns(self.machine.as_ref());
         if differ(slept_ns, self.slept_ns) {

@@ -7,7 +7,8 @@ use tokio::time::Instant;
 
 use crate::net::news::Outdated;
 
-/// A listener whose node has become outdated waits up to this long before it leaves, so that not all listeners leave at once.
+/// A listener whose node has become outdated waits up to this long before it leaves, so that not
+/// all listeners leave at once.
 const LEAVE_WITHIN: Duration = Duration::from_secs(1);
 /// The longest backoff between two searches while no other node is better.
 const ASK_AGAIN_MAX: Duration = Duration::from_secs(4);
@@ -17,7 +18,8 @@ const ASK_AGAIN_MAX: Duration = Duration::from_secs(4);
 pub(super) struct Freshness {
     /// Whether the node is out of contact with a live leader.
     pub stale: bool,
-    /// The log index up to which the node has sent everything. `None` if its release does not report that.
+    /// The log index up to which the node has sent everything. `None` if its release does not
+    /// report that.
     pub reached: Option<u64>,
 }
 

@@ -79,7 +79,8 @@ impl Search {
         self.ask_in_order(order, FIRST_ANSWER_TIMEOUT).await.0
     }
 
-    /// Asks the nodes in order, with staggered starts. Gives up `grace` after the first answer from an outdated node.
+    /// Asks the nodes in order, with staggered starts. Gives up `grace` after the first answer from
+    /// an outdated node.
     async fn ask_in_order(
         &self,
         order: Vec<Address>,
@@ -119,8 +120,9 @@ impl Search {
         }
     }
 
-    /// Whether a member's machine now runs a cluster of its own, which must not end the music during an outage. Another cluster at
-    /// the address that sent the room has replaced this one, as after a restore.
+    /// Whether a member's machine now runs a cluster of its own, which must not end the music
+    /// during an outage. Another cluster at the address that sent the room has replaced this one,
+    /// as after a restore.
     fn has_left(&self, address: &Address, refusal: &tonic::Status) -> bool {
         let is_elsewhere = self.last.as_ref().is_some_and(|last| last != address);
         is_elsewhere && CallError::of(refusal).is_from_other_cluster()

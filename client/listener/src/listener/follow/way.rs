@@ -1,4 +1,5 @@
-//! Measures the network delay of the room's stream, from the progress marks that nodes send while nothing happens.
+//! Measures the network delay of the room's stream, from the progress marks that nodes send while
+//! nothing happens.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -9,7 +10,8 @@ use jam_audio::ClockView;
 use jam_proto::time::SharedTime;
 use jam_world::Clock;
 
-/// The one-way delay from a node to this listener. The follower measures it, and the listener's report uses it.
+/// The one-way delay from a node to this listener. The follower measures it, and the listener's
+/// report uses it.
 #[derive(Debug)]
 pub struct Way {
     machine: Arc<dyn Clock>,
@@ -35,7 +37,8 @@ impl Way {
         Duration::from_nanos(due.since(now).as_nanos().max(0).unsigned_abs())
     }
 
-    /// Records a progress mark that was sent at `sent`. A value of 0 means that the node does not report the time.
+    /// Records a progress mark that was sent at `sent`. A value of 0 means that the node does not
+    /// report the time.
     pub(super) fn mark(&self, sent: i64) {
         let Some(view) = self.view.load_full().filter(|_| sent != 0) else { return };
         let now = view.map.at(self.machine.raw_ns());

@@ -1,4 +1,5 @@
-//! A house speaker in a room that is not its own. It plays and reports plays, but shows nothing of the room and takes no keys.
+//! A house speaker in a room that is not its own. It plays and reports plays, but shows nothing of
+//! the room and takes no keys.
 
 use std::time::Duration;
 
@@ -36,7 +37,8 @@ impl Away {
         Self { listener, speaker, plays: PlayReporter::default(), user: assignment.user.clone() }
     }
 
-    /// Plays until the speaker is sent elsewhere or loses the room. `is_heard` says whether the sound reaches anybody.
+    /// Plays until the speaker is sent elsewhere or loses the room. `is_heard` says whether the
+    /// sound reaches anybody.
     pub async fn run(&mut self, mut is_heard: impl FnMut(&mut Listener) -> bool) {
         let mut was_displaced = false;
         loop {
@@ -63,7 +65,8 @@ impl Away {
                 () = self.speaker.changed() => Ok(None),
             };
             match news {
-                // An open room still admits somebody who was kicked, so their speaker has to leave by itself.
+                // An open room still admits somebody who was kicked, so their speaker has to leave
+                // by itself.
                 Ok(Some(news)) if self.is_kick(&news) => {
                     let own = self.speaker.id().to_owned();
                     self.speaker.stop(&own);
@@ -84,7 +87,8 @@ impl Away {
         }
     }
 
-    /// Ends the loan in the owner's name, which tells the borrower. Their room would otherwise play on unheard.
+    /// Ends the loan in the owner's name, which tells the borrower. Their room would otherwise play
+    /// on unheard.
     fn take_back(&mut self) {
         if let Some(id) = self.speaker.handoff.row().map(|row| row.house.clone()) {
             self.speaker.stop(&id);

@@ -1,8 +1,9 @@
-//! A speaker's state machine for hand-offs: it reads the replicated speaker list and decides on the next request. It has no I/O
-//! and no clock.
+//! A speaker's state machine for hand-offs: it reads the replicated speaker list and decides on the
+//! next request. It has no I/O and no clock.
 //!
-//! The new speaker chooses the instant of a hand-off and opens its own gate before it tells the cluster. The old one closes only
-//! on what was committed. So a late or lost message makes both sound, never neither.
+//! The new speaker chooses the instant of a hand-off and opens its own gate before it tells the
+//! cluster. The old one closes only on what was committed. So a late or lost message makes both
+//! sound, never neither.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +25,8 @@ pub(super) enum Request {
     Take(wire::TakeSoundRequest),
     Adjust(wire::AdjustSpeakerRequest),
     Send(wire::SendSoundRequest),
-    /// Sent when the music has started. It reads the newest list, so that this speaker can take over if no other one plays.
+    /// Sent when the music has started. It reads the newest list, so that this speaker can take
+    /// over if no other one plays.
     Volunteer,
 }
 
@@ -41,11 +43,13 @@ pub(super) struct Handoff {
     pub own: wire::AttachSpeakerRequest,
     pub list: wire::SpeakerList,
     pub window: Window,
-    /// Set if the speaker is to take the sound once it is ready. `true` means that the other speakers keep playing.
+    /// Set if the speaker is to take the sound once it is ready. `true` means that the other
+    /// speakers keep playing.
     pub take_when_ready: Option<bool>,
     /// Volumes that were set here and are not confirmed, by speaker.
     pub levels: BTreeMap<String, Level>,
-    /// The cluster has chosen the room, so the speaker names none when it attaches, and leaves when it is stopped.
+    /// The cluster has chosen the room, so the speaker names none when it attaches, and leaves when
+    /// it is stopped.
     pub is_away: bool,
     pub is_borrowed: bool,
     taking: Option<wire::TakeSoundRequest>,
@@ -111,7 +115,8 @@ impl Handoff {
         self.levels.get(id).copied().unwrap_or((volume.min(100) as u8, muted))
     }
 
-    /// Applies a received list. `now` is `None` while the time is unknown, when nothing sounds anyway.
+    /// Applies a received list. `now` is `None` while the time is unknown, when nothing sounds
+    /// anyway.
     pub fn apply_list(&mut self, list: wire::SpeakerList, now: Option<SharedTime>) {
         if list.revision < self.list.revision {
             return;
@@ -136,7 +141,8 @@ impl Handoff {
         }
     }
 
-    /// Forgets a fade-in that has passed, so that a new clock epoch with an earlier time does not undo it.
+    /// Forgets a fade-in that has passed, so that a new clock epoch with an earlier time does not
+    /// undo it.
     pub fn advance(&mut self, now: Option<SharedTime>) {
         if now.is_some_and(|now| self.window.contains(now)) {
             self.window.from = Window::ALWAYS.from;

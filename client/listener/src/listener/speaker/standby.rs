@@ -45,7 +45,8 @@ impl Standby {
         self
     }
 
-    /// Returns when the speaker has a room. Until then, it passes on the volume that is listed. Cancel safe.
+    /// Returns when the speaker has a room. Until then, it passes on the volume that is listed.
+    /// Cancel safe.
     pub async fn wait(&self, mut on_level: impl FnMut(Level)) -> Result<Assignment, Failure> {
         let mut list = self.attach().await?;
         loop {
@@ -99,7 +100,8 @@ impl Assignment {
         Some(Self { room: RoomCode::parse(room).ok()?, user, row: row.clone() })
     }
 
-    /// A connection for the room's listener. Only that one is admitted to a borrower's room, and no other command of this login.
+    /// A connection for the room's listener. Only that one is admitted to a borrower's room, and no
+    /// other command of this login.
     pub fn connection(&self, cluster: &ClusterConnection) -> ClusterConnection {
         if self.row.is_borrowed { cluster.for_speaker(&self.row.id) } else { cluster.clone() }
     }

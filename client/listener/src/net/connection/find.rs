@@ -14,13 +14,15 @@ use super::{Dialer, NodeClient};
 use crate::error::Failure;
 use crate::error::call_error::{CallError, USE_HTTPS, is_not_http2};
 
-/// How long a node may take to say where the cluster stands: it needs nobody else for that, but may be far away.
+/// How long a node may take to say where the cluster stands: it needs nobody else for that, but may
+/// be far away.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// The servers are asked this far apart, so that a healthy first one spares the others the work.
 const PROBE_STAGGER: Duration = Duration::from_millis(40);
 /// How long answers that name no leader wait for one that does.
 const LEADERLESS_TIMEOUT: Duration = Duration::from_millis(200);
-/// How long the leader itself may take at least, once another node has answered: any node passes a request on.
+/// How long the leader itself may take at least, once another node has answered: any node passes a
+/// request on.
 const LEADER_TIMEOUT: Duration = Duration::from_millis(250);
 /// A voter that says nothing for so long does not count as reachable.
 const VOTER_TIMEOUT: Duration = Duration::from_secs(1);
@@ -59,8 +61,9 @@ enum ProbeError {
     Refused(Failure),
 }
 
-/// Asks all servers, a little apart. The first that knows a leader wins; answers without one, and those of drained nodes, wait a moment for
-/// better. Goes on to the leader itself if it is to settle there, and can reach it. Ends at the deadline at the latest.
+/// Asks all servers, a little apart. The first that knows a leader wins; answers without one, and
+/// those of drained nodes, wait a moment for better. Goes on to the leader itself if it is to
+/// settle there, and can reach it. Ends at the deadline at the latest.
 pub(super) async fn best_answer(
     dialer: &Dialer,
     servers: &[Address],
@@ -140,7 +143,8 @@ fn takes_clients(status: &ClusterStatusReply) -> bool {
     !is_drained || status.leader == status.answered_by
 }
 
-/// Each address once, those with the same trouble together: "a:1, b:1: nothing listens there; c:1: no answer".
+/// Each address once, those with the same trouble together: "a:1, b:1: nothing listens there; c:1:
+/// no answer".
 pub fn each_once(tried: &[NoAnswer]) -> String {
     let mut groups: Vec<(&str, Vec<String>)> = Vec::new();
     for NoAnswer { address, why, .. } in tried {
@@ -194,7 +198,8 @@ async fn probe(dialer: &Dialer, address: &Address) -> Result<Answer, ProbeError>
     }
 }
 
-/// The leader's own connection, or `door` where that can't be had before `until`. An edge keeps its clients.
+/// The leader's own connection, or `door` where that can't be had before `until`. An edge keeps its
+/// clients.
 async fn to_leader(
     dialer: &Dialer,
     door: NodeClient,
@@ -216,9 +221,9 @@ async fn to_leader(
     (door, status)
 }
 
-/// Whether a majority of the voters that `standing` names answers at `addresses`, so that they can elect a leader if they reach
-/// each other.
-/// Takes no longer than [`VOTER_TIMEOUT`], and ends at the deadline.
+/// Whether a majority of the voters that `standing` names answers at `addresses`, so that they can
+/// elect a leader if they reach each other. Takes no longer than [`VOTER_TIMEOUT`], and ends at the
+/// deadline.
 pub(super) async fn majority_answers(
     dialer: &Dialer,
     status: &ClusterStatusReply,

@@ -1,7 +1,8 @@
 //! Connects to this machine's own addresses from a loopback source address.
 //!
-//! A node accepts its admin token only from loopback, but its certificate names a host that usually resolves to a LAN address.
-//! Choosing the source address satisfies both, also if the node does not listen on loopback.
+//! A node accepts its admin token only from loopback, but its certificate names a host that usually
+//! resolves to a LAN address. Choosing the source address satisfies both, also if the node does not
+//! listen on loopback.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
@@ -14,7 +15,8 @@ use jam_world::{Listener, Net, Stream, World};
 use tokio::net::TcpSocket;
 use tokio::time::timeout;
 
-/// A local connection opens at once, unless a firewall or a container's port mapping drops its packets.
+/// A local connection opens at once, unless a firewall or a container's port mapping drops its
+/// packets.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The real machine, with such connections. Those to other machines are unchanged.

@@ -114,7 +114,8 @@ impl NodeClient {
         ClusterClient::new(self.0.clone())
     }
 
-    /// What the node serves at an HTTP path, such as a cover. `None`: it does not answer, refuses, or sends more than `bytes_max`.
+    /// What the node serves at an HTTP path, such as a cover. `None`: it does not answer, refuses,
+    /// or sends more than `bytes_max`.
     pub async fn page(&self, path: &str, bytes_max: usize) -> Option<Bytes> {
         let request = Request::get(path).body(Body::empty()).ok()?;
         let response = self.http(request).await.filter(|it| it.status().is_success())?;
@@ -122,7 +123,8 @@ impl NodeClient {
         Some(body.to_bytes())
     }
 
-    /// Whether the node refuses to be read without a token or a login. `None`: the connection has failed.
+    /// Whether the node refuses to be read without a token or a login. `None`: the connection has
+    /// failed.
     #[doc(hidden)]
     pub async fn needs_credentials(&self) -> Option<bool> {
         let mut channel = self.unsigned();

@@ -49,7 +49,8 @@ impl NodeDirectory {
         })
     }
 
-    /// Learns the roles from a status. If the first address is an edge's, that edge is preferred from now on.
+    /// Learns the roles from a status. If the first address is an edge's, that edge is preferred
+    /// from now on.
     pub(super) fn note_status(&self, status: &ClusterStatusReply) {
         let mut ranking = self.ranking();
         for node in &status.nodes {
@@ -129,9 +130,11 @@ impl NodeDirectory {
         });
     }
 
-    /// Adopts the leader's list of members, which arrived from `source`, and forgets former members.
+    /// Adopts the leader's list of members, which arrived from `source`, and forgets former
+    /// members.
     ///
-    /// An address that no member ever had stays, because it may be a proxy's. An older node sends an empty list.
+    /// An address that no member ever had stays, because it may be a proxy's. An older node sends
+    /// an empty list.
     pub(crate) fn set_members(&self, members: Vec<Address>, source: &Address) {
         if members.is_empty() || *self.members.borrow() == members {
             return;
@@ -161,7 +164,8 @@ impl NodeDirectory {
         &self.dialer
     }
 
-    /// All of them, each time beginning with another one. Those that were not up to date just now come last.
+    /// All of them, each time beginning with another one. Those that were not up to date just now
+    /// come last.
     pub fn in_turn(&self) -> Vec<Address> {
         let mut order = Vec::clone(&self.all());
         let turn = self.next.fetch_add(1, Ordering::Relaxed);
@@ -178,7 +182,8 @@ impl NodeDirectory {
         self.ranking().failed.insert(address.clone(), Instant::now());
     }
 
-    /// A listener's connection to its home node. Without one, a new connection, each time to another node; `None`: none answered.
+    /// A listener's connection to its home node. Without one, a new connection, each time to
+    /// another node; `None`: none answered.
     pub async fn dial_next(&self) -> Option<NodeClient> {
         match self.home() {
             Some(home) => Some(home),
@@ -186,7 +191,8 @@ impl NodeDirectory {
         }
     }
 
-    /// A new connection, each time to another node. One that does not answer does not hold up the rest.
+    /// A new connection, each time to another node. One that does not answer does not hold up the
+    /// rest.
     #[doc(hidden)]
     pub async fn dial_other(&self) -> Option<NodeClient> {
         let order = self.in_turn();

@@ -37,8 +37,9 @@ impl From<Bearer> for Credential {
 pub struct Signed {
     pub(super) channel: Channel,
     credential: Credential,
-    /// Whether the token goes in the header that HTTP/2 indexes: from when the node has said that it may, until a call fails. After
-    /// that, an older build may be there, which does not know this header.
+    /// Whether the token goes in the header that HTTP/2 indexes: from when the node has said that
+    /// it may, until a call fails. After that, an older build may be there, which does not know
+    /// this header.
     is_indexed: Arc<AtomicBool>,
     /// The run of a borrowed speaker, which every request names.
     pub(super) speaker: Option<HeaderValue>,
@@ -95,8 +96,9 @@ impl Service<Request<Body>> for Signed {
         self.channel.poll_ready(context)
     }
 
-    /// A request that is refused for an expired token returns once there is a new one, so its caller only has to repeat it. The node
-    /// that refused makes the new token: whatever its clock says, it takes its own.
+    /// A request that is refused for an expired token returns once there is a new one, so its
+    /// caller only has to repeat it. The node that refused makes the new token: whatever its clock
+    /// says, it takes its own.
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         let login = match self.credential.clone() {
             Credential::Fixed(bearer) => return self.send(request, &bearer).boxed(),

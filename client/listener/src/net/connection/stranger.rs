@@ -1,4 +1,5 @@
-//! Asking without a token: nodes don't tell a stranger who leads, but each of them passes a login on.
+//! Asking without a token: nodes don't tell a stranger who leads, but each of them passes a login
+//! on.
 
 use std::time::Duration;
 
@@ -16,7 +17,8 @@ use crate::error::call_error::{CallError, USE_HTTPS, is_not_http2};
 /// node starts over with every attempt, and would never finish one.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Asks the servers in turn, until one answers or `patience` has passed. `op` must have the same effect when it is repeated.
+/// Asks the servers in turn, until one answers or `patience` has passed. `op` must have the same
+/// effect when it is repeated.
 pub async fn ask_as_stranger<T>(
     dialer: &Dialer,
     mut servers: Vec<Address>,
@@ -68,7 +70,8 @@ pub async fn ask_as_stranger<T>(
             });
         }
         sleep(error.wait).await;
-        // Also after a wait: a flood may keep one node's line of passwords full while the others have room.
+        // Also after a wait: a flood may keep one node's line of passwords full while the others
+        // have room.
         servers.rotate_left(1);
     }
 }

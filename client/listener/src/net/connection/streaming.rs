@@ -1,4 +1,5 @@
-//! The connection for one of a listener's long streams. It is upgraded where that works, and plain gRPC elsewhere.
+//! The connection for one of a listener's long streams. It is upgraded where that works, and plain
+//! gRPC elsewhere.
 
 use std::collections::BTreeMap;
 use std::future::poll_fn;
@@ -43,7 +44,8 @@ pub(crate) struct StreamConnection {
 }
 
 impl Dialer {
-    /// Connects for a stream. The client is for other calls to that node, and connects when it is first used.
+    /// Connects for a stream. The client is for other calls to that node, and connects when it is
+    /// first used.
     pub(crate) async fn dial_stream(
         &self,
         address: &Address,

@@ -33,7 +33,8 @@ pub struct Saved {
     pub next: Vec<u8>,
 }
 
-/// How a cluster was reached for a login. Tokens go to no other nodes than these and those that they name.
+/// How a cluster was reached for a login. Tokens go to no other nodes than these and those that
+/// they name.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Reach {
     /// As `--servers`, without schemes.
@@ -44,7 +45,8 @@ pub struct Reach {
     pub ca: Option<PathBuf>,
     /// As `--fingerprint`.
     pub fingerprint: Option<String>,
-    /// Whether a link to a room led there. Its maker chose the server, so no password goes there unless somebody names it.
+    /// Whether a link to a room led there. Its maker chose the server, so no password goes there
+    /// unless somebody names it.
     pub as_guest: bool,
     /// When the login began, in seconds since 1970 by this machine's clock.
     pub since_unix: i64,

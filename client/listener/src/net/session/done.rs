@@ -1,8 +1,9 @@
-//! The replies that an unfinished command line has got, in a file that only grows: adding a folder of thousands of songs
-//! must not write all replies again for each one.
+//! The replies that an unfinished command line has got, in a file that only grows: adding a folder
+//! of thousands of songs must not write all replies again for each one.
 //!
-//! Its first line names the command line that it belongs to, each further one is a step and its reply. It is synced before the slot's
-//! file says that the next step is sent, so a power cut never takes a reply back whose step is not in the slot's file any more.
+//! Its first line names the command line that it belongs to, each further one is a step and its
+//! reply. It is synced before the slot's file says that the next step is sent, so a power cut never
+//! takes a reply back whose step is not in the slot's file any more.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -37,7 +38,8 @@ impl DoneLog {
         let mut log = Self { path, file: None, len: 0, lines: 0, is_synced: true, is_named: false };
         let Some(unfinished) = unfinished else { return Ok(log) };
         if unfinished.log.is_empty() {
-            // An older `jam` wrote the replies into the slot's own file. From the next step on they are here.
+            // An older `jam` wrote the replies into the slot's own file. From the next step on they
+            // are here.
             unfinished.log = Unfinished::new_log();
             return Ok(log);
         }

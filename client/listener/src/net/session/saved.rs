@@ -7,8 +7,8 @@ use std::time::{Duration, UNIX_EPOCH};
 use jam_world::{Clock, Disk, Open};
 use serde::{Deserialize, Serialize};
 
-/// How long an unfinished command line can be taken up again. Afterwards the same words are a new wish: who
-/// types `jam skip` an hour after one failed means the song that plays now.
+/// How long an unfinished command line can be taken up again. Afterwards the same words are a new
+/// wish: who types `jam skip` an hour after one failed means the song that plays now.
 const INTENT_KEPT: Duration = Duration::from_secs(15 * 60);
 
 /// What a slot's file holds.
@@ -17,8 +17,9 @@ pub(super) struct Saved {
     /// Its id; of no use unless it is `opened`.
     pub session: String,
     pub user: String,
-    /// The cluster has said that it is open. A command is written down after that only. (An older `jam` wrote commands
-    /// down before: there, it may have been opened and the command sent nevertheless.)
+    /// The cluster has said that it is open. A command is written down after that only. (An older
+    /// `jam` wrote commands down before: there, it may have been opened and the command sent
+    /// nevertheless.)
     pub opened: bool,
     /// The last number that was used.
     pub number: u64,
@@ -63,14 +64,16 @@ impl Saved {
     /// What is there, or a new session if nothing is.
     pub fn read(disk: &dyn Disk, path: &Path, user: &str) -> io::Result<Self> {
         match disk.read(path) {
-            // A slot that can't be read is as good as a new one: its session is simply not used again.
+            // A slot that can't be read is as good as a new one: its session is simply not used
+            // again.
             Ok(bytes) => Ok(serde_json::from_slice(&bytes).unwrap_or_else(|_| Self::fresh(user))),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Self::fresh(user)),
             Err(error) => Err(error),
         }
     }
 
-    /// Replaces the slot's file in one piece. `durable`: when this returns, no power cut brings the one before back.
+    /// Replaces the slot's file in one piece. `durable`: when this returns, no power cut brings the
+    /// one before back.
     pub fn write(&self, disk: &dyn Disk, path: &Path, durable: bool) -> io::Result<()> {
         let temporary = path.with_extension("tmp");
         // Whoever can read a session's id can speak in its user's name.

@@ -1,4 +1,5 @@
-//! What is written down of each step of a command line, before it is sent and once it has its reply.
+//! What is written down of each step of a command line, before it is sent and once it has its
+//! reply.
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;

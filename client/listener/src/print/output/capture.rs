@@ -1,4 +1,5 @@
-//! Keeps what a command would print, for a screen that runs the command and shows the result itself.
+//! Keeps what a command would print, for a screen that runs the command and shows the result
+//! itself.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

@@ -26,7 +26,8 @@ pub fn role(role: Role) -> &'static str {
     }
 }
 
-/// `; ask ann or bob`: the end of a refusal, with members who may send the command. Empty if none may.
+/// `; ask ann or bob`: the end of a refusal, with members who may send the command. Empty if none
+/// may.
 pub fn whom_to_ask(room: &Room, command: &Command, at: SharedTime) -> String {
     let could = room
         .members()

@@ -141,7 +141,8 @@ fn a_better_quality_replaces_what_is_not_due_soon_and_nothing_is_fetched_twice()
     assert_eq!(plan(&wishes, &known, &BTreeSet::new(), |_| SMALL, u64::MAX), []);
 }
 
-/// Fetches all that fits into the space of so many segments, and releases the others. Returns each song's ready segments.
+/// Fetches all that fits into the space of so many segments, and releases the others. Returns each
+/// song's ready segments.
 fn settle(
     wishes: &[WantedTrack],
     known: &BTreeMap<TrackId, TrackState>,

@@ -93,8 +93,8 @@ fn read_to(sound: &mut TrackSource, frame: u64, heard: &mut Vec<f32>) {
     }
 }
 
-/// How far what was heard from frame `from` on is from the tone at its best level between the two, at most; and what that
-/// level is over time.
+/// How far what was heard from frame `from` on is from the tone at its best level between the two,
+/// at most; and what that level is over time.
 fn compare(heard: &[f32], from: u64) -> (f64, Vec<f64>) {
     let (mut worst, mut levels): (f64, _) = (0.0, Vec::new());
     for (n, some) in heard.chunks(512).enumerate() {

@@ -1,6 +1,7 @@
 use super::*;
 
-/// A terminal of any height. When its width changes it breaks long lines anew, as most terminals do, or leaves them as they are.
+/// A terminal of any height. When its width changes it breaks long lines anew, as most terminals
+/// do, or leaves them as they are.
 struct Terminal {
     width: usize,
     breaks_anew: bool,

@@ -15,7 +15,8 @@ use tokio::time::Instant;
 
 use super::{Control, DesktopState, Request};
 
-/// Widgets count on by themselves. They are told of a position that is further than this from their count: µs.
+/// Widgets count on by themselves. They are told of a position that is further than this from their
+/// count: µs.
 const JUMP_US: i64 = 1_000_000;
 const NOTIFICATIONS: &str = "org.freedesktop.Notifications";
 const ESCAPED_IN_PATHS: &AsciiSet =

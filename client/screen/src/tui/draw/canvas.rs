@@ -120,8 +120,9 @@ pub(super) fn columns(text: &str) -> u16 {
     u16::try_from(width).unwrap_or(u16::MAX)
 }
 
-/// The text without what makes one emoji of several characters: joiners, selectors and skin tones. Terminals disagree on the
-/// width of such an emoji, and what one draws beyond it would stay on the screen.
+/// The text without what makes one emoji of several characters: joiners, selectors and skin tones.
+/// Terminals disagree on the width of such an emoji, and what one draws beyond it would stay on the
+/// screen.
 fn apart(text: &str) -> Cow<'_, str> {
     if text.is_ascii() {
         return text.into();

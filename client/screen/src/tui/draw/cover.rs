@@ -1,4 +1,5 @@
-//! A cover in cells: two pixels each where the terminal has enough colours, and else one shade each.
+//! A cover in cells: two pixels each where the terminal has enough colours, and else one shade
+//! each.
 
 use ratatui::layout::Rect;
 use ratatui::style::{Color, Style};
@@ -28,7 +29,8 @@ pub(super) fn draw(canvas: &mut Canvas, pixels: &[[u8; 3]], area: Rect) {
     }
 }
 
-/// The mean of the pixels in one field of a grid. Each axis is given as the field, and how many there are.
+/// The mean of the pixels in one field of a grid. Each axis is given as the field, and how many
+/// there are.
 fn mean(pixels: &[[u8; 3]], x: (usize, usize), y: (usize, usize)) -> [u8; 3] {
     let span = |(field, fields): (usize, usize)| {
         let from = field * COVER_SIDE / fields;

@@ -1,4 +1,5 @@
-//! The Health view: the nodes, the clock and the output, a plot of the last minutes, and what the cluster did.
+//! The Health view: the nodes, the clock and the output, a plot of the last minutes, and what the
+//! cluster did.
 
 use jam_listener::print::text;
 use jam_proto::place;

@@ -1,4 +1,5 @@
-//! The Now view: the current song with its cover and its waveform, what comes next, and what happened lately.
+//! The Now view: the current song with its cover and its waveform, what comes next, and what
+//! happened lately.
 
 use jam_audio::PlayerState;
 use jam_listener::print::live::{LiveStatus, upgrade_advice, what_follows};

@@ -1,4 +1,5 @@
-//! The whole order under the headings of its sections: as the Queue view, and as what comes next in the Now view.
+//! The whole order under the headings of its sections: as the Queue view, and as what comes next in
+//! the Now view.
 
 use jam_listener::print::playing::queue_waits_for;
 use jam_listener::print::{rows, text};

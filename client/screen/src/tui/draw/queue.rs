@@ -15,7 +15,8 @@ use crate::tui::rights;
 
 /// The least rows of a view that spends one on the user's rights.
 pub(super) const WITH_RIGHTS: u16 = 12;
-/// The least width with a column for notes and turns. A narrower view shows those of the selected song above the list.
+/// The least width with a column for notes and turns. A narrower view shows those of the selected
+/// song above the list.
 pub(super) const WITH_REMARKS: u16 = 100;
 
 const REMARKS_COLUMN: usize = 4;

@@ -40,7 +40,8 @@ impl Column {
     }
 }
 
-/// The columns that fit a width. Each cell begins at its own column, so a wide character moves no other cell.
+/// The columns that fit a width. Each cell begins at its own column, so a wide character moves no
+/// other cell.
 pub(super) struct Table<const N: usize>([Column; N]);
 
 impl<const N: usize> Table<N> {

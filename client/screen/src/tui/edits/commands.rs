@@ -15,7 +15,8 @@ pub(super) fn named(command: &Command) -> [Option<EntryId>; 2] {
     }
 }
 
-/// Whether a command makes the one before it needless. So a key that is held down does not pile up commands.
+/// Whether a command makes the one before it needless. So a key that is held down does not pile up
+/// commands.
 pub(super) fn replaces(command: &Command, earlier: &Command) -> bool {
     match (command, earlier) {
         (Command::Move { entry, .. }, Command::Move { entry: same, .. })

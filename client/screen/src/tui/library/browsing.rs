@@ -1,6 +1,8 @@
-//! The shelves that are open in the Library view: a stack, on top of the menu and the songs of the user's rooms.
+//! The shelves that are open in the Library view: a stack, on top of the menu and the songs of the
+//! user's rooms.
 //!
-//! A shelf is shown once its first page has come. Until then, and if no node answers, a search filters the songs that are here.
+//! A shelf is shown once its first page has come. Until then, and if no node answers, a search
+//! filters the songs that are here.
 
 use jam_proto::library::{ItemId, Selection};
 use jam_proto::order::List;
@@ -70,7 +72,8 @@ impl Library {
         self.opening.is_some()
     }
 
-    /// Whether the open shelf can be played from the selected row on. Episodes are added one at a time.
+    /// Whether the open shelf can be played from the selected row on. Episodes are added one at a
+    /// time.
     pub fn is_on_listed_song(&self) -> bool {
         let picker = self.picker();
         let is_song =
@@ -228,7 +231,8 @@ fn line_item(line: Line, songs: &Picker) -> Item {
     }
 }
 
-/// An upload that is in one of the user's rooms is added by an edit, which shows at once and can be undone.
+/// An upload that is in one of the user's rooms is added by an edit, which shows at once and can be
+/// undone.
 fn item_of(row: Row, songs: &Picker) -> Item {
     let known = match Selection::parse(&row.id) {
         Some(Selection::Track(track)) => {

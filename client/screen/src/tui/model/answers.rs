@@ -29,7 +29,8 @@ impl Model {
             _ => failure,
         };
         let doing = self.edits.failed().map(|command| self.doing(&command)).unwrap_or_default();
-        // Somebody else was quicker with one song. Any other failure would meet the edits behind it too.
+        // Somebody else was quicker with one song. Any other failure would meet the edits behind it
+        // too.
         let dropped = match failure.code() {
             ErrorCode::EntryUnknown => 0,
             _ => self.edits.give_up(),

@@ -1,4 +1,5 @@
-//! Where an event of the terminal goes: into the prompt, to an overlay, or to the action of its key.
+//! Where an event of the terminal goes: into the prompt, to an overlay, or to the action of its
+//! key.
 
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyEventKind};
 use jam_listener::print::text;
@@ -50,7 +51,8 @@ impl Model {
         }
     }
 
-    /// What is pasted is text, and never keys. A terminal pastes the paths of files that are dropped on it.
+    /// What is pasted is text, and never keys. A terminal pastes the paths of files that are
+    /// dropped on it.
     fn paste(&mut self, pasted: &str) {
         self.toasts.acknowledge();
         if self.prompt.is_none() && pasted.trim_start_matches(['\'', '"']).starts_with('/') {

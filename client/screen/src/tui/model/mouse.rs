@@ -1,4 +1,5 @@
-//! The mouse: clicks on what the last frame showed, the wheel, and dragging a song within the queue.
+//! The mouse: clicks on what the last frame showed, the wheel, and dragging a song within the
+//! queue.
 
 use crossterm::event::{MouseButton, MouseEvent, MouseEventKind};
 use jam_listener::options::SeekTo;
@@ -30,7 +31,8 @@ impl Model {
         }
     }
 
-    /// Ends a drag, and returns its move. A terminal may miss the button's release, so each key and each click end it too.
+    /// Ends a drag, and returns its move. A terminal may miss the button's release, so each key and
+    /// each click end it too.
     pub(super) fn let_go(&mut self) -> Option<Edit> {
         self.order.grabbed = None;
         self.grabbed.take()?;

@@ -1,4 +1,5 @@
-//! What keys do to the whole order. A key waits until the change before it shows, so that it acts on the rows that the user expects.
+//! What keys do to the whole order. A key waits until the change before it shows, so that it acts
+//! on the rows that the user expects.
 
 use std::sync::Arc;
 
@@ -203,8 +204,9 @@ impl Model {
             || seen < self.changes.answered
     }
 
-    /// Whether the room on screen has reached the order's current song. A song that has to be copied starts in a later event
-    /// than the command that chose it, so the revision in that command's reply does not cover it.
+    /// Whether the room on screen has reached the order's current song. A song that has to be
+    /// copied starts in a later event than the command that chose it, so the revision in that
+    /// command's reply does not cover it.
     fn has_current_song(&self) -> bool {
         let (Some(window), Some(room)) = (&self.order.window, &self.look.room) else { return true };
         let is_copying = window.head.current.as_ref().is_some_and(|row| row.entry == 0);

@@ -76,7 +76,8 @@ impl Model {
         }
     }
 
-    /// One command for each run of neighbouring entries. `None`: a row that is needed has not been read.
+    /// One command for each run of neighbouring entries. `None`: a row that is needed has not been
+    /// read.
     fn commands_to_restore(&self, playlist: &str, removed: &[u32]) -> Option<Vec<String>> {
         let picker = self.library.picker();
         let (mut commands, mut run, mut found) = (Vec::new(), Vec::new(), 0);

@@ -1,4 +1,5 @@
-//! The keys that remove songs from the queue. Adding a song again would make it the user's, so the nodes restore it if they can.
+//! The keys that remove songs from the queue. Adding a song again would make it the user's, so the
+//! nodes restore it if they can.
 
 use jam_listener::print::text;
 use jam_proto::command::Command;
@@ -87,7 +88,8 @@ impl Model {
     }
 }
 
-/// The row of an entry. Beyond the rows that were read, it is known only while rows are named after their entries.
+/// The row of an entry. Beyond the rows that were read, it is known only while rows are named after
+/// their entries.
 fn row_id(window: &OrderWindow, entry: EntryId) -> Option<String> {
     let named_after = |entry| RowId::Request(entry).to_string();
     let is_plain = || window.rows.values().all(|row| row.row == named_after(row.entry));
@@ -95,7 +97,8 @@ fn row_id(window: &OrderWindow, entry: EntryId) -> Option<String> {
     known.or_else(|| is_plain().then(|| named_after(entry.0)))
 }
 
-/// What brings back the waiting songs of a group. `None`: some have not been read, or the nodes would not keep them all.
+/// What brings back the waiting songs of a group. `None`: some have not been read, or the nodes
+/// would not keep them all.
 fn restorations(window: &OrderWindow, group: u64) -> Option<Vec<Call>> {
     let first = window.first_waiting();
     let mut calls = Vec::new();

@@ -1,4 +1,5 @@
-//! What reverses a command that was typed on the screen. It is worked out from the command's events and the room before it.
+//! What reverses a command that was typed on the screen. It is worked out from the command's events
+//! and the room before it.
 
 use std::sync::Arc;
 

@@ -1,7 +1,8 @@
-//! The undo key. It reverses all of the user's last edit, or says why it cannot, and never reaches an older one.
+//! The undo key. It reverses all of the user's last edit, or says why it cannot, and never reaches
+//! an older one.
 //!
-//! An edit is reversed by commands, by changes of the order, or by command lines, which are kept with the part of the model that
-//! sends them. Every edit therefore begins by forgetting all three.
+//! An edit is reversed by commands, by changes of the order, or by command lines, which are kept
+//! with the part of the model that sends them. Every edit therefore begins by forgetting all three.
 
 use jam_proto::event::{Event, EventKind};
 
@@ -106,7 +107,8 @@ impl Model {
         }
         let reversal = match self.last_edit.typed.as_ref().filter(|it| it.may_cause(event)) {
             Some(typed) => typed.reversal(&event.kind, self.order.shown()),
-            // It is not known where that edit began. Or it is none: another DJ has brought back a song of this user's.
+            // It is not known where that edit began. Or it is none: another DJ has brought back a
+            // song of this user's.
             None => {
                 self.forget_undo();
                 self.last_edit.obstacle = Some(ELSEWHERE.to_owned());
@@ -186,7 +188,8 @@ impl Model {
         self.forget_other_undo();
     }
 
-    /// [`Edits`](crate::tui::edits::Edits) replaces its own undo, and keeps it for a key that is held down.
+    /// [`Edits`](crate::tui::edits::Edits) replaces its own undo, and keeps it for a key that is
+    /// held down.
     fn forget_other_undo(&mut self) {
         self.changes.undo.clear();
         self.changes.pending.iter_mut().for_each(|change| change.undo.clear());

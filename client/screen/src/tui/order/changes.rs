@@ -1,6 +1,7 @@
 //! The user's changes of the order, which are sent one after the other.
 //!
-//! Only a node can work out their result. So they are not predicted, and show once the order has been read again.
+//! Only a node can work out their result. So they are not predicted, and show once the order has
+//! been read again.
 
 use std::collections::VecDeque;
 use std::time::Duration;

@@ -8,8 +8,8 @@ use crate::order::{LIST, OrderWindow, REQUEST};
 use crate::tui::action::Shift;
 
 impl OrderList {
-    /// The last row goes first, so an undo brings them back in their order. Below feature level 14 it requests them again, and with
-    /// `may_move` it also returns them to their positions.
+    /// The last row goes first, so an undo brings them back in their order. Below feature level 14
+    /// it requests them again, and with `may_move` it also returns them to their positions.
     pub fn removals(&mut self, may_move: bool) -> Vec<Change> {
         let removal = |(at, row): (usize, OrderRow)| {
             let mut later = (at + 1..).map_while(|at| self.shown()?.rows.get(&at));
@@ -28,7 +28,8 @@ impl OrderList {
         removals
     }
 
-    /// Moves the chosen rows, which keep their order among each other. `None`: a neighbour has not been read.
+    /// Moves the chosen rows, which keep their order among each other. `None`: a neighbour has not
+    /// been read.
     pub fn moves(&mut self, shift: Shift) -> Option<Vec<Change>> {
         let (window, mut chosen) = (self.window.clone()?, self.chosen());
         let (first, mut rows) = (window.first_waiting(), window.rows.clone());

@@ -1,4 +1,5 @@
-//! Each view at three sizes. `UPDATE_EXPECT=1` writes the snapshots anew; read the difference before you commit it.
+//! Each view at three sizes. `UPDATE_EXPECT=1` writes the snapshots anew; read the difference
+//! before you commit it.
 
 use std::time::Duration;
 

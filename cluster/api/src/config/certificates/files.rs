@@ -1,4 +1,5 @@
-//! The files of one door: what they held when they were last looked at, and until when what counts of them holds.
+//! The files of one door: what they held when they were last looked at, and until when what counts
+//! of them holds.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,7 +12,8 @@ use tokio::time::Instant;
 
 /// So long before its end the log begins to say that a certificate ends.
 const WARN_DAYS: i64 = 14;
-/// A short-lived certificate gets this part of its lifetime instead. ACME clients renew with a third left.
+/// A short-lived certificate gets this part of its lifetime instead. ACME clients renew with a
+/// third left.
 const WARN_LIFETIME_DIVISOR: i64 = 4;
 const WARN_EVERY: Duration = Duration::from_secs(12 * 3600);
 
@@ -79,7 +81,8 @@ impl Files {
         (state.ends, state.warned) = (ends, None);
     }
 
-    /// Has `take` use what they hold if that has changed. Says what can't be used, and what ends soon.
+    /// Has `take` use what they hold if that has changed. Says what can't be used, and what ends
+    /// soon.
     pub(super) fn look(
         &self,
         world: &World,

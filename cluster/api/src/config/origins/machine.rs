@@ -15,7 +15,8 @@ pub(in crate::config) fn names(disk: &dyn Disk) -> Vec<String> {
     all_names(host_name(disk), scutil, &resolv_conf.unwrap_or_default())
 }
 
-/// On Linux it comes from the disk, so that a simulated node does not get the name of the real machine.
+/// On Linux it comes from the disk, so that a simulated node does not get the name of the real
+/// machine.
 pub(in crate::config) fn host_name(disk: &dyn Disk) -> Option<String> {
     if cfg!(target_os = "linux") {
         return read(disk, "/proc/sys/kernel/hostname");
@@ -32,7 +33,8 @@ fn all_names(host: Option<String>, scutil: Option<Command>, resolv_conf: &str) -
     hosts.flat_map(|host| names_of(host.trim(), resolv_conf)).collect()
 }
 
-/// The name that a Mac announces in `.local`. Its host name is another one where DHCP or reverse DNS supplies that.
+/// The name that a Mac announces in `.local`. Its host name is another one where DHCP or reverse
+/// DNS supplies that.
 fn bonjour_name(mut scutil: Command) -> Option<String> {
     let output = scutil.args(["--get", "LocalHostName"]).output().ok()?;
     String::from_utf8(output.stdout).ok().filter(|_| output.status.success())

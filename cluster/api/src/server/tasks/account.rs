@@ -14,8 +14,9 @@ use tokio::time::{Instant, sleep};
 use super::shares::{Share, ShareOwner, Shares};
 use crate::server::visit::Visit;
 
-/// The number of steps from the reply to one clock probe until the next probe is timestamped: writes, a report, pings and the
-/// read. They are charged but never delayed. A connection that takes more is doing something else.
+/// The number of steps from the reply to one clock probe until the next probe is timestamped:
+/// writes, a report, pings and the read. They are charged but never delayed. A connection that
+/// takes more is doing something else.
 const PROBE_STEPS: u32 = 16;
 /// A generous allowance for serving the page's files to one phone, TLS handshakes included.
 const PAGE_LOAD_US: u32 = 25_000;
@@ -121,7 +122,8 @@ impl CpuAccount for Account {
     }
 
     fn turn(&self) -> Option<BoxFuture<'static, ()>> {
-        // Time is set aside during the wait, or all waiting replies would be due at once and delay the probes that follow them.
+        // Time is set aside during the wait, or all waiting replies would be due at once and delay
+        // the probes that follow them.
         let reserved = self.reserve_in_turn()?;
         if reserved.wait.is_zero() {
             reserved.settle(None);

@@ -20,8 +20,8 @@ const GROUP_REFILL_EVERY: Duration = Duration::from_micros(2);
 /// Enough to send one change to every page of a large party without a pause.
 const GROUP_BURST_US: u32 = 100_000;
 
-/// The owner of a share. Work without a login is charged to its address, and work with one to its device and that device's
-/// group.
+/// The owner of a share. Work without a login is charged to its address, and work with one to its
+/// device and that device's group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ShareOwner {
     Address(Prefix),
@@ -104,7 +104,8 @@ impl Shares {
         share
     }
 
-    /// Notes that a client is active, and returns those of its shares (its own, then its group's) that have competition.
+    /// Notes that a client is active, and returns those of its shares (its own, then its group's)
+    /// that have competition.
     pub(super) fn contested<'a>(&self, own: &'a [Arc<Share>], now: Instant) -> &'a [Arc<Share>] {
         let (Some(client), Some(group)) = (own.first(), own.last()) else { return &[] };
         let mut inner = lock(&self.inner);

@@ -1,4 +1,5 @@
-//! Times and charges each step (poll) of a future or a body, and delays the next step if the share is used up.
+//! Times and charges each step (poll) of a future or a body, and delays the next step if the share
+//! is used up.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -81,7 +82,8 @@ impl<T> Future for Task<T> {
     }
 }
 
-/// A response body whose CPU time is charged to a client. Hyper polls it in a task of the connection, which may be a proxy's.
+/// A response body whose CPU time is charged to a client. Hyper polls it in a task of the
+/// connection, which may be a proxy's.
 pub(super) struct MeteredBody {
     throttle: Throttle,
     body: Body,

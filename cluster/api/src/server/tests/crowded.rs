@@ -20,7 +20,8 @@ async fn fetch(stream: &mut Stream) -> bool {
     is_open
 }
 
-/// As in a browser, a request is repeated if a reused connection turns out to be closed, but not if a new one does.
+/// As in a browser, a request is repeated if a reused connection turns out to be closed, but not if
+/// a new one does.
 async fn load(server: &TestServer) -> bool {
     let mut open: Option<Stream> = None;
     for _ in 0..FILES_EACH {

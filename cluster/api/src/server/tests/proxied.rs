@@ -6,7 +6,8 @@ use tokio::net::TcpStream;
 use super::stuck::start_server;
 use super::*;
 
-/// Returns the client address that the server sees for a request whose connection begins with `opening`.
+/// Returns the client address that the server sees for a request whose connection begins with
+/// `opening`.
 async fn client_address(at: SocketAddr, opening: &[u8], forwarded_for: &str) -> String {
     let mut client = TcpStream::connect(at).await.expect("connects");
     let request = format!(

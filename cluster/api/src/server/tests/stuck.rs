@@ -41,7 +41,8 @@ pub async fn start_server(rules: Rules) -> (SocketAddr, Arc<Lines>, watch::Sende
     (at, budgets, stop)
 }
 
-/// Waits until a response has been ended as stuck. It passes a time far in the future, so that the timeout need not elapse.
+/// Waits until a response has been ended as stuck. It passes a time far in the future, so that the
+/// timeout need not elapse.
 async fn end_stuck(budgets: &Lines) {
     while budgets.end_stuck(Instant::now() + HANG_TIMEOUT) == 0 {
         tokio::task::yield_now().await;

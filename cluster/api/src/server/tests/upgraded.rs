@@ -11,7 +11,8 @@ use super::*;
 /// RFC 8441, 3.
 const ENABLE_CONNECT_PROTOCOL: u16 = 8;
 
-/// Upgrades the connection. On `/echo` it echoes what it receives, and on any other path it writes forever without reading.
+/// Upgrades the connection. On `/echo` it echoes what it receives, and on any other path it writes
+/// forever without reading.
 pub async fn respond(mut request: Request) -> Response {
     let tasks = request.extensions().get::<Tasks>().expect("an upgrade request has tasks").clone();
     let upgrading = upgrade::on(&mut request);
@@ -102,7 +103,8 @@ async fn an_idle_upgraded_connection_is_closed() {
         let _ = silent.read_to_end(&mut Vec::new()).await;
         began.elapsed().as_secs()
     });
-    // The server does not read from this connection, and the client does not read what the server writes.
+    // The server does not read from this connection, and the client does not read what the server
+    // writes.
     let mut stuck = upgraded(&server, "/pour").await;
     for _ in 0..12 {
         sleep(Duration::from_secs(300)).await;

@@ -8,7 +8,8 @@ use crate::config::origins::{WebOrigins, is_for_apps};
 
 /// Removes the base path from a request, before anything decides by its path.
 ///
-/// Returns a redirect for the base path without a slash, from which the page's relative URLs would not resolve.
+/// Returns a redirect for the base path without a slash, from which the page's relative URLs would
+/// not resolve.
 pub(super) fn strip(request: &mut Request, origins: &WebOrigins) -> Option<Response> {
     let redirect = strip_base(request, origins);
     strip_slashes(request);

@@ -23,7 +23,8 @@ use crate::config::origins::share_with_all;
 use crate::server::{ShareOwner, Tasks};
 use crate::services::http::parse_track;
 
-/// What a borrowed speaker needs in order to play. In every other call, its login has only its owner's rights.
+/// What a borrowed speaker needs in order to play. In every other call, its login has only its
+/// owner's rights.
 const BORROWED_CALLS: [&str; 6] = [
     "/jam.v1.LiveChunks/Fetch",
     "/jam.v1.Plays/Record",
@@ -48,7 +49,8 @@ pub(super) enum Pass {
 }
 
 impl Pass {
-    /// `is_local`: the request comes from this machine, or through the port for operators. `last`: of its connection.
+    /// `is_local`: the request comes from this machine, or through the port for operators. `last`:
+    /// of its connection.
     pub(super) fn of(
         people: Option<&Arc<Directory>>,
         request: &Request,
@@ -97,7 +99,8 @@ impl Pass {
         }
     }
 
-    /// Charges a logged-in client's work to its device, and to its account or the link that it came by.
+    /// Charges a logged-in client's work to its device, and to its account or the link that it came
+    /// by.
     pub(super) fn charge(self, people: &Directory, tasks: &Tasks) {
         if let Self::Address { track, .. } = self {
             tasks.charge_to_track(track);
@@ -193,7 +196,8 @@ fn song_at(path: &str) -> Option<String> {
     Some(Selection::Track(parse_track(path.strip_prefix("/audio/")?)?).to_string())
 }
 
-/// The track that a request over plain HTTP asks for. A name in another spelling, which the router would decode, is none.
+/// The track that a request over plain HTTP asks for. A name in another spelling, which the router
+/// would decode, is none.
 fn track_of(request: &Request) -> Option<Result<TrackId, Denial>> {
     let name = request.uri().path().strip_prefix("/audio/")?.split('/').next()?;
     Some(parse_track(name).ok_or(Denial::TrackGone))

@@ -1,4 +1,5 @@
-//! A browser's download can't set headers, so that of a backup carries its access token in a cookie.
+//! A browser's download can't set headers, so that of a backup carries its access token in a
+//! cookie.
 
 use axum::extract::Request;
 use http::{HeaderMap, HeaderValue, Method, header};
@@ -7,7 +8,8 @@ use crate::calls::paths;
 
 const COOKIE: &str = "jam-download=";
 
-/// The `Set-Cookie` value for a request to [`paths::BACKUP`]. Its default path is that of the login's cookie, also behind a proxy.
+/// The `Set-Cookie` value for a request to [`paths::BACKUP`]. Its default path is that of the
+/// login's cookie, also behind a proxy.
 pub fn download_cookie(headers: &HeaderMap) -> Option<String> {
     let token = headers.get(header::AUTHORIZATION)?.to_str().ok()?.strip_prefix("Bearer ")?;
     let is_https =

@@ -1,4 +1,5 @@
-//! Admission after an upgrade. A browser can't put a token into the request for a WebSocket, so the token is its first message.
+//! Admission after an upgrade. A browser can't put a token into the request for a WebSocket, so the
+//! token is its first message.
 
 use std::sync::Arc;
 
@@ -16,10 +17,12 @@ use crate::server::{Caller, Full, Who};
 
 /// A path that strangers may not ask for, and that only reads.
 const AS_FOR: Route = paths::ROOMS;
-/// A request for one of these gets an [`Entrance`] even without an upgrade, because a page may poll its sockets.
+/// A request for one of these gets an [`Entrance`] even without an upgrade, because a page may poll
+/// its sockets.
 pub(super) const SOCKET_PATHS: [&str; 2] = [paths::ROOM_SOCKET.path(), paths::TIME_SOCKET.path()];
 
-/// Lets an upgraded connection in. Until then it is a stranger's, with a stranger's time and budget.
+/// Lets an upgraded connection in. Until then it is a stranger's, with a stranger's time and
+/// budget.
 #[derive(Clone)]
 pub struct Entrance {
     pub(super) admission: Arc<Admission>,
@@ -42,7 +45,8 @@ impl Entrance {
         self.authorize(people, token).inspect_err(|refusal| people.count(refusal))
     }
 
-    /// Admits the connection of an app that has authenticated at `/rest`. Its password may be in the body, which admission does not read.
+    /// Admits the connection of an app that has authenticated at `/rest`. Its password may be in
+    /// the body, which admission does not read.
     pub(crate) fn admit(&self, people: &Directory, principal: Principal) -> Result<(), ApiError> {
         self.caller.visit.enter(Who::Client, 0).map_err(|Full| super::full())?;
         Pass::Own(principal).charge(people, &self.caller.tasks);

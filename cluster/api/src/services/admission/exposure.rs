@@ -1,4 +1,5 @@
-//! What limits a request besides its credentials: a proxy in front of an open node, and legacy mode.
+//! What limits a request besides its credentials: a proxy in front of an open node, and legacy
+//! mode.
 
 use http::HeaderMap;
 use jam_proto::people::rights::Principal;

@@ -93,9 +93,11 @@ pub struct Arrival {
     pub has_certificate: bool,
 }
 
-/// Whether a request may come in. A call between nodes is judged by its certificate or its peer token, and all else by what a client presents: neither stands
-/// in for the other. The mark of a request that was passed on counts as much as the peer services, since a node does for
-/// it what it does for nodes only; were it ignored instead, two nodes without a common token could pass a request to and fro.
+/// Whether a request may come in. A call between nodes is judged by its certificate or its peer
+/// token, and all else by what a client presents: neither stands in for the other. The mark of a
+/// request that was passed on counts as much as the peer services, since a node does for it what it
+/// does for nodes only; were it ignored instead, two nodes without a common token could pass a
+/// request to and fro.
 ///
 /// # Errors
 /// Why it may not.

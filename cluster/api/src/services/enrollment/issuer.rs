@@ -1,4 +1,5 @@
-//! The founder's CA, and its record of join tokens and enrolled nodes. Neither is in the log or in backups.
+//! The founder's CA, and its record of join tokens and enrolled nodes. Neither is in the log or in
+//! backups.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -20,7 +21,8 @@ use crate::config::node_file::{CA, CA_KEY, FOUNDER, load, save, save_json};
 
 /// Only the founder's certificates have this name, so no other node can collect join tokens.
 pub const FOUNDER_NAME: &str = "founder.jam.invalid";
-/// A connection to the peer port with this ALPN protocol needs no certificate, and reaches only `Enrollment`. It carries HTTP/2.
+/// A connection to the peer port with this ALPN protocol needs no certificate, and reaches only
+/// `Enrollment`. It carries HTTP/2.
 pub const PROTOCOL: &[u8] = b"jam-enroll/1";
 /// Of a node's certificate.
 pub const LIFETIME: Duration = Duration::from_secs(365 * 24 * 3600);

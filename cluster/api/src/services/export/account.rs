@@ -1,4 +1,5 @@
-//! The first part of an export: all that needs no paging. Its records look like those that `jam --json` lists.
+//! The first part of an export: all that needs no paging. Its records look like those that
+//! `jam --json` lists.
 
 use jam_features::playlists::social;
 use jam_people::Requester;

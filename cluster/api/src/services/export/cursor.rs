@@ -1,4 +1,5 @@
-//! How far an export has come. Clients hold it, so it grants nothing and any value must be harmless.
+//! How far an export has come. Clients hold it, so it grants nothing and any value must be
+//! harmless.
 
 use jam_engine::error::api_error::ApiError;
 use serde::{Deserialize, Serialize};

@@ -131,7 +131,8 @@ fn choose_among(
 pub(super) mod tests {
     use super::*;
 
-    /// A word for each node id from 1 on: `v`oter or `l`earner, `s`ervice, `q`uit, `d`own, `c`opying; `-` was removed.
+    /// A word for each node id from 1 on: `v`oter or `l`earner, `s`ervice, `q`uit, `d`own,
+    /// `c`opying; `-` was removed.
     pub fn machines(words: &str) -> Vec<Candidate> {
         let machine = |(node, word): (u64, &str)| Candidate {
             raft_id: node,

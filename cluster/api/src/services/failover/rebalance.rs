@@ -187,7 +187,8 @@ impl Rebalancer {
 
     async fn ask(&self, member: &Member, applied_min: u64) -> Option<ReadinessReply> {
         let links = self.forwarder.links();
-        // With the longer timeouts of a learner, since a slow answer must not pass for a lost machine.
+        // With the longer timeouts of a learner, since a slow answer must not pass for a lost
+        // machine.
         let channel = links.to_member(&self.group.peer_address(member), false).ok()?;
         let mut request = links.request(ReadinessRequest { applied_min });
         self.group.sign(member.id, request.metadata_mut()).ok()?;

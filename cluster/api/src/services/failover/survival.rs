@@ -1,4 +1,5 @@
-//! Whether the party would survive the loss of a machine. The terminal and the page show these sentences. Pure.
+//! Whether the party would survive the loss of a machine. The terminal and the page show these
+//! sentences. Pure.
 
 use jam_proto::wire::v1::{MachineStatus, ShowFailoverReply};
 

@@ -1,5 +1,6 @@
-//! Audio over plain HTTP: originals and segments, under names that say what they hold. So they never change, and
-//! whatever caches HTTP may stand in front. `private`, since a token may be asked for: a cache that is meant to share says so itself.
+//! Audio over plain HTTP: originals and segments, under names that say what they hold. So they
+//! never change, and whatever caches HTTP may stand in front. `private`, since a token may be asked
+//! for: a cache that is meant to share says so itself.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -63,8 +64,8 @@ pub(super) async fn original(
     part.respond(Body::from_stream(line.sound(CHUNK_BYTES_MAX, chunks)), kind, &track.to_string())
 }
 
-/// A song's manifest at a quality, in its wire form. A rendition that was lost and made again has another one, so it is
-/// asked for again after a while.
+/// A song's manifest at a quality, in its wire form. A rendition that was lost and made again has
+/// another one, so it is asked for again after a while.
 pub(super) async fn manifest(
     State(pages): State<Arc<Pages>>,
     Path((name, quality)): Path<(String, String)>,
@@ -167,7 +168,8 @@ fn segment_path(path: &str) -> Option<[&str; 4]> {
     parts.next().is_none().then_some(named)
 }
 
-/// The same segment, decoded: stereo, 16 bits, little-endian, at the manifest's rate and with exactly its frames.
+/// The same segment, decoded: stereo, 16 bits, little-endian, at the manifest's rate and with
+/// exactly its frames.
 pub(super) async fn pcm(
     State(pages): State<Arc<Pages>>,
     Path((name, quality, index, hash)): Path<(String, String, usize, String)>,
@@ -209,7 +211,8 @@ pub(super) async fn cover(pages: State<Arc<Pages>>, name: Path<String>) -> Respo
     derived(pages, name, "cover", |head| picture_type(head).unwrap_or(UNNAMED)).await
 }
 
-/// A song's waveform: a byte for each point, at most 1,000 of equal length. Peaks, from 0, silence, to 255, full scale.
+/// A song's waveform: a byte for each point, at most 1,000 of equal length. Peaks, from 0, silence,
+/// to 255, full scale.
 pub(super) async fn waveform(pages: State<Arc<Pages>>, name: Path<String>) -> Response {
     derived(pages, name, "waveform", |_| UNNAMED).await
 }

@@ -14,7 +14,8 @@ use super::{Pages, answer, insert, parse_track};
 /// How long a cache may remember a check, and so keep serving a deleted song.
 const CHECK_SECS_MAX: i64 = 60;
 
-/// Whether a signature is valid for a song. Nothing else passes: neither a login, nor a node that requires none.
+/// Whether a signature is valid for a song. Nothing else passes: neither a login, nor a node that
+/// requires none.
 pub(super) async fn check(
     State(pages): State<Arc<Pages>>,
     Path(name): Path<String>,
@@ -32,7 +33,8 @@ pub(super) async fn check(
     Ok(response)
 }
 
-/// The BLAKE3 hash of a decoded segment, which no manifest has. A page verifies a cache's copy with it.
+/// The BLAKE3 hash of a decoded segment, which no manifest has. A page verifies a cache's copy with
+/// it.
 pub(super) async fn pcm_hash(
     State(pages): State<Arc<Pages>>,
     Path((name, quality, index, hash)): Path<(String, String, usize, String)>,

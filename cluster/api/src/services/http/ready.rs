@@ -24,7 +24,8 @@ struct Check {
     reason: String,
 }
 
-/// 200 if the node is ready. Whoever has shown no token is told whether, and why not, and nothing else of the cluster.
+/// 200 if the node is ready. Whoever has shown no token is told whether, and why not, and nothing
+/// else of the cluster.
 pub(super) async fn ready(
     State(pages): State<Arc<Pages>>,
     who: Option<Extension<Who>>,

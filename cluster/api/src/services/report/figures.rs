@@ -1,4 +1,5 @@
-//! A node's report as metrics. Those of Raft have the names that etcd gives them, with `jam_` for `etcd_`.
+//! A node's report as metrics. Those of Raft have the names that etcd gives them, with `jam_` for
+//! `etcd_`.
 
 use jam_engine::metrics::Page;
 use jam_proto::shard::Shard;

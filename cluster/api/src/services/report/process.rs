@@ -1,4 +1,5 @@
-//! The figures that every exporter gives of its process, under Prometheus' names for them. They are read from Linux's `/proc`.
+//! The figures that every exporter gives of its process, under Prometheus' names for them. They are
+//! read from Linux's `/proc`.
 
 use std::path::Path;
 
@@ -35,7 +36,8 @@ impl Process {
         let number = |text: &str, field| text.split_whitespace().nth(field)?.parse::<f64>().ok();
         let named =
             |text: &str, name| number(text.lines().find_map(|it| it.strip_prefix(name))?, 0);
-        // The program's name may hold anything. `utime` and `stime` are the 12th and the 13th field behind it.
+        // The program's name may hold anything. `utime` and `stime` are the 12th and the 13th field
+        // behind it.
         let fields = stat.rsplit(')').next().unwrap_or_default();
         let ticks = number(fields, 11).zip(number(fields, 12));
         Self {

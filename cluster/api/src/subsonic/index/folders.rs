@@ -76,7 +76,8 @@ pub(crate) fn split(path: &[u8]) -> (&[u8], &[u8]) {
     }
 }
 
-/// Within its source. Apps store downloads under it, so an upload and each track of a cue sheet get one of their own.
+/// Within its source. Apps store downloads under it, so an upload and each track of a cue sheet get
+/// one of their own.
 pub(crate) fn path_of(item: &Item, details: &ItemDetails) -> Vec<u8> {
     let part = |name: &str, fallback: &str| match name.trim_matches(['.', ' ']) {
         "" => fallback.to_owned(),

@@ -1,7 +1,7 @@
 //! Artists, albums and genres.
 //!
-//! Many apps reach songs only through artists and their albums. So an artist's songs without an album form one, and albums without an
-//! artist get one.
+//! Many apps reach songs only through artists and their albums. So an artist's songs without an
+//! album form one, and albums without an artist get one.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! Warns where the addresses in a member's flags differ from those in the membership.
 //!
-//! A member calls the others at the membership's addresses, and falls back to its flags only while it hears no majority there. So
-//! a wrong `--peers` would otherwise go unnoticed.
+//! A member calls the others at the membership's addresses, and falls back to its flags only while
+//! it hears no majority there. So a wrong `--peers` would otherwise go unnoticed.
 
 use std::collections::BTreeMap;
 
@@ -48,7 +48,8 @@ fn silent(
     silent.collect::<Vec<_>>().join("; ")
 }
 
-/// Returns a warning for each address that differs. `members` maps node ids to the addresses in the membership.
+/// Returns a warning for each address that differs. `members` maps node ids to the addresses in the
+/// membership.
 fn contradictions(
     own_place: u64,
     own: &Addresses,

@@ -1,4 +1,5 @@
-//! The founder's part of formation: it has each peer persist the new cluster id, and initializes the log.
+//! The founder's part of formation: it has each peer persist the new cluster id, and initializes
+//! the log.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! Joins an existing cluster under a new Raft id. The node asks the leader for admission before it records the id in its data
-//! folder, and then asks repeatedly to become a voter.
+//! Joins an existing cluster under a new Raft id. The node asks the leader for admission before it
+//! records the id in its data folder, and then asks repeatedly to become a voter.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,7 +18,8 @@ use crate::raft::link::{RaftChannels, Traffic};
 /// The timeout of one `Join` call. A membership change needs a majority.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(6);
 
-/// The interval between reports of a learner that only waits for a further node, possibly for months.
+/// The interval between reports of a learner that only waits for a further node, possibly for
+/// months.
 const STANDBY_EVERY: Duration = Duration::from_secs(1);
 
 /// The leader's response to a node whose data folder is still empty.
@@ -26,7 +27,8 @@ const STANDBY_EVERY: Duration = Duration::from_secs(1);
 pub(super) enum Admission {
     /// The membership now ties the Raft id to this data folder.
     Granted,
-    /// The Raft id is not available: another data folder has already taken it, or it has been replaced in turn.
+    /// The Raft id is not available: another data folder has already taken it, or it has been
+    /// replaced in turn.
     Refused,
     /// No leader answered.
     Unknown,
@@ -47,8 +49,8 @@ impl Local {
 
     /// Asks the leader to admit this data folder under the Raft id `node`.
     ///
-    /// The folder stays empty until the leader has admitted it. A lagging peer may still name an id that another folder has
-    /// taken, and a folder that recorded such an id could never vote.
+    /// The folder stays empty until the leader has admitted it. A lagging peer may still name an id
+    /// that another folder has taken, and a folder that recorded such an id could never vote.
     pub(super) async fn request_admission(&self, cluster: Id, node: u64) -> Admission {
         let own = Identity { cluster: Some(cluster), node: Some(node), ..self.folder.identity() };
         let request = request(&self.config, &own, None);
@@ -88,7 +90,8 @@ impl Local {
 
 /// Sends join requests to the leader until this node votes, or is a member as an edge.
 ///
-/// Returns the leader's message if a later node has been given this node id. This node will then never vote, and must stop.
+/// Returns the leader's message if a later node has been given this node id. This node will then
+/// never vote, and must stop.
 pub(super) async fn join(
     config: GroupConfig,
     own: Identity,
@@ -178,7 +181,8 @@ fn votes(status: &GroupStatus) -> bool {
     status.members.iter().any(|member| member.id == status.id && member.voter)
 }
 
-/// Builds a join request. `holds_songs_at` is the log index of a state for which this node holds all songs.
+/// Builds a join request. `holds_songs_at` is the log index of a state for which this node holds
+/// all songs.
 fn request(config: &GroupConfig, own: &Identity, holds_songs_at: Option<u64>) -> JoinRequest {
     JoinRequest {
         cluster: own.cluster.map(|id| id.0.to_vec().into()).unwrap_or_default(),

@@ -1,4 +1,5 @@
-//! Reports this node's addresses to the leader for as long as they differ from those in the membership.
+//! Reports this node's addresses to the leader for as long as they differ from those in the
+//! membership.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
@@ -18,14 +19,17 @@ use crate::raft::link::{RaftChannels, Traffic};
 use crate::raft::types::PeerNode;
 use crate::task::poll;
 
-/// The interval between checks. Until the others know the new address, they may be unable to reach this node.
+/// The interval between checks. Until the others know the new address, they may be unable to reach
+/// this node.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// By then, a leader has sent a new node the membership or its first entries.
 pub(super) const UNREACHED_AFTER: Duration = Duration::from_secs(5);
-/// The timeout of one call, during which the leader calls this node back and commits a membership change.
+/// The timeout of one call, during which the leader calls this node back and commits a membership
+/// change.
 const ASK_TIMEOUT: Duration = Duration::from_secs(7);
 
-/// Spawns the tasks that report this node's address changes and search for moved peers. They run for as long as Raft does.
+/// Spawns the tasks that report this node's address changes and search for moved peers. They run
+/// for as long as Raft does.
 pub(super) fn follow(local: &Local, own: &Identity, raft: &Arc<PacedHandle>) {
     let config = local.config.clone();
     let own = own.clone();
@@ -57,7 +61,8 @@ impl AddressReporter {
         while let Some(handle) = raft.upgrade() {
             self.config.addresses = advertised.borrow().clone();
             let node = self.own.node.unwrap_or(0);
-            // A node that joined with a wrong address has never been reached, and so has no membership.
+            // A node that joined with a wrong address has never been reached, and so has no
+            // membership.
             let is_unreached = self.is_managed
                 && began.elapsed() >= UNREACHED_AFTER
                 && handle.latest_members().is_empty();
@@ -79,7 +84,8 @@ impl AddressReporter {
         }
     }
 
-    /// Tries this node and then the others, until the leader has answered. The error says why the change is not committed yet.
+    /// Tries this node and then the others, until the leader has answered. The error says why the
+    /// change is not committed yet.
     async fn report(&self, handle: &Arc<PacedHandle>) -> Result<(), String> {
         let mut why = "no leader is reachable".to_owned();
         let mut answer = handle.readdress(&self.request()).await;

@@ -1,7 +1,8 @@
-//! Founds a cluster with the state of a backup, which `jam cluster restore` has put into the founder's data folder.
+//! Founds a cluster with the state of a backup, which `jam cluster restore` has put into the
+//! founder's data folder.
 //!
-//! In every other respect the cluster is new: it has a new id, new data folders, and the members of `--peers`. So no node of the
-//! old cluster can join it.
+//! In every other respect the cluster is new: it has a new id, new data folders, and the members of
+//! `--peers`. So no node of the old cluster can join it.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufReader};
@@ -18,8 +19,9 @@ use crate::disk::identity::{FolderError, Identity, Stage};
 use crate::raft::seed::seed;
 use crate::raft::store::{Store, StoreError};
 
-/// Whether the data folder holds a restored state to bootstrap a cluster from. Only the founder's folder may hold one: on any
-/// other node it would be ignored, and the cluster would start empty. Blocks.
+/// Whether the data folder holds a restored state to bootstrap a cluster from. Only the founder's
+/// folder may hold one: on any other node it would be ignored, and the cluster would start empty.
+/// Blocks.
 pub(super) fn has_seed(world: &World, config: &GroupConfig) -> Result<bool, StartError> {
     let has = |name| {
         exists(world.disk.as_ref(), &config.data.join(name))
@@ -44,7 +46,8 @@ pub(super) fn has_seed(world: &World, config: &GroupConfig) -> Result<bool, Star
     }
 }
 
-/// Fails if a peer already belongs to a cluster. This node would join that cluster, and the backup would be ignored.
+/// Fails if a peer already belongs to a cluster. This node would join that cluster, and the backup
+/// would be ignored.
 pub(super) fn expect_empty(
     answers: &BTreeMap<u64, Result<HelloReply, String>>,
 ) -> Result<(), StartError> {
@@ -59,7 +62,8 @@ pub(super) fn expect_empty(
 }
 
 impl Local {
-    /// Returns the encoded state from which this node still has to bootstrap its cluster, if there is one.
+    /// Returns the encoded state from which this node still has to bootstrap its cluster, if there
+    /// is one.
     pub(super) async fn read_seed(&self) -> Result<Option<Bytes>, StartError> {
         if !self.has_seed {
             return Ok(None);
@@ -101,7 +105,8 @@ impl Local {
         })
     }
 
-    /// Adopts the peers and initializes the log with `state`, unless an earlier start did. Then deletes the restored file.
+    /// Adopts the peers and initializes the log with `state`, unless an earlier start did. Then
+    /// deletes the restored file.
     pub(super) async fn found_from(
         &self,
         state: Bytes,

@@ -1,12 +1,15 @@
-//! Looks for members at their `--peers` addresses when they do not answer at the addresses in the membership.
+//! Looks for members at their `--peers` addresses when they do not answer at the addresses in the
+//! membership.
 //!
-//! A member that has moved notifies the leader ([`super::moved`]), and the leader commits its new address. But an election needs
-//! a majority that can reach each other, which the membership alone can't provide if all nodes have moved. So a node that hears
-//! no leader tries the addresses in its flags. The node that answers there is accepted as the member only if it has that
-//! member's data folder.
+//! A member that has moved notifies the leader ([`super::moved`]), and the leader commits its new
+//! address. But an election needs a majority that can reach each other, which the membership alone
+//! can't provide if all nodes have moved. So a node that hears no leader tries the addresses in its
+//! flags. The node that answers there is accepted as the member only if it has that member's data
+//! folder.
 //!
-//! Nodes that joined by token have no `--peers`. While there is no leader, each announces its own address to every address that
-//! it knows. The receiver trusts the announcement only if the caller has the member's certificate.
+//! Nodes that joined by token have no `--peers`. While there is no leader, each announces its own
+//! address to every address that it knows. The receiver trusts the announcement only if the caller
+//! has the member's certificate.
 
 use std::collections::BTreeSet;
 use std::sync::Weak;
@@ -57,7 +60,8 @@ impl Seeker {
 
     fn candidates(&self, handle: &PacedHandle) -> Vec<AddressCandidate> {
         let claims = std::mem::take(&mut handle.address_hints.lock().claims);
-        // Hearing a majority is not enough: it may consist of a node that has found this one, and whose log is too short to lead.
+        // Hearing a majority is not enough: it may consist of a node that has found this one, and
+        // whose log is too short to lead.
         let silent = handle.heard.silent_for(Instant::now()).duration();
         let lacks_leader = silent >= reach::timeout(handle.election_max());
         let candidates = handle.latest_members().into_iter().filter_map(|(id, member)| {
@@ -86,7 +90,8 @@ impl Seeker {
         others.map(|(id, it)| handle.peer_address(id, &it.addresses.peers)).chain(hints).collect()
     }
 
-    /// Redirects calls to a member's candidate address, if it answers there and not at its current address.
+    /// Redirects calls to a member's candidate address, if it answers there and not at its current
+    /// address.
     async fn seek(
         &self,
         AddressCandidate { id, member, current, candidate }: &AddressCandidate,
@@ -110,7 +115,8 @@ impl Seeker {
         }
     }
 
-    /// Asks which node is at `address`. Also announces `own` as this node's address, unless it is empty.
+    /// Asks which node is at `address`. Also announces `own` as this node's address, unless it is
+    /// empty.
     async fn hello(&self, address: &str, own: &str) -> Option<HelloReply> {
         let hello = HelloRequest {
             place: self.own.place,

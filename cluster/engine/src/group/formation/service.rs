@@ -1,4 +1,5 @@
-//! The gRPC service for the other nodes. It also answers before this node belongs to a cluster, because formation depends on it.
+//! The gRPC service for the other nodes. It also answers before this node belongs to a cluster,
+//! because formation depends on it.
 
 use std::sync::{Arc, OnceLock};
 
@@ -36,7 +37,8 @@ pub struct PeerService {
 }
 
 impl PeerService {
-    /// Creates the service for a data folder. Raft is started later, and published through `running`.
+    /// Creates the service for a data folder. Raft is started later, and published through
+    /// `running`.
     pub(super) fn new(
         folder: Arc<Folder>,
         founder: u64,
@@ -91,7 +93,8 @@ impl Peer for PeerService {
                 handle.address_hints.lock().claims.insert(hello.place, hello.address.clone());
             }
             let replacement = handle.state.read().shard.replacement(hello.place);
-            // A Raft id that is already in the membership is offered only to the data folder that holds it.
+            // A Raft id that is already in the membership is offered only to the data folder that
+            // holds it.
             let open = |id: &u64| {
                 handle.node(*id).is_none_or(|node| node.incarnation[..] == hello.incarnation[..])
             };
@@ -172,7 +175,8 @@ impl Peer for PeerService {
         request: Request<Streaming<RaftMessage>>,
     ) -> Result<Response<Self::StreamAppendStream>, Status> {
         let (handle, from) = self.authorize(request.metadata())?;
-        // The stream ends when the leader closes it or its connection breaks. In both cases the leader opens a new one.
+        // The stream ends when the leader closes it or its connection breaks. In both cases the
+        // leader opens a new one.
         let requests =
             request.into_inner().scan((), |(), message| std::future::ready(message.ok()));
         Ok(Response::new(handle.stream_append(from, requests).boxed()))

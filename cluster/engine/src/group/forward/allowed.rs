@@ -1,4 +1,5 @@
-//! Checks that a forwarded operation is allowed and well-formed. All other operations come only from the leader's own process.
+//! Checks that a forwarded operation is allowed and well-formed. All other operations come only
+//! from the leader's own process.
 
 use jam_proto::command::RoomCommand;
 use jam_proto::convert::{Malformed, check_track, session_user};
@@ -13,7 +14,8 @@ use jam_proto::wire::v1::Track;
 
 use crate::error::api_error::ApiError;
 
-/// Checks an operation that another node forwarded to the leader. `in_force` is the cluster's feature level.
+/// Checks an operation that another node forwarded to the leader. `in_force` is the cluster's
+/// feature level.
 ///
 /// # Errors
 /// Any error means that the operation was not accepted and will never be applied.

@@ -1,4 +1,5 @@
-//! Copies a deferred song to a majority before proposing a command that names it. Otherwise `apply` would reject the command.
+//! Copies a deferred song to a majority before proposing a command that names it. Otherwise `apply`
+//! would reject the command.
 
 use futures_util::future::BoxFuture;
 use jam_proto::ids::{RoomCode, TrackId};
@@ -10,7 +11,8 @@ use tokio::time::{Instant, timeout_at};
 use super::Forwarder;
 use crate::error::api_error::ApiError;
 
-/// Copies a track to a majority, or returns why it could not. It is a callback because song storage is a layer above this one.
+/// Copies a track to a majority, or returns why it could not. It is a callback because song storage
+/// is a layer above this one.
 pub(crate) type Confirm =
     Box<dyn Fn(TrackId) -> BoxFuture<'static, Result<(), String>> + Send + Sync>;
 
@@ -33,7 +35,8 @@ impl Forwarder {
     }
 }
 
-/// Returns the deferred track that a room command would queue. In a room with an order, the leader copies the previous song.
+/// Returns the deferred track that a room command would queue. In a room with an order, the leader
+/// copies the previous song.
 pub(super) fn queued_by(op: &Op, state: &Shard) -> Option<TrackId> {
     let Op::Command(command) = op else { return None };
     let track = match command.command.as_ref()?.kind.as_ref()? {

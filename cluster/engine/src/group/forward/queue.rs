@@ -1,7 +1,7 @@
 //! Batches proposals for a remote leader. The waiting proposals of one origin share one call.
 //!
-//! A call is answered only when its last proposal is. In a shared call, other clients would wait for one that sends more than the
-//! log can take, so each origin has its own calls.
+//! A call is answered only when its last proposal is. In a shared call, other clients would wait
+//! for one that sends more than the log can take, so each origin has its own calls.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -26,7 +26,8 @@ use crate::task::request::{self, RequestId};
 
 /// How long to wait beyond the deadline for the leader's reply to arrive.
 const REPLY_GRACE: Duration = Duration::from_millis(100);
-/// This exceeds the batch limit, because an operation can be as large as a request and the enclosing fields add to that.
+/// This exceeds the batch limit, because an operation can be as large as a request and the
+/// enclosing fields add to that.
 const MESSAGE_BYTES_MAX: usize = 1 << 20;
 
 /// A proposal that waits to be forwarded.
@@ -40,7 +41,8 @@ struct PendingProposal {
 /// A queued proposal and its sender.
 type Queued = (Sender, PendingProposal);
 
-/// One queue for each pair of leader address and origin. A queue exists only while it has pending proposals.
+/// One queue for each pair of leader address and origin. A queue exists only while it has pending
+/// proposals.
 pub struct ForwardQueues {
     links: Arc<NodeChannels>,
     cluster_id: Vec<u8>,
@@ -98,8 +100,9 @@ struct ForwardSink {
 
 impl BatchSink for ForwardSink {
     type Item = PendingProposal;
-    /// Two calls may be in flight, so that the leader writes one call's proposals to disk while the next call travels. The leader
-    /// processes a whole call at once on Raft's thread, so a call holds no more proposals than take it a millisecond.
+    /// Two calls may be in flight, so that the leader writes one call's proposals to disk while the
+    /// next call travels. The leader processes a whole call at once on Raft's thread, so a call
+    /// holds no more proposals than take it a millisecond.
     const LIMITS: Limits =
         Limits { in_flight: 2, items: 256, items_per_origin: 256, bytes: 256 << 10 };
 

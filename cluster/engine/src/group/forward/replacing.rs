@@ -1,5 +1,5 @@
-//! Checks that a node is down before it is replaced. The leader probes the node itself, regardless of which node the operator
-//! contacted and of what other nodes report.
+//! Checks that a node is down before it is replaced. The leader probes the node itself, regardless
+//! of which node the operator contacted and of what other nodes report.
 
 use std::time::Duration;
 

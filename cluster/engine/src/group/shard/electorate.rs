@@ -13,8 +13,8 @@ use super::Stamper;
 /// A guest whose phone has been in a pocket for less than this is still at the party.
 const RECENT: Duration = Duration::from_secs(30 * 60);
 
-/// Counts the listeners, the people who voted, and the guests who were recently present. Returns `None` while a new leader does
-/// not know the listeners yet.
+/// Counts the listeners, the people who voted, and the guests who were recently present. Returns
+/// `None` while a new leader does not know the listeners yet.
 pub(super) fn count(
     state: &Shard,
     stamper: &dyn Stamper,
@@ -26,7 +26,8 @@ pub(super) fn count(
     let since = state.aged(stamper.now()) - Flicks::from_secs(RECENT.as_secs() as i64);
     let is_recent = |member: &&Author| {
         let person = member.id().and_then(|id| state.people().get(id));
-        // The log records when a device last got a token, so that information survives a leader change.
+        // The log records when a device last got a token, so that information survives a leader
+        // change.
         person.filter(|person| person.kind == Kind::Guest).is_some_and(|guest| {
             stamper.was_connected(guest.id, RECENT)
                 || guest.devices.values().any(|it| it.seen > since)

@@ -1,4 +1,5 @@
-//! Checks that enough nodes hold a song. The leader checks this against the voters at the time of the proposal.
+//! Checks that enough nodes hold a song. The leader checks this against the voters at the time of
+//! the proposal.
 
 use std::collections::BTreeSet;
 
@@ -15,8 +16,8 @@ pub struct TooFewCopies {
     pub needed: usize,
 }
 
-/// Checks the nodes that hold a song. While the members change there are two sets of voters, and a majority of each must
-/// hold it.
+/// Checks the nodes that hold a song. While the members change there are two sets of voters, and a
+/// majority of each must hold it.
 pub fn check(holders: &BTreeSet<u64>, voters: &[BTreeSet<u64>]) -> Result<(), TooFewCopies> {
     for config in voters {
         let copies = holders.intersection(config).count();

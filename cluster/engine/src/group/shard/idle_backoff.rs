@@ -8,7 +8,8 @@ use super::Group;
 use crate::task::poll;
 
 const DOZING_INTERVAL: Duration = Duration::from_secs(1);
-/// A node with more rooms is unlikely to be a laptop, and checking them all would cost more than it saves.
+/// A node with more rooms is unlikely to be a laptop, and checking them all would cost more than it
+/// saves.
 const ROOMS_MAX: usize = 64;
 
 /// Paces one polling loop whose work depends on the log and on playing rooms.
@@ -19,8 +20,8 @@ pub struct IdleBackoff {
 }
 
 impl IdleBackoff {
-    /// As [`poll::pause`], but for a second if this is the only node, no room plays, and the last round saw the current state.
-    /// A new log entry ends that early.
+    /// As [`poll::pause`], but for a second if this is the only node, no room plays, and the last
+    /// round saw the current state. A new log entry ends that early.
     pub async fn pause(&mut self, group: &Group, interval: Duration) {
         let handle = &group.inner.handle;
         let may_doze = interval < DOZING_INTERVAL && handle.heard.is_alone();

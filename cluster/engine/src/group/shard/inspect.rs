@@ -29,8 +29,8 @@ impl Group {
         self.inner.handle.store.extent()
     }
 
-    /// A liveness probe. Returns true once Raft has handled a request or may be waiting for the disk, and false if it has
-    /// stopped. Never returns if Raft hangs.
+    /// A liveness probe. Returns true once Raft has handled a request or may be waiting for the
+    /// disk, and false if it has stopped. Never returns if Raft hangs.
     pub async fn responds(&self) -> bool {
         let mut health = self.inner.handle.store.health();
         tokio::select! {

@@ -1,8 +1,9 @@
 //! Batches proposals into log entries.
 //!
-//! A caller puts its operation into a queue and waits. A single task takes the waiting operations, timestamps them and submits
-//! them to Raft as one log entry. So log order equals timestamp order, and many proposals cost little more than one. A proposal
-//! can be withdrawn until the task has taken it, and is then never applied.
+//! A caller puts its operation into a queue and waits. A single task takes the waiting operations,
+//! timestamps them and submits them to Raft as one log entry. So log order equals timestamp order,
+//! and many proposals cost little more than one. A proposal can be withdrawn until the task has
+//! taken it, and is then never applied.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -40,7 +41,8 @@ use crate::task::batches::{BatchSink, Limits, run_batches};
 use crate::task::fair::Sender;
 use crate::task::request::{self, RequestId};
 
-/// A leader that has heard no majority for this many leases refuses proposals, because it could not commit them.
+/// A leader that has heard no majority for this many leases refuses proposals, because it could not
+/// commit them.
 const LEASES_UNTIL_REFUSED: u32 = 2;
 
 /// A waiting proposal checks this often whether this node still leads with a quorum.
@@ -56,8 +58,8 @@ pub struct Leading {
 }
 
 impl Leading {
-    /// Returns the term in which this node leads, if it may accept proposals now. `opening` is for proposals that come before the
-    /// term's `ClockEpoch` is applied.
+    /// Returns the term in which this node leads, if it may accept proposals now. `opening` is for
+    /// proposals that come before the term's `ClockEpoch` is applied.
     pub fn term(&self, opening: bool) -> Result<u64, ProposeError> {
         let metrics = self.handle.raft.metrics();
         let metrics = metrics.borrow_watched();
@@ -81,8 +83,9 @@ impl Leading {
         Ok(metrics.current_term)
     }
 
-    /// Checks that a majority of the voters holds a song that is being registered or confirmed. A voter that is being replaced
-    /// will lose its vote, so its copy does not count. Below the required feature level, operations do not list the holders.
+    /// Checks that a majority of the voters holds a song that is being registered or confirmed. A
+    /// voter that is being replaced will lose its vote, so its copy does not count. Below the
+    /// required feature level, operations do not list the holders.
     fn check_holders(&self, op: &Op) -> Result<(), ProposeError> {
         let Some(claimed) = op_info::claimed_holders(op) else { return Ok(()) };
         let metrics = self.handle.raft.metrics();
@@ -122,7 +125,8 @@ struct Waiting {
     op: Op,
     request: Option<RequestId>,
     opening: bool,
-    /// Set by whichever comes first: the task that takes the proposal, or the caller that withdraws it.
+    /// Set by whichever comes first: the task that takes the proposal, or the caller that withdraws
+    /// it.
     claimed: Arc<AtomicBool>,
     answer: Answer,
     permit: Option<SongPermit>,
@@ -203,13 +207,15 @@ struct Proposer {
     stamper: Arc<dyn Stamper>,
 }
 
-// A batch must fit into one message to the followers, including the framing around its operations. Entry sizes are bounded only
-// here, where they are proposed. Nodes accept every entry that is in the log, however large.
+// A batch must fit into one message to the followers, including the framing around its operations.
+// Entry sizes are bounded only here, where they are proposed. Nodes accept every entry that is in
+// the log, however large.
 const _: () = assert!(Proposer::LIMITS.bytes * 4 <= MESSAGE_BYTES_MAX);
 
 impl BatchSink for Proposer {
     type Item = Waiting;
-    /// Two batches may be in flight, so that the disks write the next entry while the previous one's acknowledgements travel.
+    /// Two batches may be in flight, so that the disks write the next entry while the previous
+    /// one's acknowledgements travel.
     const LIMITS: Limits =
         Limits { in_flight: 2, items: 1024, items_per_origin: 8, bytes: 256 << 10 };
 
@@ -235,7 +241,8 @@ impl BatchSink for Proposer {
                 leads.clone().and_then(|term| self.leading.check_holders(&op).map(|()| term));
             let is_held = !opening && self.waits_for_outage(&op);
             match checked {
-                // The batch becomes one entry, so all proposals must share the term of the first one.
+                // The batch becomes one entry, so all proposals must share the term of the first
+                // one.
                 Ok(term) if !is_held && *batch_term.get_or_insert(term) == term => {
                     requests.push((request, OpLabels::op(&op)));
                     entries.push(self.stamp(op, opening));
@@ -271,7 +278,8 @@ impl BatchSink for Proposer {
                 Ok(Err(ClientWriteError::ForwardToLeader(forward))) => {
                     refuse(answers, &not_leader(forward));
                 }
-                // Any other error happened after the entry was appended, so it may still be committed.
+                // Any other error happened after the entry was appended, so it may still be
+                // committed.
                 Ok(Err(_)) | Err(_) => refuse(answers, &ProposeError::Unknown),
             }
         })
@@ -301,8 +309,9 @@ fn log_applied(requests: &[(Option<RequestId>, OpLabels)], written: LogId) {
 }
 
 impl Proposer {
-    /// Whether `op` must wait until an outage has ended. Nothing may touch a room before it has resumed. Login renewals are
-    /// exempt, because a listener that kept playing may need a new token to report that.
+    /// Whether `op` must wait until an outage has ended. Nothing may touch a room before it has
+    /// resumed. Login renewals are exempt, because a listener that kept playing may need a new
+    /// token to report that.
     fn waits_for_outage(&self, op: &Op) -> bool {
         use people_change::Kind::{Refresh, SetKey};
         let renews_login =
@@ -338,12 +347,13 @@ impl Proposer {
         let now = self.stamper.now();
         let foreseen = self.is_foreseen(&op, room.as_ref(), now);
         let (now, effective) = match &op {
-            // Rooms stand still from a new epoch's floor until it takes effect. Listeners that kept playing would jump back by
-            // that much.
+            // Rooms stand still from a new epoch's floor until it takes effect. Listeners that kept
+            // playing would jump back by that much.
             Op::ClockEpoch(epoch) if self.stamper.opens_running_clock() => {
                 (SharedTime(epoch.floor), SharedTime(epoch.floor))
             }
-            // Before its `ClockEpoch`, a leader has no time. `apply` counts up from the last stamp instead.
+            // Before its `ClockEpoch`, a leader has no time. `apply` counts up from the last stamp
+            // instead.
             Op::RaiseLevel(_) if opening => (SharedTime(0), SharedTime(0)),
             _ => (now, now + self.stamper.lead(room.as_ref(), foreseen)),
         };
@@ -355,8 +365,8 @@ impl Proposer {
         }
     }
 
-    /// Whether listeners can already have fetched the audio that `op` makes them play. If the queue had run out, they are still
-    /// downloading a song that was just queued.
+    /// Whether listeners can already have fetched the audio that `op` makes them play. If the queue
+    /// had run out, they are still downloading a song that was just queued.
     fn is_foreseen(&self, op: &Op, room: Option<&RoomCode>, now: SharedTime) -> bool {
         let kind = match op {
             Op::Command(command) => command.command.as_ref().and_then(|it| it.kind.as_ref()),

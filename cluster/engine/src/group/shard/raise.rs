@@ -30,11 +30,13 @@ pub enum RaiseError {
 }
 
 impl Group {
-    /// The level in force. A new cluster raises its level within a second or two, and this waits for that.
+    /// The level in force. A new cluster raises its level within a second or two, and this waits
+    /// for that.
     #[doc(hidden)]
     pub async fn settled_level(&self) -> FeatureLevel {
         let may_rise = self.inner.handle.levels.allowed > FeatureLevel::FIRST;
-        // One deadline for all requests, so that a cluster with an old member still refuses clearly.
+        // One deadline for all requests, so that a cluster with an old member still refuses
+        // clearly.
         let deadline = *self.inner.first_raise.get_or_init(|| Instant::now() + FIRST_RAISE_TIMEOUT);
         loop {
             let level = self.read(Shard::level);
@@ -45,9 +47,11 @@ impl Group {
         }
     }
 
-    /// Asks all members which level they allow, raises the cluster to that level, and ends any hold. Leader only.
+    /// Asks all members which level they allow, raises the cluster to that level, and ends any
+    /// hold. Leader only.
     ///
-    /// With `force`, members that don't answer are ignored. They must be replaced or upgraded before they start again.
+    /// With `force`, members that don't answer are ignored. They must be replaced or upgraded
+    /// before they start again.
     pub async fn raise_level(&self, force: bool) -> Result<FeatureLevel, RaiseError> {
         let is_held = self.read(Shard::is_level_held);
         let level = match self.allowed_level(force).await {
@@ -94,8 +98,8 @@ impl Group {
     }
 }
 
-/// Raises the level whenever all members allow it, for as long as the group runs. Only the leader queries the members, and only
-/// while its own build allows a higher level.
+/// Raises the level whenever all members allow it, for as long as the group runs. Only the leader
+/// queries the members, and only while its own build allows a higher level.
 pub async fn raise_when_allowed(group: Group) {
     let allowed = group.inner.handle.levels.allowed;
     let mut last_logged = None;

@@ -1,4 +1,5 @@
-//! Linearizable reads. A majority confirms that this node still leads, and concurrent readers share one confirmation.
+//! Linearizable reads. A majority confirms that this node still leads, and concurrent readers share
+//! one confirmation.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,7 +35,8 @@ impl Reads {
 }
 
 impl Group {
-    /// Waits until this node's state includes everything that any node acknowledged before the call (ReadIndex). Leader only.
+    /// Waits until this node's state includes everything that any node acknowledged before the call
+    /// (ReadIndex). Leader only.
     pub async fn read_barrier(&self, timeout: Duration) -> Result<(), ProposeError> {
         let Reads { leading, runtime, confirmations } = &self.inner.reads;
         let deadline = Instant::now() + timeout;

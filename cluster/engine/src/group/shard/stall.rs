@@ -10,7 +10,8 @@ impl Group {
         self.inner.handle.store.stall()
     }
 
-    /// Hands leadership over and disables elections whenever the log has stalled. Runs until the group stops.
+    /// Hands leadership over and disables elections whenever the log has stalled. Runs until the
+    /// group stops.
     pub(crate) async fn stand_aside_while_stalled(self) {
         let handle = &self.inner.handle;
         let mut health = handle.store.health();

@@ -1,8 +1,9 @@
 //! Leadership transfer.
 //!
-//! Once a transfer is announced, openraft's leader accepts no more proposals, whether or not the transfer succeeds. The others
-//! elect the target or, if it is gone, the first candidate. So the target must answer a heartbeat beforehand, and there is only
-//! one attempt, which costs no more than an election.
+//! Once a transfer is announced, openraft's leader accepts no more proposals, whether or not the
+//! transfer succeeds. The others elect the target or, if it is gone, the first candidate. So the
+//! target must answer a heartbeat beforehand, and there is only one attempt, which costs no more
+//! than an election.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -21,7 +22,8 @@ use crate::raft::type_config::PacedTypes;
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 /// On shutdown another node gets this long to take over.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(1);
-/// The round trips of a transfer: two for a heartbeat, and one each for the announcement, the vote and the first append.
+/// The round trips of a transfer: two for a heartbeat, and one each for the announcement, the vote
+/// and the first append.
 const TRANSFER_ROUND_TRIPS: u32 = 5;
 
 /// Why leadership was not handed over.
@@ -45,7 +47,8 @@ pub struct Heir {
 }
 
 impl Group {
-    /// Hands leadership to the voter `to`, and returns who leads then: `to`, or another node that was elected before it.
+    /// Hands leadership to the voter `to`, and returns who leads then: `to`, or another node that
+    /// was elected before it.
     pub async fn transfer(&self, to: u64, timeout: Duration) -> Result<u64, TransferError> {
         let deadline =
             Instant::now() + timeout + self.distance().round_trip() * TRANSFER_ROUND_TRIPS;
@@ -101,7 +104,8 @@ impl Group {
         timeout(self.timeout_for(node, ANSWER_TIMEOUT), heard).await.unwrap_or(false)
     }
 
-    /// Returns the other voters as transfer candidates, best first: not drained, then alive, then with the least lag.
+    /// Returns the other voters as transfer candidates, best first: not drained, then alive, then
+    /// with the least lag.
     pub async fn heirs(&self) -> Vec<Heir> {
         let status = self.status();
         let mut voters = status.members;
@@ -117,7 +121,8 @@ impl Group {
         candidates
     }
 
-    /// Hands leadership over if this node leads and another voter is alive. Even a drained voter is better than an election.
+    /// Hands leadership over if this node leads and another voter is alive. Even a drained voter is
+    /// better than an election.
     pub async fn hand_over(&self) {
         self.hand_over_to(|_| true).await;
     }

@@ -52,8 +52,8 @@ impl Group {
         is_settled.then_some(SettledVoters(latest)).ok_or_else(changing)
     }
 
-    /// Commits `voters` in place of `before`; the other members stay as learners. `holders` are Raft ids, each with the log index
-    /// at which it held all essential songs. Leader only.
+    /// Commits `voters` in place of `before`; the other members stay as learners. `holders` are
+    /// Raft ids, each with the log index at which it held all essential songs. Leader only.
     #[doc(hidden)]
     pub async fn replace_voters(
         &self,
@@ -68,7 +68,8 @@ impl Group {
         }
     }
 
-    /// Whether this is a personal machine without a vote that has quit, or that this leader does not hear. Nothing waits for it.
+    /// Whether this is a personal machine without a vote that has quit, or that this leader does
+    /// not hear. Nothing waits for it.
     #[doc(hidden)]
     pub fn is_known_absent(&self, member: &Member) -> bool {
         !member.voter

@@ -1,7 +1,7 @@
 //! The state after the last entry of this node's log, for when the majority is gone for good.
 //!
-//! A follower learns of a commit after the client does. So an entry that it does not know as committed may have been
-//! acknowledged, and dropping it would lose what the cluster had promised.
+//! A follower learns of a commit after the client does. So an entry that it does not know as
+//! committed may have been acknowledged, and dropping it would lose what the cluster had promised.
 
 use std::io;
 
@@ -24,7 +24,8 @@ pub struct WholeLog {
 }
 
 impl Group {
-    /// Applies to a copy of the state what this node has not applied yet. The node's own state stays as it is.
+    /// Applies to a copy of the state what this node has not applied yet. The node's own state
+    /// stays as it is.
     pub async fn whole_log(&self) -> io::Result<WholeLog> {
         let handle = &self.inner.handle;
         let state = handle.state.read().clone();

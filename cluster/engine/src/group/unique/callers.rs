@@ -1,8 +1,10 @@
-//! Tracks the processes that run as members of this cluster. It does no I/O, and time is passed in as numbers.
+//! Tracks the processes that run as members of this cluster. It does no I/O, and time is passed in
+//! as numbers.
 //!
-//! Two processes with one data folder mean that the folder was copied. The one that started later must stop, but never both, and
-//! a dead process must not make its successor stop. So a member first notifies the earlier process that it stays. Only a live
-//! process can read that, and it acknowledges it in each further call. Only then is the later process ordered to stop.
+//! Two processes with one data folder mean that the folder was copied. The one that started later
+//! must stop, but never both, and a dead process must not make its successor stop. So a member
+//! first notifies the earlier process that it stays. Only a live process can read that, and it
+//! acknowledges it in each further call. Only then is the later process ordered to stop.
 
 use std::collections::BTreeMap;
 
@@ -56,7 +58,8 @@ impl Callers {
         self.folders.retain(|folder, _| is_member(*folder));
     }
 
-    /// Records a call from a process of `folder` at `now_ms` on this node's clock, and returns the verdict for it.
+    /// Records a call from a process of `folder` at `now_ms` on this node's clock, and returns the
+    /// verdict for it.
     pub fn record_call(&mut self, folder: Id, process: Process, now_ms: i64) -> Word {
         let callers = self.folders.entry(folder).or_default();
         let age_ms = i64::try_from(process.age_ms).unwrap_or(i64::MAX);
@@ -77,7 +80,8 @@ impl Callers {
 
 impl Caller {
     fn verdict(&self, others: &[Self]) -> Word {
-        // Once the other process has acknowledged that it stays, that is final, whatever is learned about their ages later.
+        // Once the other process has acknowledged that it stays, that is final, whatever is learned
+        // about their ages later.
         if let Some(other) = others.iter().find(|other| other.stays_over.contains(&self.process)) {
             return Word::Ends(other.process);
         }

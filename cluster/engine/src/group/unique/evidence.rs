@@ -50,9 +50,11 @@ fn address_suffix(address: &Option<String>) -> String {
 /// Everything that peers have reported about this process since it started.
 #[derive(Clone, Debug, Default)]
 pub struct Evidence {
-    /// The highest Raft id that votes under this node id, according to members that no longer know this data folder.
+    /// The highest Raft id that votes under this node id, according to members that no longer know
+    /// this data folder.
     holder: u64,
-    /// Whether a member has reported that the log removed this node id, and that the node has left the membership. This is final.
+    /// Whether a member has reported that the log removed this node id, and that the node has left
+    /// the membership. This is final.
     is_removed: bool,
     /// The most recently reported other processes of the same data folder.
     others: Vec<Rival>,
@@ -67,8 +69,8 @@ struct Rival {
 }
 
 impl Evidence {
-    /// Records a report that the Raft id `node` votes under this node's id, and that this data folder no longer belongs to a
-    /// member.
+    /// Records a report that the Raft id `node` votes under this node's id, and that this data
+    /// folder no longer belongs to a member.
     pub fn held_by(&mut self, node: u64) {
         self.holder = self.holder.max(node);
     }
@@ -92,7 +94,8 @@ impl Evidence {
         self.rival(other).address = Some(address.to_owned());
     }
 
-    /// Returns the processes against which this one was told to stay. Each call includes them as an acknowledgement.
+    /// Returns the processes against which this one was told to stay. Each call includes them as an
+    /// acknowledgement.
     pub fn stays_over(&self) -> Vec<Id> {
         self.others.iter().filter(|rival| rival.stays).map(|rival| rival.other).collect()
     }
@@ -110,14 +113,15 @@ impl Evidence {
         self.others.last_mut().expect("it was pushed")
     }
 
-    /// Decides whether the process `own`, with the Raft id `node` and the node id `place`, must stop. `None` means that it
-    /// continues.
+    /// Decides whether the process `own`, with the Raft id `node` and the node id `place`, must
+    /// stop. `None` means that it continues.
     ///
-    /// A member's report is only as recent as its log. Raft ids increase, so only a higher id counts as a replacement.
+    /// A member's report is only as recent as its log. Raft ids increase, so only a higher id
+    /// counts as a replacement.
     ///
-    /// Members may disagree about which of two processes started earlier. A process that is told to stop knows that the other one
-    /// was told to stay (see [`super::callers`]). If both received both verdicts, the smaller process id stays. So exactly one of
-    /// them stops.
+    /// Members may disagree about which of two processes started earlier. A process that is told to
+    /// stop knows that the other one was told to stay (see [`super::callers`]). If both received
+    /// both verdicts, the smaller process id stays. So exactly one of them stops.
     pub fn conclude(&self, own: Id, node: u64, place: u64) -> Option<Unfit> {
         if self.holder > node {
             return Some(Unfit::Replaced { node, place, by: self.holder });
@@ -203,8 +207,8 @@ mod tests {
         );
     }
 
-    /// Simulates two processes of one data folder and some members. Requests and replies get lost, members restart, and the ages
-    /// that they see are wrong.
+    /// Simulates two processes of one data folder and some members. Requests and replies get lost,
+    /// members restart, and the ages that they see are wrong.
     struct Simulation {
         rng_state: u64,
         members: Vec<Callers>,

@@ -144,11 +144,12 @@ fn a_lost_opening_record_differs_from_a_generation_that_never_began() -> TestRes
         Err(JournalError::Damaged(text)) => assert!(text.contains(why), "{text}"),
         read => panic!("{read:?}"),
     };
-    // No record follows the opening record of generation 2, so only the closing record of generation 1 reveals the loss.
+    // No record follows the opening record of generation 2, so only the closing record of
+    // generation 1 reveals the loss.
     zero_record(folder.path(), 2, 0)?;
     lost("generation 2 of the journal has lost its beginning");
-    // A process that ends before the closing record is durable has acknowledged nothing of generation 2. Older builds
-    // write no closing record.
+    // A process that ends before the closing record is durable has acknowledged nothing of
+    // generation 2. Older builds write no closing record.
     zero_record(folder.path(), 1, 4 * ALIGN)?;
     let found = read(disk, folder.path(), 0)?;
     assert_eq!((found.generation, steps(&found)?), (1, vec![1, 2, 3]));

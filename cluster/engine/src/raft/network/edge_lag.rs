@@ -1,7 +1,8 @@
 //! Keeps a slow edge from holding up log purging.
 //!
-//! Openraft purges no entry that an open stream has yet to deliver. When a stream fails it purges, and continues with the log or
-//! with a snapshot. So the stream to an edge fails when the edge stays behind.
+//! Openraft purges no entry that an open stream has yet to deliver. When a stream fails it purges,
+//! and continues with the log or with a snapshot. So the stream to an edge fails when the edge
+//! stays behind.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -62,7 +63,8 @@ impl EdgeLag {
         Self { committed: Arc::default(), goal: 0, deadline: now + LAG_MAX }
     }
 
-    /// Notes that the edge has stored the log up to `stored`, and returns whether it is too far behind.
+    /// Notes that the edge has stored the log up to `stored`, and returns whether it is too far
+    /// behind.
     fn is_exceeded(&mut self, stored: u64, now: Instant) -> bool {
         if stored >= self.goal {
             self.goal = self.committed.load(Ordering::Relaxed);

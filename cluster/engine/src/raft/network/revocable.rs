@@ -1,7 +1,8 @@
 //! A request stream that can be taken back from the HTTP connection.
 //!
-//! All of openraft's request streams to one node share a lock and a position. The connection polls a request body even after its
-//! call has failed, so an abandoned stream would block the next one and take its requests.
+//! All of openraft's request streams to one node share a lock and a position. The connection polls
+//! a request body even after its call has failed, so an abandoned stream would block the next one
+//! and take its requests.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Poll, Waker};

@@ -35,7 +35,8 @@ impl Net for RefusingNet {
     }
 }
 
-/// Openraft's backoff after a failure is part of the request stream, so that must be polled before the node is called again.
+/// Openraft's backoff after a failure is part of the request stream, so that must be polled before
+/// the node is called again.
 #[tokio::test]
 async fn a_node_that_is_down_is_called_no_sooner_than_there_is_a_request()
 -> Result<(), Box<dyn std::error::Error>> {

@@ -6,12 +6,13 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 const WINDOW: usize = 12;
-/// One quick round trip among this many of the latest shows that the slow ones were stalls, and not distance.
+/// One quick round trip among this many of the latest shows that the slow ones were stalls, and not
+/// distance.
 const LATEST: usize = 3;
 /// The estimate is at most this multiple of that round trip.
 const SPREAD_MAX: u32 = 3;
-/// An overloaded machine is slow many times in a row, so a node counts as near until this many consecutive
-/// round trips exceed [`NOISE`].
+/// An overloaded machine is slow many times in a row, so a node counts as near until this many
+/// consecutive round trips exceed [`NOISE`].
 const NEAR_FOR: usize = 8;
 const ROUND_TRIP_MAX: Duration = Duration::from_millis(600);
 /// Differences below this change no timeout.

@@ -37,12 +37,14 @@ pub enum Op {
         /// Signaled when the truncation is durable.
         done: Done,
     },
-    /// Removes the entries up to `upto`. Nobody waits for this, since a snapshot holds their effects.
+    /// Removes the entries up to `upto`. Nobody waits for this, since a snapshot holds their
+    /// effects.
     Purge {
         /// The last entry to remove.
         upto: LogId,
     },
-    /// Stores the last committed log id. Nobody waits for this, since it only saves work after a restart.
+    /// Stores the last committed log id. Nobody waits for this, since it only saves work after a
+    /// restart.
     Committed(LogId),
     /// Ends the worker once all earlier operations are durable.
     Close(Done),
@@ -57,8 +59,8 @@ pub struct Inbox {
 }
 
 impl Inbox {
-    /// Adds the queued operations to a batch. A commit is placed after everything that was sent before it, and so after the
-    /// entries that it covers.
+    /// Adds the queued operations to a batch. A commit is placed after everything that was sent
+    /// before it, and so after the entries that it covers.
     pub fn take(&mut self, batch: &mut Vec<Op>) {
         let committed = {
             let commit = self.commits.borrow_and_update();

@@ -28,8 +28,8 @@ pub(super) struct Traced {
 }
 
 impl WatchHub {
-    /// Enables tracing under this node id, once the node has started. Entries that it applied earlier were traced by a previous
-    /// process.
+    /// Enables tracing under this node id, once the node has started. Entries that it applied
+    /// earlier were traced by a previous process.
     pub fn trace_as(&self, node: u64) {
         self.node.get_or_init(|| node);
     }
@@ -50,7 +50,8 @@ impl WatchHub {
 }
 
 impl Subscription {
-    /// Records the delivery of a batch. One that was applied before the watcher subscribed does not count as lag.
+    /// Records the delivery of a batch. One that was applied before the watcher subscribed does not
+    /// count as lag.
     pub fn deliver(&self, batch: &Batch) {
         if batch.applied >= self.began {
             self.hub.lag.0.observe((Instant::now() - batch.applied).as_secs_f64());

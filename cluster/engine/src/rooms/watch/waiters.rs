@@ -1,8 +1,8 @@
 //! Wakes the watchers of a room in the order in which they subscribed.
 //!
-//! The cost of a message is mostly cache misses, because each watcher has a few dozen small objects, here and in the kernel.
-//! The objects of consecutive watchers are adjacent in memory. Tokio's `watch` would wake its receivers in a new random order
-//! each time.
+//! The cost of a message is mostly cache misses, because each watcher has a few dozen small
+//! objects, here and in the kernel. The objects of consecutive watchers are adjacent in memory.
+//! Tokio's `watch` would wake its receivers in a new random order each time.
 
 use std::collections::BTreeMap;
 use std::future::poll_fn;

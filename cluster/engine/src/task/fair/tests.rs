@@ -92,8 +92,8 @@ fn what_does_not_fit_comes_next() {
 }
 
 proptest! {
-    /// Checks the basic rules: every item comes out once, a session's items stay in order, and no waiting origin is passed over
-    /// while another one has two turns.
+    /// Checks the basic rules: every item comes out once, a session's items stay in order, and no
+    /// waiting origin is passed over while another one has two turns.
     #[test]
     fn everything_comes_once_and_in_turns(
         pushes in prop::collection::vec((0_u8..4, 0_u8..3), 0..200),

@@ -1,7 +1,8 @@
 //! When this node last knew that the cluster had a leader.
 //!
-//! A leader can outlast an outage, as when it is stopped by a signal or has lost its followers. It then has to open its
-//! leadership again, so the clock itself stops leading when nothing has confirmed it for too long.
+//! A leader can outlast an outage, as when it is stopped by a signal or has lost its followers. It
+//! then has to open its leadership again, so the clock itself stops leading when nothing has
+//! confirmed it for too long.
 
 use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
 use std::sync::{Mutex, PoisonError};
@@ -34,7 +35,8 @@ impl Default for Contact {
 }
 
 impl NodeClock {
-    /// Notes that a leader has its lease now. `is_in_outage` means that its rooms have yet to resume.
+    /// Notes that a leader has its lease now. `is_in_outage` means that its rooms have yet to
+    /// resume.
     pub(crate) fn note_leader(&self, is_in_outage: bool) {
         let raw_ns = self.raw_ns();
         self.contact.leased_raw_ns.store(raw_ns, Relaxed);
@@ -70,7 +72,8 @@ impl NodeClock {
         self.age_ns(&self.contact.leased_raw_ns) <= FAILOVER_MAX.as_nanos()
     }
 
-    /// Whether the leader is lost, or its rooms have yet to resume. Listeners then count how long they play.
+    /// Whether the leader is lost, or its rooms have yet to resume. Listeners then count how long
+    /// they play.
     #[doc(hidden)]
     pub fn is_in_outage(&self) -> bool {
         self.age_ns(&self.contact.led_raw_ns) > CONTACT_NS_MAX

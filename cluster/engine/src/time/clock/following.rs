@@ -7,7 +7,8 @@ use jam_proto::sync::{Doubt, Estimate, Probe, SharedMap};
 use super::NodeClock;
 use super::state::{HOLDOVER_PPB, Role};
 
-/// After this many bursts, the filter's estimate of the drift is better than the drift that the map already has.
+/// After this many bursts, the filter's estimate of the drift is better than the drift that the map
+/// already has.
 const DRIFT_BURSTS_MIN: u32 = 30;
 /// The smallest offset that is corrected quickly. A gentle slew removes this much in three seconds.
 const QUICK_OFFSET_NS_MIN: i64 = 1_000_000;
@@ -17,14 +18,17 @@ const QUICK_OFFSET_NS_MIN: i64 = 1_000_000;
 pub enum Learned {
     /// The estimate of the leader's time has improved.
     Time,
-    /// The clocks of one of the two machines stood still. Measurement of the leader's clock starts over.
+    /// The clocks of one of the two machines stood still. Measurement of the leader's clock starts
+    /// over.
     StoodStill,
-    /// This machine was suspended, perhaps during the burst. The burst is discarded, and measurement starts over.
+    /// This machine was suspended, perhaps during the burst. The burst is discarded, and
+    /// measurement starts over.
     Slept,
 }
 
 impl NodeClock {
-    /// Adds a burst of probes to what is `known` about the leader's clock, and disciplines this clock to the result.
+    /// Adds a burst of probes to what is `known` about the leader's clock, and disciplines this
+    /// clock to the result.
     pub fn learn(&self, burst: &Burst, known: &mut LeaderClock) -> Learned {
         self.notices_sleep();
         if known.slept(self.suspend_count()) {
@@ -51,9 +55,9 @@ impl NodeClock {
         if stood_still { Learned::StoodStill } else { Learned::Time }
     }
 
-    /// Returns the probes, sent to a leader in `epoch`, which prove that this clock is outside its error bound. That happens
-    /// when the clocks of one of the two machines stood still, as in a paused virtual machine. It invalidates all earlier
-    /// measurements.
+    /// Returns the probes, sent to a leader in `epoch`, which prove that this clock is outside its
+    /// error bound. That happens when the clocks of one of the two machines stood still, as in a
+    /// paused virtual machine. It invalidates all earlier measurements.
     pub(super) fn contradictions(&self, burst: &[Probe], epoch: u64) -> Vec<Probe> {
         let state = self.state.load();
         let contradicts = |probe: &&Probe| {
@@ -67,11 +71,12 @@ impl NodeClock {
         burst.iter().filter(|_| follows).filter(contradicts).copied().collect()
     }
 
-    /// Adjusts the map to the time of the leader in `term` and `epoch`, as estimated from `bursts` bursts. The map steps only
-    /// into another epoch, or if it is so far off that it was never right. Otherwise it slews.
+    /// Adjusts the map to the time of the leader in `term` and `epoch`, as estimated from `bursts`
+    /// bursts. The map steps only into another epoch, or if it is so far off that it was never
+    /// right. Otherwise it slews.
     ///
-    /// Returns the offset before the adjustment, in ns. Returns `None` if this node leads, since the leader's map is never
-    /// adjusted, or if the measured leader has been superseded.
+    /// Returns the offset before the adjustment, in ns. Returns `None` if this node leads, since
+    /// the leader's map is never adjusted, or if the measured leader has been superseded.
     pub(super) fn discipline(
         &self,
         estimate: &Estimate,
@@ -95,7 +100,8 @@ impl NodeClock {
             } else {
                 let own = state.map.drift();
                 let apart_ppb = ((own - target.drift).abs() * 1e9).ceil() as i64;
-                // A drift outside the filter's bound is worse than the filter's own, however few bursts there were.
+                // A drift outside the filter's bound is worse than the filter's own, however few
+                // bursts there were.
                 let keep = bursts < DRIFT_BURSTS_MIN && apart_ppb <= estimate.drift_bound_ppb();
                 let (drift, apart_ppb) = if keep { (own, apart_ppb) } else { (target.drift, 0) };
                 let target = SharedMap { drift, ..target };

@@ -1,4 +1,5 @@
-//! Starts a leadership by continuing this node's time, adopting another node's time, or opening a new epoch.
+//! Starts a leadership by continuing this node's time, adopting another node's time, or opening a
+//! new epoch.
 
 use std::time::Duration;
 
@@ -11,8 +12,9 @@ use jam_proto::wire::peer::v1::ReadClockReply;
 use super::NodeClock;
 use super::state::{CONTINUED_BOUND_NS_MAX, Role, State, continued_bound_ns_max};
 
-/// The error bound (52 days) that a leader declares if it cannot continue the time and no epoch number is left to signal that.
-/// The log sums bounds up, and a sum of many of these still does not reach the value for "unknown".
+/// The error bound (52 days) that a leader declares if it cannot continue the time and no epoch
+/// number is left to signal that. The log sums bounds up, and a sum of many of these still does not
+/// reach the value for "unknown".
 pub(super) const LOST_BOUND_NS: i64 = 1 << 52;
 
 impl NodeClock {
@@ -21,8 +23,8 @@ impl NodeClock {
         self.change(|state| state.bound_ns_max = continued_bound_ns_max(round_trip));
     }
 
-    /// Whether this node would continue its own time if it became the leader after `succession` now. If not, the caller reads
-    /// the voters' clocks before [`Self::open`].
+    /// Whether this node would continue its own time if it became the leader after `succession`
+    /// now. If not, the caller reads the voters' clocks before [`Self::open`].
     pub fn continues(&self, succession: &Succession, last_stamp: SharedTime) -> bool {
         self.notices_sleep();
         let mut state = **self.state.load();
@@ -30,7 +32,8 @@ impl NodeClock {
         state.continues(succession, last_stamp, self.raw_ns()).is_some()
     }
 
-    /// Whether [`Self::open`] began a new epoch from a clock that never stopped. Listeners are then still playing by that time.
+    /// Whether [`Self::open`] began a new epoch from a clock that never stopped. Listeners are then
+    /// still playing by that time.
     #[doc(hidden)]
     pub fn has_run_on(&self) -> bool {
         self.state.load().has_run_on
@@ -42,13 +45,14 @@ impl NodeClock {
         self.state.load().reading(self.raw_ns()).to_wire()
     }
 
-    /// Opens a leadership and returns its `ClockEpoch`. `succession` must cover all previous leaders, `last_stamp` is the last
-    /// timestamp issued, and `others` holds the readings of the voters' clocks, if they were read.
+    /// Opens a leadership and returns its `ClockEpoch`. `succession` must cover all previous
+    /// leaders, `last_stamp` is the last timestamp issued, and `others` holds the readings of the
+    /// voters' clocks, if they were read.
     ///
-    /// A slew in progress stops, because the map becomes the reference, which runs at a constant rate. If the map cannot be
-    /// continued, the best of the other readings is adopted, or else the map restarts at the floor. Nothing may be timestamped
-    /// until the entry is committed and [`Self::lead`] has been called. The map is not disciplined again until
-    /// [`Self::step_down`].
+    /// A slew in progress stops, because the map becomes the reference, which runs at a constant
+    /// rate. If the map cannot be continued, the best of the other readings is adopted, or else the
+    /// map restarts at the floor. Nothing may be timestamped until the entry is committed and
+    /// [`Self::lead`] has been called. The map is not disciplined again until [`Self::step_down`].
     pub fn open(
         &self,
         succession: &Succession,
@@ -67,8 +71,9 @@ impl NodeClock {
             state.has_run_on = false;
             let start = match state.continues(succession, last_stamp, raw_ns) {
                 Some(doubt) => Start::Continued(doubt),
-                // A leader that was suspended reopens the same term. All nodes identify its time by term and epoch, so it must
-                // not adopt another node's time under that pair. It ends the epoch instead.
+                // A leader that was suspended reopens the same term. All nodes identify its time by
+                // term and epoch, so it must not adopt another node's time under that pair. It ends
+                // the epoch instead.
                 None => {
                     let may_adopt = succession.term < term;
                     begin_with_others(state, succession, last_stamp, others, raw_ns, may_adopt)
@@ -92,12 +97,14 @@ impl NodeClock {
                 }
                 Start::NewEpoch(floor) => {
                     state.set(SharedMap { raw_ns, shared: floor, drift });
-                    // The map belongs to no epoch until the entry is committed, because it is invalid if another node wins.
+                    // The map belongs to no epoch until the entry is committed, because it is
+                    // invalid if another node wins.
                     state.epoch = 0;
                     state.doubt = Doubt::UNKNOWN;
                     let epoch = succession.epoch.saturating_add(1);
-                    // The highest epoch number has no successor, and the log of an older build may contain it. Leaders then
-                    // stay in that epoch, and declare a huge error bound relative to their predecessors.
+                    // The highest epoch number has no successor, and the log of an older build may
+                    // contain it. Leaders then stay in that epoch, and declare a huge error bound
+                    // relative to their predecessors.
                     let error_bound_ns = if epoch == succession.epoch { LOST_BOUND_NS } else { 0 };
                     ClockEpoch {
                         epoch,
@@ -114,7 +121,8 @@ impl NodeClock {
         })
     }
 
-    /// Changes what [`Self::open`] has returned, so that the epoch after `committed` begins at `floor`.
+    /// Changes what [`Self::open`] has returned, so that the epoch after `committed` begins at
+    /// `floor`.
     pub(crate) fn open_at(
         &self,
         opened: ClockEpoch,
@@ -154,8 +162,8 @@ enum Start {
     NewEpoch(SharedTime),
 }
 
-/// Handles a node that cannot continue its own time. It adopts another node's time if `may_adopt` is set and a reading is good
-/// enough. Otherwise it starts a new epoch at the best known time.
+/// Handles a node that cannot continue its own time. It adopts another node's time if `may_adopt`
+/// is set and a reading is good enough. Otherwise it starts a new epoch at the best known time.
 fn begin_with_others(
     state: &mut State,
     succession: &Succession,
@@ -167,7 +175,8 @@ fn begin_with_others(
     let mut all = others.to_vec();
     all.push(state.reading(raw_ns));
     let known = match readings::judge(&all, succession, last_stamp, raw_ns) {
-        // Distance does not raise this limit: on a jittery path, a few quick readings really are off by much of their bound.
+        // Distance does not raise this limit: on a jittery path, a few quick readings really are
+        // off by much of their bound.
         Found::Now(reading, doubt) if may_adopt && doubt.bound_ns < CONTINUED_BOUND_NS_MAX => {
             // The relative rate of the crystals is known if this map followed the current epoch.
             let followed = state.epoch == succession.epoch

@@ -1,4 +1,5 @@
-//! The state of a node's clock: its map, the map's error bound, and the leader that the bound refers to.
+//! The state of a node's clock: its map, the map's error bound, and the leader that the bound
+//! refers to.
 
 use std::time::Duration;
 
@@ -6,20 +7,22 @@ use jam_proto::sync::readings::{Reading, is_behind};
 use jam_proto::sync::{Doubt, SharedMap, SlewedMap, Succession};
 use jam_proto::time::SharedTime;
 
-/// The error bound above which a new leader starts a new epoch. Below it, listeners slew inaudibly to the new leader's map: 10
-/// ms takes 20 s at 500 ppm, and they all move together. Everybody hears a new epoch, so that is reserved for maps that are
-/// really lost. On a machine whose cores are all busy, the bound (three sigmas plus half a round trip) occasionally exceeds a
-/// millisecond while the map is only microseconds off.
+/// The error bound above which a new leader starts a new epoch. Below it, listeners slew inaudibly
+/// to the new leader's map: 10 ms takes 20 s at 500 ppm, and they all move together. Everybody
+/// hears a new epoch, so that is reserved for maps that are really lost. On a machine whose cores
+/// are all busy, the bound (three sigmas plus half a round trip) occasionally exceeds a millisecond
+/// while the map is only microseconds off.
 pub const CONTINUED_BOUND_NS_MAX: i64 = 10_000_000;
 
-/// The same limit among voters that are `round_trip` apart. No measurement removes half a round trip from the bound, and a young
-/// estimate or an unmeasured leader in between multiplies that. A new epoch would be known no better.
+/// The same limit among voters that are `round_trip` apart. No measurement removes half a round
+/// trip from the bound, and a young estimate or an unmeasured leader in between multiplies that. A
+/// new epoch would be known no better.
 pub fn continued_bound_ns_max(round_trip: Duration) -> i64 {
     CONTINUED_BOUND_NS_MAX + 4 * round_trip.as_nanos() as i64
 }
 
-/// How fast an undisciplined map may drift from its leader's even if the drift was known exactly, in parts per billion. It
-/// allows for two machines that are warming up.
+/// How fast an undisciplined map may drift from its leader's even if the drift was known exactly,
+/// in parts per billion. It allows for two machines that are warming up.
 pub const HOLDOVER_PPB: i64 = 5_000;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -27,22 +30,25 @@ pub struct State {
     pub map: SlewedMap,
     /// The raw clock when the map was last stepped or slewed quickly, ns. A resumed clock keeps it.
     pub set_raw_ns: i64,
-    /// The committed epoch that the map belongs to. 0 means none, and then the map cannot be continued.
+    /// The committed epoch that the map belongs to. 0 means none, and then the map cannot be
+    /// continued.
     pub epoch: u64,
-    /// The last committed epoch that the map belonged to, even if it can no longer be continued. 0 means none.
+    /// The last committed epoch that the map belonged to, even if it can no longer be continued. 0
+    /// means none.
     pub last_epoch: u64,
     /// The error bound relative to the reference, as of `measured_raw_ns`.
     pub doubt: Doubt,
     pub measured_raw_ns: i64,
     /// The term of the reference.
     pub term: u64,
-    /// The succession up to the reference. If the reference's `ClockEpoch` has not been applied yet, it ends with an earlier
-    /// leader, which can only widen the bound.
+    /// The succession up to the reference. If the reference's `ClockEpoch` has not been applied
+    /// yet, it ends with an earlier leader, which can only widen the bound.
     pub reference: Succession,
     /// The succession up to the latest known leader.
     pub latest: Succession,
     pub role: Role,
-    /// The last opening began a new epoch from a clock that never stopped, and was only too uncertain to be continued.
+    /// The last opening began a new epoch from a clock that never stopped, and was only too
+    /// uncertain to be continued.
     pub has_run_on: bool,
     /// Time is continued below this bound, ns.
     pub bound_ns_max: i64,
@@ -76,8 +82,8 @@ impl State {
         self.error_to_reference_at(raw_ns).plus(since_reference)
     }
 
-    /// Returns the error bound with which this map would continue the time as the leader after `succession`, or `None` if it
-    /// cannot. `succession` must have been noted already.
+    /// Returns the error bound with which this map would continue the time as the leader after
+    /// `succession`, or `None` if it cannot. `succession` must have been noted already.
     pub fn continues(
         &self,
         succession: &Succession,
@@ -117,7 +123,8 @@ impl State {
         self.reference = reference;
     }
 
-    /// Steps to a map that need not be continuous with the old one. Anything that measured the old map must start over.
+    /// Steps to a map that need not be continuous with the old one. Anything that measured the old
+    /// map must start over.
     pub fn set(&mut self, map: SharedMap) {
         self.map = SlewedMap::settled(map);
         self.set_raw_ns = map.raw_ns;

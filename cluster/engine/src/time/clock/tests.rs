@@ -196,7 +196,8 @@ fn the_bound_of_a_follower_is_relative_to_the_leader_that_it_measured() {
     let (_, mut log) = leader_at(0);
     let clock = resume(None, "boot", awake(0));
     clock.discipline(&estimate(0), 1, (1, 1), SECOND);
-    // The bounds are 30 µs of noise plus half a round trip, and 3 ppm of noise plus 5 ppm of holdover.
+    // The bounds are 30 µs of noise plus half a round trip, and 3 ppm of noise plus 5 ppm of
+    // holdover.
     let saved = clock.to_save("boot", awake(SECOND));
     assert_eq!((saved.error_bound_ns, saved.drift_bound_ppb), (80_000, 8_000));
     clock.hear(&log.0);
@@ -223,7 +224,8 @@ fn an_unmeasured_drift_widens_the_error_bound() {
     clock.discipline(&first, 1, (1, 1), SECOND);
     let grown_ns = |secs: i64| clock.to_save("boot", awake(secs * SECOND)).error_bound_ns;
     assert_eq!(grown_ns(11) - grown_ns(1), 2_150_000, "10 s at 215 ppm");
-    // The filter's drift differs from the map's by 50 ppm. Both may be right, so the map keeps its own.
+    // The filter's drift differs from the map's by 50 ppm. Both may be right, so the map keeps its
+    // own.
     let other = |sigma| {
         let first = Estimate { drift_sigma_ppb: sigma, ..estimate(0) };
         Estimate { map: SharedMap { drift: 50e-6, ..first.map.anchored(SECOND) }, ..first }

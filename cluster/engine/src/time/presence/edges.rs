@@ -1,4 +1,5 @@
-//! The leader's side of presence summaries. What an edge has sent stays valid for as long as the edge keeps reporting.
+//! The leader's side of presence summaries. What an edge has sent stays valid for as long as the
+//! edge keeps reporting.
 
 use std::collections::BTreeSet;
 
@@ -28,7 +29,8 @@ pub struct EdgeListeners {
 }
 
 impl Presence {
-    /// Applies a report once. Returns false if earlier ones are missing, so that the edge has to start over.
+    /// Applies a report once. Returns false if earlier ones are missing, so that the edge has to
+    /// start over.
     pub fn report_edge(&self, report: EdgePresence, now: Instant) -> Result<bool, InvalidName> {
         let EdgePresence { node, session, sequence, rooms, guests, guests_gone } = report;
         let codes: Vec<RoomCode> =

@@ -1,5 +1,5 @@
-//! Tracks which guests are connected, so that none of them is evicted. Each node counts its own and reports them to the leader
-//! every second.
+//! Tracks which guests are connected, so that none of them is evicted. Each node counts its own and
+//! reports them to the leader every second.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,7 +11,8 @@ use tokio::time::Instant;
 use super::Presence;
 use super::room::release;
 
-/// A guest counts as connected for this long after the last report, which covers a move to another node.
+/// A guest counts as connected for this long after the last report, which covers a move to another
+/// node.
 const GRACE: Duration = Duration::from_secs(30);
 /// The longest time that [`Presence::was_connected`] can look back.
 const REMEMBERED: Duration = Duration::from_secs(3600);
@@ -70,8 +71,8 @@ impl Presence {
         self.lock().guests.reported.insert(guest, now);
     }
 
-    /// Whether a guest is known to be connected to no node. On a new leader it is false until the nodes have had time to
-    /// report.
+    /// Whether a guest is known to be connected to no node. On a new leader it is false until the
+    /// nodes have had time to report.
     pub fn is_idle(&self, guest: PersonId, now: Instant) -> bool {
         let is_known = self.lock().known_from.is_none_or(|known_from| known_from <= now);
         is_known && !self.was_connected(guest, GRACE, now)

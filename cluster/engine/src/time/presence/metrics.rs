@@ -17,7 +17,8 @@ pub(super) struct PlaybackFaults {
 }
 
 impl PlaybackFaults {
-    /// Counts what is new in a report. A stream's first report counts nothing: another node may have counted that.
+    /// Counts what is new in a report. A stream's first report counts nothing: another node may
+    /// have counted that.
     pub(super) fn note(&mut self, before: Option<&Listener>, now: &Listener) {
         let Some(before) = before else { return };
         let more = |before: u64, now: u64| now.saturating_sub(before).min(PER_REPORT_MAX);
@@ -27,7 +28,8 @@ impl PlaybackFaults {
 }
 
 impl StreamId {
-    /// Relayed streams have ids from here on. A node numbers its own streams from 0, and never gets this far.
+    /// Relayed streams have ids from here on. A node numbers its own streams from 0, and never gets
+    /// this far.
     const FIRST_RELAYED: Self = Self(1 << 63);
 
     /// Returns the id for the stream of a listener whose reports a node relays.

@@ -1,7 +1,7 @@
 //! An edge's side of presence summaries: what the leader has yet to be sent.
 //!
-//! Reports are numbered within a session, and each is repeated until it is acknowledged. A leader that does not know the session
-//! says so, and the edge starts over with a new outbox.
+//! Reports are numbered within a session, and each is repeated until it is acknowledged. A leader
+//! that does not know the session says so, and the edge starts over with a new outbox.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;

@@ -16,7 +16,8 @@ pub(super) struct Returns {
 }
 
 impl Returns {
-    /// Only a stream's first report counts. By its second one, a listener that has just joined plays as well.
+    /// Only a stream's first report counts. By its second one, a listener that has just joined
+    /// plays as well.
     pub fn note_stream(&mut self, stream: StreamId, room: &RoomCode, listener: &Listener) {
         if self.streams.insert(stream) {
             self.note(room, listener);

@@ -1,5 +1,5 @@
-//! The listeners of one room: those who report to this node, and the summaries of edges. Counts are kept up to date, so reading
-//! one costs the same in a room of any size.
+//! The listeners of one room: those who report to this node, and the summaries of edges. Counts are
+//! kept up to date, so reading one costs the same in a room of any size.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,7 +12,8 @@ use tokio::time::Instant;
 
 use super::{AUDIENCE_TTL, Measured, StreamId};
 
-/// The lead time is computed from about this many of the edges' sites. A site is one [`Party`] of listeners.
+/// The lead time is computed from about this many of the edges' sites. A site is one [`Party`] of
+/// listeners.
 pub(super) const SAMPLE_SITES: usize = 1024;
 /// With more direct listeners, a room's lead is computed only as often as they report.
 const CROWD: usize = 500;
@@ -22,7 +23,8 @@ const CROWD_AUDIENCE_TTL: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub(super) struct RoomPresence {
     pub listeners: BTreeMap<StreamId, DirectListener>,
-    /// Keyed by the edge's node id. The values are boxed, because a B-tree node allocates space for eleven of them at once.
+    /// Keyed by the edge's node id. The values are boxed, because a B-tree node allocates space for
+    /// eleven of them at once.
     pub summaries: BTreeMap<u64, Box<PresenceSummary>>,
     /// For each [`person_key`], the number of streams and summaries that have it.
     pub people: BTreeMap<u64, u32>,
@@ -60,7 +62,8 @@ fn is_remote(listener: &Listener) -> bool {
     listener.state == "remote"
 }
 
-/// `count` evenly spaced items, of which the last is the last of `all`. Items repeat if there are too few.
+/// `count` evenly spaced items, of which the last is the last of `all`. Items repeat if there are
+/// too few.
 pub(super) fn resample<T>(all: &[T], count: usize) -> impl Iterator<Item = &T> {
     (1..=count).filter_map(move |nth| all.get((nth * all.len()).div_ceil(count).checked_sub(1)?))
 }
@@ -144,8 +147,8 @@ impl RoomPresence {
         )
     }
 
-    /// The highest rendition bitrate that a listener wants. A listener of an older release only reports that it plays a
-    /// rendition.
+    /// The highest rendition bitrate that a listener wants. A listener of an older release only
+    /// reports that it plays a rendition.
     pub fn wanted_kbps(&self) -> Option<u32> {
         let wanted = |listener: &Listener| match (listener.wanted_kbps, listener.kbps) {
             (0, Some(1..)) => u32::MAX,

@@ -1,4 +1,5 @@
-//! The leader defers the copies that a new node would wait for, and confirms those that have reached a majority since.
+//! The leader defers the copies that a new node would wait for, and confirms those that have
+//! reached a majority since.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -123,7 +124,8 @@ impl DeferCopies {
         propose(leader, SetDeferred { defer: to_wire(&tracks), ..SetDeferred::default() }).await
     }
 
-    /// An inventory may list a file that has been removed since, so the holders are asked once more.
+    /// An inventory may list a file that has been removed since, so the holders are asked once
+    /// more.
     async fn confirm(
         &mut self,
         leader: &Leader,
@@ -144,7 +146,8 @@ impl DeferCopies {
 }
 
 impl Plan {
-    /// `lost`: files that no node has. They can't be queued until their source has copied them again.
+    /// `lost`: files that no node has. They can't be queued until their source has copied them
+    /// again.
     fn of(state: &Shard, now: SharedTime, nodes: &[Node], lost: &[ContentHash]) -> Self {
         let mut plan = Self::default();
         let voters = || nodes.iter().filter(|node| node.member.voter).map(|node| node.member.id);

@@ -1,4 +1,5 @@
-//! Copies songs from this node's sources again when no running node has them, as after a restore without songs.
+//! Copies songs from this node's sources again when no running node has them, as after a restore
+//! without songs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

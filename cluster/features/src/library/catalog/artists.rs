@@ -20,7 +20,8 @@ pub fn sort_key(name: &str, sort_name: &str) -> String {
     fold(name.split_once(' ').filter(|(first, _)| is_article(first)).map_or(name, |it| it.1))
 }
 
-/// The keys of the artists who have an album of their own, or a song that is on no album. Decodes every song.
+/// The keys of the artists who have an album of their own, or a song that is on no album. Decodes
+/// every song.
 pub fn main_artists(state: &Shard, viewer: &Viewer) -> BTreeSet<u64> {
     main_artists_of(state.members(viewer, Selection::Library, false).iter().map(|it| &**it.item))
 }

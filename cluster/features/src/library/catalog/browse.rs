@@ -1,4 +1,5 @@
-//! The `Browse` service: sorted and filtered lists, top songs, the files of a song, and duplicates in a playlist.
+//! The `Browse` service: sorted and filtered lists, top songs, the files of a song, and duplicates
+//! in a playlist.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -91,7 +92,8 @@ impl Browse for CatalogService {
     }
 }
 
-/// Resolves `likes`, and refuses a playlist that the user may not read. `None`: they have never liked a song.
+/// Resolves `likes`, and refuses a playlist that the user may not read. `None`: they have never
+/// liked a song.
 fn readable_id(state: &Shard, user: &User, id: &str) -> Result<Option<String>, ApiError> {
     if id == LIKES {
         return Ok(state.playlists().likes_of(user).map(|likes| likes.id.to_string()));

@@ -68,8 +68,9 @@ fn shows(state: &Shard, person: &Author) -> Vec<Row> {
     shows.into_values().collect()
 }
 
-/// The tracks of a room, a person's uploads, and the tracks of their other rooms. They may hear those of every open room too, but
-/// only once they know its code. A room's announcements are no songs, and are left out.
+/// The tracks of a room, a person's uploads, and the tracks of their other rooms. They may hear
+/// those of every open room too, but only once they know its code. A room's announcements are no
+/// songs, and are left out.
 pub fn known_to<'a>(
     shard: &'a Shard,
     person: Option<PersonId>,

@@ -1,6 +1,8 @@
-//! Sorted and filtered lists. A long one is kept until the library changes, so a page costs the same at any offset.
+//! Sorted and filtered lists. A long one is kept until the library changes, so a page costs the
+//! same at any offset.
 //!
-//! Locks are held only to look up or store a result. Requests wait for each other only while the table that they need is updated.
+//! Locks are held only to look up or store a result. Requests wait for each other only while the
+//! table that they need is updated.
 
 mod personal;
 mod query;
@@ -53,7 +55,8 @@ struct Generation {
     smart: Mutex<smart::Results>,
 }
 
-/// Who may share a result: all with one scope, or one person at one revision of the playlists and likes.
+/// Who may share a result: all with one scope, or one person at one revision of the playlists and
+/// likes.
 type Audience = (Scope, Option<(User, u64)>);
 
 impl Lists {
@@ -106,7 +109,8 @@ impl Lists {
         Some(slots.filter(|slot| !is_library || !state.library().is_spoken(slot.item)).collect())
     }
 
-    /// Plays are counted for the first page. Later pages continue that list, even if a song has been played since.
+    /// Plays are counted for the first page. Later pages continue that list, even if a song has
+    /// been played since.
     fn sorted(
         &self,
         state: &Shard,

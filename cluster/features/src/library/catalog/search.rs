@@ -119,7 +119,8 @@ impl Searcher {
         listing
     }
 
-    /// One page of each type, for apps that can't mark close matches. They get those only if no type has a full one.
+    /// One page of each type, for apps that can't mark close matches. They get those only if no
+    /// type has a full one.
     pub fn search_types<const N: usize>(
         &mut self,
         asker: Asker,
@@ -140,7 +141,8 @@ impl Searcher {
         songs.filter(|(plays, _)| *plays > 0).collect()
     }
 
-    /// Without a full match, it tries the words as a file name, then with more typos, and then with the second closeness.
+    /// Without a full match, it tries the words as a file name, then with more typos, and then with
+    /// the second closeness.
     fn run<const N: usize>(
         &mut self,
         Asker { state, viewer, name, now }: Asker,

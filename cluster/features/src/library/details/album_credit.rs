@@ -8,7 +8,8 @@ use jam_search::fold;
 
 use super::credits::without_guests;
 
-/// Finds the artists of an album from its songs: its album artists, or else those who are credited on more than half.
+/// Finds the artists of an album from its songs: its album artists, or else those who are credited
+/// on more than half.
 #[derive(Default)]
 pub(crate) struct AlbumCredit {
     tagged: Option<(String, Vec<Credit>)>,

@@ -1,7 +1,9 @@
-//! Decides which songs form an album, in which order its discs come, and which files are encodings of one song.
+//! Decides which songs form an album, in which order its discs come, and which files are encodings
+//! of one song.
 //!
-//! A file's entry first gets the album that its own tags and folder imply. All songs with that album title are then compared, and the
-//! entries that come out differently are rewritten. The result depends only on the catalog, so any node may do this, and repeat it.
+//! A file's entry first gets the album that its own tags and folder imply. All songs with that
+//! album title are then compared, and the entries that come out differently are rewritten. The
+//! result depends only on the catalog, so any node may do this, and repeat it.
 
 mod artists;
 pub(crate) mod books;
@@ -68,7 +70,8 @@ async fn correct(
     Ok(())
 }
 
-/// A file's new entry as the log takes it. An item stays where it was grouped unless the file now implies another album.
+/// A file's new entry as the log takes it. An item stays where it was grouped unless the file now
+/// implies another album.
 pub fn for_log(state: &Shard, id: Option<ItemId>, mut new: ItemDetails) -> ItemDetails {
     // Older nodes would drop these fields, and their state would differ.
     if state.level() < FeatureLevel::COLLECTION {
@@ -129,7 +132,8 @@ fn corrections(library: &Library, songs: Vec<Song<'_>>) -> Vec<RegroupedItem> {
     albums.sort_by_key(|album| (!album.iter().any(|it| it.is_present), album[0].item.id));
     let (mut taken, mut corrections) = (BTreeSet::new(), Vec::new());
     for album in albums {
-        // The oldest song names an album, so its id stays as others join. After a split, the oldest album keeps the id.
+        // The oldest song names an album, so its id stays as others join. After a split, the oldest
+        // album keeps the id.
         let mut album_key = album[0].own.album_key;
         if !taken.insert(album_key) {
             album_key = hash(&[&album_key.to_le_bytes(), &album[0].item.id.0.to_le_bytes()]);

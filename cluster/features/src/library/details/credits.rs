@@ -1,7 +1,7 @@
 //! Splits credits into artists and genres.
 //!
-//! Only what no name contains separates: a semicolon, a bullet, a slash between spaces, and "feat.". So AC/DC and
-//! Earth, Wind & Fire stay whole.
+//! Only what no name contains separates: a semicolon, a bullet, a slash between spaces, and
+//! "feat.". So AC/DC and Earth, Wind & Fire stay whole.
 
 use std::collections::BTreeSet;
 
@@ -56,7 +56,8 @@ pub(super) fn own_key(name: &str) -> u64 {
     key("artist", name)
 }
 
-/// What the spellings of a name share: it is folded, and has neither "The" at an end nor "and" within.
+/// What the spellings of a name share: it is folded, and has neither "The" at an end nor "and"
+/// within.
 pub fn plain_name(name: &str) -> String {
     without_article(&fold(name)).replace(" and ", " ")
 }

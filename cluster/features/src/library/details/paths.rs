@@ -10,7 +10,8 @@ use jam_search::fold;
 
 use super::{credits, hash};
 
-/// Fills in what the tags lack. Where they have an artist or an album, the path counts only if it agrees with them.
+/// Fills in what the tags lack. Where they have an artist or an album, the path counts only if it
+/// agrees with them.
 pub(super) fn fill(song: &mut ItemDetails, path: &Path) {
     let has_names = [&song.title, &song.artist, &song.album].iter().all(|tag| !tag.is_empty());
     let is_cue_track = song.file.as_ref().is_some_and(|it| (it.cue_start, it.cue_end) != (0, 0));
@@ -67,7 +68,8 @@ pub(super) fn disc_of(folder: &Path) -> Option<u32> {
     names::disc_number(name).or_else(|| split_disc(&fold(&name.to_string_lossy())).1)
 }
 
-/// The album of a file by itself. The date and the song's own artist are left out, since they vary within an album.
+/// The album of a file by itself. The date and the song's own artist are left out, since they vary
+/// within an album.
 ///
 /// The ids of albums come from this, so it must not change.
 pub(super) fn album_key(song: &ItemDetails, folder: &Path) -> u64 {
@@ -78,7 +80,8 @@ pub(super) fn album_key(song: &ItemDetails, folder: &Path) -> u64 {
         return hash(&[b"release", song.release_mbid.to_lowercase().as_bytes()]);
     }
     let folder = above_disc(folder);
-    // With an album artist only the folder's own name counts, which joins a compilation that is filed as ARTIST/ALBUM.
+    // With an album artist only the folder's own name counts, which joins a compilation that is
+    // filed as ARTIST/ALBUM.
     let name = fold(&folder.file_name().unwrap_or_default().to_string_lossy());
     let parent = folder.parent().filter(|_| song.album_artist.is_empty());
     hash(&[

@@ -1,5 +1,5 @@
-//! Waits for the copy of a song on behalf of a request. One that asks for progress is answered every second and sent again, so a
-//! copy may take longer than any deadline of a client or a proxy.
+//! Waits for the copy of a song on behalf of a request. One that asks for progress is answered
+//! every second and sent again, so a copy may take longer than any deadline of a client or a proxy.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -19,7 +19,8 @@ use crate::library::sources::Sources;
 const REPORT_AFTER: Duration = Duration::from_secs(1);
 /// A request that is not sent again within this time was given up.
 const KEPT: Duration = Duration::from_secs(60);
-/// Progress renews a client's deadline, so only the node can end the retries of a slow copy that keeps failing.
+/// Progress renews a client's deadline, so only the node can end the retries of a slow copy that
+/// keeps failing.
 const FAILURES_MAX: u32 = 3;
 
 /// The requests that were answered with progress, by their ids, and when.
@@ -44,7 +45,8 @@ pub(crate) struct Wait<'a> {
     request: Option<Vec<u8>>,
     is_repeat: bool,
     history: History,
-    /// The request can do without this source, so it waits no longer than one that does not ask for progress.
+    /// The request can do without this source, so it waits no longer than one that does not ask for
+    /// progress.
     pub has_fallback: bool,
 }
 
@@ -70,7 +72,8 @@ impl Waits {
 }
 
 impl Wait<'_> {
-    /// As [`Sources::copy`]. A percentage means that the copy goes on, and is the answer to the request.
+    /// As [`Sources::copy`]. A percentage means that the copy goes on, and is the answer to the
+    /// request.
     pub async fn copy(&mut self, item: ItemId) -> Result<Option<u32>, ApiError> {
         let Some(request) = self.request.clone() else {
             return self.sources.copy(item).await.map(|_| None);

@@ -23,7 +23,8 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Default)]
 pub(super) struct Arrivals {
     pub candidates: Candidates,
-    /// Any subfolder may hold restricted songs. This is not assumed in a first scan, which shows its songs at once.
+    /// Any subfolder may hold restricted songs. This is not assumed in a first scan, which shows
+    /// its songs at once.
     suspects_all: bool,
     /// The names of the restricted sources that have candidates.
     restricted_names: BTreeSet<String>,
@@ -32,8 +33,9 @@ pub(super) struct Arrivals {
 }
 
 impl Arrivals {
-    /// Those are the items of absent sources, and of this node's offline ones. Its restricted items count too, so that a move never
-    /// shows them until the other folder is scanned. `library` is as the scan began.
+    /// Those are the items of absent sources, and of this node's offline ones. Its restricted items
+    /// count too, so that a move never shows them until the other folder is scanned. `library` is
+    /// as the scan began.
     pub async fn find(
         sources: &Sources,
         state: &Shard,
@@ -95,13 +97,14 @@ impl Arrivals {
             })
     }
 
-    /// The restrictions that a new song shares with moved songs of the same sound. Its file may be the original, whose item followed
-    /// a copy while this folder was dropped.
+    /// The restrictions that a new song shares with moved songs of the same sound. Its file may be
+    /// the original, whose item followed a copy while this folder was dropped.
     pub fn restricting(&self, song: &ItemDetails) -> impl Iterator<Item = SourceId> {
         self.kept.get(&song.fingerprint()).into_iter().flatten().copied()
     }
 
-    /// Leaves out the candidates for `files` whose own file is still in its folder: those were copied, not moved.
+    /// Leaves out the candidates for `files` whose own file is still in its folder: those were
+    /// copied, not moved.
     pub async fn exclude_present(&mut self, sources: &Sources, library: &Library, files: &[Keys]) {
         let ids: BTreeSet<ItemId> =
             files.iter().flat_map(|file| self.candidates.all_matching(file)).collect();
@@ -126,7 +129,8 @@ impl Arrivals {
     }
 }
 
-/// For each subfolder of a source, the earlier sources that restrict all songs below it. A new song there is restricted too.
+/// For each subfolder of a source, the earlier sources that restrict all songs below it. A new song
+/// there is restricted too.
 #[derive(Default)]
 pub(super) struct Subfolders(BTreeMap<PathBuf, Vec<SourceId>>);
 

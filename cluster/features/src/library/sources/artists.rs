@@ -1,4 +1,5 @@
-//! The pictures and biographies of artists. They stay out of the log: like covers, they come from the sources on demand.
+//! The pictures and biographies of artists. They stay out of the log: like covers, they come from
+//! the sources on demand.
 
 mod folders;
 mod survey;

@@ -18,12 +18,14 @@ use crate::changes::{Changes, operation};
 use crate::library::details::albums;
 
 const BYTES_MAX: usize = OPERATION_BYTES_MAX - 1024;
-/// Marking or merging an item takes few bytes but as long to apply as a file, so it counts as much as a small one.
+/// Marking or merging an item takes few bytes but as long to apply as a file, so it counts as much
+/// as a small one.
 const ID_BYTES: usize = 128;
 /// On a slow disk, a batch is committed after this time although it is not full.
 const AGE_MAX: Duration = Duration::from_secs(1);
 
-/// The next operation of a scan. After an error the scan must start over from the state, which may or may not have it.
+/// The next operation of a scan. After an error the scan must start over from the state, which may
+/// or may not have it.
 pub(super) struct Batch {
     changes: Changes,
     open: IndexFiles,
@@ -44,8 +46,8 @@ impl Batch {
 
     /// Adds songs that go together. Without an id, a song is new.
     ///
-    /// The tracks of a cue sheet share one file and its stamp. If they need several batches, the first track gets its stamp last, so
-    /// the file is read again after an interruption.
+    /// The tracks of a cue sheet share one file and its stamp. If they need several batches, the
+    /// first track gets its stamp last, so the file is read again after an interruption.
     pub async fn index(
         &mut self,
         songs: Vec<(Option<ItemId>, ItemDetails)>,

@@ -1,8 +1,10 @@
 //! Decides which source a folder is, and whether this node reads it.
 //!
-//! Nodes that mount one folder under one name share a source: one reads it, and another takes over when it goes offline. A default name
-//! does not prove that, since every laptop has a folder called `Music`. Then the contents are compared, and a folder with other songs
-//! becomes the source `NAME@2`. That is permanent, so a catalog that merely lags behind a shared folder must not lead to it.
+//! Nodes that mount one folder under one name share a source: one reads it, and another takes over
+//! when it goes offline. A default name does not prove that, since every laptop has a folder called
+//! `Music`. Then the contents are compared, and a folder with other songs becomes the source
+//! `NAME@2`. That is permanent, so a catalog that merely lags behind a shared folder must not lead
+//! to it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -210,7 +212,8 @@ pub(super) fn set_source(name: &str, reader: u64, node: u64, online: bool) -> Op
     operation(None, Kind::SetSource(set))
 }
 
-/// Two nodes that need one at once pick the same, so one of them is refused and compares its folder with the other's.
+/// Two nodes that need one at once pick the same, so one of them is refused and compares its folder
+/// with the other's.
 fn free_name(library: &Library, name: &str) -> String {
     let (mut free, mut number) = (name.to_owned(), 1);
     while library.source_named(&free).is_some_and(|(_, source)| !source.is_forgotten) {

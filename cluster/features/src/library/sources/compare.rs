@@ -1,4 +1,5 @@
-//! Compares copies with the whole content of their files. A scan reads only headers, so it can't tell a retag from an edit.
+//! Compares copies with the whole content of their files. A scan reads only headers, so it can't
+//! tell a retag from an edit.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -22,7 +23,8 @@ use super::prepare::Prepared;
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
 impl Sources {
-    /// Confirms or replaces the copies of changed files after each scan, so that they play when the folder goes offline.
+    /// Confirms or replaces the copies of changed files after each scan, so that they play when the
+    /// folder goes offline.
     pub(super) async fn compare_copies(self: &Arc<Self>, folder: &Folder) {
         let (mut compared_at, mut unplayable) = (None, BTreeSet::new());
         loop {
@@ -60,7 +62,8 @@ impl Sources {
         }
     }
 
-    /// Whether a file has the bytes of a copy, or all of its audio packets. False if that can't be told.
+    /// Whether a file has the bytes of a copy, or all of its audio packets. False if that can't be
+    /// told.
     pub(super) async fn sounds_like(&self, file: &Prepared, copy: TrackId) -> bool {
         if file.id == copy {
             return true;

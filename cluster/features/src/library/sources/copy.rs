@@ -1,4 +1,5 @@
-//! Copies a song from its folder into the cluster, the way that an upload goes, and checks that it could be copied again.
+//! Copies a song from its folder into the cluster, the way that an upload goes, and checks that it
+//! could be copied again.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
@@ -42,7 +43,8 @@ const WAIT: Duration = Duration::from_secs(20);
 /// The largest song over a slow uplink.
 const COPY_TIMEOUT: Duration = Duration::from_secs(3600);
 const VERIFY_TIMEOUT: Duration = Duration::from_secs(15);
-/// A file that can't be read is tried for this long before orders pass over it. A room may be silent meanwhile.
+/// A file that can't be read is tried for this long before orders pass over it. A room may be
+/// silent meanwhile.
 const READ_RETRY_TIME: Duration = Duration::from_secs(4);
 const RUNNING_MAX: usize = 64;
 
@@ -51,7 +53,8 @@ pub(super) type Running =
     Mutex<BTreeMap<ItemId, Shared<BoxFuture<'static, Result<TrackId, ApiError>>>>>;
 
 impl Sources {
-    /// Returns when an item has a copy on a majority. [`ApiError::Unavailable`] may pass; after any other error the file can't be played.
+    /// Returns when an item has a copy on a majority. [`ApiError::Unavailable`] may pass; after any
+    /// other error the file can't be played.
     pub async fn copy(self: &Arc<Self>, item: ItemId) -> Result<TrackId, ApiError> {
         let state = self.changes.current().await.map_err(unavailable)?;
         if let Some(track) = state.library().item(item).and_then(|item| state.copy_of(item)) {
@@ -83,7 +86,8 @@ impl Sources {
         confirmed.map(|()| track).map_err(unavailable)
     }
 
-    /// Copies an item of this node's own sources, even if the catalog lists a copy. The copy may be deferred.
+    /// Copies an item of this node's own sources, even if the catalog lists a copy. The copy may be
+    /// deferred.
     pub async fn copy_for(
         self: &Arc<Self>,
         item: ItemId,

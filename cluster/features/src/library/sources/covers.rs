@@ -1,4 +1,5 @@
-//! Covers and their thumbnails. They stay out of the log: they come from the source on demand, or from a song's copy.
+//! Covers and their thumbnails. They stay out of the log: they come from the source on demand, or
+//! from a song's copy.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -25,8 +26,8 @@ use super::root::{Lane, not_responding};
 use super::{Sources, lock, stamp};
 use crate::library::details::hash;
 
-/// Sizes are rounded up to these, so that callers share thumbnails. Above them, and for 0, the picture is sent as it is.
-/// `client/web/state/covers.js` has the same list.
+/// Sizes are rounded up to these, so that callers share thumbnails. Above them, and for 0, the
+/// picture is sent as it is. `client/web/state/covers.js` has the same list.
 const SIDES: [u32; 9] = [64, 96, 128, 192, 256, 384, 512, 768, 1024];
 const CACHE_BYTES: usize = 16 << 20;
 /// Decoding the largest picture takes 100 MB.
@@ -138,7 +139,8 @@ impl Sources {
         self.picture_here(source, song.file.unwrap_or_default(), side).await
     }
 
-    /// The picture at a file's `cover_path`, or else that in its tags. The high half of its stamp tells versions of the first apart.
+    /// The picture at a file's `cover_path`, or else that in its tags. The high half of its stamp
+    /// tells versions of the first apart.
     pub(super) async fn picture_here(
         &self,
         source: SourceId,

@@ -1,4 +1,5 @@
-//! Merges the songs that are in the catalog twice: in an absent source, and in the folder that they were moved to.
+//! Merges the songs that are in the catalog twice: in an absent source, and in the folder that they
+//! were moved to.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,7 +16,8 @@ use super::folder::Folder;
 use super::identity::{Candidates, Keys};
 
 impl Sources {
-    /// Merges the doubles whose file is in `folder`, and forgets the sources that have nothing left.
+    /// Merges the doubles whose file is in `folder`, and forgets the sources that have nothing
+    /// left.
     pub(super) async fn merge_doubles(
         &self,
         (folder, source): (&Folder, SourceId),
@@ -55,8 +57,9 @@ impl Sources {
 
 /// Each item of `from` with its double in an online source.
 ///
-/// Unrelated folders share some songs, and merging those would pass one's restriction to the other. So a pair must be the very same
-/// file, or most of `from` must be doubled. Removed songs are left out: removing a double must not hide the song.
+/// Unrelated folders share some songs, and merging those would pass one's restriction to the other.
+/// So a pair must be the very same file, or most of `from` must be doubled. Removed songs are left
+/// out: removing a double must not hide the song.
 fn find(library: &Library, from: SourceId) -> Vec<(Arc<Item>, Arc<Item>)> {
     let items = || library.items().filter(|item| !item.is_hidden && !item.is_set_aside());
     let keys = |item: &Item| Keys::of_double(&item.details());

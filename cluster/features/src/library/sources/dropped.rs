@@ -19,7 +19,8 @@ use super::claim::set_source;
 use super::folder::Folder;
 use super::monitor::{INTERVAL, RETRY_FIRST};
 
-/// An upgraded cluster raises its feature level within a second or two, unless a member holds it back.
+/// An upgraded cluster raises its feature level within a second or two, unless a member holds it
+/// back.
 const UPGRADE_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Sources {
@@ -51,7 +52,8 @@ impl Sources {
         Ok(())
     }
 
-    /// At the old level, a folder that was renamed during the upgrade would be indexed without its restriction.
+    /// At the old level, a folder that was renamed during the upgrade would be indexed without its
+    /// restriction.
     async fn await_upgrade(&self) -> Result<(), ApiError> {
         let group = &self.changes.group;
         let is_unread = |it: &Source| it.node == group.place() && self.reader_of(it).is_none();
@@ -72,7 +74,8 @@ impl Sources {
     fn drops(&self, state: &Shard) -> Vec<Op> {
         let node = self.changes.group.place();
         let sources = || state.library().sources().map(|(_, source)| source);
-        // A cluster that was recovered on a friend's machine gives it the founder's node id. Nobody has dropped the founder's folders.
+        // A cluster that was recovered on a friend's machine gives it the founder's node id. Nobody
+        // has dropped the founder's folders.
         let had_other_id = self.folders.iter().any(|folder| {
             let mut same = sources().filter(|it| it.is_restored && folder.reads(it));
             same.next().is_some_and(|it| it.node != node && it.location == folder.location)
@@ -104,7 +107,8 @@ impl Sources {
         self.folders.iter().find(|folder| is_own && folder.reads(source))
     }
 
-    /// The sources that were dropped or forgotten, or whose node has left the cluster. Their songs may turn up in any folder.
+    /// The sources that were dropped or forgotten, or whose node has left the cluster. Their songs
+    /// may turn up in any folder.
     pub(super) fn absent_sources(&self, state: &Shard) -> BTreeSet<SourceId> {
         if state.level() < FeatureLevel::HOUSEHOLD {
             return BTreeSet::new();
@@ -117,8 +121,8 @@ impl Sources {
         absent.map(|(id, _)| id).collect()
     }
 
-    /// Whether a running scan of this node may still find songs of a dropped source. With `only_renamed`, it must be of a folder that
-    /// was recognized as one.
+    /// Whether a running scan of this node may still find songs of a dropped source. With
+    /// `only_renamed`, it must be of a folder that was recognized as one.
     pub fn may_find_dropped(&self, state: &Shard, only_renamed: bool) -> bool {
         let source = |id: Option<SourceId>| state.library().source(id?);
         self.folders.iter().any(|folder| {
@@ -130,8 +134,8 @@ impl Sources {
     }
 }
 
-/// Whether a source comes from a backup, and names a node id that no member has. The next machine to join gets such an id, and must
-/// not inherit the source with it.
+/// Whether a source comes from a backup, and names a node id that no member has. The next machine
+/// to join gets such an id, and must not inherit the source with it.
 fn is_orphan(source: &Source, places: &[u64]) -> bool {
     source.is_restored && source.node != 0 && !places.is_empty() && !places.contains(&source.node)
 }

@@ -66,7 +66,8 @@ pub(super) struct State {
     pub unindexed: Arc<BTreeMap<PathBuf, Unindexed>>,
     /// What the last scan could not read.
     pub obstacles: BTreeMap<PathBuf, Obstacle>,
-    /// The songs that could not be copied, with their files. A scan reads too little to tell, so it leaves them unreachable.
+    /// The songs that could not be copied, with their files. A scan reads too little to tell, so it
+    /// leaves them unreachable.
     pub held: BTreeMap<ItemId, (PathBuf, Obstacle)>,
     /// When a scan last found that files were gone.
     pub missing_since: Option<Instant>,
@@ -111,7 +112,8 @@ impl Folder {
         source.split('@').next() == Some(&self.settings.name)
     }
 
-    /// Whether a source of this node is this folder. A default name does not prove that: it may have been another `Music`.
+    /// Whether a source of this node is this folder. A default name does not prove that: it may
+    /// have been another `Music`.
     pub fn reads(&self, source: &Source) -> bool {
         let is_chosen = self.settings.has_chosen_name && source.name == self.settings.name;
         is_chosen || self.is_named(&source.name) && [0, self.location].contains(&source.location)

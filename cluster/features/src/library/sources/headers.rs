@@ -1,4 +1,5 @@
-//! Reads the header of a changed file, and makes its catalog entries: one, or one for each track of its cue sheet.
+//! Reads the header of a changed file, and makes its catalog entries: one, or one for each track of
+//! its cue sheet.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -27,7 +28,8 @@ const SPLIT_ADVICE: &str =
     "add an audiobook with `jam podcast add FILE`, or split music with a cue sheet";
 
 impl Sources {
-    /// Some feature levels store more of each header. After an upgrade, such a level may come later than the first scan.
+    /// Some feature levels store more of each header. After an upgrade, such a level may come later
+    /// than the first scan.
     pub async fn rescan_after_upgrade(self: Arc<Self>) {
         let mut known = 0;
         while !self.folders.is_empty() && known < stamp::salt(FeatureLevel::CURRENT) {
@@ -188,7 +190,8 @@ fn images(root: &Root, siblings: &Siblings) -> Images {
     images
 }
 
-/// Whether a file looks like the image of a sheet that can't be read. As one song, it would replace its tracks.
+/// Whether a file looks like the image of a sheet that can't be read. As one song, it would replace
+/// its tracks.
 fn may_describe(sheet: &Path, file: &Changed) -> bool {
     let is_only_song = file.siblings.names.len() == file.siblings.sheets.len() + 1;
     let stem = sheet.with_extension("");

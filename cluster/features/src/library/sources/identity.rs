@@ -1,7 +1,7 @@
 //! Recognizes a song after a retag, a move or a new encoding, so that its item keeps its id.
 //!
-//! Only items that have lost their file are matched, and each to one file. Rules are tried from the strongest down, and a rule that
-//! leaves a choice decides nothing.
+//! Only items that have lost their file are matched, and each to one file. Rules are tried from the
+//! strongest down, and a rule that leaves a choice decides nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -15,7 +15,8 @@ use super::walk::name;
 use crate::library::details::hash;
 
 const RULES: usize = 9;
-/// The first rules compare so much that their candidates are interchangeable, and are paired in order.
+/// The first rules compare so much that their candidates are interchangeable, and are paired in
+/// order.
 const EXACT_RULES: usize = 2;
 /// The rules that need the same sound, at any path.
 const SOUND_RULES: Range<usize> = 1..4;

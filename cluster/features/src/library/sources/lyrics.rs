@@ -1,4 +1,5 @@
-//! Lyrics. They stay out of the log: they come from the source on demand, from a blob beside a track, or from its tags.
+//! Lyrics. They stay out of the log: they come from the source on demand, from a blob beside a
+//! track, or from its tags.
 
 use std::io;
 use std::path::Path;
@@ -67,7 +68,8 @@ impl Sources {
         let is_converted = track.is_some_and(|it| it.codec != song.codec);
         let is_remote = song.file.is_some_and(|file| !file.remote_id.is_empty());
         match (self.lyrics_from_source(state, item.id, within).await, track) {
-            // Not every server reports the lyrics in a song's tags, and only ffmpeg reads those of some formats.
+            // Not every server reports the lyrics in a song's tags, and only ffmpeg reads those of
+            // some formats.
             (Ok(lyrics), Some(track)) if (is_remote || is_converted) && !lyrics.synced => {
                 Ok(better(lyrics, self.lyrics_of_copy(track).await?))
             }
@@ -94,7 +96,8 @@ impl Sources {
         }
     }
 
-    /// Returns when a majority holds the lyrics and the log names them. Lyrics without lines remove the blob.
+    /// Returns when a majority holds the lyrics and the log names them. Lyrics without lines remove
+    /// the blob.
     pub async fn store_lyrics(
         &self,
         track: TrackId,
@@ -207,7 +210,8 @@ async fn read_source(folder: &Folder, file: ItemFile) -> Result<Lyrics, ApiError
     folder.root.clone().run(Lane::Serve, move |root| read(root, &file)).await?.map_err(unavailable)
 }
 
-/// Fails if the song itself is not there, so that an unmounted folder does not count as having no lyrics. Blocks.
+/// Fails if the song itself is not there, so that an unmounted folder does not count as having no
+/// lyrics. Blocks.
 fn read(root: &Root, file: &ItemFile) -> io::Result<Lyrics> {
     let path = stamp::path(&file.path);
     let mut lyrics = Lyrics::default();

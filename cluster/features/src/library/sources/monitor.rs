@@ -1,4 +1,5 @@
-//! Keeps each source's replicated `online` true: its node probes the folder, and the leader watches that node.
+//! Keeps each source's replicated `online` true: its node probes the folder, and the leader watches
+//! that node.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,7 +19,8 @@ use super::notifications::Scope;
 use super::root::Mounts;
 
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
-/// While a new cluster raises its feature level, the first songs should not wait for a whole interval.
+/// While a new cluster raises its feature level, the first songs should not wait for a whole
+/// interval.
 pub(super) const RETRY_FIRST: Duration = Duration::from_millis(25);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 /// A new leader has heard of nobody yet, so one silent round proves nothing.
@@ -51,7 +53,8 @@ impl Sources {
                 }
             };
             let before = std::mem::replace(&mut witness, probed.clone().ok());
-            // A mount raises no notification. Where mounts are unknown, another witness may mean one.
+            // A mount raises no notification. Where mounts are unknown, another witness may mean
+            // one.
             if has_remounted || before.is_some() && before != witness {
                 folder.state.send_modify(|state| state.request_scan(Scope::Everything));
             }

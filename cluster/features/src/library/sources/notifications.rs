@@ -1,8 +1,8 @@
 //! The operating system's reports of changes in a folder. They tell a scan where to look, and a
 //! lost one waits for the next scan of everything.
 //!
-//! Linux does not go through `notify`, which subscribes to every `open`. A scan would wake its thread for each file, and could overflow
-//! the queue and so trigger the next scan.
+//! Linux does not go through `notify`, which subscribes to every `open`. A scan would wake its
+//! thread for each file, and could overflow the queue and so trigger the next scan.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
@@ -21,7 +21,8 @@ use tokio::time::{Instant, sleep};
 
 use super::lock;
 
-/// A scan waits until nothing has changed for this long, since a file that is being written can't be indexed.
+/// A scan waits until nothing has changed for this long, since a file that is being written can't
+/// be indexed.
 const QUIET: Duration = Duration::from_millis(500);
 const DELAY_MAX: Duration = Duration::from_secs(15);
 /// After more changes than this, a scan lists everything.
@@ -110,7 +111,8 @@ impl Notifications {
         let folders = lock(&self.folders);
         let mut paths = BTreeSet::new();
         let is_complete = watches.take_events(|watch, name, is_folder| {
-            // A scan enters a folder even if it is named like a companion, as `Album.FLAC.24bit` is.
+            // A scan enters a folder even if it is named like a companion, as `Album.FLAC.24bit`
+            // is.
             let is_scanned = |name| if is_folder { !names::is_litter(name) } else { matters(name) };
             if !name.is_none_or(is_scanned) {
                 return;

@@ -12,7 +12,8 @@ use super::writing;
 
 /// A file that is cut off this soon after its last change may still be arriving.
 const STALL_MAX: Duration = Duration::from_secs(60);
-/// Reading a bad file keeps its disk awake, so after this time only scans try it. Listing a bad folder reads nothing.
+/// Reading a bad file keeps its disk awake, so after this time only scans try it. Listing a bad
+/// folder reads nothing.
 const READ_RETRY_TIME: Duration = Duration::from_secs(600);
 /// The pause between two looks is this part of the time that the obstacle has lasted.
 const BACKOFF_DIVISOR: u32 = 8;

@@ -50,7 +50,8 @@ pub(super) fn measure(
     if read == 0 {
         return Ok(None);
     }
-    // The sample of a large folder may miss all songs of a small source, so those are also looked for at their paths.
+    // The sample of a large folder may miss all songs of a small source, so those are also looked
+    // for at their paths.
     let unmoved = sample(&indexed).filter(|file| {
         let path = stamp::path(&file.path);
         match file.cue_start {
@@ -67,7 +68,8 @@ pub(super) fn measure(
     }))
 }
 
-/// The one of the `absent` sources that the folder was, or was a part of. A folder that unites several has none. Blocks.
+/// The one of the `absent` sources that the folder was, or was a part of. A folder that unites
+/// several has none. Blocks.
 pub(super) fn predecessor(
     root: &Root,
     library: &Library,
@@ -81,7 +83,8 @@ pub(super) fn predecessor(
             sampled.extend([(header.fingerprint, path), (*bytes, path)]);
         }
     }
-    // Of each source: its files, the sampled ones that it has, and how many of those lie as they did.
+    // Of each source: its files, the sampled ones that it has, and how many of those lie as they
+    // did.
     let mut counts = BTreeMap::<SourceId, (usize, BTreeSet<&PathBuf>, usize)>::new();
     for item in library.items() {
         let Some(source) = item.source.filter(|id| absent.contains(id)) else { continue };

@@ -1,4 +1,5 @@
-//! Calls to the node that reads a source, and that node's answers. The calling node has checked who may ask.
+//! Calls to the node that reads a source, and that node's answers. The calling node has checked who
+//! may ask.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -50,7 +51,8 @@ impl Sources {
     }
 }
 
-/// Waits for the answer to a call. Only a verdict about the song is final; any other failure may pass.
+/// Waits for the answer to a call. Only a verdict about the song is final; any other failure may
+/// pass.
 pub(super) async fn answer<T>(
     node: u64,
     within: Duration,

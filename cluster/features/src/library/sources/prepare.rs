@@ -1,4 +1,5 @@
-//! Makes the bytes of an item's copy: its file, a conversion of it, or one track of it. All of this blocks.
+//! Makes the bytes of an item's copy: its file, a conversion of it, or one track of it. All of this
+//! blocks.
 
 use std::io::{self, BufWriter, Write};
 use std::sync::Arc;
@@ -17,7 +18,8 @@ use super::root::{Root, unreadable};
 use super::stamp;
 use crate::library::details::LIMITS;
 
-/// A seek in a lossy format is not exact, so ffmpeg seeks only where the sound up to a track may exceed its limit of 2 GiB.
+/// A seek in a lossy format is not exact, so ffmpeg seeks only where the sound up to a track may
+/// exceed its limit of 2 GiB.
 const SEEK_ABOVE_BYTES: u64 = 1 << 30;
 const SEEK_ABOVE_SECS: u32 = 2 * 3600;
 /// ffmpeg converts this much past the second in which a track ends, since it goes by timestamps.
@@ -134,7 +136,8 @@ pub(super) fn extract(
     Ok((file, scratch))
 }
 
-/// The second at which ffmpeg begins, and how many it converts. All of an image may be more than ffmpeg is allowed to write.
+/// The second at which ffmpeg begins, and how many it converts. All of an image may be more than
+/// ffmpeg is allowed to write.
 fn part_to_convert(file: &ItemFile) -> (u32, Option<u32>) {
     let start_secs = file.cue_start / SECTORS_PER_SEC;
     let must_seek = file.bytes > SEEK_ABOVE_BYTES || start_secs > SEEK_ABOVE_SECS;

@@ -1,7 +1,8 @@
 //! Reads an item's sound at any node without replicating it.
 //!
-//! The node that has the bytes, in a copy or in a source, answers reads of one chunk each (`serve`), and does any encoding (`encoder`).
-//! A client that stops reading therefore holds no thread and causes no work.
+//! The node that has the bytes, in a copy or in a source, answers reads of one chunk each
+//! (`serve`), and does any encoding (`encoder`). A client that stops reading therefore holds no
+//! thread and causes no work.
 
 mod encoder;
 mod opened;
@@ -35,7 +36,8 @@ pub struct Sound {
 }
 
 impl Sources {
-    /// An item's original sound, from the first node that can read it. The caller has checked who may hear it.
+    /// An item's original sound, from the first node that can read it. The caller has checked who
+    /// may hear it.
     pub async fn open_sound(
         self: &Arc<Self>,
         state: &Shard,

@@ -1,4 +1,5 @@
-//! A Subsonic server as a source. It has a [`Folder`] for its state, and is claimed, copied and reported like one.
+//! A Subsonic server as a source. It has a [`Folder`] for its state, and is claimed, copied and
+//! reported like one.
 
 mod entry;
 mod files;

@@ -62,7 +62,8 @@ impl Root {
         }
     }
 
-    /// Runs `work` on a thread, which counts against the limit until it returns, also if the caller gives up.
+    /// Runs `work` on a thread, which counts against the limit until it returns, also if the caller
+    /// gives up.
     pub async fn run<T: Send + 'static>(
         self: Arc<Self>,
         lane: Lane,
@@ -86,7 +87,8 @@ impl Root {
         done.map_err(|error| ApiError::Unavailable(error.to_string()))
     }
 
-    /// Checks that the folder is mounted, and returns the name of something in it. With that `witness`, the next probe lists nothing.
+    /// Checks that the folder is mounted, and returns the name of something in it. With that
+    /// `witness`, the next probe lists nothing.
     pub fn probe(&self, witness: Option<OsString>) -> Result<OsString, String> {
         let disk = &self.world.disk;
         if let Some(name) = witness.filter(|name| disk.look(&self.path.join(name)).is_ok()) {
@@ -104,7 +106,8 @@ impl Root {
         contents.next().map(|(name, _)| name).ok_or_else(empty)
     }
 
-    /// Changes when something is mounted or unmounted in or above the folder, or a link to it is changed. `None`: that is unknown.
+    /// Changes when something is mounted or unmounted in or above the folder, or a link to it is
+    /// changed. `None`: that is unknown.
     pub fn mounts(&self) -> Option<Mounts> {
         let disk = &self.world.disk;
         let folder = disk.is_native().then(|| disk.resolve(&self.path).ok()).flatten()?;
@@ -157,7 +160,8 @@ impl Root {
         let found = format.and_then(|format| Some((format, Ffmpeg::find(&scratch)?)));
         let (format, ffmpeg) = found.ok_or(refusal)?;
         self.world.disk.make_folder(&scratch).map_err(unreadable)?;
-        // ffmpeg opens the path itself and follows links, so the path is validated before and after.
+        // ffmpeg opens the path itself and follows links, so the path is validated before and
+        // after.
         let stat = || self.open(path).map(|(_, stat)| stat).map_err(unreadable);
         let before = stat()?;
         let done = work(&ffmpeg, &self.path.join(path), format);

@@ -37,13 +37,15 @@ use super::walk::{Changed, KnownFiles, Layout, Walk};
 use super::writing::{QUIET_LONG, QUIET_SHORT, Writers};
 use crate::changes::Changes;
 
-/// Steps start small, so that the first songs appear at once, and grow to spread the cost of a thread and a commit.
+/// Steps start small, so that the first songs appear at once, and grow to spread the cost of a
+/// thread and a commit.
 const STEP_MIN: usize = 8;
 const ENTRIES_PER_STEP_MAX: usize = 4096;
 const FILES_PER_STEP_MAX: usize = 128;
 const READERS: usize = 4;
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// After a scan that met files which were being written. No notification may tell when they are complete.
+/// After a scan that met files which were being written. No notification may tell when they are
+/// complete.
 const FOLLOW_UP_AFTER: Duration = Duration::from_secs(10);
 
 /// Scans a folder whenever that is requested while this node reads its source.

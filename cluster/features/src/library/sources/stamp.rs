@@ -1,7 +1,7 @@
 //! The stamp of a file: while it stays the same, the file is not read again.
 //!
-//! The low half hashes the file's size and times. The high half hashes the cover and the cue sheets beside it. Times are only compared
-//! for equality, so preserved and future times mislead nothing.
+//! The low half hashes the file's size and times. The high half hashes the cover and the cue sheets
+//! beside it. Times are only compared for equality, so preserved and future times mislead nothing.
 
 use std::path::Path;
 
@@ -15,8 +15,8 @@ pub(super) fn of(stat: &Stat, companions: u32) -> u64 {
     u64::from(companions) << 32 | u64::from(with_path(Path::new(""), stat) as u32)
 }
 
-/// Rises with each feature level that stores more of a header. It goes into the high half, so files are read again, and their
-/// copies stay valid.
+/// Rises with each feature level that stores more of a header. It goes into the high half, so files
+/// are read again, and their copies stay valid.
 pub(super) fn salt(level: FeatureLevel) -> u32 {
     u32::from(level >= FeatureLevel::HOUSEHOLD) + u32::from(level >= FeatureLevel::COLLECTION)
 }

@@ -1,4 +1,5 @@
-//! The status of the library: counts from the catalog, and the progress of scans from the nodes that run them.
+//! The status of the library: counts from the catalog, and the progress of scans from the nodes
+//! that run them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -68,7 +69,8 @@ impl Sources {
     }
 }
 
-/// Looks at every item. `state` must be newer than `reports`, so that a finished scan is counted completely.
+/// Looks at every item. `state` must be newer than `reports`, so that a finished scan is counted
+/// completely.
 pub fn summarize(
     state: &Shard,
     viewer: &Viewer,

@@ -1,7 +1,8 @@
 //! Marks the songs whose files can't be read now, and notices when they can.
 //!
-//! An error does not say whether it will pass, so none drops a song. The song is marked as unreachable instead: orders pass over it
-//! and keep its place, as if its source were offline. Scans and failed copies set the marks, and only scans remove them.
+//! An error does not say whether it will pass, so none drops a song. The song is marked as
+//! unreachable instead: orders pass over it and keep its place, as if its source were offline.
+//! Scans and failed copies set the marks, and only scans remove them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -23,13 +24,15 @@ use super::obstacle::{Obstacle, Retry};
 use super::root::Lane;
 use crate::library::details::path_of;
 
-/// A missing file may be on a disk that was unplugged, or be about to be replaced. The first scan after this time gives it up.
+/// A missing file may be on a disk that was unplugged, or be about to be replaced. The first scan
+/// after this time gives it up.
 const MISSING_TIME: Duration = Duration::from_secs(1800);
 /// An id takes up to five bytes, so this many fit into an operation.
 const ITEMS_PER_OPERATION: usize = 4096;
 /// More than an album has, and few enough to try at once.
 const NEIGHBOURS_MAX: usize = 200;
-/// Of the paths that a scan could not read, so many are looked at again. An outage that covers more ends for all at once.
+/// Of the paths that a scan could not read, so many are looked at again. An outage that covers more
+/// ends for all at once.
 const RETRIED_MAX: usize = 256;
 /// An obstacle that is back within this time had not passed, and keeps its backoff.
 const RELAPSE_TIME: Duration = Duration::from_secs(30);
@@ -49,7 +52,8 @@ impl Sources {
         self.changes.group.read(Shard::level) >= FeatureLevel::MASTERED
     }
 
-    /// Marks a song that could not be copied, and those beside it that fail too. An album then resumes where it stopped.
+    /// Marks a song that could not be copied, and those beside it that fail too. An album then
+    /// resumes where it stopped.
     pub(super) async fn pass_over(
         &self,
         folder: &Folder,
@@ -101,7 +105,8 @@ impl Sources {
         Ok(())
     }
 
-    /// At the end of a scan, removes the marks of all songs but those that `still_fail`, and those that have just gone missing.
+    /// At the end of a scan, removes the marks of all songs but those that `still_fail`, and those
+    /// that have just gone missing.
     pub(super) async fn unmark_others(
         &self,
         folder: &Folder,
@@ -125,7 +130,8 @@ impl Sources {
     }
 }
 
-/// Looks at the paths that failed, and requests a scan when one works. The end of an outage raises no notification.
+/// Looks at the paths that failed, and requests a scan when one works. The end of an outage raises
+/// no notification.
 pub(super) async fn retry(folder: &Folder) {
     let mut retries = BTreeMap::<PathBuf, Retry>::new();
     loop {

@@ -1,7 +1,7 @@
 //! Merges uploads into the songs of a folder that they duplicate.
 //!
-//! Titles and sizes only pick the files that are worth reading. If one has the sound of the upload, the upload's track becomes the copy
-//! of that song, and the upload's item becomes an alias of it.
+//! Titles and sizes only pick the files that are worth reading. If one has the sound of the upload,
+//! the upload's track becomes the copy of that song, and the upload's item becomes an alias of it.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,7 +34,8 @@ const CANDIDATES_MAX: usize = 4;
 /// A search looks at every item, so the next one waits this many times as long.
 const REST_FACTOR: u32 = 20;
 
-/// An upload that is not shared. It gets an item when it is played or liked, and that outlasts its track.
+/// An upload that is not shared. It gets an item when it is played or liked, and that outlasts its
+/// track.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct UploadId {
     item: Option<ItemId>,
@@ -164,7 +165,8 @@ impl Upload {
         })
     }
 
-    /// `titles` are those that an upload of the song's file may have. `None`: the song is another one.
+    /// `titles` are those that an upload of the song's file may have. `None`: the song is another
+    /// one.
     fn fit(&self, song: &Item, details: &ItemDetails, titles: &[String]) -> Option<Fit> {
         let has_length = self.length_ms.abs_diff(details.length_ms.into()) <= LENGTH_TOLERANCE_MS;
         let fit = Fit {

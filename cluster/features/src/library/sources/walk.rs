@@ -1,4 +1,5 @@
-//! Lists a music folder a few entries at a time, and finds the files that differ from the catalog. It reads no file.
+//! Lists a music folder a few entries at a time, and finds the files that differ from the catalog.
+//! It reads no file.
 
 mod known;
 mod layout;
@@ -239,7 +240,8 @@ impl Walk {
         (files, folders)
     }
 
-    /// The file behind a link. `None`: the walk reaches the target by its own path, so it is indexed once.
+    /// The file behind a link. `None`: the walk reaches the target by its own path, so it is
+    /// indexed once.
     fn follow(&self, root: &Root, link: &Path) -> io::Result<Option<Stat>> {
         let target = root.world.disk.resolve(&root.path.join(link))?;
         let within = target.strip_prefix(&self.real_root).ok();
@@ -296,7 +298,8 @@ impl Walk {
         }
     }
 
-    /// What can't be read is not known to be gone, so the items at and below it stay, and wait for it.
+    /// What can't be read is not known to be gone, so the items at and below it stay, and wait for
+    /// it.
     fn failed(&mut self, path: PathBuf, error: &io::Error, obstacle: Obstacle) {
         if error.kind() == io::ErrorKind::NotFound {
             return;
@@ -323,7 +326,8 @@ fn pass_cover_on(pending: &mut [Pending], folder: &Pending, own: Option<&File>) 
     }
 }
 
-/// `tracks` are the first and last sectors of an image's items. The last track of a sheet ends at 0.
+/// `tracks` are the first and last sectors of an image's items. The last track of a sheet ends at
+/// 0.
 fn lacks_long_track(tracks: &BTreeSet<(u32, u32)>) -> bool {
     let mut previous_end = 0;
     for &(start, end) in tracks {

@@ -1,4 +1,5 @@
-//! Finds the files that are still being written. The start of a file can look like a whole song, so its contents prove nothing.
+//! Finds the files that are still being written. The start of a file can look like a whole song, so
+//! its contents prove nothing.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -11,7 +12,8 @@ use tokio::time::sleep;
 
 use super::root::{Lane, Root};
 
-/// A file must stay the same this long before it is read, if somebody waits for the scan. FAT's times have this resolution.
+/// A file must stay the same this long before it is read, if somebody waits for the scan. FAT's
+/// times have this resolution.
 pub(super) const QUIET_SHORT: Duration = Duration::from_secs(2);
 /// Otherwise. This outlasts most stalls of a transfer.
 pub(super) const QUIET_LONG: Duration = Duration::from_secs(5);
@@ -26,7 +28,8 @@ pub(super) struct Writers {
 }
 
 impl Writers {
-    /// Waits until the newest of these files would have been unchanged for `quiet`. Old files cost no time.
+    /// Waits until the newest of these files would have been unchanged for `quiet`. Old files cost
+    /// no time.
     pub async fn after_quiet(
         root: &Arc<Root>,
         files: Vec<Stat>,

@@ -13,11 +13,13 @@ use tokio::time::{Instant, timeout_at};
 
 /// How long a listener's request waits for a chunk.
 pub const POLL_HOLD: Duration = Duration::from_secs(1);
-/// Chunks may overtake each other between nodes. One that follows a hole is withheld for this long, in case the hole fills.
+/// Chunks may overtake each other between nodes. One that follows a hole is withheld for this long,
+/// in case the hole fills.
 const HOLE_WAIT: Duration = Duration::from_millis(400);
 /// More than the longest delay and what is kept of the past.
 const CHUNKS_MAX: usize = 64;
-/// A sender that reconnects may push all that it has twice over, and then ten times the rate of its sound.
+/// A sender that reconnects may push all that it has twice over, and then ten times the rate of its
+/// sound.
 const PUSH_BURST: u32 = 128;
 const PUSH_EVERY: Duration = Duration::from_millis(50);
 /// A node stops pulling a stream this long after its last listener's request.
@@ -93,7 +95,8 @@ impl Buffer {
         Err(ApiError::RateLimited { what: "chunks of live sound", wait_ms })
     }
 
-    /// Keeps the chunks that are new. The first version of a chunk stays, because listeners may have it.
+    /// Keeps the chunks that are new. The first version of a chunk stays, because listeners may
+    /// have it.
     pub fn insert(&self, chunks: Vec<LiveChunk>, problem: String) {
         let now = Instant::now();
         let mut inner = self.lock();

@@ -58,7 +58,8 @@ async fn push(changes: &Changes, address: &str, pushed: PushChunksRequest) -> Re
     reply.map_err(|_| ApiError::Unknown)?.map(drop).map_err(|status| classify(&status))
 }
 
-/// Fills a buffer for as long as listeners ask for it. It asks two voters at once, so that the death of one delays nothing.
+/// Fills a buffer for as long as listeners ask for it. It asks two voters at once, so that the
+/// death of one delays nothing.
 pub async fn pull(changes: Changes, key: (RoomCode, EntryId), buffer: Arc<Buffer>) {
     let is_unwanted = async {
         while buffer.continue_pull() {
@@ -73,8 +74,8 @@ pub async fn pull(changes: Changes, key: (RoomCode, EntryId), buffer: Arc<Buffer
     }
 }
 
-/// Pulls from one of the voters with an even or an odd position. One that has nothing may be cut off from the sender, so the next
-/// is asked then.
+/// Pulls from one of the voters with an even or an odd position. One that has nothing may be cut
+/// off from the sender, so the next is asked then.
 async fn pull_from_half(
     changes: &Changes,
     key: &(RoomCode, EntryId),

@@ -1,4 +1,5 @@
-//! Opens a station's stream, also behind M3U and PLS files. Every address goes through the [`Fetcher`] and its rules.
+//! Opens a station's stream, also behind M3U and PLS files. Every address goes through the
+//! [`Fetcher`] and its rules.
 
 use std::collections::VecDeque;
 use std::fmt::Display;
@@ -13,7 +14,8 @@ const REQUESTS_MAX: usize = 8;
 /// Enough to tell a list from sound.
 const START_BYTES: usize = 16;
 
-/// Why a station has no connection. Every member sees the text, so it has at most the host of an address.
+/// Why a station has no connection. Every member sees the text, so it has at most the host of an
+/// address.
 pub(crate) enum Problem {
     Passing(String),
     Lasting(String),
@@ -50,7 +52,8 @@ enum Answer {
     List(Vec<(Url, String)>),
 }
 
-/// Takes the first address that answers with something other than a list. Each has `answer_timeout` for its first bytes.
+/// Takes the first address that answers with something other than a list. Each has `answer_timeout`
+/// for its first bytes.
 pub(crate) async fn connect(
     fetcher: &Fetcher,
     url: &str,

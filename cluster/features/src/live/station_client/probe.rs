@@ -1,4 +1,5 @@
-//! Tries a station's address when it is saved or started, so that a mistake shows at once and interrupts no room.
+//! Tries a station's address when it is saved or started, so that a mistake shows at once and
+//! interrupts no room.
 
 use std::time::Duration;
 
@@ -27,7 +28,8 @@ pub(crate) async fn name(fetcher: &Fetcher, url: &Url) -> Result<String, String>
     })
 }
 
-/// `name` within the limit. Rooms see it, and a path may hold a secret, so only the host can stand in for an empty one.
+/// `name` within the limit. Rooms see it, and a path may hold a secret, so only the host can stand
+/// in for an empty one.
 pub(crate) fn name_or_host(name: &str, url: &Url) -> String {
     let name = if name.is_empty() { url.host_str().unwrap_or_default() } else { name };
     let end = (0..=NAME_BYTES_MAX).rev().find(|end| name.is_char_boundary(*end));

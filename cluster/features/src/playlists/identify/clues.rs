@@ -158,7 +158,8 @@ impl Clues {
         } else if is_whole || telling > 1 || shared > 0 && has_length {
             Evidence::PathEnd(shared)
         } else {
-            // Another album, or folders for an artist and an album, are all that hints at another artist.
+            // Another album, or folders for an artist and an album, are all that hints at another
+            // artist.
             let is_elsewhere =
                 !self.album.is_empty() && !album.is_empty() || self.path.len() > 2 && !has_length;
             let is_bare = self
@@ -183,7 +184,8 @@ impl Clues {
         })
     }
 
-    /// Whether the list names an artist, in a field or beside the item's title, and the item is by somebody else.
+    /// Whether the list names an artist, in a field or beside the item's title, and the item is by
+    /// somebody else.
     fn names_other_than(&self, credited: &Artists, own: &Reading) -> bool {
         let beside = self.readings.iter().filter(|it| it.has_title_of(own)).map(|it| &it.artists);
         let is_whole_name =
@@ -195,7 +197,8 @@ impl Clues {
             && !named.any(|it| it.agree_with(credited))
     }
 
-    /// Whether the paths part at the folder of the item's artist. The root of a disk or of a collection is not an artist's folder.
+    /// Whether the paths part at the folder of the item's artist. The root of a disk or of a
+    /// collection is not an artist's folder.
     fn is_filed_apart(&self, credited: &Artists, path: &[String], shared: usize) -> bool {
         let is_root = self.location.starts_with('/') && self.path.len() == shared + 1;
         let is_other = |it: &String| {
@@ -233,7 +236,8 @@ pub(super) fn keys_of(item: &ItemDetails) -> Vec<String> {
         .collect()
 }
 
-/// The key among [`keys_of`] for a file's name and its folder, or for the name of a file at the top of its source.
+/// The key among [`keys_of`] for a file's name and its folder, or for the name of a file at the top
+/// of its source.
 pub(super) fn location_key(location: &str) -> String {
     path_key(&components(location), 2)
 }

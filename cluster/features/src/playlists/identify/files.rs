@@ -1,5 +1,5 @@
-//! Recognizes the files of music folders by their names, sizes and times, wherever the caller has them mounted. A copy has another
-//! ctime, so it is not recognized.
+//! Recognizes the files of music folders by their names, sizes and times, wherever the caller has
+//! them mounted. A copy has another ctime, so it is not recognized.
 
 use std::collections::{BTreeMap, BTreeSet};
 

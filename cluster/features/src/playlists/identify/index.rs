@@ -1,4 +1,5 @@
-//! The items by their keys. A large import takes hundreds of requests, which must not each read the whole catalog.
+//! The items by their keys. A large import takes hundreds of requests, which must not each read the
+//! whole catalog.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hasher};

@@ -24,7 +24,8 @@ const NEUTRAL: &[&str] = &[
     "mono",
     "stereo",
 ];
-/// So does any addition that only says how the recording was published: one of these words, with any of [`GENERIC`].
+/// So does any addition that only says how the recording was published: one of these words, with
+/// any of [`GENERIC`].
 const PUBLICATION: &[&str] = &[
     "original",
     "official",
@@ -63,7 +64,8 @@ pub(super) fn key(text: &str) -> String {
     fold(&text.replace('&', " and ")).replace(' ', "")
 }
 
-/// The keys of a title without guests and remasters: as it is written, and with one spelling for numbers and abbreviations.
+/// The keys of a title without guests and remasters: as it is written, and with one spelling for
+/// numbers and abbreviations.
 pub(super) fn title_keys(title: &str) -> [String; 2] {
     let folded = fold(&without_additions(title).replace('&', " and "));
     let words: Vec<_> = folded.split(' ').collect();
@@ -95,7 +97,8 @@ fn without_additions(title: &str) -> String {
     if kept.is_empty() { title.to_owned() } else { kept.join(" ") }
 }
 
-/// Downloaders append the id in square brackets. Unlike words, it keeps changing between cases and digits.
+/// Downloaders append the id in square brackets. Unlike words, it keeps changing between cases and
+/// digits.
 fn without_video_id(title: &str) -> &str {
     let parts = title.trim_end().strip_suffix(']').and_then(|it| it.rsplit_once(" ["));
     let Some((name, id)) = parts else { return title };
@@ -174,7 +177,8 @@ impl Artists {
         Self { all: keys.flat_map(with_short).flatten().collect(), ..Self::default() }
     }
 
-    /// Whether one credit has all the main artists of the other. A common guest or backing band is not enough.
+    /// Whether one credit has all the main artists of the other. A common guest or backing band is
+    /// not enough.
     pub fn agree_with(&self, other: &Self) -> bool {
         let is_within = |one: &Self, other: &Self| {
             !one.main.is_empty()
@@ -196,7 +200,8 @@ impl Artists {
     }
 }
 
-/// ID3v2.3 separates artists by slashes. Between single words, as in Love/Hate, a slash may as well be part of one name.
+/// ID3v2.3 separates artists by slashes. Between single words, as in Love/Hate, a slash may as well
+/// be part of one name.
 fn split_at_slashes(credit: &str) -> impl Iterator<Item = &str> {
     let is_list =
         may_be_list(credit) && credit.trim().contains(' ') && !credit.contains([',', '&']);

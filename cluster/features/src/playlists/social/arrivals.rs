@@ -40,7 +40,8 @@ pub(super) fn items(reader: &Reader, inbox: &StoredInbox, now_unix: i64) -> Vec<
     items.collect()
 }
 
-/// A rescan or a move keeps an item's date. A second file of a known song is a new item, so songs are also compared by their tags.
+/// A rescan or a move keeps an item's date. A second file of a known song is a new item, so songs
+/// are also compared by their tags.
 fn new_songs(reader: &Reader, artist: Group, after_unix: i64) -> Vec<Arrival<'_>> {
     let (library, mut found) = (reader.state.library(), Vec::new());
     let artist = library.resolve(artist);

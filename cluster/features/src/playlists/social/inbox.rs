@@ -74,7 +74,8 @@ fn invitation(reader: &Reader, it: &StoredInvitation) -> Option<InboxItem> {
     })
 }
 
-/// One item for each playlist. The limits apply before dismissals, so dismissing one item uncovers no other.
+/// One item for each playlist. The limits apply before dismissals, so dismissing one item uncovers
+/// no other.
 fn edited(reader: &Reader, inbox: &StoredInbox, now_unix: i64) -> Vec<InboxItem> {
     let (lists, caller) = (reader.state.playlists(), reader.user.to_string());
     let followed: BTreeMap<_, _> =

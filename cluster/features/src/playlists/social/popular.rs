@@ -1,4 +1,5 @@
-//! What the accounts that share their listening have heard most. Nothing is cached, so turning sharing off takes effect at once.
+//! What the accounts that share their listening have heard most. Nothing is cached, so turning
+//! sharing off takes effect at once.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

@@ -15,12 +15,13 @@ const KNOWN: &str = "songs-store";
 impl Mirror {
     /// The store for a node's songs, checked.
     ///
-    /// One that this node never used must work, or a slip in its address would show when the songs are needed. One
-    /// that it used before is not waited for: it may be down, and that must not keep a node from serving. `None`: its folder is
-    /// gone, and the node does without it.
+    /// One that this node never used must work, or a slip in its address would show when the songs
+    /// are needed. One that it used before is not waited for: it may be down, and that must not
+    /// keep a node from serving. `None`: its folder is gone, and the node does without it.
     ///
     /// # Errors
-    /// If it was never used and can't be, or belongs to another cluster; or if the data folder can't be written to.
+    /// If it was never used and can't be, or belongs to another cluster; or if the data folder
+    /// can't be written to.
     pub async fn open(
         url: &StoreUrl,
         world: &World,

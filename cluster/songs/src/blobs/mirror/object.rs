@@ -1,4 +1,5 @@
-//! A mirror in an object store: `songs/ab/<hash>` for each song, and `cluster` with the id of the cluster whose they are.
+//! A mirror in an object store: `songs/ab/<hash>` for each song, and `cluster` with the id of the
+//! cluster whose they are.
 
 use std::io;
 use std::sync::Arc;
@@ -13,8 +14,8 @@ use object_store::{
 
 use super::{Data, Listing, MirrorError, MirrorStore, Stored};
 
-/// A song of at most this many bytes goes in one request, any other in parts of this size. S3 wants at least 5 MiB, and
-/// no more than 10,000 parts.
+/// A song of at most this many bytes goes in one request, any other in parts of this size. S3 wants
+/// at least 5 MiB, and no more than 10,000 parts.
 const PART_BYTES: usize = 8 << 20;
 
 /// Songs below a path of an object store.
@@ -81,8 +82,9 @@ impl MirrorStore for ObjectMirror {
                 return Ok(());
             }
         }
-        // A plain put shows that this node may write. It also serves stores without conditional puts or hard links, which have
-        // no common error for that. Reading back detects a cluster that has overwritten the marker meanwhile.
+        // A plain put shows that this node may write. It also serves stores without conditional
+        // puts or hard links, which have no common error for that. Reading back detects a cluster
+        // that has overwritten the marker meanwhile.
         match self.store.put(&mark, text()).await {
             Ok(_) => self.is_marked_for(&mark, cluster).await.map(drop),
             // Of a bucket that is not there.

@@ -1,4 +1,5 @@
-//! The song store as the home of songs: whether this node reaches the right one, and whether its objects are intact.
+//! The song store as the home of songs: whether this node reaches the right one, and whether its
+//! objects are intact.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -54,7 +55,8 @@ fn not_stored(problem: &str) -> SongError {
 }
 
 impl Blobs {
-    /// Probes the store for as long as songs depend on it, so that no request waits for one that is down.
+    /// Probes the store for as long as songs depend on it, so that no request waits for one that is
+    /// down.
     pub(in crate::blobs) async fn watch_store(&self) {
         let mut home = self.home.subscribe();
         loop {
@@ -156,7 +158,8 @@ impl Blobs {
         Some(unavailable(format!("this song is not cached, and {}", self.store_outage()?)))
     }
 
-    /// Returns once the object of a file that is here was read from the cluster's store with the right hash. Puts it if needed.
+    /// Returns once the object of a file that is here was read from the cluster's store with the
+    /// right hash. Puts it if needed.
     pub(in crate::blobs) async fn ensure_stored(
         self: &Arc<Self>,
         id: ContentHash,
@@ -180,7 +183,8 @@ impl Blobs {
         mirror: &Mirror,
         id: ContentHash,
     ) -> Result<(), MirrorError> {
-        // An object that the log does not have may be old enough to be collected, so it is written again.
+        // An object that the log does not have may be old enough to be collected, so it is written
+        // again.
         if let Some(bytes) = self.cluster.blob(&id)
             && mirror.is_intact(id, bytes).await?
         {
@@ -191,7 +195,8 @@ impl Blobs {
         self.put(mirror, id, song).await
     }
 
-    /// Fails unless the store that songs depend on, if any, is known to have no intact object of this file.
+    /// Fails unless the store that songs depend on, if any, is known to have no intact object of
+    /// this file.
     pub(crate) async fn expect_not_stored(&self, id: ContentHash) -> Result<(), ApiError> {
         let unknown = |problem: String| {
             ApiError::Invalid(format!("song {id} may still be in the song store: {problem}"))
@@ -207,7 +212,8 @@ impl Blobs {
         }
     }
 
-    /// The id of the marker by which nodes recognize the store. Writes one unless songs already depend on a store.
+    /// The id of the marker by which nodes recognize the store. Writes one unless songs already
+    /// depend on a store.
     pub(in crate::blobs) async fn mark_store(&self) -> Result<u64, ApiError> {
         if let Some(id) = self.home().store_id {
             return Ok(id);

@@ -69,7 +69,8 @@ impl Blobs {
                 }
                 return Restored::Here;
             }
-            // If it went on where a peer's bytes ended, those may have been the wrong ones: the next try begins anew.
+            // If it went on where a peer's bytes ended, those may have been the wrong ones: the
+            // next try begins anew.
             Err(SongError::HashMismatch) if from_start => {
                 one_more(&mirror.metrics.wrong);
                 mirror.spoilt(id);

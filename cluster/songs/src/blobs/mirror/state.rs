@@ -115,7 +115,8 @@ impl Mirror {
         tasks.gone.clear();
     }
 
-    /// The mirror was compared: `owed` are to be put there, of all others those that are `there` need not be.
+    /// The mirror was compared: `owed` are to be put there, of all others those that are `there`
+    /// need not be.
     pub(super) fn compared(
         &self,
         owed: BTreeSet<ContentHash>,

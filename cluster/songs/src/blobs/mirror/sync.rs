@@ -1,8 +1,8 @@
 //! Keeps the mirror complete, and no fuller than the log says.
 //!
-//! One node does it: the leader. What is to be done comes from the log as it is applied, and when a node begins to lead, and
-//! a few times a day, from comparing what is there with what is committed; so there is nothing to remember, and
-//! nothing that a crash could leave undone for good.
+//! One node does it: the leader. What is to be done comes from the log as it is applied, and when a
+//! node begins to lead, and a few times a day, from comparing what is there with what is committed;
+//! so there is nothing to remember, and nothing that a crash could leave undone for good.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -19,8 +19,9 @@ use super::{Data, Listing, Mirror, MirrorError, failed, told};
 use crate::blobs::Blobs;
 use crate::blobs::serve::{ByteStream, Song};
 
-/// A song that is there and not committed stays for this long after it was put, unless the log was seen to forget it: with
-/// an older copy of the log, the newer songs must still be there for a newer copy.
+/// A song that is there and not committed stays for this long after it was put, unless the log was
+/// seen to forget it: with an older copy of the log, the newer songs must still be there for a
+/// newer copy.
 const UNKNOWN_KEPT: Duration = Duration::from_secs(30 * 24 * 3600);
 /// That age is by the calendar, which may be wrong, so this node must also have run for this long.
 const UPTIME_MIN: Duration = Duration::from_secs(7 * 24 * 3600);
@@ -36,7 +37,8 @@ struct Round {
     began: Option<Instant>,
     /// When the mirror was compared last, and in which term.
     compared: Option<(u64, Instant)>,
-    /// Songs up to this one were tried before it failed too often: those behind it have their turn first.
+    /// Songs up to this one were tried before it failed too often: those behind it have their turn
+    /// first.
     tried: Option<ContentHash>,
 }
 
@@ -120,8 +122,8 @@ impl Blobs {
         Ok(())
     }
 
-    /// Puts there what is owed, one song after the other: whoever leads has better things to do. `term`: that in which this
-    /// node leads.
+    /// Puts there what is owed, one song after the other: whoever leads has better things to do.
+    /// `term`: that in which this node leads.
     async fn put_owed(
         self: &Arc<Self>,
         mirror: &Mirror,
@@ -155,7 +157,8 @@ impl Blobs {
         failure.map_or(Ok(()), Err)
     }
 
-    /// Whether the song is in the store now. What this node lacks it fetches, and then it is its turn.
+    /// Whether the song is in the store now. What this node lacks it fetches, and then it is its
+    /// turn.
     async fn put_if_held(
         self: &Arc<Self>,
         mirror: &Mirror,
@@ -199,7 +202,8 @@ impl Blobs {
         Ok(())
     }
 
-    /// Removes what the log forgot. Nothing is put meanwhile, and nobody else removes or puts while this node leads.
+    /// Removes what the log forgot. Nothing is put meanwhile, and nobody else removes or puts while
+    /// this node leads.
     async fn remove_gone(&self, mirror: &Mirror, term: u64) -> Result<(), MirrorError> {
         let mut gone = mirror.take_gone();
         while let Some(id) = gone.first().copied() {

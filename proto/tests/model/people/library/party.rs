@@ -37,7 +37,8 @@ fn order(kind: log::change_order::Kind, items: Vec<u32>) -> Kind {
 }
 
 impl Catalog {
-    /// Bob is alone in his room. Songs 1 to 8 are restricted to him, and song 9 is in another source.
+    /// Bob is alone in his room. Songs 1 to 8 are restricted to him, and song 9 is in another
+    /// source.
     fn before_the_party() -> Self {
         let mut catalog = Self::with_copies();
         let other =

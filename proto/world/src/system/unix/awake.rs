@@ -1,9 +1,11 @@
-//! Keeps the machine from idle sleep, with whichever tools it has. Closing the lid still suspends it.
+//! Keeps the machine from idle sleep, with whichever tools it has. Closing the lid still suspends
+//! it.
 
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
 
-/// Each holds its lock while `cat` runs, and `cat` ends with this process. GNOME has its own idle timer besides logind's.
+/// Each holds its lock while `cat` runs, and `cat` ends with this process. GNOME has its own idle
+/// timer besides logind's.
 const INHIBITORS: [(&str, &[&str]); 3] = [
     ("systemd-inhibit", &["--what=idle", "--who=Jam", "--why=Hosting a party"]),
     ("gnome-session-inhibit", &["--inhibit", "suspend", "--reason", "Hosting a party"]),
@@ -29,7 +31,8 @@ impl Awake {
 impl Drop for Awake {
     fn drop(&mut self) {
         for child in &mut self.0 {
-            // It may have ended already, for lack of a session. Waiting closes the pipe, which ends `cat`.
+            // It may have ended already, for lack of a session. Waiting closes the pipe, which ends
+            // `cat`.
             let _ = child.kill();
             let _ = child.wait();
         }

@@ -25,7 +25,8 @@ pub fn sync_path(path: &Path) -> io::Result<()> {
     open_to_sync(path)?.sync_all()
 }
 
-/// Puts the closed database `new` at `current`, and the other way round. After a crash, `current` opens as one of them.
+/// Puts the closed database `new` at `current`, and the other way round. After a crash, `current`
+/// opens as one of them.
 pub fn exchange_databases(new: &Path, current: &Path) -> io::Result<()> {
     Ok(renameat_with(CWD, new, CWD, current, RenameFlags::EXCHANGE)?)
 }
@@ -50,7 +51,8 @@ pub fn is_locked(path: &Path) -> bool {
     File::open(path).is_ok_and(|it| matches!(it.try_lock_shared(), Err(TryLockError::WouldBlock)))
 }
 
-/// Makes [`is_log_in_use`] true until this process, and each child that inherits the log, has closed it.
+/// Makes [`is_log_in_use`] true until this process, and each child that inherits the log, has
+/// closed it.
 pub fn mark_log_in_use(log: &File) -> io::Result<()> {
     log.lock()
 }
@@ -88,7 +90,8 @@ pub(crate) fn file_times_ns(meta: &Metadata) -> (i64, i64) {
     (nanos(meta.mtime(), meta.mtime_nsec()), nanos(meta.ctime(), meta.ctime_nsec()))
 }
 
-/// Follows no link. It opens one component at a time, so that a link which appears meanwhile is not followed either.
+/// Follows no link. It opens one component at a time, so that a link which appears meanwhile is not
+/// followed either.
 pub(crate) fn open_beneath(root: &Path, path: &Path) -> io::Result<File> {
     // Without NONBLOCK, opening a pipe waits for a writer.
     let flags = OFlags::RDONLY | OFlags::CLOEXEC | OFlags::NONBLOCK | OFlags::NOCTTY;

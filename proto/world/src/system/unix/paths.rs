@@ -13,7 +13,8 @@ pub const USER_VARIABLES: &[&str] = &["USER", "LOGNAME"];
 /// The variable that holds the home folder.
 pub const HOME_VARIABLE: &str = "HOME";
 
-/// Reverses [`OsStr::as_encoded_bytes`]. Where names are Unicode, the result ends before the first byte that is not UTF-8.
+/// Reverses [`OsStr::as_encoded_bytes`]. Where names are Unicode, the result ends before the first
+/// byte that is not UTF-8.
 pub fn os_str(bytes: &[u8]) -> &OsStr {
     OsStr::from_bytes(bytes)
 }

@@ -1,4 +1,5 @@
-//! How a process starts and is told to stop, and its limits. Listening for a signal needs a Tokio runtime.
+//! How a process starts and is told to stop, and its limits. Listening for a signal needs a Tokio
+//! runtime.
 
 use std::io;
 use std::os::unix::process::CommandExt;

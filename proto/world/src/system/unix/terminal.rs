@@ -32,7 +32,8 @@ pub fn unbuffered_stdout() -> Option<File> {
     io::stdout().as_fd().try_clone_to_owned().ok().map(File::from)
 }
 
-/// Waits until a line can be written. False: the time ran out. A stream that can't be polled counts as ready.
+/// Waits until a line can be written. False: the time ran out. A stream that can't be polled counts
+/// as ready.
 pub fn wait_until_writable(stream: &impl AsStream, timeout_secs: u16) -> bool {
     wait_for(stream, PollFlags::OUT, timeout_secs)
 }

@@ -1,4 +1,5 @@
-//! Clocks, from the performance counter. WASAPI stamps with it, and time synchronization does not slew it.
+//! Clocks, from the performance counter. WASAPI stamps with it, and time synchronization does not
+//! slew it.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 

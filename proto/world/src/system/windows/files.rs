@@ -64,7 +64,8 @@ pub fn sync_path(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Windows can't exchange folders atomically. If a crash leaves `current` missing, opening it does the last rename.
+/// Windows can't exchange folders atomically. If a crash leaves `current` missing, opening it does
+/// the last rename.
 pub fn exchange_databases(new: &Path, current: &Path) -> io::Result<()> {
     let incoming = current.with_extension(INCOMING);
     if incoming.try_exists()? {

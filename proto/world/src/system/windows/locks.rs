@@ -1,6 +1,8 @@
-//! Advisory locks. Windows denies others access to a locked range, so these lock one byte far beyond the end of the file.
+//! Advisory locks. Windows denies others access to a locked range, so these lock one byte far
+//! beyond the end of the file.
 //!
-//! They still conflict with the locks of the standard library and of sled, which cover every offset.
+//! They still conflict with the locks of the standard library and of sled, which cover every
+//! offset.
 
 use std::fs::{File, TryLockError};
 use std::io;

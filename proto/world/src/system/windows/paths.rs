@@ -35,7 +35,8 @@ pub fn program_in(folder: &Path, name: &str) -> Option<PathBuf> {
     Some(folder.join(name).with_extension("exe")).filter(|path| path.is_file())
 }
 
-/// `.local/state` becomes `%LOCALAPPDATA%\jam\state`. Logins and nodes belong to one machine, so nothing roams.
+/// `.local/state` becomes `%LOCALAPPDATA%\jam\state`. Logins and nodes belong to one machine, so
+/// nothing roams.
 pub(crate) fn default_jam_folder(below_home: &str) -> Option<PathBuf> {
     let name = below_home.rsplit(['/', '.']).next()?;
     Some(get_known_folder_path(KnownFolder::LocalAppData)?.join("jam").join(name))
@@ -46,7 +47,8 @@ pub fn music_folder() -> Option<PathBuf> {
     get_known_folder_path(KnownFolder::Music)
 }
 
-/// The name of the network file system that holds `path`, or its nearest existing ancestor. A mapped drive resolves to its share.
+/// The name of the network file system that holds `path`, or its nearest existing ancestor. A
+/// mapped drive resolves to its share.
 pub fn network_file_system(path: &Path) -> Option<&'static str> {
     let found =
         std::path::absolute(path).ok()?.ancestors().find_map(|it| it.canonicalize().ok())?;
@@ -62,7 +64,8 @@ pub(super) fn wide(text: impl AsRef<OsStr>) -> io::Result<Vec<u16>> {
     Ok(text.as_ref().encode_wide().chain([0]).collect())
 }
 
-/// The same for a name in an existing folder, with the `\\?\` that lifts the limit of 260 characters.
+/// The same for a name in an existing folder, with the `\\?\` that lifts the limit of 260
+/// characters.
 pub(super) fn wide_path(path: &Path) -> io::Result<Vec<u16>> {
     let path = std::path::absolute(path)?;
     let verbatim = || Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?));

@@ -1,6 +1,7 @@
 //! Files that other users can't read.
 //!
-//! They are created with their access control list (ACL), since a later change would not close handles that are open by then.
+//! They are created with their access control list (ACL), since a later change would not close
+//! handles that are open by then.
 
 use std::ffi::c_void;
 use std::fs::{File, OpenOptions};
@@ -52,7 +53,8 @@ fn create_private_file(path: &Path) -> io::Result<File> {
     })
 }
 
-/// Creates a folder and those above it, where they are missing. The new ones are private, and so is all that is created in them.
+/// Creates a folder and those above it, where they are missing. The new ones are private, and so is
+/// all that is created in them.
 pub fn create_private_folder(path: &Path) -> io::Result<()> {
     if path.as_os_str().is_empty() || path.is_dir() {
         return Ok(());
@@ -69,7 +71,8 @@ pub(crate) use create_private_folder as create_folder;
 /// Windows has no umask. Instead, every folder that a [`crate::Disk`] creates is private.
 pub fn restrict_umask() {}
 
-/// Keeps the folder's ACL. Jam has always created it private here, so any other ACL is an administrator's choice.
+/// Keeps the folder's ACL. Jam has always created it private here, so any other ACL is an
+/// administrator's choice.
 pub fn restrict_folder(_path: &Path) -> io::Result<()> {
     Ok(())
 }
@@ -84,14 +87,16 @@ pub fn is_root() -> bool {
     false
 }
 
-/// Full access for this user, the system and administrators, as in a user's profile. `P` keeps out the parent's entries.
+/// Full access for this user, the system and administrators, as in a user's profile. `P` keeps out
+/// the parent's entries.
 fn with_private_acl<T>(
     inheritance: &str,
     create: impl FnOnce(&SECURITY_ATTRIBUTES) -> io::Result<T>,
 ) -> io::Result<T> {
     let entries = [&user_sid()?, "SY", "BA"].map(|sid| format!("(A;{inheritance};FA;;;{sid})"));
     let (sddl, mut descriptor) = (wide(format!("D:P{}", entries.concat()))?, Local(null_mut()));
-    // SAFETY: the text ends with a NUL, `descriptor` is valid for writing, and the size is optional.
+    // SAFETY: the text ends with a NUL, `descriptor` is valid for writing, and the size is
+    // optional.
     check(unsafe {
         parse_sddl(sddl.as_ptr(), SDDL_REVISION_1, &raw mut descriptor.0, null_mut())
     })?;
@@ -113,7 +118,8 @@ fn user_sid() -> io::Result<String> {
     let mut buffer = [0_u64; 16];
     let (mut bytes, user) = (size_of_val(&buffer) as u32, buffer.as_mut_ptr().cast());
     let mut text = Local(null_mut());
-    // SAFETY: the buffer is aligned and has that size. Each call fills in what the next step reads, and the text ends with a NUL.
+    // SAFETY: the buffer is aligned and has that size. Each call fills in what the next step reads,
+    // and the text ends with a NUL.
     unsafe {
         check(GetTokenInformation(token.as_raw_handle(), TokenUser, user, bytes, &raw mut bytes))?;
         let sid = (*user.cast::<TOKEN_USER>()).User.Sid;

@@ -32,7 +32,8 @@ unsafe extern "system" {
     safe fn timeBeginPeriod(period_ms: u32) -> u32;
 }
 
-/// Runs a program's `main` with a large stack, timers of 1 ms instead of 16, and a console that takes escape sequences.
+/// Runs a program's `main` with a large stack, timers of 1 ms instead of 16, and a console that
+/// takes escape sequences.
 pub fn run_main(main: fn() -> ExitCode) -> ExitCode {
     timeBeginPeriod(1);
     super::terminal::enable_escape_sequences();
@@ -63,7 +64,8 @@ pub fn interrupts() -> io::Result<Signal> {
     Ok(Signal(stream::poll_fn(move |context| events.poll_recv(context)).boxed()))
 }
 
-/// Listens for Ctrl-Break, the closing of the window and a shutdown. The last two leave the process about five seconds.
+/// Listens for Ctrl-Break, the closing of the window and a shutdown. The last two leave the process
+/// about five seconds.
 pub fn terminations() -> io::Result<Signal> {
     let (mut breaks, mut closes, mut shutdowns) = (ctrl_break()?, ctrl_close()?, ctrl_shutdown()?);
     let events = stream::select_all([
@@ -93,7 +95,8 @@ pub fn terminate_self() {
     }
 }
 
-/// Keeps a child off this console, so that it outlasts Ctrl-C and the closing of the window, and has time to stop.
+/// Keeps a child off this console, so that it outlasts Ctrl-C and the closing of the window, and
+/// has time to stop.
 pub fn detach(child: &mut Command) -> &mut Command {
     child.creation_flags(CREATE_NO_WINDOW)
 }

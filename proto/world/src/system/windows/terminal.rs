@@ -35,7 +35,8 @@ pub fn is_in_foreground() -> bool {
     console_mode(io::stdin().as_raw_handle()).is_some()
 }
 
-/// Whether no other process, such as a shell, shares the console. Then its window closes when this process ends.
+/// Whether no other process, such as a shell, shares the console. Then its window closes when this
+/// process ends.
 pub fn has_own_window() -> bool {
     let mut ids = [0; 2];
     // SAFETY: `ids` has the stated length.
@@ -51,7 +52,8 @@ pub fn can_move_cursor() -> bool {
 /// No shell could continue the job, so it is not stopped.
 pub fn suspend_job() {}
 
-/// Standard output without the standard library's buffer. A console needs that library's conversion to UTF-16.
+/// Standard output without the standard library's buffer. A console needs that library's conversion
+/// to UTF-16.
 pub fn unbuffered_stdout() -> Option<File> {
     let out = Some(io::stdout()).filter(|out| !out.is_terminal())?;
     out.as_handle().try_clone_to_owned().ok().map(File::from)
@@ -68,7 +70,8 @@ pub fn wait_for_input(timeout_secs: u16) -> bool {
     let (input, mut event, mut count) = (io::stdin().as_raw_handle(), INPUT_RECORD::default(), 0);
     loop {
         let left_ms = deadline.saturating_duration_since(Instant::now()).as_millis() as u32;
-        // SAFETY: `event` and `count` are valid for writing, and the event's type says which field of its union is set.
+        // SAFETY: `event` and `count` are valid for writing, and the event's type says which field
+        // of its union is set.
         unsafe {
             if WaitForSingleObject(input, left_ms) != WAIT_OBJECT_0
                 || PeekConsoleInputW(input, &raw mut event, 1, &raw mut count) == 0

@@ -1,7 +1,8 @@
 //! The one gain at which the files of an album are queued.
 //!
-//! A node measures a song when it is uploaded, and the first song must have its gain before the others arrive. So as many are
-//! uploaded ahead as there is time for, and an estimate stands for the rest.
+//! A node measures a song when it is uploaded, and the first song must have its gain before the
+//! others arrive. So as many are uploaded ahead as there is time for, and an estimate stands for
+//! the rest.
 
 use std::collections::VecDeque;
 use std::path::PathBuf;

@@ -1,4 +1,5 @@
-//! `jam add URL`: this machine downloads the file, and uploads it like one of its own. No node fetches anything.
+//! `jam add URL`: this machine downloads the file, and uploads it like one of its own. No node
+//! fetches anything.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -42,8 +43,8 @@ pub(super) struct Downloads {
 }
 
 impl Downloads {
-    /// Puts files in place of the addresses that the user has typed. Those in a list are somebody else's choice, and those of
-    /// the cluster's own songs need no download.
+    /// Puts files in place of the addresses that the user has typed. Those in a list are somebody
+    /// else's choice, and those of the cluster's own songs need no download.
     pub async fn fetch(
         plan: &mut Plan,
         typed: &[PathBuf],
@@ -63,7 +64,8 @@ impl Downloads {
             let file = folder.path().join(index.to_string()).join(file_name(&url));
             let host = url.host_str().unwrap_or_default().to_owned();
             output.remark(&format!("downloading {} from {host}", file_name(&url)));
-            // The user has named this host, so it may be on their own network. One that it redirects to may not.
+            // The user has named this host, so it may be on their own network. One that it
+            // redirects to may not.
             let fetcher = Fetcher::new(&World::real(), &[host]);
             match download(&fetcher, url, &file, SONG_BYTES_MAX).await {
                 Ok(()) => *path = file,
@@ -132,7 +134,8 @@ fn expect_sound(media_type: &str, start: &[u8]) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The end of the path. It is the title of a song without tags, so it has nothing of the query, which may hold a token.
+/// The end of the path. It is the title of a song without tags, so it has nothing of the query,
+/// which may hold a token.
 fn file_name(url: &Url) -> String {
     let last = url.path().trim_end_matches('/').rsplit('/').next().unwrap_or_default();
     let name = text::clean(&percent_decode_str(last).decode_utf8_lossy());

@@ -40,7 +40,8 @@ impl Adding<'_> {
         Ok(queued.as_ref().map(Queued::entry))
     }
 
-    /// For songs that each go right behind the current one. Returns the entry that waits ahead of the others.
+    /// For songs that each go right behind the current one. Returns the entry that waits ahead of
+    /// the others.
     pub(super) async fn queue_backwards(
         &mut self,
         plan: &Plan,

@@ -101,7 +101,8 @@ impl DecadeSongs {
             request.id = if is_library { Selection::Library.to_string() } else { self.within };
             request.arrangement = Some(Box::new(arrangement));
         } else {
-            // The library would replace the room's list even with a filter, so requests name their songs.
+            // The library would replace the room's list even with a filter, so requests name their
+            // songs.
             request.when = if args.next { "next" } else { "end" }.to_owned();
             request.ids = self.first_page.rows.into_iter().map(|song| song.id).collect();
         }

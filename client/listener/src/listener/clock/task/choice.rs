@@ -1,4 +1,5 @@
-//! Which nodes are asked for the time: one source and one spare, and more only while there is no source.
+//! Which nodes are asked for the time: one source and one spare, and more only while there is no
+//! source.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,7 +9,8 @@ use tokio::time::Instant;
 
 use crate::net::connection::nodes::Ranked;
 
-/// After this long without a source, all voters are asked: the spare may be cut off, or name an address that can't be reached.
+/// After this long without a source, all voters are asked: the spare may be cut off, or name an
+/// address that can't be reached.
 const ASK_ALL_AFTER: Duration = Duration::from_millis(500);
 
 #[derive(Default)]
@@ -16,7 +18,8 @@ pub(super) struct Choice {
     /// The edge whose time is to be used, or `None` to use the leader's.
     pub edge: Option<Address>,
     spare: Option<Address>,
-    /// An edge that suits better than the home node, and is probed until the listener can return to it.
+    /// An edge that suits better than the home node, and is probed until the listener can return to
+    /// it.
     pub candidate: Option<Address>,
     searching_since: Option<Instant>,
 }

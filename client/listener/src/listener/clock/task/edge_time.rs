@@ -1,4 +1,5 @@
-//! Supplies what the time from an edge lacks: the edge's own error against the leader, and the leader's id.
+//! Supplies what the time from an edge lacks: the edge's own error against the leader, and the
+//! leader's id.
 
 use std::collections::VecDeque;
 
@@ -22,7 +23,8 @@ pub(super) struct EdgeTime {
 }
 
 impl EdgeTime {
-    /// Records a reply from the edge that is the source. Returns news if the term or the epoch has changed.
+    /// Records a reply from the edge that is the source. Returns news if the term or the epoch has
+    /// changed.
     pub fn observe(&mut self, reply: &TimeReply, raw_ns: i64) -> Option<News> {
         let &TimeReply { leader, term, epoch, error_bound_ns, .. } = reply;
         self.bounds.retain(|(at_ns, _)| raw_ns - at_ns < WINDOW_NS);
@@ -35,8 +37,8 @@ impl EdgeTime {
         (before != (term, epoch)).then(|| News::Leader { node: place::of(leader), term, epoch })
     }
 
-    /// What to add to the bound against the edge, ns. It grows while the edge is silent, because the edge's corrections were
-    /// measured as drift.
+    /// What to add to the bound against the edge, ns. It grows while the edge is silent, because
+    /// the edge's corrections were measured as drift.
     pub fn bound_ns(&self, raw_ns: i64) -> i64 {
         let Some((&(first_ns, _), &(last_ns, _))) = self.bounds.front().zip(self.bounds.back())
         else {

@@ -14,7 +14,8 @@ use crate::listener::clock::link::Link;
 const SLOW_MARGIN_NS: i64 = 150_000_000;
 /// A node is slow when three of its last eight bursts were.
 const SLOW_BURSTS: u32 = 3;
-/// How long a node must answer promptly to count as proven. This covers two bursts to a node that is not the source.
+/// How long a node must answer promptly to count as proven. This covers two bursts to a node that
+/// is not the source.
 const PROVEN_AFTER: Duration = Duration::from_secs(9);
 
 #[derive(Default)]

@@ -1,4 +1,5 @@
-//! Detects that no leader has answered for longer than an election takes, and reports which nodes and addresses do not answer.
+//! Detects that no leader has answered for longer than an election takes, and reports which nodes
+//! and addresses do not answer.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,9 +11,11 @@ use tokio::time::Instant;
 
 use crate::net::news::Unheard;
 
-/// The silence is reported after this time. Elections take less, and users have not started to wonder yet.
+/// The silence is reported after this time. Elections take less, and users have not started to
+/// wonder yet.
 const REPORT_AFTER: Duration = Duration::from_millis(1500);
-/// While the silence lasts, it is reported again only if its cause has changed, and at most this often.
+/// While the silence lasts, it is reported again only if its cause has changed, and at most this
+/// often.
 const REPORT_AGAIN_AFTER: Duration = Duration::from_secs(10);
 /// A node whose last answer is older than this counts as silent.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
@@ -53,8 +56,8 @@ impl LeaderSilence {
         self.failed.insert(address.clone(), why);
     }
 
-    /// Records whether the leader answers now. If it has been silent for long enough, returns the diagnosis to report, which
-    /// covers the nodes in `all`.
+    /// Records whether the leader answers now. If it has been silent for long enough, returns the
+    /// diagnosis to report, which covers the nodes in `all`.
     pub fn check(&mut self, is_heard: bool, all: &[Address], now: Instant) -> Option<Unheard> {
         if is_heard {
             self.since = None;

@@ -1,4 +1,5 @@
-//! A listener's home node: the one that sends it the room. Calls share one connection to it, and sound has another while it is fetched.
+//! A listener's home node: the one that sends it the room. Calls share one connection to it, and
+//! sound has another while it is fetched.
 
 use std::collections::BTreeMap;
 use std::sync::{MutexGuard, PoisonError};
@@ -11,7 +12,8 @@ use super::NodeDirectory;
 use crate::net::connection::{NodeClient, OPTIONS};
 
 const SOUND: Options = Options {
-    // A slow link needs seconds to drain the window of a cancelled segment. Three segments at once make up for it on a long one.
+    // A slow link needs seconds to drain the window of a cancelled segment. Three segments at once
+    // make up for it on a long one.
     window_bytes: Some(64 << 10),
     // Mostly idle, and fetches have their own timeouts.
     keep_alive: Some(KeepAlive::millis(15_000, 4000)),
@@ -19,7 +21,8 @@ const SOUND: Options = Options {
 };
 /// A sound connection to another node is closed after this long without a request.
 const SOUND_IDLE_MAX: Duration = Duration::from_secs(3);
-/// The same for the home node. Songs are fetched ahead, so the connection is idle for most of each one.
+/// The same for the home node. Songs are fetched ahead, so the connection is idle for most of each
+/// one.
 const HOME_SOUND_IDLE_MAX: Duration = Duration::from_secs(15);
 
 pub(super) struct Home {

@@ -1,4 +1,5 @@
-//! Tests the queues over an in-memory connection, against a leader that answers some proposals and leaves others pending.
+//! Tests the queues over an in-memory connection, against a leader that answers some proposals and
+//! leaves others pending.
 
 use std::io;
 use std::net::SocketAddr;

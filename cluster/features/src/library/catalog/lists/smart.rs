@@ -1,7 +1,9 @@
-//! Smart playlists. The state has only their rules, and each node derives their songs when somebody reads them.
+//! Smart playlists. The state has only their rules, and each node derives their songs when somebody
+//! reads them.
 //!
-//! The rules, the order and the limit apply to what the owner sees. Another reader gets those rows, without the ones that are hidden
-//! from them. No other song moves up, so they learn nothing about a song that the owner's list does not have.
+//! The rules, the order and the limit apply to what the owner sees. Another reader gets those rows,
+//! without the ones that are hidden from them. No other song moves up, so they learn nothing about
+//! a song that the owner's list does not have.
 
 mod criteria;
 mod results;
@@ -35,8 +37,8 @@ const LISTING_LAG_SECS: i64 = 600;
 const ALL_SONGS: Contents =
     Contents { kind: None, within: Selection::Library, is_main: None, is_ordered: false };
 
-/// Gives playlists the songs that they have now. Its methods may look at every item: call them off the threads that serve clients.
-/// Cheap to clone.
+/// Gives playlists the songs that they have now. Its methods may look at every item: call them off
+/// the threads that serve clients. Cheap to clone.
 #[derive(Clone)]
 pub struct SmartLists {
     lists: Arc<Lists>,
@@ -48,7 +50,8 @@ impl SmartLists {
         Self { lists, world }
     }
 
-    /// A smart playlist with the songs that a viewer sees in it; any other playlist as it is. The viewer may read it.
+    /// A smart playlist with the songs that a viewer sees in it; any other playlist as it is. The
+    /// viewer may read it.
     pub fn filled(&self, state: &Shard, viewer: &Viewer, list: &Arc<Playlist>) -> Arc<Playlist> {
         self.lists.evaluate(state, viewer, list, Moment::current(self.world.clock.unix_secs()))
     }
@@ -127,7 +130,8 @@ impl Lists {
         moment: Moment,
         listed_unix: Option<i64>,
     ) -> Arc<Playlist> {
-        // A node stores only rules that it can parse, and new kinds of rules wait for a feature level.
+        // A node stores only rules that it can parse, and new kinds of rules wait for a feature
+        // level.
         let Some(criteria) = list.rules.as_deref().and_then(|it| Criteria::parse(it).ok()) else {
             return list.clone();
         };

@@ -1,6 +1,7 @@
 //! What lists are sorted and filtered by, for every song.
 //!
-//! Each distinct text is folded once and has a rank in the alphabet, so a request decodes no tags and sorts only integers.
+//! Each distinct text is folded once and has a rank in the alphabet, so a request decodes no tags
+//! and sorts only integers.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;

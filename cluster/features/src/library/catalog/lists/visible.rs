@@ -13,7 +13,8 @@ use crate::library::catalog::groups::is_listed;
 
 pub(super) struct Visible {
     pub slots: Vec<Slot>,
-    /// The keys of the album artists, or of an artist's own albums. Empty unless the list asks for a role.
+    /// The keys of the album artists, or of an artist's own albums. Empty unless the list asks for
+    /// a role.
     pub main: BTreeSet<u64>,
     pub is_likes: bool,
 }

@@ -1,7 +1,9 @@
-//! What decides between equally good matches: a person's own likes and plays, and then what others play.
+//! What decides between equally good matches: a person's own likes and plays, and then what others
+//! play.
 //!
-//! The order must not tell what somebody plays in private. So the plays of others count only in rooms that the person can look
-//! into, or as a number of listeners that is too large to point at anybody.
+//! The order must not tell what somebody plays in private. So the plays of others count only in
+//! rooms that the person can look into, or as a number of listeners that is too large to point at
+//! anybody.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,7 +20,8 @@ use tokio::time::Instant;
 const LISTENERS_MIN: u32 = 3;
 /// A like counts as so many plays.
 const LIKE_PLAYS: u32 = 10;
-/// The counts are always current up to so many plays. Each further one lets them lag, so counting takes a small share of a core.
+/// The counts are always current up to so many plays. Each further one lets them lag, so counting
+/// takes a small share of a core.
 const ALWAYS_CURRENT_PLAYS: usize = 5_000;
 const LAG_PER_PLAY: Duration = Duration::from_millis(1);
 const PEOPLE_CACHED_MAX: usize = 64;

@@ -31,7 +31,8 @@ pub(super) fn keywords(details: &ItemDetails) -> String {
     text
 }
 
-/// If the words are the name of an audio file: that without its extension, and then without its track number too.
+/// If the words are the name of an audio file: that without its extension, and then without its
+/// track number too.
 pub(super) fn titles_in_file_name(words: &str) -> Vec<&str> {
     let parts = words.trim().rsplit_once('.').filter(|it| is_audio_extension(it.1.as_ref()));
     let Some((stem, _)) = parts else { return Vec::new() };

@@ -1,7 +1,7 @@
 //! What other songs say about a song's artists.
 //!
-//! A file's entry has the key of its own spelling of a name. Only where the library has several spellings do they take the key
-//! of the oldest, so the ids of all other artists never change.
+//! A file's entry has the key of its own spelling of a name. Only where the library has several
+//! spellings do they take the key of the oldest, so the ids of all other artists never change.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +27,8 @@ pub(super) fn merged(library: &Library, names: &BTreeSet<String>) -> Vec<Regroup
     rewritten
 }
 
-/// The key of each later spelling of a name, with that of the oldest. MusicBrainz ids keep namesakes apart.
+/// The key of each later spelling of a name, with that of the oldest. MusicBrainz ids keep
+/// namesakes apart.
 fn heirs(library: &Library, name: &str) -> Vec<(u64, u64)> {
     let group_of = |spelling: String| library.resolve(artist(own_key(&spelling)));
     let mut groups: BTreeSet<Group> = spellings(name).into_iter().map(group_of).collect();
@@ -48,7 +49,8 @@ fn heirs(library: &Library, name: &str) -> Vec<(u64, u64)> {
     found.into_keys().map(|(_, key)| (key, heir)).collect()
 }
 
-/// Those of an album's `owners` whom a song names only within a joint credit, such as Ann in `Ann & Bo`.
+/// Those of an album's `owners` whom a song names only within a joint credit, such as Ann in
+/// `Ann & Bo`.
 pub(super) fn implied(song: &ItemDetails, owners: &[Credit]) -> Vec<Credit> {
     let padded = |name: &str| format!(" {} ", plain_name(name));
     let is_implied = |owner: &&Credit| {
@@ -59,7 +61,8 @@ pub(super) fn implied(song: &ItemDetails, owners: &[Credit]) -> Vec<Credit> {
     owners.iter().filter(is_implied).cloned().collect()
 }
 
-/// Removes the [`implied`] artists from a stored entry. They are its `album_artists` if it has no `album_artist`.
+/// Removes the [`implied`] artists from a stored entry. They are its `album_artists` if it has no
+/// `album_artist`.
 pub(super) fn take_implied(song: &mut ItemDetails) -> Vec<Credit> {
     if song.album_artist.is_empty() { std::mem::take(&mut song.album_artists) } else { Vec::new() }
 }

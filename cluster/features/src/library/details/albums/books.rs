@@ -1,4 +1,5 @@
-//! Repairs the audiobooks that people added with older releases, which went by the title alone and numbered each command from 1.
+//! Repairs the audiobooks that people added with older releases, which went by the title alone and
+//! numbered each command from 1.
 //!
 //! Items keep their ids, and so their positions.
 
@@ -35,7 +36,8 @@ pub(super) fn is_own(details: &ItemDetails) -> bool {
     details.spoken.as_ref().is_some_and(|it| it.book && it.key != 0)
 }
 
-/// Prepares the entry of an episode that is being added. If an older release put that file into another book, its item moves to this one.
+/// Prepares the entry of an episode that is being added. If an older release put that file into
+/// another book, its item moves to this one.
 pub(crate) async fn adopt(
     changes: &Changes,
     owner: &Author,
@@ -130,7 +132,8 @@ fn entries(mut book: Vec<&File>, keeps_key: bool) -> Vec<RegroupedItem> {
 }
 
 impl File<'_> {
-    /// The title of its book without the disc, and that disc. The title is empty for a folder such as `Part 2`.
+    /// The title of its book without the disc, and that disc. The title is empty for a folder such
+    /// as `Part 2`.
     fn split(&self) -> (&str, u32) {
         let title = self.entry.album.as_str();
         let part = layout::split_number(title)

@@ -1,4 +1,5 @@
-//! The leader upgrades the entries of older releases, and regroups what an interrupted scan or upload has left.
+//! The leader upgrades the entries of older releases, and regroups what an interrupted scan or
+//! upload has left.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +17,8 @@ use crate::changes::Changes;
 use crate::library::details;
 
 const INTERVAL: Duration = Duration::from_secs(2);
-/// A scan regroups at its end, so the job waits for a pause in the changes, but no more rounds than this.
+/// A scan regroups at its end, so the job waits for a pause in the changes, but no more rounds than
+/// this.
 const ROUNDS_WAITED_MAX: u32 = 15;
 /// Bounds the memory for decoded entries.
 const ITEMS_PER_STEP: usize = 1000;

@@ -1,4 +1,5 @@
-//! Joins the parts of an album title into albums. The further apart two parts are filed, the more their tags must agree.
+//! Joins the parts of an album title into albums. The further apart two parts are filed, the more
+//! their tags must agree.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;

@@ -1,4 +1,5 @@
-//! Divides the songs of an album title into parts: those of one folder that certainly belong together.
+//! Divides the songs of an album title into parts: those of one folder that certainly belong
+//! together.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -10,7 +11,8 @@ use jam_proto::wire::log::v1::Location;
 use super::song::{Song, artist_key};
 use crate::library::details::{path_of, paths};
 
-/// With more artists than this who have one song each, repeated numbers are those of a careless compilation.
+/// With more artists than this who have one song each, repeated numbers are those of a careless
+/// compilation.
 const SINGLE_ARTISTS_MAX: usize = 2;
 
 pub(super) struct Part<'a> {
@@ -57,7 +59,8 @@ pub(super) fn of<'a>(library: &Library, songs: Vec<Song<'a>>) -> Vec<Part<'a>> {
     parts
 }
 
-/// Whether songs without an album artist are the albums of several artists, rather than a compilation.
+/// Whether songs without an album artist are the albums of several artists, rather than a
+/// compilation.
 fn has_several_owners(songs: &[Song], location: Location) -> bool {
     let present = || songs.iter().filter(|song| song.is_present);
     let artists = divided(present().collect(), |song| song.lead());

@@ -91,7 +91,8 @@ impl<'a> Song<'a> {
         self.tags.artists.first().map_or(0, artist_key)
     }
 
-    /// Whether a song at the same position is the same recording. A wrong yes hides a song, so title, artist and length must agree.
+    /// Whether a song at the same position is the same recording. A wrong yes hides a song, so
+    /// title, artist and length must agree.
     pub fn is_same(&self, other: &Song) -> bool {
         let (one, two) = (&self.tags, &other.tags);
         let is_recoded = self.is_encoded_unlike(other);
@@ -121,7 +122,8 @@ impl<'a> Song<'a> {
             || self.kbps.max(other.kbps) * 4 > self.kbps.min(other.kbps) * 5
     }
 
-    /// Lossless above lossy, and then the bitrate, weighted by roughly how much a codec makes of it.
+    /// Lossless above lossy, and then the bitrate, weighted by roughly how much a codec makes of
+    /// it.
     pub fn quality(&self) -> u32 {
         let weighted = match self.tags.codec.as_str() {
             _ if self.item.is_missing => return 0,

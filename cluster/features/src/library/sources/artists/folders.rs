@@ -1,6 +1,7 @@
 //! Finds an artist's files in the folders of their songs.
 //!
-//! A folder may also hold the albums of others, so its files count only if its name or its `artist.nfo` says that it is the artist's.
+//! A folder may also hold the albums of others, so its files count only if its name or its
+//! `artist.nfo` says that it is the artist's.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -56,8 +57,8 @@ pub(super) fn find(root: &Root, artist: &Credit, songs: &[ItemDetails]) -> Found
     found
 }
 
-/// Folders with their depth, so that an artist's comes before those of albums. The value says whether it is named after them or
-/// after an album of theirs.
+/// Folders with their depth, so that an artist's comes before those of albums. The value says
+/// whether it is named after them or after an album of theirs.
 fn candidates<'a>(
     top: &Path,
     artist: &Credit,
@@ -87,7 +88,8 @@ fn is_name_of(artist: &Credit, name: &str) -> bool {
     resembles(name, &artist.name) || resembles(name, &artist.sort_name)
 }
 
-/// Whether one name has all words of the other, as "Bowie, David (1947)" and "David Bowie", or they differ only in punctuation.
+/// Whether one name has all words of the other, as "Bowie, David (1947)" and "David Bowie", or they
+/// differ only in punctuation.
 fn resembles(one: &str, other: &str) -> bool {
     let names = [one, other].map(plain_name);
     let [one, other] = names.each_ref().map(|name| BTreeSet::from_iter(name.split_whitespace()));

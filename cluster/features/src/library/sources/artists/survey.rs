@@ -77,7 +77,8 @@ impl Survey {
     }
 }
 
-/// A song on which they are a guest lies in somebody else's folder. A server knows its guest artists too.
+/// A song on which they are a guest lies in somebody else's folder. A server knows its guest
+/// artists too.
 fn is_own(song: &ItemDetails, artist: u64) -> bool {
     let main = match song.album_artists.is_empty() {
         true => without_guests(&song.artist, &song.artists).1,

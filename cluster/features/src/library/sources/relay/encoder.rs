@@ -54,7 +54,8 @@ impl Encoder {
     pub fn read(&mut self, offset: u64, length: usize) -> Result<SoundChunk, Failure> {
         let (media_type, total, block) = match self {
             Self::Opus(opus) => ("audio/ogg", opus.bytes(), opus.read_at(offset)?),
-            // The first read runs ffmpeg even if it wants no data, so that one which can't encode fails before a response begins.
+            // The first read runs ffmpeg even if it wants no data, so that one which can't encode
+            // fails before a response begins.
             Self::Mp3(mp3, _) if length == 0 && mp3.has_encoded() => {
                 ("audio/mpeg", mp3.bytes(), &[][..])
             }

@@ -1,4 +1,5 @@
-//! Answers reads of the songs that this node has, with bounded work. A song stays open between its reads.
+//! Answers reads of the songs that this node has, with bounded work. A song stays open between its
+//! reads.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

@@ -45,7 +45,8 @@ pub(super) fn of(source: SourceId, song: Song) -> ItemDetails {
     entry.bpm = song.bpm;
     entry.composer = cut_tag(song.composer);
     entry.replay_gain = replay_gain::parse(&song.replay_gain);
-    // The protocol has no checksum. The id is left out, so that a song is recognised after the server rebuilds its database.
+    // The protocol has no checksum. The id is left out, so that a song is recognised after the
+    // server rebuilds its database.
     let fingerprint =
         hash(&[song.path.as_bytes(), &song.bytes.to_le_bytes(), &song.secs.to_le_bytes()]);
     entry.file = Some(ItemFile {
@@ -60,7 +61,8 @@ pub(super) fn of(source: SourceId, song: Song) -> ItemDetails {
     entry
 }
 
-/// For a song with the entry's remote id. Servers that number their songs give old ids to other songs after a rebuild.
+/// For a song with the entry's remote id. Servers that number their songs give old ids to other
+/// songs after a rebuild.
 pub(super) fn is_same(entry: &ItemDetails, song: &Song) -> bool {
     let is_at_path = entry.file.as_ref().is_some_and(|file| file.path == song.path.as_bytes());
     let same = [

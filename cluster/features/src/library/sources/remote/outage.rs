@@ -1,4 +1,5 @@
-//! Tells one bad file from a server whose music disk is away. Such a server still answers all other calls from its database.
+//! Tells one bad file from a server whose music disk is away. Such a server still answers all other
+//! calls from its database.
 
 use jam_proto::library::{Library, SourceId};
 use jam_subsonic::client::{Client, Error};

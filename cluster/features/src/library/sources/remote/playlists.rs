@@ -16,7 +16,8 @@ use jam_subsonic::client::{self, Client, Error};
 use crate::changes::Changes;
 use crate::library::details::hash;
 
-/// Returns a problem, or an empty text. A playlist that can't be read stays as it was, and does not hold up the others.
+/// Returns a problem, or an empty text. A playlist that can't be read stays as it was, and does not
+/// hold up the others.
 pub(super) async fn mirror(
     changes: &Changes,
     server: &Client,
@@ -80,7 +81,8 @@ fn by_remote_id(library: &Library, source: SourceId) -> BTreeMap<String, u32> {
     items.filter_map(|item| Some((item.details().file?.remote_id, item.id.0))).collect()
 }
 
-/// Entries before the first difference keep their numbers, so a room that plays them keeps its position.
+/// Entries before the first difference keep their numbers, so a room that plays them keeps its
+/// position.
 fn updates(
     source: SourceId,
     known: Option<&Playlist>,

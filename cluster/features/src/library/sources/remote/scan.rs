@@ -1,6 +1,7 @@
 //! Brings a source's items up to date with its server.
 //!
-//! A song is marked missing only after two complete listings lack it, and never because the server lists nothing.
+//! A song is marked missing only after two complete listings lack it, and never because the server
+//! lists nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::take;

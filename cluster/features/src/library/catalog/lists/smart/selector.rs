@@ -119,7 +119,8 @@ impl<'a> Selector<'a> {
 
     fn sort_value(&self, field: Field, song: &Song) -> Option<i64> {
         match field {
-            // Items are numbered in the order in which they were added, which also orders those of one second.
+            // Items are numbered in the order in which they were added, which also orders those of
+            // one second.
             Field::Added => Some(song.id.0.into()),
             Field::Year => self.text_rank(song.date),
             Field::Length => Some(song.length_ms.into()),

@@ -18,7 +18,8 @@ use crate::changes::operation;
 const LIST: PlaylistId = PlaylistId(7);
 /// Noon of 10 January 2024.
 const NOW_UNIX: i64 = 1_704_888_000;
-/// Title, artist, genre and date. The last two are in a second source, and were added 30 days before the others.
+/// Title, artist, genre and date. The last two are in a second source, and were added 30 days
+/// before the others.
 const SONGS: [[&str; 4]; 5] = [
     ["A", "The Owls", "Folk", "1990"],
     ["B", "Owls, The", "Folk Rock", "1985-06"],
