@@ -22,7 +22,7 @@
 //! operating system is taken over by [`entropy`], and time goes on by [`SimHosts::step`] only.
 
 mod backups;
-mod census;
+mod copy_counter;
 pub mod clock;
 pub mod command;
 mod departures;

@@ -12,7 +12,7 @@ mod handle;
 mod names;
 mod open_file;
 mod state;
-mod table;
+mod open_database;
 #[cfg(test)]
 mod tests;
 

@@ -17,7 +17,7 @@ use jam_proto::shard::Shard;
 use jam_world::Clock;
 
 use super::Pace;
-use super::census::Census;
+use super::copy_counter::Census;
 use super::machine::Machine;
 use super::music_folder;
 use super::object_store::ObjectStore;

@@ -1,14 +1,14 @@
 //! What is going to happen in a run, drawn from its seed before it begins, so that it can be
 //! printed, kept, and made smaller.
 
-mod added;
+mod rot;
 mod certificates;
 mod changes;
 mod clock_files;
-mod drawn;
+mod random_fault;
 mod edges;
 mod store;
-mod told;
+mod description;
 mod wipes;
 
 use std::collections::BTreeSet;

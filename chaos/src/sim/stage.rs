@@ -11,7 +11,7 @@ use futures_util::future::{join, join_all};
 use jam_proto::ids::RoomCode;
 
 use super::backups::{Backups, SPARE};
-use super::census::Census;
+use super::copy_counter::Census;
 use super::director::Director;
 use super::hosts::SimHosts;
 use super::machine::Machine;

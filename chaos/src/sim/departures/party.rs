@@ -31,7 +31,7 @@ use tonic::Request;
 use tonic::transport::Channel;
 use tracing::Instrument;
 
-use crate::sim::census::{Census, Strict};
+use crate::sim::copy_counter::{Census, Strict};
 use crate::sim::{Machine, Pace, SimHosts, Time, log};
 
 pub(super) const FOUNDER: usize = 0;

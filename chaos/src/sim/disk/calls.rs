@@ -14,7 +14,7 @@ use super::faults::Event;
 use super::handle::Handle;
 use super::names::{Entry, clean};
 use super::open_file::OpenFile;
-use super::table::Table;
+use super::open_database::Table;
 
 /// What [`jam_world::Disk::free_bytes`] says of a disk without an end.
 const ENDLESS_BYTES: u64 = 1 << 40;

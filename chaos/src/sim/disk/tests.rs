@@ -2,7 +2,7 @@
 
 mod faults;
 mod names;
-mod repeats;
+mod determinism;
 mod synced;
 
 use std::collections::BTreeSet;

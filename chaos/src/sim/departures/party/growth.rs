@@ -2,7 +2,7 @@
 //! are queued in every way.
 //!
 //! They must vote before they hold the library, and hold it in the end. The
-//! [census](crate::sim::census) checks each queue entry.
+//! [census](crate::sim::copy_counter) checks each queue entry.
 
 use std::path::Path;
 use std::time::Duration;
