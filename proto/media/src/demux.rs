@@ -24,7 +24,7 @@ use crate::fields::Fields;
 use crate::probe::{probe_within, promises_more};
 use crate::refusal::unreadable;
 use crate::tags::{self, Tags};
-use crate::unwrap::{Unwrapped, unwrap};
+use crate::prepare::{Unwrapped, unwrap};
 use crate::{Refusal, Source, caf, codec, foreign, length, matroska, mp4, ogg, sbr};
 
 /// Frames of a packet: twice what the longest of FLAC and ALAC have. An MP4 may claim any number.

@@ -5,7 +5,7 @@
 
 use crate::header::guarded;
 use crate::inspect::inspect_sample;
-use crate::sample::Sample;
+use crate::sampling::Sample;
 use crate::{Limits, Loudness, SongInfo, Source, identify, read_header};
 
 /// A song is long if it has both. A shorter one is decoded within seconds, and is often part of an

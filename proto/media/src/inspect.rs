@@ -20,7 +20,7 @@ use crate::frame_headers::{self, FrameKind};
 use crate::loudness::Loudness;
 use crate::refusal::{cut_short, unreadable};
 use crate::runs::{self, Runs};
-use crate::sample::Sample;
+use crate::sampling::Sample;
 use crate::{Cover, Refusal, Source, Tags, codec, identify, sbr};
 
 /// What is too much.

@@ -61,7 +61,7 @@ mod refusal;
 mod render;
 mod riff;
 mod runs;
-mod sample;
+mod sampling;
 mod sbr;
 mod segments;
 #[doc(hidden)]
@@ -71,7 +71,7 @@ mod text;
 mod trailer;
 mod true_peak;
 mod types;
-mod unwrap;
+mod prepare;
 mod vorbis;
 mod waveform;
 

@@ -22,7 +22,7 @@ use crate::demux::PositionedPacket;
 use crate::loudness::{Loudness, Meter};
 use crate::packet_decoder::{Outcome, PacketDecoder, Spec};
 use crate::preroll::Preroll;
-use crate::sample::Sample;
+use crate::sampling::Sample;
 use crate::waveform::Waveform;
 
 /// Frames of a run: three seconds. What a decoder needs before it is at most a tenth of that.

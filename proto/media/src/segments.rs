@@ -22,15 +22,15 @@
 
 mod cut;
 mod decoder;
-mod frame_line;
+mod timeline;
 mod framing;
 mod manifest;
-mod sound;
+mod codec_config;
 mod wire;
 
 pub(crate) use cut::{Cutter, Segment};
-pub(crate) use frame_line::FrameLine;
-pub(crate) use sound::Sound;
+pub(crate) use timeline::FrameLine;
+pub(crate) use codec_config::Sound;
 
 pub use cut::cut;
 pub use decoder::{SegmentDecoder, SegmentError};

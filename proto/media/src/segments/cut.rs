@@ -2,9 +2,9 @@
 
 use std::collections::VecDeque;
 
-use super::frame_line::{PacketWalker, SongPacket, decoded};
+use super::timeline::{PacketWalker, SongPacket, decoded};
 use super::framing::Writer;
-use super::sound::Sound;
+use super::codec_config::Sound;
 use super::{Manifest, SEGMENT_BYTES_MAX, SEGMENTS_MAX, SegmentInfo, frames_max, segmenter_of};
 use crate::demux::{Demux, PositionedPacket};
 use crate::preroll::Preroll;

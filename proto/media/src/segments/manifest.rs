@@ -1,6 +1,6 @@
 //! The list of a song's segments, and what their decoder must be told.
 
-use super::sound::Sound;
+use super::codec_config::Sound;
 use super::wire::{Fault, Reader, put_number};
 use super::{MANIFEST_BYTES_MAX, SEGMENT_BYTES_MAX, SEGMENTS_MAX, frames_max, segmenter_of};
 

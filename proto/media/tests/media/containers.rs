@@ -5,7 +5,7 @@
 use jam_media::{Refusal, Tags};
 
 use crate::common::{FRAMES, Songs, all};
-use crate::pieces::{EXACT, OPUS, is_the_song};
+use crate::segmented::{EXACT, OPUS, is_the_song};
 
 /// 3 s at 48 kHz, which is no multiple of 20 ms less what the encoder adds.
 const FRAMES_48K: u64 = 144_000;

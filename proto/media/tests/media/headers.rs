@@ -3,7 +3,7 @@
 use jam_media::{Details, Header, Refusal, file, read_header, write_excerpt};
 
 use crate::common::{LIMITS, Songs, all};
-use crate::forge::noise;
+use crate::crafted::noise;
 
 pub fn header(songs: &Songs, name: &str) -> Result<Header, Refusal> {
     read_header(file(&songs.path(name)).expect("the file was made before"), LIMITS)

@@ -7,7 +7,7 @@ use std::process::Command;
 use jam_media::{Decoder, Refusal, cut, file, inspect};
 
 use crate::common::{FRAMES, LIMITS, Songs, all, open};
-use crate::forge::{noise, patch, picture_tag, reboxed, vorbis_bomb, wav, words};
+use crate::crafted::{noise, patch, picture_tag, reboxed, vorbis_bomb, wav, words};
 
 /// What a process may take for any file here but those with pictures, in MB. It takes 5 to 7 for
 /// any short song.

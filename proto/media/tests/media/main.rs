@@ -1,23 +1,23 @@
 //! Ingest, decoding, segments and renditions, on files that real encoders wrote.
 
-mod anything;
+mod mutations;
 mod common;
 mod containers;
 mod early;
 mod exact;
-mod forge;
+mod crafted;
 mod golden;
 mod headers;
 mod hostile;
 mod itunes;
 mod lossless;
-mod loud;
+mod loudness;
 mod old_files;
 mod pictures;
-mod pieces;
-mod refused;
+mod segmented;
+mod refusals;
 mod renditions;
 mod segments;
 mod segments_edges;
-mod tagged;
+mod tags;
 mod tones;

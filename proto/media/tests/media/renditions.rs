@@ -12,7 +12,7 @@ use jam_media::{
 };
 
 use crate::common::Songs;
-use crate::pieces::{OPUS, Pieces, difference};
+use crate::segmented::{OPUS, Pieces, difference};
 use crate::tones::Tones;
 
 /// Samples that a place in a song is looked for by.
@@ -52,7 +52,7 @@ fn rendition_info(info: &SongInfo) -> SongInfo {
 
 /// All that must be true of a rendition of tones.
 fn is_rendition(name: &str, pieces: &Pieces, info: &SongInfo, tones: &Tones, alike: f64) {
-    crate::pieces::is_sound(pieces, &rendition_info(info));
+    crate::segmented::is_sound(pieces, &rendition_info(info));
     assert_eq!(pieces.manifest.codec(), "opus");
     assert_eq!(pieces.manifest.extra_data().get(10..12), Some(&[0, 0][..]), "no pre-skip");
     // What the encoder looks ahead (libopus: 2.5 ms and 4 ms).
@@ -152,7 +152,7 @@ fn lengths_are_rounded_up() {
     {
         let (info, rungs) = of_wav(&tones.wav(rate, 2, frames));
         for pieces in rungs {
-            crate::pieces::is_sound(&pieces, &rendition_info(&info));
+            crate::segmented::is_sound(&pieces, &rendition_info(&info));
             assert_eq!(pieces.segments.len(), 1);
             assert_eq!(pieces.in_a_row().len() as u64, pieces.manifest.frames() * 2);
         }
@@ -164,7 +164,7 @@ fn silence_stays_silent_and_small() {
     let wav = Tones::silent().wav(44_100, 2, 529_201);
     let (info, rungs) = of_wav(&wav);
     for pieces in rungs {
-        crate::pieces::is_sound(&pieces, &rendition_info(&info));
+        crate::segmented::is_sound(&pieces, &rendition_info(&info));
         assert!(pieces.in_a_row().iter().all(|sample| sample.abs() < 1e-4));
         assert!(pieces.segments.iter().all(|segment| segment.len() < 5 * 1000), "8 kbit/s");
     }

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::common::Songs;
-use crate::pieces::{AAC_NOISE, EXACT, OPUS, is_the_song};
+use crate::segmented::{AAC_NOISE, EXACT, OPUS, is_the_song};
 
 /// Frames of the originals: 12 s at 44.1 kHz, no multiple of any codec's packet.
 const LONG: u64 = 540_017;

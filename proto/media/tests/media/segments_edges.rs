@@ -6,7 +6,7 @@ use std::sync::Arc;
 use jam_media::{Manifest, ManifestError, Refusal, SegmentDecoder, SegmentError, cut, file};
 
 use crate::common::{Songs, all, open};
-use crate::pieces::{EXACT, OPUS, Pieces, is_the_song};
+use crate::segmented::{EXACT, OPUS, Pieces, is_the_song};
 
 /// File names with what ffmpeg makes them with.
 const KINDS: &[(&str, &[&str])] = &[

@@ -8,7 +8,7 @@ use std::io::Cursor;
 use jam_media::{Decoder, Refusal, SongInfo, Source, cut, inspect, source};
 
 use crate::common::{LIMITS, Songs, all};
-use crate::forge::noise;
+use crate::crafted::noise;
 
 /// File names with what ffmpeg makes them with.
 const KINDS: &[(&str, &[&str])] = &[
