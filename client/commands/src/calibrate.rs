@@ -1,8 +1,8 @@
-//! `jam calibrate`: by how much later than it says an output sounds.
+//! `jam calibrate`: measures the latency that an output has beyond what it reports.
 //!
-//! Sound cards tell when a frame sounds, but not what headphones or receivers behind them add.
-//! Clicks at every whole second of shared time show it: to a microphone, or to an ear beside
-//! another machine that clicks too.
+//! A sound card reports when it plays a frame, but not the delay that headphones or a receiver
+//! behind it add. This command plays a click at every whole second of shared time. A microphone
+//! measures the delay, or a person compares the clicks with those of a second machine.
 
 mod clicks;
 mod ear;
@@ -33,12 +33,12 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep};
 
 use self::clicks::Clicks;
-use self::microphone::{LISTEN_S, Microphone, NotHeard};
+use self::microphone::{LISTEN_SECS, MeasureError, Microphone};
 use crate::common::run::{Context, Run};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Until the clicks are in place.
-const SETTLES: Duration = Duration::from_secs(3);
+/// How long the player gets to bring the clicks into sync before the measurement begins.
+const SETTLE_TIME: Duration = Duration::from_secs(3);
 
 /// Measure an audio device's latency and save the correction
 #[derive(Args, Debug, Clone)]
@@ -75,34 +75,36 @@ impl Run for CalibrateArgs {
     }
 }
 
-/// Finds out an output's trim and keeps it.
+/// Saves an output's trim (its latency correction). The trim is measured unless the arguments set
+/// or clear it.
 async fn calibrate(options: &Options, args: CalibrateArgs, output: Output) -> Result<(), Failure> {
-    let wanted = wanted(args.output.as_deref())?;
-    let host = open_host(args.host.as_deref(), wanted.as_deref()).map_err(refusal)?;
-    let device = find_output(&host, wanted.as_deref()).map_err(refusal)?;
+    let name = device_name(args.output.as_deref())?;
+    let host = open_host(args.host.as_deref(), name.as_deref()).map_err(device_failure)?;
+    let device = find_output(&host, name.as_deref()).map_err(device_failure)?;
     let id = device
         .id()
         .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?
         .to_string();
+
     let mut trims = options.trims()?;
     let trim_ms = match (args.clear, args.set) {
         (true, _) => None,
         (_, Some(ms)) => Some(ms),
         _ => {
-            let bench = Bench::start(options, &args, trims.clone(), output).await?;
-            let found = bench.measure(&host, &args, output, trims.ms(&id)).await;
-            bench.stop().await;
-            match found? {
-                Some(ms) => Some(ms),
-                None => return Ok(()),
-            }
+            let calibrator = Calibrator::start(options, &args, trims.clone(), output).await?;
+            let measured = calibrator.measure(&host, &args, output, trims.ms(&id)).await;
+            calibrator.stop().await;
+            let Some(ms) = measured? else { return Ok(()) };
+            Some(ms)
         }
     };
+
     let path = Trims::path(&options.state_dir()?);
     trims.set(&id, trim_ms);
     trims
         .save(&path)
         .map_err(|error| Failure::local(format!("can't write {}", path.display()), error))?;
+
     output.show(
         || json!({"output": id, "trim_ms": trim_ms}),
         || match trim_ms {
@@ -113,8 +115,8 @@ async fn calibrate(options: &Options, args: CalibrateArgs, output: Output) -> Re
     Ok(())
 }
 
-/// The sound card that is meant; `None`: the system's device.
-fn wanted(output: Option<&str>) -> Result<Option<String>, Failure> {
+/// The name of the sound card that `--output` selects, or `None` for the system's default device.
+fn device_name(output: Option<&str>) -> Result<Option<String>, Failure> {
     let output = output.unwrap_or("default");
     match OutputSpec::parse(output) {
         Ok(OutputSpec::Device(name)) => Ok(name),
@@ -125,9 +127,9 @@ fn wanted(output: Option<&str>) -> Result<Option<String>, Failure> {
     }
 }
 
-/// Why a device can't be calibrated. What a player says of it names the virtual device as a way
-/// out, which is none here.
-fn refusal(error: AudioError) -> Failure {
+/// Explains why a device can't be calibrated. The error's own message suggests the virtual device,
+/// which is of no use here.
+fn device_failure(error: AudioError) -> Failure {
     let message = match error {
         AudioError::NoDevice => {
             "there is no sound card, so there is nothing to calibrate".to_owned()
@@ -141,15 +143,15 @@ fn refusal(error: AudioError) -> Failure {
     Failure::refused(ErrorCode::Audio, message)
 }
 
-/// Shared time, and clicks by it.
-struct Bench {
+/// An estimate of shared time, and a player that clicks at each of its whole seconds.
+struct Calibrator {
     clock: Clock,
     view: Arc<ArcSwapOption<ClockView>>,
     machine: Arc<dyn jam_world::Clock>,
     player: Player,
 }
 
-impl Bench {
+impl Calibrator {
     async fn start(
         options: &Options,
         args: &CalibrateArgs,
@@ -159,6 +161,7 @@ impl Bench {
         let cluster = options.find().await?;
         let nodes = NodeDirectory::new(cluster.dialer().clone(), cluster.addresses());
         let world = cluster.dialer().world().clone();
+
         let view: Arc<ArcSwapOption<ClockView>> = Arc::default();
         let (reporter, mut news) = Reporter::new();
         let clock = Clock::start(ClockConfig {
@@ -170,9 +173,11 @@ impl Bench {
             commits: Arc::default(),
             reporter,
         })?;
+
         let machine = world.clock.clone();
         let time = || view.load().as_ref().map(|view| view.map.at(machine.raw_ns()));
-        let now = first_time(time, &mut news, options.deadline, output).await?;
+        let now = wait_for_shared_time(time, &mut news, options.deadline, output).await?;
+
         let config = PlayerConfig {
             output: OutputSpec::Device(args.output.clone().filter(|name| name != "default")),
             host: args.host.clone(),
@@ -191,10 +196,12 @@ impl Bench {
         };
         let player = Player::start(&world, config, inputs)
             .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?;
+
         Ok(Self { clock, view, machine, player })
     }
 
-    /// The trim in milliseconds; none if whoever listens gave up.
+    /// Returns the trim in milliseconds, or `None` if the user quits. Calibrates by ear if the
+    /// microphone gives no result.
     async fn measure(
         &self,
         host: &cpal::Host,
@@ -203,7 +210,8 @@ impl Bench {
         known_ms: Option<f64>,
     ) -> Result<Option<f64>, Failure> {
         if !args.by_ear {
-            match self.hear(host, output).await {
+            match self.measure_by_microphone(host, output).await {
+                // Rounded to a tenth of a millisecond.
                 Ok(delay_ns) => return Ok(Some((delay_ns as f64 / 1e5).round() / 10.0)),
                 Err(why) => output.remark(&format!("{why}; calibrating by ear instead")),
             }
@@ -211,26 +219,34 @@ impl Bench {
         ear::adjust(&self.player, known_ms.unwrap_or(0.0), output).await
     }
 
-    /// By microphone.
-    async fn hear(&self, host: &cpal::Host, output: Output) -> Result<i64, NotHeard> {
+    /// Records the untrimmed clicks, and returns their delay in nanoseconds.
+    async fn measure_by_microphone(
+        &self,
+        host: &cpal::Host,
+        output: Output,
+    ) -> Result<i64, MeasureError> {
         let microphone = Microphone::open(host)?;
         self.player.set_trim(0);
         output.remark(&format!(
-            "listening to {LISTEN_S} clicks; keep the microphone near the speaker"
+            "listening to {LISTEN_SECS} clicks; keep the microphone near the speaker"
         ));
-        sleep(SETTLES).await;
-        let lost = || NotHeard::NoMicrophone("the leader's clock is lost".to_owned());
-        let began = self.view.load_full().ok_or_else(lost)?.map.at(self.machine.raw_ns());
-        sleep(Duration::from_secs(LISTEN_S / 2)).await;
-        // In the middle of it, so that two clocks that run apart matter least.
-        let (heard_ns, raw_ns) = (microphone.now_ns(), self.machine.raw_ns());
-        let view = self.view.load_full().ok_or_else(lost)?;
-        sleep(Duration::from_secs(LISTEN_S / 2 + 1)).await;
+        sleep(SETTLE_TIME).await;
+
+        let clock_lost = || MeasureError::NoMicrophone("the leader's clock is lost".to_owned());
+        let began = self.view.load_full().ok_or_else(clock_lost)?.map.at(self.machine.raw_ns());
+        sleep(Duration::from_secs(LISTEN_SECS / 2)).await;
+
+        // The clocks are compared in the middle of the recording, where their drift matters least.
+        let microphone_ns = microphone.now_ns();
+        let raw_ns = self.machine.raw_ns();
+        let view = self.view.load_full().ok_or_else(clock_lost)?;
+        sleep(Duration::from_secs(LISTEN_SECS / 2 + 1)).await;
+
         let recording = microphone.stop();
-        let first = u64::try_from(began.as_nanos() / 1_000_000_000).unwrap_or(0) + 1;
-        microphone::delay(&recording, first, LISTEN_S, |second| {
+        let first_second = u64::try_from(began.as_nanos() / 1_000_000_000).unwrap_or(0) + 1;
+        microphone::median_delay_ns(&recording, first_second, LISTEN_SECS, |second| {
             let at = SharedTime(Flicks::from_secs(second as i64).0);
-            view.map.raw_at(at) - raw_ns + heard_ns
+            view.map.raw_at(at) - raw_ns + microphone_ns
         })
     }
 
@@ -240,8 +256,8 @@ impl Bench {
     }
 }
 
-/// Shared time, as soon as it is known. Whoever waits is told what for.
-async fn first_time(
+/// Returns shared time as soon as it is known. Meanwhile it shows the user why it is waiting.
+async fn wait_for_shared_time(
     time: impl Fn() -> Option<SharedTime>,
     news: &mut mpsc::Receiver<News>,
     deadline: Duration,
@@ -249,16 +265,19 @@ async fn first_time(
 ) -> Result<SharedTime, Failure> {
     let until = Instant::now() + deadline;
     let mut reason = "no leader's clock answers".to_owned();
+
     loop {
         if let Some(now) = time() {
             return Ok(now);
         }
+
         while let Ok(news) = news.try_recv() {
             if let News::Unheard { why, .. } = news {
                 reason = why.to_string();
                 output.remark(&format!("waiting for a leader's clock: {reason}"));
             }
         }
+
         if Instant::now() >= until {
             let what = format!("{reason}; see `jam cluster status`, and try again");
             return Err(Failure::refused(ErrorCode::Unavailable, what));
@@ -274,12 +293,14 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn whoever_waits_in_vain_for_a_clock_is_told_why() {
+    async fn waiting_for_a_clock_times_out_with_the_reason() {
         let (reporter, mut news) = Reporter::new();
         let why = Unheard::NoLeader { silent: Vec::new() };
         reporter.tell(News::Unheard { why, has_time: false });
-        let waited = first_time(|| None, &mut news, Duration::ZERO, Output::new(true)).await;
-        let said = waited.expect_err("there is no clock").to_string();
-        assert!(said.starts_with("no node leads, though all of them answer; see "), "{said}");
+
+        let waited =
+            wait_for_shared_time(|| None, &mut news, Duration::ZERO, Output::new(true)).await;
+        let message = waited.expect_err("there is no clock").to_string();
+        assert!(message.starts_with("no node leads, though all of them answer; see "), "{message}");
     }
 }

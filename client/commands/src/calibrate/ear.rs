@@ -1,4 +1,4 @@
-//! By ear: clicks are moved until they coincide with those of another machine.
+//! Calibration by ear: the user moves the clicks until they coincide with those of another machine.
 
 use std::io::{IsTerminal, stdin, stdout};
 
@@ -10,18 +10,20 @@ use jam_listener::print::text;
 use jam_screen::keys;
 use jam_screen::screen::{Screen, width};
 
-/// What a key means.
+/// The action of a key press.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Key {
+    /// Changes the trim by this many milliseconds.
     Move(f64),
-    Keep,
+    Save,
     Quit,
 }
 
-/// Plays with the trim until it is right: milliseconds; none: given up.
+/// Lets the user adjust the trim with the arrow keys. Returns it in milliseconds, or `None` if the
+/// user quits.
 ///
 /// # Errors
-/// Without a keyboard.
+/// Fails without a terminal, and with `--json`.
 pub async fn adjust(player: &Player, from_ms: f64, output: Output) -> Result<Option<f64>, Failure> {
     if output.is_json() || !stdin().is_terminal() || !stdout().is_terminal() {
         return Err(Failure::Usage(
@@ -29,11 +31,13 @@ pub async fn adjust(player: &Player, from_ms: f64, output: Output) -> Result<Opt
                 .to_owned(),
         ));
     }
+
     let screen = Screen::open(output, false);
-    let mut keys = keys::read(screen.is_live(), meaning, || Key::Quit);
+    let mut keys = keys::read(screen.is_live(), key_action, || Key::Quit);
     let mut trim_ms = from_ms;
     loop {
         player.set_trim((trim_ms * 1e6) as i64);
+
         let lines = [
             "This device clicks at every whole second. Run `jam calibrate --by-ear` on a calibrated machine, too.",
             "Listen to both. If these clicks come late, press →. If they come early, press ←.",
@@ -42,15 +46,16 @@ pub async fn adjust(player: &Player, from_ms: f64, output: Output) -> Result<Opt
         ];
         let columns = width().saturating_sub(1);
         screen.draw(lines.into_iter().flat_map(|line| text::wrap(line, columns)).collect());
+
         match keys.recv().await {
             Some(Key::Move(by)) => trim_ms = (trim_ms + by).clamp(-TRIM_MS_MAX, TRIM_MS_MAX),
-            Some(Key::Keep) => return Ok(Some(trim_ms)),
+            Some(Key::Save) => return Ok(Some(trim_ms)),
             Some(Key::Quit) | None => return Ok(None),
         }
     }
 }
 
-fn meaning(event: &Event) -> Option<Key> {
+fn key_action(event: &Event) -> Option<Key> {
     match event {
         Event::Key(KeyEvent { kind: KeyEventKind::Release, .. }) => None,
         Event::Key(key) if keys::is_interrupt(key) => Some(Key::Quit),
@@ -59,7 +64,7 @@ fn meaning(event: &Event) -> Option<Key> {
             KeyCode::Left => Some(Key::Move(-10.0)),
             KeyCode::Up => Some(Key::Move(1.0)),
             KeyCode::Down => Some(Key::Move(-1.0)),
-            KeyCode::Enter => Some(Key::Keep),
+            KeyCode::Enter => Some(Key::Save),
             KeyCode::Char('q' | 'Q') | KeyCode::Esc => Some(Key::Quit),
             _ => None,
         },
@@ -73,11 +78,11 @@ mod tests {
     use crossterm::event::KeyModifiers;
 
     #[test]
-    fn arrows_move_and_enter_keeps() {
-        let press = |code| meaning(&Event::Key(KeyEvent::new(code, KeyModifiers::NONE)));
+    fn arrows_move_and_enter_saves() {
+        let press = |code| key_action(&Event::Key(KeyEvent::new(code, KeyModifiers::NONE)));
         assert_eq!(press(KeyCode::Right), Some(Key::Move(10.0)));
         assert_eq!(press(KeyCode::Down), Some(Key::Move(-1.0)));
-        assert_eq!(press(KeyCode::Enter), Some(Key::Keep));
+        assert_eq!(press(KeyCode::Enter), Some(Key::Save));
         assert_eq!(press(KeyCode::Char('x')), None);
     }
 }
