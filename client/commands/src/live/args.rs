@@ -39,7 +39,7 @@ pub struct LiveArgs {
     stop: bool,
 }
 
-/// What `jam live` does to a room.
+/// The action that `jam live` performs in a room.
 #[derive(Debug, PartialEq)]
 pub(crate) enum LiveAction {
     Stop,
@@ -47,7 +47,7 @@ pub(crate) enum LiveAction {
     Send(LiveSource),
 }
 
-/// Sound on this machine.
+/// A source of sound on this machine. The format is given only for raw samples.
 #[derive(Debug, PartialEq)]
 pub(crate) enum LiveSource {
     Stdin(Option<Format>),
@@ -56,7 +56,7 @@ pub(crate) enum LiveSource {
 }
 
 impl LiveArgs {
-    /// The room if it is named, and the action.
+    /// Returns the room, if the command line names one, and the action.
     pub(crate) fn action(&self) -> Result<(Option<&str>, LiveAction), Failure> {
         let mut words = self.words.as_slice();
         let action = if self.stop {
@@ -67,8 +67,9 @@ impl LiveArgs {
             let missing = "say what to play: `-`, a FIFO, a station's URL, or --input DEVICE";
             let (source, rest) = words.split_last().ok_or_else(|| usage(missing))?;
             words = rest;
-            self.play(source)?
+            self.play_action(source)?
         };
+
         match words {
             [] => Ok((None, action)),
             [room] => Ok((Some(room.as_str()), action)),
@@ -76,7 +77,8 @@ impl LiveArgs {
         }
     }
 
-    fn play(&self, source: &str) -> Result<LiveAction, Failure> {
+    /// The action for a source word, which is `-`, a path or a URL.
+    fn play_action(&self, source: &str) -> Result<LiveAction, Failure> {
         let scheme = source.split_once("://").map(|(scheme, _)| scheme.to_ascii_lowercase());
         match scheme.as_deref() {
             None if source == "-" => Ok(LiveAction::Send(LiveSource::Stdin(self.format()?))),
@@ -91,8 +93,8 @@ impl LiveArgs {
         }
     }
 
-    /// `JAM_FORMAT` and the configuration file may hold a template, which is meant for
-    /// `jam status`.
+    /// Parses `--format`. A template is ignored: it comes from `JAM_FORMAT` or the configuration
+    /// file, and is meant for `jam status`.
     fn format(&self) -> Result<Option<Format>, Failure> {
         let text = self.format.as_deref().filter(|text| !text.contains('{'));
         let format = text.map(str::parse::<Format>).transpose();
@@ -130,13 +132,16 @@ mod tests {
             read("- --delay 4s --format {title}"),
             Some((None, LiveAction::Send(LiveSource::Stdin(None))))
         );
+
         let fifo = LiveSource::Path("fifo".into(), "44100:16:2".parse().ok());
         assert_eq!(
             read("Kitchen fifo --format 44100:16:2"),
             Some((kitchen(), LiveAction::Send(fifo)))
         );
+
         let station = LiveAction::Station("HTTP://radio.example/a".to_owned());
         assert_eq!(read("HTTP://radio.example/a"), Some((None, station)));
+
         let capture = LiveAction::Send(LiveSource::Capture("usb".to_owned()));
         assert_eq!(read("Kitchen --input usb"), Some((kitchen(), capture)));
         assert_eq!(read("--stop Kitchen"), Some((kitchen(), LiveAction::Stop)));

@@ -18,18 +18,25 @@ use jam_proto::room::Room;
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-/// It does not count as a listener. The room is followed only while a method is awaited.
+/// A subscription to a room's events, which does not count as a listener. It makes progress only
+/// while one of its methods is awaited.
 pub(super) struct FollowedRoom {
     room: Arc<ArcSwapOption<Room>>,
     following: Fuse<BoxFuture<'static, Failure>>,
     news: mpsc::Receiver<News>,
 }
 
+/// How a stream ended.
 pub(super) enum Ending {
-    /// With the problem, if it failed.
-    Changed(Change, String),
+    /// An event of the room ended it.
+    Changed {
+        change: Change,
+        /// The reason, if the stream failed.
+        problem: String,
+    },
+    /// A later stream has started.
     Replaced,
-    /// It happened while no node sent the room's events.
+    /// It ended while no node was sending the room's events.
     Missed,
 }
 
@@ -54,16 +61,18 @@ impl FollowedRoom {
             reporter,
         });
         let mut followed = Self { room, following: follower.run().boxed().fuse(), news };
-        let known = async {
+
+        let first_snapshot = async {
             while !matches!(followed.next().await?, News::Snapshot { .. }) {}
             Ok::<(), Failure>(())
         };
-        let silent = Failure::Unreachable { tried: "none sends the room".to_owned() };
-        timeout(deadline, known).await.map_err(|_| silent)??;
+        let unreachable = Failure::Unreachable { tried: "none sends the room".to_owned() };
+        timeout(deadline, first_snapshot).await.map_err(|_| unreachable)??;
         Ok(followed)
     }
 
-    /// Fails if the room is closed, or the user may no longer be in it.
+    /// Waits until the stream ends. Fails if the room is closed, or the user may no longer be in
+    /// it.
     pub(super) async fn ending(&mut self, stream: EntryId) -> Result<Ending, Failure> {
         loop {
             match self.next().await? {
@@ -75,7 +84,7 @@ impl FollowedRoom {
                         return Ok(Ending::Replaced);
                     }
                     if live.stream == stream && change.is_end() {
-                        return Ok(Ending::Changed(change, problem));
+                        return Ok(Ending::Changed { change, problem });
                     }
                 }
                 News::Snapshot { .. }
@@ -88,6 +97,7 @@ impl FollowedRoom {
         }
     }
 
+    /// Drives the follower until it has news, or fails.
     async fn next(&mut self) -> Result<News, Failure> {
         tokio::select! {
             biased;

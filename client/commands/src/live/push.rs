@@ -1,8 +1,8 @@
-//! Pushes each chunk to two nodes, so that the death of one is not heard.
+//! Pushes each chunk to two nodes, so that listeners hear no gap if one node fails.
 //!
-//! Each of two lanes keeps a connection to its own node. After any failure it turns to another
-//! node, and sends that one all chunks that are not due yet. No refusal is final here, because the
-//! room's events say when the stream is over.
+//! Each of two lanes keeps a connection to its own node. After any failure a lane switches to
+//! another node, and sends it all chunks that are not due yet. No refusal is final here, because
+//! the room's events say when the stream is over.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -24,21 +24,30 @@ use tokio::time::{Instant, sleep, timeout};
 
 /// Nodes expect a push at least once a second.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(900);
-/// For a connection, and for a push. Meanwhile the other lane delivers.
+/// The timeout of connecting and of each push. Meanwhile the other lane delivers.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
-/// No election or restart of one node leaves both lanes without an answer for so long.
+/// An election or the restart of one node never leaves both lanes without an answer for this long.
 const WARN_AFTER: Duration = Duration::from_secs(4);
 
 pub(super) struct Pusher {
     nodes: Arc<NodeDirectory>,
+    /// The fields that all requests share.
     template: PushChunksRequest,
-    /// The chunks that can still be heard, oldest first. They are of one clock epoch.
+    /// The chunks that can still be heard, oldest first. They all have the same clock epoch.
     recent: watch::Sender<VecDeque<LiveChunk>>,
     /// The node of each lane.
     lanes: RefCell<[Option<Ranked>; 2]>,
+    /// When a node last acknowledged a push.
     acknowledged: Cell<Instant>,
     last_error: RefCell<String>,
+}
+
+/// Identifies a chunk within a stream.
+#[derive(Clone, Copy)]
+struct ChunkId {
+    epoch: u64,
+    number: i64,
 }
 
 impl Pusher {
@@ -59,6 +68,7 @@ impl Pusher {
         }
     }
 
+    /// Queues a chunk for both lanes, and drops the chunks that can no longer be heard.
     pub(super) fn add(&self, chunk: LiveChunk, now: SharedTime) {
         self.recent.send_modify(|recent| {
             recent.retain(|old| old.epoch == chunk.epoch && old.number >= number_at(now));
@@ -70,7 +80,7 @@ impl Pusher {
         tokio::select! {
             never = self.run_lane(0) => match never {},
             never = self.run_lane(1) => match never {},
-            never = self.warn_while_unheard(output) => match never {},
+            never = self.warn_while_unacknowledged(output) => match never {},
         }
     }
 
@@ -91,6 +101,7 @@ impl Pusher {
         let mut lanes = self.lanes.borrow_mut();
         let other = lanes[1 - lane].as_ref();
         let is_free = |node: &Ranked| other.is_none_or(|other| !other.is_same_node(node));
+
         let mut nodes = self.nodes.ranked();
         // An address without an id may be another name of the other lane's node.
         nodes.sort_by_key(|node| (node.is_shunned, node.id == 0));
@@ -101,46 +112,53 @@ impl Pusher {
 
     /// Pushes until that fails, and returns the reason.
     async fn push_to(&self, node: &Ranked) -> Result<Infallible, String> {
-        let silent = || format!("{} does not answer", node.address);
+        let no_answer = || format!("{} does not answer", node.address);
         let dialed = timeout(ANSWER_TIMEOUT, self.nodes.dialer().dial(&node.address)).await;
-        let connection = dialed.ok().and_then(Result::ok).ok_or_else(silent)?;
+        let Ok(Ok(connection)) = dialed else { return Err(no_answer()) };
         let mut client = connection.service(LiveChunksClient::new);
+
         let mut recent = self.recent.subscribe();
         let mut last = None;
         loop {
+            // If no chunk comes in time, an empty push is the heartbeat.
             let chunks = unsent(&recent.borrow_and_update(), last);
             if chunks.is_empty() && timeout(HEARTBEAT_INTERVAL, recent.changed()).await.is_ok() {
                 continue;
             }
-            last = chunks.last().map(|chunk| (chunk.epoch, chunk.number)).or(last);
+
+            if let Some(chunk) = chunks.last() {
+                last = Some(ChunkId { epoch: chunk.epoch, number: chunk.number });
+            }
             let request = PushChunksRequest { chunks, ..self.template.clone() };
             let answer =
-                timeout(ANSWER_TIMEOUT, client.push(request)).await.map_err(|_| silent())?;
+                timeout(ANSWER_TIMEOUT, client.push(request)).await.map_err(|_| no_answer())?;
             answer.map_err(|status| CallError::of(&status).message)?;
+
             self.acknowledged.set(Instant::now());
         }
     }
 
-    async fn warn_while_unheard(&self, output: Output) -> Infallible {
-        let mut was_unheard = false;
+    /// Warns once when no node acknowledges the pushes, and once when a node does so again.
+    async fn warn_while_unacknowledged(&self, output: Output) -> Infallible {
+        let mut was_stalled = false;
         loop {
             sleep(HEARTBEAT_INTERVAL).await;
-            let is_unheard = self.acknowledged.get().elapsed() > WARN_AFTER;
-            if is_unheard && !was_unheard {
+            let is_stalled = self.acknowledged.get().elapsed() > WARN_AFTER;
+            if is_stalled && !was_stalled {
                 let why = text::clean(&self.last_error.borrow());
                 output.warn(&format!("no node takes the sound ({why}); still trying"));
-            } else if was_unheard && !is_unheard {
+            } else if was_stalled && !is_stalled {
                 output.warn("a node takes the sound again");
             }
-            was_unheard = is_unheard;
+            was_stalled = is_stalled;
         }
     }
 }
 
-/// The next push after the chunk with the epoch and number `last`.
-fn unsent(recent: &VecDeque<LiveChunk>, last: Option<(u64, i64)>) -> Vec<LiveChunk> {
+/// The chunks for the next push, given the last chunk that was sent on this connection.
+fn unsent(recent: &VecDeque<LiveChunk>, last: Option<ChunkId>) -> Vec<LiveChunk> {
     let is_new = |chunk: &&LiveChunk| {
-        last.is_none_or(|(epoch, number)| chunk.epoch != epoch || chunk.number > number)
+        last.is_none_or(|last| chunk.epoch != last.epoch || chunk.number > last.number)
     };
     recent.iter().filter(is_new).take(PUSHED_MAX).cloned().collect()
 }
@@ -184,11 +202,16 @@ mod tests {
         let next = |last| -> Vec<i64> {
             unsent(&pusher.recent.borrow(), last).iter().map(|chunk| chunk.number).collect()
         };
-        (10..=20).for_each(|number| add(1, number));
+        let sent = |number| Some(ChunkId { epoch: 1, number });
+
+        for number in 10..=20 {
+            add(1, number);
+        }
         assert_eq!(next(None), [16, 17, 18]);
-        assert_eq!(next(Some((1, 18))), [19, 20]);
-        assert!(next(Some((1, 20))).is_empty());
+        assert_eq!(next(sent(18)), [19, 20]);
+        assert!(next(sent(20)).is_empty());
+
         add(2, 5);
-        assert_eq!(next(Some((1, 20))), [5]);
+        assert_eq!(next(sent(20)), [5]);
     }
 }

@@ -1,4 +1,4 @@
-//! Makes the chunks of a source by shared time.
+//! Encodes a source into chunks, paced by shared time.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -20,7 +20,7 @@ use tokio::time::{sleep, timeout};
 
 use super::push::Pusher;
 
-/// A running estimate of shared time. It goes on while there is no leader.
+/// A running estimate of shared time. It keeps running while there is no leader.
 pub(super) struct SharedClock {
     machine: Arc<dyn jam_world::Clock>,
     view: Arc<ArcSwapOption<ClockView>>,
@@ -42,27 +42,32 @@ impl SharedClock {
             cluster: target.cluster.id().to_vec(),
             view: view.clone(),
             sounding: sounding.clone(),
-            // A sender is no listener.
+            // A sender is not a listener, so it has no status to report.
             report: watch::channel(None).1,
             commits: Arc::default(),
             reporter: Reporter::new().0,
         })?;
         let shared = Self { machine, view, _clock: clock };
-        let known = async {
+
+        let time_is_known = async {
             while shared.now().is_none() {
                 sleep(POLL_INTERVAL).await;
             }
         };
-        let silent = Failure::Unreachable { tried: "none tells the time".to_owned() };
-        timeout(deadline, known).await.map_err(|_| silent)?;
+        let unreachable = Failure::Unreachable { tried: "none tells the time".to_owned() };
+        timeout(deadline, time_is_known).await.map_err(|_| unreachable)?;
+
         sounding.store(true, Ordering::Relaxed);
         Ok(shared)
     }
 
-    /// Returns when the source has ended, and its last chunk has been heard.
+    /// Encodes the source and hands its chunks to `pusher`. Returns when the source has ended and
+    /// its last chunk has been heard.
     pub(super) async fn send(&self, sender: &Sender, pusher: &Pusher) -> Result<(), Failure> {
         let failed = |error: EncodeError| Failure::refused(ErrorCode::Audio, error.to_string());
         let mut encoder = Encoder::new().map_err(failed)?;
+
+        // The clock epoch of the last chunk, and the time at which that chunk ends.
         let mut last_end: Option<(u64, SharedTime)> = None;
         loop {
             if let Some((epoch, now)) = self.now() {
@@ -71,7 +76,9 @@ impl SharedClock {
                     last_end = Some((epoch, due(chunk.number + 1)));
                     pusher.add(chunk, now);
                 }
-                let is_heard = last_end.is_none_or(|(of, end)| of != epoch || end <= now);
+
+                let is_heard =
+                    last_end.is_none_or(|(last_epoch, end)| last_epoch != epoch || end <= now);
                 if is_heard && sender.is_finished() {
                     return Ok(());
                 }

@@ -21,7 +21,10 @@ use super::args::LiveSource;
 /// How long the start waits for the first sound. A FIFO may have no writer for hours.
 const FIRST_SOUND_TIMEOUT: Duration = Duration::from_secs(1);
 const FIRST_SOUND_POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// The width of a device's id in the list of inputs.
+const ID_COLUMNS: usize = 32;
 
+/// A source that is feeding a [`Sender`].
 pub(super) struct Source {
     failures: mpsc::Receiver<Failure>,
     _capture: Option<Capture>,
@@ -33,6 +36,7 @@ impl Source {
     pub(super) async fn open(wanted: &LiveSource, sender: &Sender) -> Result<Self, Failure> {
         let (fail, failures) = mpsc::channel(1);
         let mut source = Self { failures, _capture: start(wanted, sender.feed(), fail)? };
+
         let first_sound = async {
             while sender.written_frames() == 0 && !sender.is_finished() {
                 sleep(FIRST_SOUND_POLL_INTERVAL).await;
@@ -40,8 +44,10 @@ impl Source {
         };
         tokio::select! {
             failure = source.failure() => return Err(failure),
+            // A source that is still silent after this time starts anyway.
             _ = timeout(FIRST_SOUND_TIMEOUT, first_sound) => {}
         }
+
         if sender.is_finished() && sender.written_frames() == 0 {
             return Err(Failure::refused(ErrorCode::Audio, "the source ended without any sound"));
         }
@@ -65,7 +71,7 @@ pub(super) fn list_inputs(output: Output) {
     }
     for input in inputs {
         let default = if input.default { "  (default)" } else { "" };
-        let id = text::pad(&text::clean(&input.id), 32);
+        let id = text::pad(&text::clean(&input.id), ID_COLUMNS);
         output.show(
             || json!({"id": input.id, "name": input.name, "default": input.default}),
             || format!("{id}  {}{default}", text::clean(&input.name)),
@@ -73,6 +79,8 @@ pub(super) fn list_inputs(output: Output) {
     }
 }
 
+/// Starts to feed `feed`, and sends a later failure to `fail`. For a capture device it returns the
+/// handle that keeps it open.
 fn start(
     wanted: &LiveSource,
     mut feed: Feed,
@@ -84,10 +92,12 @@ fn start(
                 "`-` reads sound from a pipe, as in `ffmpeg -i SOURCE -ac 2 -f wav - | jam live -`";
             Err(Failure::Usage(advice.to_owned()))
         }
+
         LiveSource::Stdin(format) => spawn(fail, move || {
             Pcm::new(format).copy(io::stdin().lock(), &mut feed)?;
             feed.finish()
         }),
+
         LiveSource::Path(ref path, format) => {
             let is_fifo = is_named_fifo(path).map_err(|error| {
                 Failure::local(
@@ -98,11 +108,12 @@ fn start(
             let path = path.clone();
             spawn(fail, move || read_path(&path, is_fifo, format, feed))
         }
+
         LiveSource::Capture(ref device) => {
-            let fail_too = fail.clone();
+            let fail_on_sound = fail.clone();
             let on_sound = move |rate: u32, stereo: &[f32]| {
                 if let Err(error) = feed.offer(rate, stereo) {
-                    report(&fail_too, &error);
+                    report(&fail_on_sound, &error);
                 }
             };
             let on_lost = move |error: CaptureError| report(&fail, &error);
@@ -111,7 +122,7 @@ fn start(
     }
 }
 
-/// Nothing waits for the thread, because a read can't be interrupted.
+/// Runs `read` on a new thread. Nothing joins the thread, because a read can't be interrupted.
 fn spawn(
     fail: mpsc::Sender<Failure>,
     read: impl FnOnce() -> Result<(), SourceError> + Send + 'static,
@@ -121,7 +132,8 @@ fn spawn(
     spawned.map(|_| None).map_err(|error| Failure::local("can't start a thread", error))
 }
 
-/// A FIFO never ends: when its writer closes it, the next one is awaited.
+/// Copies a file or a FIFO into `feed`. A FIFO never ends: when its writer closes it, this waits
+/// for the next writer.
 fn read_path(
     path: &Path,
     is_fifo: bool,
@@ -142,19 +154,21 @@ fn read_path(
 /// A shell's `<(…)` is a pipe with a path too, but no other writer can follow.
 fn is_named_fifo(path: &Path) -> io::Result<bool> {
     let kind = path.metadata()?.file_type();
-    let is_descriptor = ["/dev/fd", "/dev/stdin", "/proc"].iter().any(|it| path.starts_with(it));
+    let is_descriptor =
+        ["/dev/fd", "/dev/stdin", "/proc"].iter().any(|prefix| path.starts_with(prefix));
     #[cfg(unix)]
     let is_fifo = std::os::unix::fs::FileTypeExt::is_fifo(&kind);
     #[cfg(not(unix))]
     let is_fifo = false;
+
     if kind.is_dir() {
         return Err(io::ErrorKind::IsADirectory.into());
     }
     Ok(is_fifo && !is_descriptor)
 }
 
-/// Only the first failure counts, and only while somebody listens for it.
 fn report(fail: &mpsc::Sender<Failure>, error: &dyn std::error::Error) {
+    // Only the first failure matters, and only while the command waits for one.
     let _ = fail.try_send(unusable(error));
 }
 
@@ -172,7 +186,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_fifo_goes_on_with_its_next_writer() {
+    async fn a_fifo_continues_with_its_next_writer() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("fifo");
         assert!(Command::new("mkfifo").arg(&path).status().expect("it runs").success());

@@ -6,13 +6,14 @@ use clap::Args;
 use clap_complete::env::Shells;
 use jam_listener::error::Failure;
 
-use super::unwritten;
+use super::print_failure;
 use crate::common::run::{Context, Run};
 
-/// The variable by which a shell asks for completions; the library's own.
+/// The environment variable with which a shell asks for completions. It is the default of
+/// `clap_complete`.
 const VARIABLE: &str = "COMPLETE";
-/// The library's function for bash neither removes backslashes from the typed word nor quotes its
-/// answers.
+/// Wraps the bash function of `clap_complete`, which neither removes backslashes from the typed
+/// word nor quotes its answers.
 const BASH_QUOTING: &str = r#"_jam_complete() {
     local word
     IFS= read word <<<"$2"
@@ -35,7 +36,7 @@ pub struct CompletionsArgs {
     pub shell: Shell,
 }
 
-/// The shells that complete words.
+/// The shells that have completions.
 #[derive(clap::ValueEnum, Debug, Clone, Copy)]
 pub enum Shell {
     /// GNU Bash
@@ -53,14 +54,18 @@ impl Run for CompletionsArgs {
             Shell::Fish => "fish",
             Shell::Zsh => "zsh",
         };
+
         let mut script = Vec::new();
         let shells = Shells::builtins();
         let completer = shells.completer(name).expect("the library has these three");
-        let written = completer.write_registration(VARIABLE, "jam", "jam", "jam", &mut script);
+        completer
+            .write_registration(VARIABLE, "jam", "jam", "jam", &mut script)
+            .map_err(print_failure)?;
         if name == "bash" {
             script.extend(BASH_QUOTING.bytes());
         }
-        written.and_then(|()| stdout().write_all(&script)).map_err(unwritten)
+
+        stdout().write_all(&script).map_err(print_failure)
     }
 
     fn changes_something(&self) -> bool {

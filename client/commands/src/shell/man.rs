@@ -6,7 +6,7 @@ use clap::{Args, Command};
 use clap_mangen::Man;
 use jam_listener::error::Failure;
 
-use super::unwritten;
+use super::print_failure;
 use crate::common::run::{Context, Run};
 
 /// Print the manual page of a command
@@ -22,7 +22,7 @@ pub struct ManArgs {
 impl Run for ManArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let mut jam = jam_cli::with_rules((context.parser)());
-        // Each subcommand then knows its whole name, and the options that all have.
+        // Building gives each subcommand its full name and the global options.
         jam.build();
         let mut command = match self.command {
             None => jam,
@@ -33,12 +33,14 @@ impl Run for ManArgs {
                 ))
             })?,
         };
-        // The library's own synopsis lists every global option, without its value.
+
+        // The synopsis of `clap_mangen` would list every global option, without its value.
         let usage = command.render_usage().to_string();
         let command = command.override_usage(usage.trim_start_matches("Usage: ").to_owned());
+
         let mut page = Vec::new();
-        let written = Man::new(command).render(&mut page);
-        written.and_then(|()| stdout().write_all(&page)).map_err(unwritten)
+        Man::new(command).render(&mut page).map_err(print_failure)?;
+        stdout().write_all(&page).map_err(print_failure)
     }
 
     fn changes_something(&self) -> bool {
