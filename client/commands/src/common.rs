@@ -1,4 +1,4 @@
-//! What the commands share.
+//! Code that the commands of several features share.
 
 pub mod add_items;
 pub(crate) mod catalog;

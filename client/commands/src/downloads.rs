@@ -27,11 +27,12 @@ use crate::common::run::{Context, Run};
 
 pub(crate) use listen::listen;
 
-const NONE: &str = "you have no downloads here; `jam download likes` makes one, and --servers finds those from another cluster";
+const NO_DOWNLOADS: &str = "you have no downloads here; `jam download likes` makes one, and --servers finds those from another cluster";
 const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// How often a command that keeps running renews the lease.
 const RENEW_INTERVAL: Duration = Duration::from_secs(600);
 const DAY_SECS: u32 = 24 * 3600;
+const ID_COLUMNS: usize = 25;
 
 /// List or remove this device's downloads
 #[derive(Args, Debug)]
@@ -88,7 +89,7 @@ impl Run for DownloadsArgs {
     }
 }
 
-/// Runs beside every command.
+/// Renews the lease of the downloads at intervals. It runs concurrently with every command.
 pub async fn keep_renewing(typed: &Options) -> Infallible {
     loop {
         sleep(RENEW_INTERVAL).await;
@@ -104,8 +105,8 @@ pub async fn check_in(typed: &Options) {
     }
 }
 
-/// Finding a node renews the lease and reports the plays, or removes the downloads after a logout.
-/// Prints nothing.
+/// Connects to a node and prints nothing. Connecting renews the lease and reports the plays, or
+/// removes the downloads after a logout.
 async fn try_contact(options: &Options) {
     let options = Options { quiet: true, ..options.clone() };
     if let Err(failure) = Box::pin(options.find()).await {
@@ -116,43 +117,54 @@ async fn try_contact(options: &Options) {
 fn show(options: &Options) -> Result<(), Failure> {
     let output = options.output();
     let Some(store) = options.downloads()? else {
-        output.remark(NONE);
+        output.remark(NO_DOWNLOADS);
         return Ok(());
     };
-    let (lists, ledger) = (Lists::read(&store)?, Ledger::read(&store)?);
+
+    let lists = Lists::read(&store)?;
+    let ledger = Ledger::read(&store)?;
     for list in &lists.all {
         let (mut object, words) = summary(&store, list);
         object["locked"] = ledger.is_locked().into();
         object["expires_unix"] = json!(ledger.expires_unix());
-        output.show(|| object, || format!("{}  {words}", text::pad(&text::clean(&list.id), 25)));
+        output.show(
+            || object,
+            || format!("{}  {words}", text::pad(&text::clean(&list.id), ID_COLUMNS)),
+        );
     }
+
     let lease = match ledger.expires_unix() {
         None => "they never lock".to_owned(),
         Some(_) if ledger.is_locked() => "locked until this device reaches its cluster".to_owned(),
         Some(expires) => format!("without contact they play until {}", day(expires)),
     };
-    let (used, most) = (text::bytes(store.used_bytes()), text::bytes(lists.bytes_max));
-    let state = format!("{used} of {most} used; {lease}");
-    output.remark(if lists.all.is_empty() { NONE } else { &state });
+    let used = text::bytes(store.used_bytes());
+    let limit = text::bytes(lists.bytes_max);
+    let state = format!("{used} of {limit} used; {lease}");
+    output.remark(if lists.all.is_empty() { NO_DOWNLOADS } else { &state });
     if ledger.unsent_plays() > 0 {
         output.remark(&format!("{} to report", text::count(ledger.unsent_plays(), "play")));
     }
     Ok(())
 }
 
-/// Removes one download, or all. Plays that were not reported stay.
+/// Removes the download with this name, or all of them. Unreported plays are kept.
 async fn remove(options: &Options, name: Option<&str>) -> Result<(), Failure> {
     let store = options.downloads()?.ok_or_else(no_downloads)?;
     let _lock = lock(options, &store).await?;
+
     let mut lists = Lists::read(&store)?;
-    let is_meant = |list: &mut List| name.is_none_or(|name| list.is_named(name));
-    let removed: Vec<List> = lists.all.extract_if(.., is_meant).collect();
-    if let Some(name) = name.filter(|_| removed.len() != 1) {
+    let is_selected = |list: &mut List| name.is_none_or(|name| list.is_named(name));
+    let removed: Vec<List> = lists.all.extract_if(.., is_selected).collect();
+    if let Some(name) = name
+        && removed.len() != 1
+    {
         let which = if removed.is_empty() { "no download has" } else { "several downloads have" };
         let why =
             format!("{which} the name '{}'; give an id from `jam downloads`", text::clean(name));
         return Err(Failure::refused(ErrorCode::ItemUnknown, why));
     }
+
     lists.save(&store)?;
     for List { id, title, .. } in removed {
         let words = format!("Removed {} from this device.", text::clean(&title));
@@ -161,8 +173,11 @@ async fn remove(options: &Options, name: Option<&str>) -> Result<(), Failure> {
     Ok(())
 }
 
+/// `jam downloads lease`
 async fn lease(options: &Options, set_secs: Option<u32>) -> Result<(), Failure> {
-    let secs = renew(options, &mut options.find().await?, set_secs).await?;
+    let mut cluster = options.find().await?;
+    let secs = renew(options, &mut cluster, set_secs).await?;
+
     let time = match secs % DAY_SECS {
         0 => text::count((secs / DAY_SECS) as usize, "day"),
         _ => humantime::format_duration(Duration::from_secs(secs.into())).to_string(),
@@ -171,6 +186,7 @@ async fn lease(options: &Options, set_secs: Option<u32>) -> Result<(), Failure> 
         0 => "The lease is off: downloads never lock.".to_owned(),
         _ => format!("Downloads play for {time} after a device's last contact."),
     };
+
     options.output().show(|| json!({"lease_secs": secs}), || words);
     Ok(())
 }
@@ -186,15 +202,21 @@ async fn renew(
         node.service(OfflineClient::new).lease(LeaseRequest { set_secs }).await
     });
     let secs = asking.await?.lease_secs;
-    if let Some(folder) = options.downloads_from(cluster).ok().filter(|it| Store::exists(it)) {
+
+    // Without a state folder there are no downloads to renew.
+    if let Ok(folder) = options.downloads_from(cluster)
+        && Store::exists(&folder)
+    {
         Ledger::renew(&Store::open(&folder)?, &options.contact(cluster)?, secs)?;
     }
     Ok(secs)
 }
 
-/// Waits until no other command changes the downloads.
+/// Waits until no other command is changing the downloads. The lock is held until the file is
+/// dropped.
 async fn lock(options: &Options, store: &Store) -> Result<File, Failure> {
-    let (file, mut has_waited) = (store.lock_file("download")?, false);
+    let file = store.lock_file("download")?;
+    let mut has_waited = false;
     loop {
         match file.try_lock() {
             Ok(()) => return Ok(file),
@@ -208,32 +230,44 @@ async fn lock(options: &Options, store: &Store) -> Result<File, Failure> {
     }
 }
 
-/// How much of a list is here, for programs and for people.
+/// Describes how much of a list is downloaded, as JSON and as text.
 fn summary(store: &Store, list: &List) -> (Value, String) {
     let mut files: Vec<&str> = list.songs.iter().filter_map(|song| song.playable(store)).collect();
-    let (here, songs) = (files.len(), list.songs.len());
+    let downloaded = files.len();
+    let songs = list.songs.len();
+    // A song that is listed twice takes its space only once.
     files.sort_unstable();
     files.dedup();
     let bytes: u64 = files.iter().map(|file| store.size(file)).sum();
+
     let kind = list.id.split_once('-').map_or("playlist", |(kind, _)| kind);
     let kind = if kind == "track" { "song" } else { kind };
     let object = json!({
-        "type": kind, "id": list.id, "title": list.title, "kbps": list.kbps, "songs": songs, "downloaded": here, "bytes": bytes,
+        "type": kind,
+        "id": list.id,
+        "title": list.title,
+        "kbps": list.kbps,
+        "songs": songs,
+        "downloaded": downloaded,
+        "bytes": bytes,
     });
+
     let quality = match list.kbps {
         0 => "original quality".to_owned(),
         kbps => format!("up to {kbps} kbit/s"),
     };
-    let (title, songs, bytes) =
-        (text::clean(&list.title), text::count(songs, "song"), text::bytes(bytes));
-    (object, format!("{title}: {here} of {songs}, {bytes}, {quality}"))
+    let title = text::clean(&list.title);
+    let songs = text::count(songs, "song");
+    let size = text::bytes(bytes);
+    (object, format!("{title}: {downloaded} of {songs}, {size}, {quality}"))
 }
 
 fn no_downloads() -> Failure {
-    Failure::refused(ErrorCode::ItemUnknown, NONE)
+    Failure::refused(ErrorCode::ItemUnknown, NO_DOWNLOADS)
 }
 
-/// A bare number is refused, since 30 may mean days.
+/// Parses the length of the lease, where `off` is 0. A bare number is refused, since 30 may mean
+/// days.
 fn lease_secs(text: &str) -> Result<u32, String> {
     const SECS_MAX: u64 = 3650 * 24 * 3600;
     match humantime::parse_duration(text).map(|time| time.as_secs()) {

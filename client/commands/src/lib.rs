@@ -2,8 +2,8 @@
 //! [`Run`](common::run::Run). `jam-client` lists them in its table of commands, and `jam-hosting`
 //! has those that run or manage servers.
 //!
-//! **This crate is internal.** It is no interface for other programs, and any release may change
-//! it. Use `jam_client` instead.
+//! **This crate is internal.** It is not an interface for other programs, and any release may
+//! change it. Use `jam_client` instead.
 //!
 //! # Layers
 //!
@@ -22,15 +22,15 @@
 //! | `live` | Sending live sound into a room |
 //! | `party` | The end of a party |
 //! | `playlists` | Playlists, likes and follows |
-//! | `plays` | What people have heard |
+//! | `plays` | Listening history and statistics |
 //! | `podcasts` | Podcasts and audiobooks |
 //! | `radio` | Similar songs, radios and mixes |
-//! | `schedules` | What a room's owner sets up in advance |
+//! | `schedules` | A room's scheduled times, announcements and wall text |
 //! | `scrobbling` | ListenBrainz and Last.fm |
 //! | `shell` | Completions and manual pages |
 //! | `stations` | Saved radio stations |
 //! | `wishes` | Songs that guests wish for |
-//! | `common` | What the commands share: reading and editing a room, the catalog, request ids |
+//! | `common` | Shared code: reading and editing a room, the catalog, request ids |
 #![allow(missing_docs, reason = "items are public only for the other crates of the client")]
 
 pub mod calibrate;

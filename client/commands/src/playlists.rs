@@ -40,8 +40,9 @@ impl Run for PlaylistArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
         let verb = self.into_verb();
-        let (mut service, id) = Service::open_once(options, &request_key(&verb)).await?;
-        id.close(Box::pin(playlist(&mut service, verb)).await)
+        let (mut service, request_id) = Service::open_once(options, &request_key(&verb)).await?;
+        let outcome = Box::pin(dispatch(&mut service, verb)).await;
+        request_id.close(outcome)
     }
 
     fn changes_something(&self) -> bool {
@@ -51,7 +52,7 @@ impl Run for PlaylistArgs {
 
     fn on_screen(&self) -> Option<JobKind> {
         match self.verb {
-            // One never ends, and the output of the other is meant for a file.
+            // `show --watch` never ends, and the output of `export` is meant for a file.
             Some(PlaylistVerb::Show { watch: true, .. } | PlaylistVerb::Export { .. }) => None,
             _ => Some(JobKind::MayAdd),
         }
@@ -64,7 +65,9 @@ impl PlaylistArgs {
     }
 }
 
-/// For [`Service::open_once`].
+/// The key under which [`Service::open_once`] saves the request id of a command whose outcome is
+/// unknown. It must stay as released, so three verbs keep the `Debug` output of their released
+/// form.
 fn request_key(verb: &PlaylistVerb) -> String {
     let (name, playlist) = match verb {
         PlaylistVerb::Delete { playlist } => ("Delete", playlist),
@@ -75,7 +78,7 @@ fn request_key(verb: &PlaylistVerb) -> String {
     format!("Playlist({name}(Words {{ playlist: {playlist:?} }}))")
 }
 
-async fn playlist(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), Failure> {
+async fn dispatch(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), Failure> {
     match verb {
         PlaylistVerb::Create { name, ids } => service.create_and_print(name, &ids).await,
         PlaylistVerb::Smart(args) => service.define_smart(args).await,
@@ -86,37 +89,38 @@ async fn playlist(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), F
         PlaylistVerb::Show { which, page, watch } => {
             service.print_entries(&which.into(), page, watch).await
         }
+
         PlaylistVerb::Add { which, ids, before } => {
             service.add_and_print(&which, &ids, before.unwrap_or(0)).await
         }
         PlaylistVerb::Remove { which, entries } => service.remove(&which, &entries).await,
-        PlaylistVerb::Move { which, entries, before, after, to_end } => {
-            service
-                .reorder(&which, &entries, before.filter(|_| !to_end), after.filter(|_| !to_end))
-                .await
+
+        PlaylistVerb::Move { which, entries, to_end: true, .. } => {
+            service.reorder(&which, &entries, None, None).await
+        }
+        PlaylistVerb::Move { which, entries, before, after, to_end: false } => {
+            service.reorder(&which, &entries, before, after).await
         }
         PlaylistVerb::Rename { which, name } => {
-            service
-                .describe(&which, ChangePlaylistRequest { name: Some(name), ..Default::default() })
-                .await
+            let change = ChangePlaylistRequest { name: Some(name), ..Default::default() };
+            service.describe(&which, change).await
         }
         PlaylistVerb::Describe { which, text } => {
-            service
-                .describe(
-                    &which,
-                    ChangePlaylistRequest { description: Some(text), ..Default::default() },
-                )
-                .await
+            let change = ChangePlaylistRequest { description: Some(text), ..Default::default() };
+            service.describe(&which, change).await
         }
+
         PlaylistVerb::Share(args) => service.share(args).await,
         PlaylistVerb::Follow(which) => service.follow_playlist(&which.into(), false).await,
         PlaylistVerb::Unfollow(which) => service.follow_playlist(&which.into(), true).await,
         PlaylistVerb::Play(args) => service.play(&args).await,
+
         PlaylistVerb::Import(args) if smart::is_nsp(&args.file) => service.import_nsp(&args).await,
         PlaylistVerb::Import(args) => service.import(&args).await,
         PlaylistVerb::Export { which, prefix } => {
             service.export(&which.into(), &prefix.unwrap_or_default()).await
         }
+
         PlaylistVerb::Delete { playlist } => service.delete(&Which::of(&playlist)).await,
         PlaylistVerb::Deleted(page) => service.print_deleted(page).await,
         PlaylistVerb::Restore { playlist } => service.restore(&Which::of(&playlist)).await,
@@ -131,13 +135,13 @@ mod tests {
     use super::*;
 
     #[derive(Parser)]
-    struct Line {
+    struct CommandLine {
         #[command(flatten)]
         args: PlaylistArgs,
     }
 
     fn key(line: &str) -> String {
-        request_key(&Line::parse_from(line.split(' ')).args.into_verb())
+        request_key(&CommandLine::parse_from(line.split(' ')).args.into_verb())
     }
 
     #[test]
@@ -154,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_word_it_lists() {
+    fn the_default_verb_is_list() {
         assert_eq!(key("playlist"), key("playlist list"));
     }
 }

@@ -19,31 +19,37 @@ use serde_json::{Value, json};
 
 pub(crate) const NO_PLAYS: &str = "there are no plays; a song counts once it was heard for 30 s";
 
-/// Adds the settings, the plays and the speakers. An older cluster has none.
+/// Adds the privacy settings, the speakers and the plays to `jam me export`. An older cluster has
+/// none of them.
 pub(crate) async fn export(options: &Options, all: &mut Value) -> Result<(), Failure> {
-    let (mut cluster, user) = (options.find().await?, options.user()?);
-    let asked = wire::PrivacyRequest { user: user.clone(), ..Default::default() };
-    all["privacy"] = match cluster
-        .ask("the export", async |node, _| node.plays().privacy(asked.clone()).await)
-        .await
-    {
+    let mut cluster = options.find().await?;
+    let user = options.user()?;
+
+    let request = wire::PrivacyRequest { user: user.clone(), ..Default::default() };
+    let settings = cluster
+        .ask("the export", async |node, _| node.plays().privacy(request.clone()).await)
+        .await;
+    all["privacy"] = match settings {
         Err(failure) if failure.code() == ErrorCode::Unimplemented => return Ok(()),
         settings => json!(settings?),
     };
+
     if all["kind"] == "account" || all["kind"] == "operator" {
         let list = cluster
             .ask("the export", async |node, _| {
                 node.speakers().list(wire::ListSpeakersRequest {}).await
             })
             .await?;
-        all["speakers"] = list.speakers.iter().map(|it| speakers::json(it, &list.house)).collect();
+        all["speakers"] =
+            list.speakers.iter().map(|speaker| speakers::json(speaker, &list.house)).collect();
     }
+
     let mut lines = Vec::new();
     loop {
-        let asked = wire::ExportPlaysRequest { offset: lines.len() as u32, user: user.clone() };
+        let request = wire::ExportPlaysRequest { offset: lines.len() as u32, user: user.clone() };
         cluster.extend(options.deadline);
         let page = cluster
-            .ask("the export", async |node, _| node.plays().export(asked.clone()).await)
+            .ask("the export", async |node, _| node.plays().export(request.clone()).await)
             .await?;
         if page.lines.is_empty() {
             all["plays"] = json!(lines);
@@ -53,7 +59,8 @@ pub(crate) async fn export(options: &Options, all: &mut Value) -> Result<(), Fai
     }
 }
 
-/// With the code of the room that the command line names; empty if it names none.
+/// Connects, and also returns the code of the room that the command line names. The code is empty
+/// if it names none.
 pub(crate) async fn connect(
     options: &Options,
     room: Option<String>,
@@ -65,6 +72,7 @@ pub(crate) async fn connect(
     Ok((target.cluster, target.room.to_string()))
 }
 
+/// Tells the user which months are kept only as monthly counts.
 pub(crate) fn remark_months(output: Output, months: &[String]) {
     if !months.is_empty() {
         let months = text::clean(&months.join(", "));
@@ -74,16 +82,18 @@ pub(crate) fn remark_months(output: Output, months: &[String]) {
     }
 }
 
+/// Adds to a JSON result which months are kept only as monthly counts.
 pub(crate) fn with_months(mut object: Value, months: &[String]) -> Value {
     object["monthly_counts"] = json!(months);
     object
 }
 
+/// The title and artist of a song, or an empty text without one.
 fn title(row: &Option<Row>) -> String {
     row.as_ref().map(|row| text::song(&row.title, &row.artist)).unwrap_or_default()
 }
 
-/// Moves the fields of an inner object to the top.
+/// Moves the fields of the object under the key `inner` to the top level.
 fn flat(mut object: Value, inner: &str) -> Value {
     if let Some(outer) = object.as_object_mut()
         && let Some(Value::Object(fields)) = outer.remove(inner)

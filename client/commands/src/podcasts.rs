@@ -36,6 +36,7 @@ impl Run for PodcastArgs {
         let verb = self.verb.unwrap_or(PodcastVerb::List { limit: None });
         let open =
             || Service::open(options, options.output(), self.allow_host.clone()).boxed_local();
+
         match verb {
             PodcastVerb::Export => {
                 show::opml(options)?;
@@ -56,6 +57,7 @@ impl Run for PodcastArgs {
             PodcastVerb::Add { paths, title } => {
                 books::add(&mut open().await?, &paths, title).await
             }
+
             PodcastVerb::List { limit } => show::shows(&mut open().await?, limit).await,
             PodcastVerb::Episodes { show, limit } => {
                 show::episodes(&mut open().await?, &show.join(" "), limit).await
@@ -63,6 +65,7 @@ impl Run for PodcastArgs {
             PodcastVerb::Show { episode } => {
                 show::notes(&mut open().await?, &episode.join(" ")).await
             }
+
             PodcastVerb::Play(args) => play::play(&mut open().await?, &args).await,
             PodcastVerb::Chapter { chapter } => {
                 play::chapter(&mut open().await?, &chapter.join(" ")).await
@@ -96,10 +99,11 @@ impl Run for PodcastArgs {
 pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
     let mut service = Service::open(options, options.output(), Vec::new()).await?;
     if service.cluster.status().level >= jam_proto::level::FeatureLevel::LIBRARY.0 {
-        let mut own = service.list("").await?.episodes;
-        own.retain(|episode| !episode.key.is_empty());
+        let mut episodes = service.list("").await?.episodes;
+        episodes.retain(|episode| !episode.key.is_empty());
         let positions = service.list("positions").await?.episodes;
-        (all["episodes"], all["positions"]) = (json!(own), json!(positions));
+        all["episodes"] = json!(episodes);
+        all["positions"] = json!(positions);
     }
     Ok(())
 }

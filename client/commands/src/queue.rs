@@ -25,16 +25,19 @@ use tokio::time::timeout;
 
 use crate::common::view::View;
 
-/// The queue of the default room, each song with its number, if the cluster tells it in time. For a
-/// shell's completions.
+/// Reads the queue of the default room for a shell's completions, each song with its entry number.
+/// A completion can't show an error, so this returns `None` on any failure and after `limit`.
 pub fn queue_within(options: &Options, limit: Duration) -> Option<Vec<(EntryId, String)>> {
     let runtime = Builder::new_current_thread().enable_all().build().ok()?;
-    let looking = async {
-        let view = View::of(&mut Target::find(&options.logged_in(), None).await?).await?;
+    let reading = async {
+        let options = options.logged_in();
+        let mut target = Target::find(&options, None).await?;
+        let view = View::of(&mut target).await?;
         let queue = view.room.queue_at(view.settled());
         Ok(queue.iter().map(|entry| (entry.id, text::entry_song(entry))).collect())
     };
-    let looked: Result<_, Failure> =
-        runtime.block_on(async { timeout(limit, looking).await }).ok()?;
-    looked.ok()
+
+    let queue: Result<_, Failure> =
+        runtime.block_on(async { timeout(limit, reading).await }).ok()?;
+    queue.ok()
 }

@@ -30,21 +30,25 @@ pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<
     }
 }
 
-/// The id that words stand for. It says what a search has found.
+/// Resolves words to the id that recommendations are based on. If that takes a search, it tells the
+/// user what was found.
 async fn seed(catalog: &mut Catalog, words: &[String], output: Output) -> Result<String, Failure> {
     let typed = words.join(" ");
     let is_upload = |id: &str| id.starts_with("track-");
-    if words.is_empty() || typed == LIKES || is_id(&typed) && !is_upload(&typed) {
+    if words.is_empty() || typed == LIKES || (is_id(&typed) && !is_upload(&typed)) {
         return Ok(typed);
     }
+
     let mut row = catalog.resolve(&typed, "").await?;
     if is_upload(&row.id) {
         row = catalog.resolve(&row.id, "").await?;
     }
-    // Recommendations know only the library, which may have the artist of an upload.
+    // Recommendations know only the library, which may have the artist of an upload. If it does
+    // not, the upload stays the seed.
     if is_upload(&row.id) && !row.artist.is_empty() {
         row = catalog.resolve_exactly(&row.artist, "artist").await.unwrap_or(row);
     }
+
     output.remark(&format!("like the {} {}", text::clean(&row.r#type), rows::name(&row)));
     Ok(row.id)
 }

@@ -1,4 +1,4 @@
-//! The commands with which a room's owner sets things up in advance.
+//! The commands with which a room's owner schedules music, announcements and the wall's text.
 
 pub mod announce;
 mod show;
@@ -8,6 +8,7 @@ pub mod wall;
 use std::time::Duration;
 
 use jam_listener::error::Failure;
+use jam_listener::net::connection::NodeClient;
 use jam_listener::options::Options;
 use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
@@ -15,12 +16,13 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::schedule_client::ScheduleClient;
 use tokio::time::timeout;
+use tonic::{Response, Status};
 
 use crate::common::once;
 
 const PEEK_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The schedule of one room.
+/// Reads and edits the schedule of one room.
 struct Editor<'a> {
     options: &'a Options,
     target: Target,
@@ -29,7 +31,7 @@ struct Editor<'a> {
     output: Output,
 }
 
-/// A change. Its room, user and request id are filled in when it is sent.
+/// A change of the schedule. Its room, user and request id are filled in when it is sent.
 #[derive(Clone, Debug)]
 enum Change {
     Save(wire::WeeklyTime),
@@ -39,27 +41,34 @@ enum Change {
     Wall(String),
 }
 
-/// What closing a room would delete of its schedule.
+/// The parts of a room's schedule that closing the room would delete.
 #[derive(Default)]
-pub(crate) struct AtStake {
-    /// One for each time, each announcement and the wall's text.
+pub(crate) struct ClosingImpact {
+    /// One line for each time, each announcement and the wall's text.
     pub lines: Vec<String>,
+    /// Whether scheduled times would be deleted.
     pub has_times: bool,
-    /// It has times that would pass to the next personal room.
+    /// Whether the room has times that would pass to the next personal room instead.
     pub has_alarms: bool,
 }
 
-/// Empty if the user cannot read the schedule.
-pub(crate) async fn at_stake(options: &Options, target: &Target) -> AtStake {
-    let Some(mut schedule) = peek(options, target).await else { return AtStake::default() };
+/// Reads what closing the room would delete. The result is empty if the user cannot read the
+/// schedule.
+pub(crate) async fn closing_impact(options: &Options, target: &Target) -> ClosingImpact {
+    let Some(mut schedule) = peek(options, target).await else { return ClosingImpact::default() };
     let has_alarms = schedule.keeps_times && !schedule.times.is_empty();
     if has_alarms {
         schedule.times.clear();
     }
-    AtStake { lines: show::lines(&schedule), has_times: !schedule.times.is_empty(), has_alarms }
+    ClosingImpact {
+        lines: show::lines(&schedule),
+        has_times: !schedule.times.is_empty(),
+        has_alarms,
+    }
 }
 
-/// What to tell an owner who hands the room over. They cannot read its times afterwards.
+/// The warning for an owner who hands the room over, if it has an active time. They cannot read its
+/// times afterwards.
 pub(crate) async fn handover_warning(options: &Options, target: &Target) -> Option<String> {
     let schedule = peek(options, target).await?;
     let first = schedule.times.iter().find(|time| !time.off)?;
@@ -69,13 +78,13 @@ pub(crate) async fn handover_warning(options: &Options, target: &Target) -> Opti
     ))
 }
 
-/// For a hint, so it neither fails nor takes long.
+/// Reads the schedule only for a hint, so it returns `None` instead of failing or taking long.
 async fn peek(options: &Options, target: &Target) -> Option<wire::RoomSchedule> {
     let user = options.user().unwrap_or_default();
-    let asked = wire::ShowScheduleRequest { room: target.room.to_string(), user };
+    let request = wire::ShowScheduleRequest { room: target.room.to_string(), user };
     let mut cluster = target.cluster.clone();
     let asking = cluster.ask("the schedule", async |node, _| {
-        node.service(ScheduleClient::new).show(asked.clone()).await
+        node.service(ScheduleClient::new).show(request.clone()).await
     });
     timeout(PEEK_TIMEOUT, asking).await.ok()?.ok()
 }
@@ -87,54 +96,61 @@ impl<'a> Editor<'a> {
     }
 
     async fn read(&mut self) -> Result<wire::RoomSchedule, Failure> {
-        let asked = wire::ShowScheduleRequest { room: self.room.clone(), user: self.user.clone() };
+        let request =
+            wire::ShowScheduleRequest { room: self.room.clone(), user: self.user.clone() };
         let asking = self.target.cluster.ask("the schedule", async |node, _| {
-            node.service(ScheduleClient::new).show(asked.clone()).await
+            node.service(ScheduleClient::new).show(request.clone()).await
         });
         asking.await
     }
 
+    /// Applies a change at most once.
     async fn send(&mut self, change: Change) -> Result<wire::ScheduleReply, Failure> {
-        let Self { options, target, room, user, .. } = self;
-        let content = (room.clone(), change.clone());
-        let user = user.clone();
-        let sending = once::change(
-            options,
-            &mut target.cluster,
-            "the schedule",
-            &content,
-            async |node, request| {
-                let mut client = node.service(ScheduleClient::new);
+        let content = (self.room.clone(), change);
+        let user = self.user.clone();
+        let cluster = &mut self.target.cluster;
+        let sending =
+            once::change(self.options, cluster, "the schedule", &content, async |node, request| {
                 let (room, change) = content.clone();
-                let user = user.clone();
-                match change {
-                    Change::Save(time) => {
-                        let time = Some(time);
-                        client.save_time(wire::SaveTimeRequest { room, time, request, user }).await
-                    }
-                    Change::Announce(asked) => {
-                        client
-                            .announce(wire::AnnounceRequest { room, request, user, ..asked })
-                            .await
-                    }
-                    Change::Remove(id) => {
-                        client.remove(wire::UnscheduleRequest { room, id, request, user }).await
-                    }
-                    Change::Dismiss(through) => {
-                        let asked = wire::DismissMissesRequest { room, through, request, user };
-                        client.dismiss(asked).await
-                    }
-                    Change::Wall(text) => {
-                        let asked = wire::WallTextRequest { room, text, request, user };
-                        client.set_wall_text(asked).await
-                    }
-                }
-            },
-        );
+                change.send_to(node, room, user.clone(), request).await
+            });
         sending.await
     }
 }
 
+impl Change {
+    /// Makes one attempt at a node, with the request id `request`.
+    async fn send_to(
+        self,
+        node: NodeClient,
+        room: String,
+        user: String,
+        request: String,
+    ) -> Result<Response<wire::ScheduleReply>, Status> {
+        let mut client = node.service(ScheduleClient::new);
+
+        match self {
+            Self::Save(time) => {
+                let time = Some(time);
+                client.save_time(wire::SaveTimeRequest { room, time, request, user }).await
+            }
+            Self::Announce(announcement) => {
+                client.announce(wire::AnnounceRequest { room, request, user, ..announcement }).await
+            }
+            Self::Remove(id) => {
+                client.remove(wire::UnscheduleRequest { room, id, request, user }).await
+            }
+            Self::Dismiss(through) => {
+                client.dismiss(wire::DismissMissesRequest { room, through, request, user }).await
+            }
+            Self::Wall(text) => {
+                client.set_wall_text(wire::WallTextRequest { room, text, request, user }).await
+            }
+        }
+    }
+}
+
+/// The error for a number that names no time or announcement of the room.
 fn unknown(what: &str, number: u64) -> Failure {
     let message = format!("this room has no {what} {number}; `jam schedule` lists them");
     Failure::refused(ErrorCode::ItemUnknown, message)

@@ -1,4 +1,4 @@
-//! `jam scrobble`: connects ListenBrainz and Last.fm, and shows how the sending goes.
+//! `jam scrobble`: connects ListenBrainz and Last.fm, and shows the state of each connection.
 
 use std::io::{IsTerminal, Read, stdin};
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::common::run::{Context, Run};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
 const APPROVAL_TIMEOUT: Duration = Duration::from_secs(600);
-/// More than any token has, also in UTF-16.
+/// This is more than any token takes, even in UTF-16.
 const SECRET_BYTES_MAX: u64 = 2_000;
 const HISTORY_OFF: &str =
     "your history is off, so nothing new is sent; `jam privacy history on` turns it on";
@@ -96,10 +96,12 @@ impl Run for ScrobbleArgs {
 
 async fn show(options: &Options) -> Result<(), Failure> {
     let output = options.output();
-    let list = list(options, &mut options.find().await?).await?;
+    let mut cluster = options.find().await?;
+    let list = list(options, &mut cluster).await?;
     for scrobbler in &list.scrobblers {
         output.show(|| to_json(scrobbler), || describe(scrobbler));
     }
+
     if list.scrobblers.is_empty() {
         output.remark("no service is connected; try `jam scrobble connect listenbrainz`");
     } else if list.is_history_off {
@@ -114,6 +116,7 @@ async fn connect(options: &Options, service: String, url: Option<String>) -> Res
         let why = "leave out the address; an operator sets it with `jam scrobble lastfm-key`";
         return Err(Failure::Usage(why.to_owned()));
     }
+
     let mut cluster = options.find().await?;
     // This also refuses somebody without an account, before they look for their token.
     let is_history_off = list(options, &mut cluster).await?.is_history_off;
@@ -121,8 +124,10 @@ async fn connect(options: &Options, service: String, url: Option<String>) -> Res
         "lastfm" => authorize(options, &mut cluster).await?,
         _ => read_secret("user token")?,
     };
+
     let url = url.unwrap_or_default();
     let asked = AddScrobblerRequest { service, url, token, request: String::new() };
+    // Last.fm is polled until the user has allowed access.
     let deadline = Instant::now() + APPROVAL_TIMEOUT;
     let added = loop {
         let reply =
@@ -140,6 +145,7 @@ async fn connect(options: &Options, service: String, url: Option<String>) -> Res
         }
         sleep(POLL_INTERVAL).await;
     };
+
     output.show(|| to_json(&added), || format!("Your plays now go to {}.", name(&added)));
     if is_history_off {
         output.warn(HISTORY_OFF);
@@ -147,13 +153,14 @@ async fn connect(options: &Options, service: String, url: Option<String>) -> Res
     Ok(())
 }
 
-/// Shows the link at which the person allows access, and returns its token.
+/// Shows the link at which the user allows access to Last.fm, and returns the link's token.
 async fn authorize(options: &Options, cluster: &mut ClusterConnection) -> Result<String, Failure> {
     cluster.allow_slow_answers();
     let asked = wire::AuthorizeLastFmRequest {};
     let wire::LastFmAuthorization { url, token } = cluster
         .ask("the link", async |node, _| node.service(ScrobblingClient::new).authorize(asked).await)
         .await?;
+
     options.output().show(
         || json!({"type": "authorization", "url": url}),
         || {
@@ -170,19 +177,22 @@ async fn disconnect(options: &Options, word: &str) -> Result<(), Failure> {
     let mut cluster = options.find().await?;
     let own = list(options, &mut cluster).await?.scrobblers;
     let found = find(&own, word)?;
+
     let waiting = text::count(found.waiting as usize, "play");
     let question = format!(
         "`jam scrobble connect` replaces a token and keeps the plays that wait.\nDisconnect {}, and never send {waiting}?",
         name(found)
     );
     confirm(&question, found.waiting == 0)?;
+
     let asked = wire::RemoveScrobblerRequest { id: found.id };
     once::send(options, &mut cluster, "the disconnection", async |node| {
         node.service(ScrobblingClient::new).remove(asked).await
     })
     .await?;
-    let said = || format!("Your plays no longer go to {}.", name(found));
-    options.output().show(|| json!({"disconnected": found.url, "unsent": found.waiting}), said);
+
+    let message = || format!("Your plays no longer go to {}.", name(found));
+    options.output().show(|| json!({"disconnected": found.url, "unsent": found.waiting}), message);
     if found.waiting > 0 {
         options.output().warn(&format!("{waiting} had not been sent, and never will be"));
     }
@@ -194,16 +204,19 @@ async fn set_lastfm_key(options: &Options, api_key: String, url: String) -> Resu
         "none" => wire::SetLastFmKeyRequest::default(),
         _ => wire::SetLastFmKeyRequest { secret: read_secret("shared secret")?, api_key, url },
     };
+
     let mut cluster = options.find().await?;
     let list = once::send(options, &mut cluster, "the key", async |node| {
         node.service(ScrobblingClient::new).set_key(asked.clone()).await
     })
     .await?;
-    let said = match list.has_lastfm_key {
-        true => "People can now connect Last.fm.",
-        false => "The key is removed. Plays for Last.fm wait until there is a new one.",
+
+    let message = if list.has_lastfm_key {
+        "People can now connect Last.fm."
+    } else {
+        "The key is removed. Plays for Last.fm wait until there is a new one."
     };
-    options.output().show(|| json!({"has_lastfm_key": list.has_lastfm_key}), || said.to_owned());
+    options.output().show(|| json!({"has_lastfm_key": list.has_lastfm_key}), || message.to_owned());
     Ok(())
 }
 
@@ -218,14 +231,17 @@ async fn list(
         .await
 }
 
-/// By its address or title, or else by its API.
+/// Finds one of the user's services by its address or title, or else by its API.
 fn find<'a>(own: &'a [Scrobbler], word: &str) -> Result<&'a Scrobbler, Failure> {
     let is_word =
         |text: &str| text.trim_end_matches('/').eq_ignore_ascii_case(word.trim_end_matches('/'));
-    let mut found = Vec::from_iter(own.iter().filter(|it| is_word(&it.url) || is_word(&it.title)));
+    let mut found = Vec::from_iter(
+        own.iter().filter(|scrobbler| is_word(&scrobbler.url) || is_word(&scrobbler.title)),
+    );
     if found.is_empty() {
-        found.extend(own.iter().filter(|it| is_word(&it.service)));
+        found.extend(own.iter().filter(|scrobbler| is_word(&scrobbler.service)));
     }
+
     let why = match found[..] {
         [only] => return Ok(only),
         [] => "you have no service of this name; `jam scrobble` shows yours",
@@ -234,7 +250,8 @@ fn find<'a>(own: &'a [Scrobbler], word: &str) -> Result<&'a Scrobbler, Failure> 
     Err(Failure::refused(ErrorCode::Invalid, why))
 }
 
-/// A secret never stands on the command line, where other users would see it.
+/// Reads a secret from the terminal or from standard input. It is never taken from the command
+/// line, where other users would see it.
 fn read_secret(what: &str) -> Result<String, Failure> {
     let read = if stdin().is_terminal() {
         rpassword::prompt_password(format!("Paste the {what} (it stays hidden): "))
@@ -245,7 +262,9 @@ fn read_secret(what: &str) -> Result<String, Failure> {
             .read_to_end(&mut bytes)
             .map(|_| jam_files::decode_text(&bytes))
     };
-    match read.map_err(|error| Failure::local(format!("can't read the {what}"), error))?.trim() {
+
+    let secret = read.map_err(|error| Failure::local(format!("can't read the {what}"), error))?;
+    match secret.trim() {
         "" => Err(Failure::Usage(format!(
             "the {what} is missing; paste it, or pass it by standard input"
         ))),
@@ -260,34 +279,41 @@ fn to_json(scrobbler: &Scrobbler) -> Value {
 }
 
 fn name(scrobbler: &Scrobbler) -> String {
-    match scrobbler.user.is_empty() {
-        true => text::clean(&scrobbler.title),
-        false => text::clean(&format!("{} as {}", scrobbler.title, scrobbler.user)),
+    if scrobbler.user.is_empty() {
+        text::clean(&scrobbler.title)
+    } else {
+        text::clean(&format!("{} as {}", scrobbler.title, scrobbler.user))
     }
 }
 
-fn describe(it: &Scrobbler) -> String {
+/// Describes a service, its counts and its problems, in several lines.
+fn describe(scrobbler: &Scrobbler) -> String {
     let plays = |count: u64| text::count(count as usize, "play");
-    let mut lines = vec![format!("{} sent, {} waiting", plays(it.sent), it.waiting)];
-    if it.sent > 0 {
-        lines.push(format!("last sent {}", dates::minute(it.sent_unix)));
+    let mut lines = vec![format!("{} sent, {} waiting", plays(scrobbler.sent), scrobbler.waiting)];
+    if scrobbler.sent > 0 {
+        lines.push(format!("last sent {}", dates::minute(scrobbler.sent_unix)));
     }
-    if it.state == "needs_token" {
-        let is_own_server = it.service == "listenbrainz" && it.title != "ListenBrainz";
-        let address = if is_own_server { format!(" {}", it.url) } else { String::new() };
-        lines.push(format!("stopped: {}", it.problem));
-        lines.push(format!("to go on, run `jam scrobble connect {}{address}`", it.service));
-    } else if !it.problem.is_empty() {
-        lines.push(format!("delayed, and Jam keeps trying: {}", it.problem));
+
+    if scrobbler.state == "needs_token" {
+        let is_own_server =
+            scrobbler.service == "listenbrainz" && scrobbler.title != "ListenBrainz";
+        let address = if is_own_server { format!(" {}", scrobbler.url) } else { String::new() };
+        lines.push(format!("stopped: {}", scrobbler.problem));
+        lines.push(format!("to go on, run `jam scrobble connect {}{address}`", scrobbler.service));
+    } else if !scrobbler.problem.is_empty() {
+        lines.push(format!("delayed, and Jam keeps trying: {}", scrobbler.problem));
     }
-    if it.rejected > 0 {
-        lines.push(format!("{} rejected; the last was {}", plays(it.rejected), it.rejection));
+
+    if scrobbler.rejected > 0 {
+        let rejected = plays(scrobbler.rejected);
+        lines.push(format!("{rejected} rejected; the last was {}", scrobbler.rejection));
     }
-    if it.dropped > 0 {
-        lines.push(format!("{} dropped, because too many were waiting", plays(it.dropped)));
+    if scrobbler.dropped > 0 {
+        lines.push(format!("{} dropped, because too many were waiting", plays(scrobbler.dropped)));
     }
+
     let lines = Vec::from_iter(lines.iter().map(|line| text::clean(line)));
-    format!("{} ({})\n  {}", name(it), text::clean(&it.url), lines.join("\n  "))
+    format!("{} ({})\n  {}", name(scrobbler), text::clean(&scrobbler.url), lines.join("\n  "))
 }
 
 #[cfg(test)]

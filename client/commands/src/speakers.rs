@@ -111,8 +111,10 @@ impl Run for SpeakersArgs {
 }
 
 async fn show(options: &Options) -> Result<(), Failure> {
-    let list = list::read(&mut connect(options).await?).await?;
+    let mut cluster = connect(options).await?;
+    let list = list::read(&mut cluster).await?;
     print(options, &list, |_| true);
+
     if let Some(takeover) = speakers::lasting_takeover(&list) {
         options.output().remark(&speakers::takeover(takeover));
     }
@@ -127,10 +129,13 @@ async fn show(options: &Options) -> Result<(), Failure> {
 
 async fn stop(options: &Options, name: &str) -> Result<(), Failure> {
     let mut cluster = connect(options).await?;
-    let chosen = named(&list::read(&mut cluster).await?, name)?;
-    let stop =
+    let before = list::read(&mut cluster).await?;
+    let chosen = named(&before, name)?;
+
+    let request =
         wire::AdjustSpeakerRequest { speaker: chosen.id.clone(), stop: true, ..Default::default() };
-    print(options, &adjust(&mut cluster, stop).await?, |speaker| is_same(speaker, &chosen));
+    let after = adjust(&mut cluster, request).await?;
+    print(options, &after, |speaker| is_same(speaker, &chosen));
     Ok(())
 }
 
@@ -141,6 +146,7 @@ async fn set_cap(options: &Options, cap: u32) -> Result<(), Failure> {
             node.speakers().set_cap(wire::SpeakerCap { cap }).await
         })
         .await?;
+
     let limit =
         if cap == 0 { "Any number of devices".into() } else { text::count(cap as usize, "device") };
     options

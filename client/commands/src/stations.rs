@@ -25,7 +25,7 @@ use crate::common::once;
 use crate::common::run::{Context, Run};
 use crate::common::stations::{best, is_named, label, matching, play, unknown};
 
-/// In base64, so much fits into one request.
+/// The largest file of stations that fits into one request in base64.
 const FILE_BYTES_MAX: usize = 45 << 10;
 
 /// Save internet radio stations, and play them in a room
@@ -117,14 +117,22 @@ impl Run for StationArgs {
 }
 
 async fn show(options: &Options, words: &str, output: Output) -> Result<(), Failure> {
-    let stations = matching(options, &mut options.find().await?, words).await?;
+    let mut cluster = options.find().await?;
+    let stations = matching(options, &mut cluster, words).await?;
+
     if stations.is_empty() {
         output.remark("no stations were found; `jam station add URL` saves one");
     } else if output.is_json() {
-        stations.iter().for_each(|station| output.show(|| json!(station), String::new));
+        for station in &stations {
+            output.show(|| json!(station), String::new);
+        }
     } else {
-        let cells = |it: &wire::Station| {
-            vec![text::clean(&it.id), text::clean(&it.name), without_password(&it.url)]
+        let cells = |station: &wire::Station| {
+            vec![
+                text::clean(&station.id),
+                text::clean(&station.name),
+                without_password(&station.url),
+            ]
         };
         output.line(text::table(&Vec::from_iter(stations.iter().map(cells))));
     }
@@ -140,6 +148,7 @@ async fn save(options: &Options, url: String, name: String, output: Output) -> R
         node.service(StationsClient::new).save(asked).await
     });
     let reply = saving.await?;
+
     let station = reply.station.as_ref().ok_or_else(|| malformed("it names no station"))?;
     let verb = if reply.is_new { "saved" } else { "already saved:" };
     output.show(|| json!(reply), || format!("{verb} {}", label(station)));
@@ -158,6 +167,7 @@ async fn import(options: &Options, path: &Path, output: Output) -> Result<(), Fa
         node.service(StationsClient::new).import(asked).await
     });
     let reply = saving.await?;
+
     let added = text::count(reply.added as usize, "station");
     let known = match reply.known {
         0 => String::new(),
@@ -173,17 +183,19 @@ async fn import(options: &Options, path: &Path, output: Output) -> Result<(), Fa
     Ok(())
 }
 
+/// Reads a file of stations, and refuses one that is too large.
 fn read(path: &Path) -> Result<Vec<u8>, Failure> {
     let name = text::path(path);
+    let unreadable = |error: std::io::Error| {
+        let what = format!("can't read {name} (an address must start with http:// or https://)");
+        Failure::local(what, error)
+    };
+
+    let file = File::open(path).map_err(unreadable)?;
     let mut bytes = Vec::new();
-    let limit = FILE_BYTES_MAX as u64 + 1;
-    File::open(path).and_then(|file| file.take(limit).read_to_end(&mut bytes)).map_err(
-        |error| {
-            let what =
-                format!("can't read {name} (an address must start with http:// or https://)");
-            Failure::local(what, error)
-        },
-    )?;
+    // One byte more than the limit shows whether the file exceeds it.
+    file.take(FILE_BYTES_MAX as u64 + 1).read_to_end(&mut bytes).map_err(unreadable)?;
+
     if bytes.len() > FILE_BYTES_MAX {
         let kib = FILE_BYTES_MAX >> 10;
         let why =
@@ -200,7 +212,8 @@ async fn rename(
     output: Output,
 ) -> Result<(), Failure> {
     let cluster = &mut options.find().await?;
-    let station = exactly(options, cluster, words).await?;
+    let station = find_exactly(options, cluster, words).await?;
+
     let asked = wire::EditStationRequest {
         id: station.id.clone(),
         name: Some(name.clone()),
@@ -212,15 +225,17 @@ async fn rename(
         node.service(StationsClient::new).edit(asked).await
     });
     renaming.await?;
+
     let renamed = wire::Station { name: name.trim().to_owned(), ..station };
     output.show(|| json!(renamed), || format!("renamed to {}", label(&renamed)));
     Ok(())
 }
 
-/// Prints the address, with which the station can be saved again.
+/// Removes a station and prints its address, with which it can be saved again.
 async fn remove(options: &Options, words: &str, output: Output) -> Result<(), Failure> {
     let cluster = &mut options.find().await?;
-    let station = exactly(options, cluster, words).await?;
+    let station = find_exactly(options, cluster, words).await?;
+
     let user = options.user()?;
     let asked = wire::RemoveStationRequest { id: station.id.clone(), user, request: String::new() };
     let removing = once::change(options, cluster, "the station", &asked, async |node, request| {
@@ -228,14 +243,15 @@ async fn remove(options: &Options, words: &str, output: Output) -> Result<(), Fa
         node.service(StationsClient::new).remove(asked).await
     });
     removing.await?;
+
     let line =
         || format!("removed {}, {}", text::clean(&station.name), without_password(&station.url));
     output.show(|| json!(station), line);
     Ok(())
 }
 
-/// An edit takes no guess.
-async fn exactly(
+/// Finds a station by its id or its whole name, since an edit must not act on a guess.
+async fn find_exactly(
     options: &Options,
     cluster: &mut ClusterConnection,
     words: &str,
@@ -249,7 +265,8 @@ async fn exactly(
     found.pop().ok_or_else(|| unknown(words))
 }
 
-/// Other people may see the screen. `--json` has the whole address.
+/// Masks the password in a URL, because other people may see the screen. `--json` has the whole
+/// address.
 fn without_password(url: &str) -> String {
     let Ok(mut url) = Url::parse(url) else { return String::new() };
     if url.password().is_some() {

@@ -31,29 +31,34 @@ impl Run for WishesArgs {
         let output = context.output();
 
         let Self { remove, clear } = self;
-        let (mut cluster, user) = (options.find().await?, options.user()?);
+        let mut cluster = options.find().await?;
+        let user = options.user()?;
         let asking = cluster.ask("the wish list", async |node, _| {
             node.service(PartyClient::new).wishes(wire::WishesRequest { user: user.clone() }).await
         });
         let mut wishes = asking.await?.wishes;
+
         if let Some(id) = remove.iter().find(|id| wishes.iter().all(|wish| wish.id != **id)) {
             let message = format!("there is no wish {id}; `jam wishes` lists them");
             return Err(Failure::refused(ErrorCode::ItemUnknown, message));
         }
         wishes.retain(|wish| remove.is_empty() || remove.contains(&wish.id));
+
         for wish in &wishes {
             let by = if wish.by.is_empty() { "someone".to_owned() } else { wish.by.join(", ") };
             let line =
                 || format!("{:>3}  {} ({})", wish.id, text::clean(&wish.text), text::clean(&by));
             output.show(|| json!(wish), line);
         }
+
+        let is_printed = unwritten().is_none();
         if wishes.is_empty() {
             output.remark("your wish list is empty; guests add to it when a search finds nothing");
-        } else if (clear || !remove.is_empty()) && unwritten().is_none() {
+        } else if (clear || !remove.is_empty()) && is_printed {
             let ids = wishes.iter().map(|wish| wish.id).collect();
-            let asked = wire::RemoveWishesRequest { ids, user, ..Default::default() };
+            let request = wire::RemoveWishesRequest { ids, user, ..Default::default() };
             let removing = once::send(options, &mut cluster, "the wish list", async |node| {
-                node.service(PartyClient::new).remove_wishes(asked.clone()).await
+                node.service(PartyClient::new).remove_wishes(request.clone()).await
             });
             removing.await?;
             output.remark("removed from the wish list");

@@ -14,7 +14,7 @@ mod settings;
 mod status;
 mod survey;
 
-use jam_commands::common::look::unanswered;
+use jam_commands::common::look::explain_no_quorum;
 use jam_commands::common::run::{Context, Run};
 use jam_listener::error::Failure;
 use jam_listener::net::connection::ClusterConnection;
@@ -147,7 +147,7 @@ async fn songs(
         })
         .await
         .map_err(|failure| match lost {
-            None => unanswered(failure, "try again when more nodes are up"),
+            None => explain_no_quorum(failure, "try again when more nodes are up"),
             Some(_) => failure,
         })?;
     if output.is_json() {

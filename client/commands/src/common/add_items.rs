@@ -1,15 +1,16 @@
-//! What `jam add` is asked to do. Other commands that queue songs ask in the same way.
+//! The arguments of `jam add`. Other commands that queue songs use them too.
 
 use std::path::PathBuf;
 
 use clap::Args;
 
-/// Its `Debug` form names the saved request id of a command whose outcome is unknown, so it must
-/// not change.
+/// A request to queue songs. Its `Debug` output is the key of the saved request id of a command
+/// whose outcome is unknown, so that output must not change.
 #[derive(Debug, Default)]
 pub(crate) struct AddItems {
     pub room: Option<String>,
-    /// Without `--find`, `--item` and `--all`: files, ids or words, perhaps after a room.
+    /// Files, ids or search words, which may follow a room. They apply without `--find`, `--item`
+    /// and `--all`.
     pub words: Vec<PathBuf>,
     pub next: bool,
     pub dry_run: bool,

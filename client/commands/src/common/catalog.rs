@@ -1,4 +1,4 @@
-//! How commands read the library, and what "an id or words" stands for.
+//! Reads the library, and resolves an id or search words to one of its items.
 
 use std::time::Duration;
 
@@ -16,29 +16,32 @@ use jam_proto::wire::v1::{
     Arrangement, BrowseRequest, GetRequest, ListRequest, Listing, Row, SearchRequest,
 };
 
-/// The most that a node returns at once.
+/// The most rows that a node returns at once.
 pub(crate) const PAGE_ROWS: u32 = 500;
-/// The tags of each row may have 16 KiB.
+/// The size limit of a reply. The tags of each row may take 16 KiB.
 pub(crate) const PAGE_BYTES_MAX: usize = 32 << 20;
-/// An error names so many candidates.
-const NAMED_MAX: usize = 5;
+/// How many candidates the error for an ambiguous name lists.
+const CANDIDATES_MAX: usize = 5;
 
 /// A connection to the library. Each call has the whole deadline.
 pub(crate) struct Catalog {
     pub cluster: ClusterConnection,
-    /// May be empty.
+    /// The code of the room from which the library is seen, or empty for none.
     pub room: String,
     user: String,
     deadline: Duration,
-    /// `None`: nobody would see what a guess has found.
+    /// Where close matches are announced. It is `None` if nobody would see that.
     terminal: Option<Output>,
 }
 
 impl Catalog {
-    /// Connects. It needs no room.
+    /// Connects, and sees the library from the default room if there is one.
     pub async fn open(options: &Options) -> Result<Self, Failure> {
         match options.default_room {
-            Some(_) => Self::of(options, &Target::find(options, None).await?),
+            Some(_) => {
+                let target = Target::find(options, None).await?;
+                Self::of(options, &target)
+            }
             None => Self::new(options, options.find().await?, String::new()),
         }
     }
@@ -58,7 +61,7 @@ impl Catalog {
         Ok(Self { cluster, room, user: options.user()?, deadline: options.deadline, terminal })
     }
 
-    /// Full matches. An empty `kind` stands for songs, albums, artists and playlists.
+    /// Finds full matches only. An empty `kind` stands for songs, albums, artists and playlists.
     pub async fn search(
         &mut self,
         words: &str,
@@ -66,25 +69,40 @@ impl Catalog {
         offset: u32,
         limit: u32,
     ) -> Result<Listing, Failure> {
-        let (words, r#type) = (words.to_owned(), kind.to_owned());
-        self.find(SearchRequest { words, r#type, offset, limit, ..Default::default() }).await
+        let request = SearchRequest {
+            words: words.to_owned(),
+            r#type: kind.to_owned(),
+            offset,
+            limit,
+            ..Default::default()
+        };
+        self.send_search(request).await
     }
 
-    /// Full matches, and then close ones. An empty `kind` also stands for the types `also`.
+    /// Finds full matches, followed by close ones. An empty `kind` also includes the `extra_kinds`.
     pub async fn search_widely(
         &mut self,
         words: &str,
-        (kind, also): (&str, &[&str]),
+        kind: &str,
+        extra_kinds: &[&str],
         offset: u32,
         limit: u32,
     ) -> Result<Listing, Failure> {
-        let also = also.iter().filter(|_| kind.is_empty()).map(|it| (*it).to_owned()).collect();
-        let (words, r#type, close) = (words.to_owned(), kind.to_owned(), Some(true));
-        self.find(SearchRequest { words, r#type, offset, limit, also, close, ..Default::default() })
-            .await
+        let mut request = SearchRequest {
+            words: words.to_owned(),
+            r#type: kind.to_owned(),
+            offset,
+            limit,
+            close: Some(true),
+            ..Default::default()
+        };
+        if kind.is_empty() {
+            request.also = extra_kinds.iter().map(|extra| (*extra).to_owned()).collect();
+        }
+        self.send_search(request).await
     }
 
-    async fn find(&mut self, request: SearchRequest) -> Result<Listing, Failure> {
+    async fn send_search(&mut self, request: SearchRequest) -> Result<Listing, Failure> {
         let request = SearchRequest { room: self.room.clone(), user: self.user.clone(), ..request };
         self.cluster.extend(self.deadline);
         self.cluster
@@ -107,6 +125,7 @@ impl Catalog {
         filter: Option<&Arrangement>,
     ) -> Result<Listing, Failure> {
         let Some(filter) = filter else { return self.list(request).await };
+
         let ListRequest { r#type, within, role, order, seed, offset, limit, .. } = request;
         let request = BrowseRequest {
             r#type,
@@ -118,12 +137,14 @@ impl Catalog {
             room: self.room.clone(),
             user: self.user.clone(),
         };
+
         self.cluster.extend(self.deadline);
         let asking = self.cluster.ask("the list", async |node, _| {
             let client = node.service(BrowseClient::new);
             client.max_decoding_message_size(PAGE_BYTES_MAX).page(request.clone()).await
         });
         let page = asking.await?;
+
         let rows = page.entries.into_iter().filter_map(|entry| entry.row).collect();
         Ok(Listing { rows, total: page.total })
     }
@@ -133,42 +154,54 @@ impl Catalog {
         if is_id(text) { self.get(text).await } else { self.best_match(text, kind).await }
     }
 
+    /// The best match for search words. A close match is subject to [`Self::accept`].
     pub async fn best_match(&mut self, words: &str, kind: &str) -> Result<Row, Failure> {
-        let best = self.search_widely(words, (kind, &["genre"]), 0, 1).await?.rows.pop();
-        self.accept(best.ok_or_else(|| unknown(kind, "matches", words))?, words)
+        let best = self.search_widely(words, kind, &["genre"], 0, 1).await?.rows.pop();
+        let best = best.ok_or_else(|| unknown(kind, "matches", words))?;
+        self.accept(best, words)
     }
 
-    /// A close match is a guess, so it is announced at a terminal and refused in a script.
+    /// Accepts a search result. A close match is a guess, so it is announced at a terminal and
+    /// refused in a script.
     pub fn accept(&self, row: Row, words: &str) -> Result<Row, Failure> {
-        if row.close {
-            let (words, name, id) = (text::clean(words), rows::name(&row), text::clean(&row.id));
-            let Some(terminal) = self.terminal else {
-                let message = format!(
-                    "nothing in the library matches all of '{words}'; for the close match {name}, give its id {id}"
-                );
-                return Err(Failure::refused(ErrorCode::ItemUnknown, message));
-            };
-            terminal.remark(&format!("close match for '{words}': {name}"));
+        if !row.close {
+            return Ok(row);
         }
+
+        let words = text::clean(words);
+        let name = rows::name(&row);
+        let Some(terminal) = self.terminal else {
+            let id = text::clean(&row.id);
+            let message = format!(
+                "nothing in the library matches all of '{words}'; for the close match {name}, give its id {id}"
+            );
+            return Err(Failure::refused(ErrorCode::ItemUnknown, message));
+        };
+        terminal.remark(&format!("close match for '{words}': {name}"));
         Ok(row)
     }
 
-    /// For what can't be undone: an id, or the whole name of exactly one row.
+    /// Accepts only an id, or the whole name of exactly one row. It is meant for changes that can't
+    /// be undone.
     pub async fn resolve_exactly(&mut self, text: &str, kind: &str) -> Result<Row, Failure> {
         if is_id(text) {
             return self.get(text).await;
         }
-        let (mut found, name) =
-            (self.search(text, kind, 0, PAGE_ROWS).await?.rows, text.to_lowercase());
+
+        let mut found = self.search(text, kind, 0, PAGE_ROWS).await?.rows;
+        let name = text.to_lowercase();
         found.retain(|row| {
             row.title.to_lowercase() == name || rows::name(row).to_lowercase() == name
         });
+
         if found.len() > 1 {
-            let named =
-                found.iter().take(NAMED_MAX).map(|row| format!("{} ({})", row.id, rows::name(row)));
-            let named = named.collect::<Vec<_>>().join(", ");
+            let candidates = found
+                .iter()
+                .take(CANDIDATES_MAX)
+                .map(|row| format!("{} ({})", row.id, rows::name(row)));
+            let candidates = candidates.collect::<Vec<_>>().join(", ");
             return Err(Failure::Usage(format!(
-                "'{}' is ambiguous; give an id: {named}",
+                "'{}' is ambiguous; give an id: {candidates}",
                 text::clean(text)
             )));
         }
@@ -179,7 +212,7 @@ impl Catalog {
         self.rows(vec![id.to_owned()]).await?.pop().ok_or_else(|| unknown("", "has the id", id))
     }
 
-    /// The rows of those ids that the caller sees.
+    /// Looks up ids. Those that the caller may not see are left out.
     pub async fn rows(&mut self, ids: Vec<String>) -> Result<Vec<Row>, Failure> {
         let request = GetRequest { ids, room: self.room.clone() };
         self.cluster.extend(self.deadline);
@@ -190,7 +223,8 @@ impl Catalog {
     }
 }
 
-/// Whether a text has the form of an id. `library` is a word that people may search for.
+/// Whether a text has the form of an id. The selection `library` does not count, since people may
+/// search for that word.
 pub(crate) fn is_id(text: &str) -> bool {
     text.contains('-') && Selection::parse(text).is_some()
 }
@@ -199,6 +233,8 @@ fn client(node: &NodeClient) -> CatalogClient<Signed> {
     node.service(CatalogClient::new).max_decoding_message_size(PAGE_BYTES_MAX)
 }
 
+/// The error for a lookup that finds nothing. `relation` is the verb of its message, such as
+/// "matches".
 fn unknown(kind: &str, relation: &str, text: &str) -> Failure {
     let nothing = if kind.is_empty() { "nothing".to_owned() } else { format!("no {kind}") };
     let text = text::clean(text);

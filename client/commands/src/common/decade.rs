@@ -2,7 +2,7 @@
 
 use jam_proto::wire::v1::Arrangement;
 
-/// The decades that need no century, by their first year.
+/// The names of decades that leave out the century, by the decade's first year.
 const SHORT_NAMES: [(u32, &[&str]); 10] = [
     (1930, &["30s", "thirties"]),
     (1940, &["40s", "forties"]),
@@ -16,27 +16,31 @@ const SHORT_NAMES: [(u32, &[&str]); 10] = [
     (2020, &["20s", "twenties"]),
 ];
 
-/// Beside a decade, these words narrow nothing down.
+/// Next to the name of a decade, these words do not narrow a search.
 const FILLERS: [&str; 5] = ["the", "from", "music", "songs", "hits"];
 
 #[derive(Debug, PartialEq)]
 pub(crate) struct Decade {
     pub first_year: u32,
-    /// The words besides the decade's name; empty if they are only fillers.
+    /// The other words, or empty if they are all fillers.
     pub rest: String,
 }
 
 impl Decade {
-    /// The first decade among these words.
+    /// Finds the first decade that these words name.
     pub fn named_in(words: &str) -> Option<Self> {
         let mut words: Vec<&str> = words.split_whitespace().collect();
         let (at, first_year) =
             words.iter().enumerate().find_map(|(at, word)| Some((at, first_year(word)?)))?;
         words.remove(at);
-        let has_more = words.iter().any(|word| !FILLERS.contains(&word.to_lowercase().as_str()));
-        Some(Self { first_year, rest: if has_more { words.join(" ") } else { String::new() } })
+
+        let has_other_words =
+            words.iter().any(|word| !FILLERS.contains(&word.to_lowercase().as_str()));
+        let rest = if has_other_words { words.join(" ") } else { String::new() };
+        Some(Self { first_year, rest })
     }
 
+    /// A filter for the years of this decade.
     pub fn filter(&self) -> Arrangement {
         Arrangement {
             year_min: self.first_year,
@@ -46,6 +50,7 @@ impl Decade {
     }
 }
 
+/// The first year of the decade that a word such as `80s` or `1980s` names.
 fn first_year(word: &str) -> Option<u32> {
     let name = word.to_lowercase().replace(['\'', '’'], "");
     let short = SHORT_NAMES.iter().find(|(_, names)| names.contains(&name.as_str()));
@@ -74,6 +79,7 @@ mod tests {
             let expected = Decade { first_year, rest: rest.to_owned() };
             assert_eq!(Decade::named_in(words), Some(expected), "{words}");
         }
+
         for words in ["", "s", "80", "1989", "85s", "1985s", "+80s", "blue hour"] {
             assert_eq!(Decade::named_in(words), None, "{words}");
         }

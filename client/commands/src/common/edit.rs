@@ -1,8 +1,8 @@
-//! Changes a room by one edit. It looks at the room first, so that it can name the current song: if
-//! the room has moved on by the time that the edit takes effect, nothing happens and the user hears
-//! why.
+//! Applies one edit to a room. The room is read first, so that the edit can name the current song.
+//! If the room has moved on by the time that the edit takes effect, nothing happens and the user is
+//! told why.
 //!
-//! The controls that both keys and commands send are here too.
+//! The playback controls that both keys and commands send are here too.
 
 mod current;
 pub mod keys;
@@ -11,7 +11,6 @@ mod vote;
 use std::time::Duration;
 
 use jam_listener::error::Failure;
-use jam_listener::listener::reaction::{live_meant_by_skip, meant_by_skip};
 use jam_listener::net::session::{Session, Settled};
 use jam_listener::options::target::Target;
 use jam_listener::options::{Options, SeekTo};
@@ -32,67 +31,76 @@ use self::current::{pause, play};
 use super::order::{read, show};
 use super::view::View;
 
-/// The only step of a command line with one edit.
+/// The session step of a command line that makes a single edit.
 const STEP: &str = "edit";
 const COPY_TIMEOUT: Duration = Duration::from_secs(5);
 const COPY_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Who edits which room, and where the result goes.
+/// Edits one room, and shows the results.
 pub struct Editor<'a> {
     pub(crate) options: &'a Options,
     pub(crate) target: Target,
     pub(crate) output: Output,
-    /// The room for the next edit, if it need not be asked for.
+    /// The room as a listener has seen it, which saves the next edit from reading it.
     seen: Option<View>,
-    /// The revision that a room must have to show all edits that were made here. `None`: the last
-    /// edit failed, so that is not known.
-    edited: Option<Revision>,
+    /// The revision from which the room shows all edits of this editor. It is `None` after a failed
+    /// edit, since that is then unknown.
+    min_revision: Option<Revision>,
 }
 
-/// What to send, and what to say once it is done.
+/// A command for the room, and the messages for its outcomes.
 pub(crate) struct Edit {
     pub command: Command,
+    /// The message for success.
     pub done: String,
-    /// What to say if it is refused with this code. Rooms know songs by their numbers, people by
-    /// their names.
-    refused: Option<(ErrorCode, String)>,
+    refusal: Option<RefusalMessage>,
+}
+
+/// Replaces the room's message for one error code, because the room names songs by their numbers
+/// and people know them by their titles.
+struct RefusalMessage {
+    code: ErrorCode,
+    message: String,
 }
 
 impl Edit {
     pub(crate) fn new(command: Command, done: impl Into<String>) -> Result<Self, Failure> {
-        Ok(Self { command, done: done.into(), refused: None })
+        Ok(Self { command, done: done.into(), refusal: None })
     }
 }
 
 impl<'a> Editor<'a> {
-    /// For the room that `word` names; without one, for the default.
+    /// Opens the room that `word` names, or else the default room.
     pub(crate) async fn open(
         options: &'a Options,
         word: Option<&str>,
         output: Output,
     ) -> Result<Self, Failure> {
-        Ok(Self::of(options, Target::find(options, word).await?, output))
+        let target = Target::find(options, word).await?;
+        Ok(Self::of(options, target, output))
     }
 
-    /// For a room that was found.
+    /// Edits a room that was found already.
     pub fn of(options: &'a Options, target: Target, output: Output) -> Self {
-        Self { options, target, output, seen: None, edited: Some(Revision(0)) }
+        Self { options, target, output, seen: None, min_revision: Some(Revision(0)) }
     }
 
-    /// Gets ready for one more edit at the listener's home node. What a listener has `seen` saves a
-    /// round trip.
-    pub(crate) async fn go_on(&mut self, seen: Option<Seen>) {
+    /// Prepares one more edit at the listener's home node. If the room that the listener has `seen`
+    /// includes all earlier edits, it saves a round trip.
+    pub(crate) async fn prepare_next_edit(&mut self, seen: Option<Seen>) {
         let cluster = &mut self.target.cluster;
         cluster.extend(self.options.deadline);
         if !cluster.use_home() {
-            // The node in use may hang. If no other one answers, the edit says so.
+            // The node in use may hang. If no other one answers, the edit reports that.
             let _ = cluster.refind().await;
         }
-        let is_current = |seen: &Seen| self.edited.is_some_and(|last| seen.room.revision() >= last);
+
+        let is_current =
+            |seen: &Seen| self.min_revision.is_some_and(|min| seen.room.revision() >= min);
         self.seen = seen.filter(is_current).map(|seen| View::at(&seen.room, seen.now));
     }
 
-    /// Holds no connection until the next edit.
+    /// Gives up the connection until the next edit.
     pub(crate) fn release(&mut self) {
         self.target.cluster.release();
     }
@@ -100,10 +108,13 @@ impl<'a> Editor<'a> {
     /// `jam play`
     pub async fn play(&mut self) -> Result<(), Failure> {
         let (settled, done) = self.settle("play", "playing", play).await?;
+
         let order = self.order().await;
-        let awaited = order.as_ref().and_then(show::awaited);
-        let awaited = awaited.map(|song| format!("playing {song} as soon as it is copied"));
-        self.show(&settled, awaited.or_else(|| text::evening_over(order.as_ref())).unwrap_or(done));
+        let message = match order.as_ref().and_then(show::awaited) {
+            Some(song) => format!("playing {song} as soon as it is copied"),
+            None => text::evening_over(order.as_ref()).unwrap_or(done),
+        };
+        self.show(&settled, message);
         Ok(())
     }
 
@@ -126,11 +137,12 @@ impl<'a> Editor<'a> {
                 Sound::Nothing => return Err(nothing_current(view, "seek in")),
                 Sound::Entry(entry) => entry,
                 Sound::Live(live) => {
-                    // The room says why it refuses.
+                    // Live sound has no position. The room refuses this, and says why.
                     let command = Command::Seek { entry: live.stream, position: Flicks::ZERO };
                     return Edit::new(command, "moved to the position");
                 }
             };
+
             let position = to.from(playing.queue.position, entry.length());
             let command = Command::Seek { entry: entry.id, position };
             Edit::new(
@@ -141,41 +153,12 @@ impl<'a> Editor<'a> {
         self.edit(&format!("seek {to:?}"), "moved to the position", seek).await
     }
 
-    /// `jam skip`; `entry`: only if this one is current.
+    /// `jam skip`. With `entry`, it skips only if that entry is current.
     pub(crate) async fn skip(&mut self, entry: Option<EntryId>) -> Result<(), Failure> {
         let intent = entry.map_or_else(|| "skip".to_owned(), |entry| format!("skip {entry}"));
         let user = self.options.user()?;
         let awaited = self.awaited().await;
-        let skip = |view: &View| {
-            let live = match entry {
-                Some(id) => Sound::with_id(&view.room, id).live(),
-                None => live_meant_by_skip(&view.room, &user, view.now()),
-            };
-            if let Some(live) = live {
-                let done = format!("skipped {}", text::clean(&live.name));
-                return Edit::new(Command::Skip { entry: live.stream }, done);
-            }
-            let shown = meant_by_skip(&view.room, &user, view.now());
-            let id = match entry {
-                Some(id) => id,
-                None if shown.is_none() && view.current().entry.is_some() => {
-                    let message = "the live sound is already skipped; nothing else was skipped";
-                    return Err(Failure::refused(ErrorCode::AlreadySkipped, message));
-                }
-                None if shown.is_none() && awaited.is_some() => {
-                    let message = "the next song is still being copied; try again, or choose one from `jam queue --all`";
-                    return Err(Failure::refused(ErrorCode::NotCurrent, message));
-                }
-                None => shown.as_ref().ok_or_else(|| nothing_current(view, "skip"))?.id,
-            };
-            let song = song_of(id, shown.or_else(|| view.room.entry(id)));
-            let late = format!("{song} is already skipped; nothing else was skipped");
-            Ok(Edit {
-                command: Command::Skip { entry: id },
-                done: format!("skipped {}", awaited.as_ref().unwrap_or(&song)),
-                refused: Some((ErrorCode::AlreadySkipped, late)),
-            })
-        };
+        let skip = |view: &View| current::skip(view, entry, &user, awaited.as_deref());
         self.edit(&intent, "skipped", skip).await
     }
 
@@ -191,24 +174,24 @@ impl<'a> Editor<'a> {
             }
             settled => settled?,
         };
-        // Songs that ended by themselves since the last edit are in no history yet, so only the
-        // room knows which one it is.
-        if !settled.earlier
-            && let Some(song) = self.awaited().await
-        {
-            done = format!("back to {song}, as soon as it is copied");
-        } else if !settled.earlier
-            && let Ok(view) = View::of(&mut self.target).await
-            && let Some(entry) = view.room.at(view.settled()).entry
-        {
-            done = format!("back to {}", text::entry_song(&entry));
+
+        // Songs that ended by themselves since the last edit are not in the history yet, so only a
+        // new read shows which song is current now.
+        if !settled.earlier {
+            if let Some(song) = self.awaited().await {
+                done = format!("back to {song}, as soon as it is copied");
+            } else if let Ok(view) = View::of(&mut self.target).await
+                && let Some(entry) = view.room.at(view.settled()).entry
+            {
+                done = format!("back to {}", text::entry_song(&entry));
+            }
         }
         self.show(&settled, done);
         Ok(())
     }
 
-    /// Why `jam back` is refused in a room with a list, where later songs of the list may well have
-    /// been played.
+    /// Explains why `jam back` is refused in a room with a list, where later songs of the list may
+    /// well have been played. Returns `None` without a list.
     async fn at_start_of_list(&mut self) -> Option<Failure> {
         let title = text::clean(&self.order().await?.list?.title);
         let message = format!("{title} starts here, and there is no earlier song to go back to");
@@ -225,24 +208,24 @@ impl<'a> Editor<'a> {
                 sleep(COPY_POLL_INTERVAL).await;
             }
         };
-        // The edit is done, however long that takes.
+        // The edit has succeeded, even if the copy takes longer.
         let _ = timeout(COPY_TIMEOUT, copied).await;
     }
 
-    /// Sends a command without a look at the room.
+    /// Sends a command without reading the room first. `intent` identifies the command line, so
+    /// that a rerun resumes it.
     pub async fn send(&mut self, intent: &str, command: &Command) -> Result<Settled, Failure> {
         let mut session = claim(self.options, &self.target, intent)?;
-        let (cluster, room) = (&mut self.target.cluster, &self.target.room);
-        let sent = match session.resume(cluster, STEP).await.transpose() {
-            Some(earlier) => earlier,
-            None => session.submit(cluster, STEP, room, command.to_wire()).await,
+        let Target { cluster, room, .. } = &mut self.target;
+        let sent = match session.resume(cluster, STEP).await {
+            Ok(Some(earlier)) => Ok(earlier),
+            Ok(None) => session.submit(cluster, STEP, room, command.to_wire()).await,
+            Err(failure) => Err(failure),
         };
         finish(session, sent)
     }
 
-    /// Sends the edit that `to_edit` makes of the room as it is now. An earlier run of the same
-    /// command line may have sent it already: that one was about the song of its moment, and
-    /// `earlier` says what it did.
+    /// Sends an edit as [`Self::settle`] does, and shows its message.
     pub(crate) async fn edit(
         &mut self,
         intent: &str,
@@ -254,6 +237,12 @@ impl<'a> Editor<'a> {
         Ok(())
     }
 
+    /// Sends the edit that `to_edit` builds from the current room, and returns its outcome and its
+    /// message.
+    ///
+    /// An earlier run of the same command line, which `intent` identifies, may have sent the edit
+    /// already. That edit was about the song that was current then, so the general message
+    /// `earlier` is used for it.
     pub(crate) async fn settle(
         &mut self,
         intent: &str,
@@ -262,29 +251,37 @@ impl<'a> Editor<'a> {
     ) -> Result<(Settled, String), Failure> {
         let Self { options, target, seen, .. } = self;
         let mut session = claim(options, target, intent)?;
-        let edited = async {
+
+        let editing = async {
             if let Some(settled) = session.resume(&mut target.cluster, STEP).await? {
                 return Ok((settled, format!("{earlier} (by the previous run)")));
             }
+
             let view = match seen.take() {
                 Some(view) => view,
                 None => View::of(target).await?,
             };
-            let Edit { command, done, refused } = to_edit(&view)?;
-            let (cluster, room) = (&mut target.cluster, &target.room);
-            let submitted = session.submit(cluster, STEP, room, command.to_wire()).await;
-            let settled = submitted.map_err(|failure| match refused {
-                Some((code, message)) if code == failure.code() => Failure::refused(code, message),
+            let Edit { command, done, refusal } = to_edit(&view)?;
+
+            let submitted =
+                session.submit(&mut target.cluster, STEP, &target.room, command.to_wire()).await;
+            let settled = submitted.map_err(|failure| match refusal {
+                Some(RefusalMessage { code, message }) if code == failure.code() => {
+                    Failure::refused(code, message)
+                }
                 _ => with_advice(failure, &view, &command),
             })?;
             Ok((settled, done))
         };
-        let edited = edited.await;
-        self.edited = edited.as_ref().ok().map(|(settled, _)| Revision(settled.reply.revision));
-        finish(session, edited)
+        let outcome = editing.await;
+
+        self.min_revision =
+            outcome.as_ref().ok().map(|(settled, _)| Revision(settled.reply.revision));
+        finish(session, outcome)
     }
 
-    /// The queue may be only the beginning of what the room will play.
+    /// Reads the head of the room's order for a message, since the queue may be only the beginning
+    /// of what the room will play.
     pub(crate) async fn order(&mut self) -> Option<OrderPage> {
         read::for_message(self.options, &mut self.target, self.output).await
     }
@@ -299,7 +296,7 @@ impl<'a> Editor<'a> {
     }
 }
 
-/// What programs are told of an edit.
+/// The JSON result of an edit.
 pub(crate) fn edit_json(room: &RoomCode, settled: &Settled) -> Value {
     json!({
         "room": room.as_str(),
@@ -309,7 +306,7 @@ pub(crate) fn edit_json(room: &RoomCode, settled: &Settled) -> Value {
     })
 }
 
-/// The session of a command line that is about a room.
+/// Claims the session for a command line about a room, or resumes its unfinished one.
 pub(crate) fn claim(options: &Options, target: &Target, intent: &str) -> Result<Session, Failure> {
     Session::claim(
         target.cluster.dialer().world(),
@@ -320,7 +317,8 @@ pub(crate) fn claim(options: &Options, target: &Target, intent: &str) -> Result<
     )
 }
 
-/// Ends the command line, unless it shall be run again.
+/// Finishes the session. If the outcome is unknown, the session stays open so that a rerun resumes
+/// it.
 pub(crate) fn finish<T>(session: Session, result: Result<T, Failure>) -> Result<T, Failure> {
     if !matches!(result, Err(Failure::Unknown { .. })) {
         session.finish()?;
@@ -328,7 +326,7 @@ pub(crate) fn finish<T>(session: Session, result: Result<T, Failure>) -> Result<
     result
 }
 
-/// The song by its name, or by its number if it is not there any more.
+/// Names a song by its title, or by its number if the entry is gone.
 pub(crate) fn song_of(id: EntryId, entry: Option<Entry>) -> String {
     match entry.filter(|entry| entry.id == id) {
         Some(entry) => text::entry_song(&entry),
@@ -336,17 +334,19 @@ pub(crate) fn song_of(id: EntryId, entry: Option<Entry>) -> String {
     }
 }
 
-/// Adds to the refusal of a command who could send it.
+/// If a command is not allowed, adds to the message who could send it instead.
 fn with_advice(failure: Failure, view: &View, command: &Command) -> Failure {
     if failure.code() != ErrorCode::NotAllowed {
         return failure;
     }
+
     let ask = text::whom_to_ask(&view.room, command, view.settled());
     let vote =
         if matches!(command, Command::Skip { .. }) { "; `jam vote` votes to skip" } else { "" };
     Failure::refused(failure.code(), format!("{failure}{ask}{vote}"))
 }
 
+/// The error for an action, such as "skip", that needs a current song.
 fn nothing_current(view: &View, what: &str) -> Failure {
     let room = text::clean(view.room.name());
     Failure::refused(

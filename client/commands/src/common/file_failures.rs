@@ -1,4 +1,4 @@
-//! What the commands that take many files do about those that are skipped or fail.
+//! Reports skipped and failed files for the commands that take many files.
 
 use std::path::Path;
 
@@ -9,7 +9,8 @@ use jam_listener::print::text;
 use jam_listener::songs::order::{Plan, Unread};
 use jam_proto::error_code::ErrorCode;
 
-pub(crate) fn tell_skipped(options: &Options, plan: &Plan, output: Output) {
+/// Reports the files, folders and cue sheets that a plan leaves out.
+pub(crate) fn report_skipped(options: &Options, plan: &Plan, output: Output) {
     if options.verbose || plan.skipped.len() == 1 {
         for path in &plan.skipped {
             output.remark(&format!("skipped {}: not a song", text::path(path)));
@@ -18,6 +19,7 @@ pub(crate) fn tell_skipped(options: &Options, plan: &Plan, output: Output) {
         let files = text::count(plan.skipped.len(), "file");
         output.remark(&format!("skipped {files} that are not songs; -v lists them"));
     }
+
     for Unread { folder, why } in &plan.unread {
         output.remark(&format!("skipped the folder {}: {why}", text::path(folder)));
     }
@@ -26,7 +28,8 @@ pub(crate) fn tell_skipped(options: &Options, plan: &Plan, output: Output) {
     }
 }
 
-pub(crate) fn tell_failed(path: &Path, failure: &Failure, output: Output) {
+/// Reports the failure of one file, as a remark or as a line of JSON.
+pub(crate) fn report_failed(path: &Path, failure: &Failure, output: Output) {
     output.remark(&format!("jam: {}: {failure}", text::path(path)));
     if output.is_json() {
         let mut line = error_json(failure);
@@ -35,8 +38,14 @@ pub(crate) fn tell_failed(path: &Path, failure: &Failure, output: Output) {
     }
 }
 
-/// Failures that are not about this file.
-pub(crate) fn ends_all(code: &ErrorCode) -> bool {
+/// Whether the failure of one file ends the whole command: its outcome is unknown, or the other
+/// files would fail in the same way.
+pub(crate) fn ends_command(failure: &Failure) -> bool {
+    let is_outcome_unknown = matches!(failure, Failure::Unknown { .. } | Failure::Forgotten { .. });
+    is_outcome_unknown || affects_every_file(&failure.code())
+}
+
+fn affects_every_file(code: &ErrorCode) -> bool {
     matches!(
         code,
         ErrorCode::NoQuorum

@@ -1,7 +1,6 @@
-//! The files of this machine that are songs of the library.
+//! Finds out which files of this machine are songs of the library already.
 //!
-//! A node recognizes a file by its name, size and times. So it learns no whole path from here, and
-//! tells none.
+//! A node recognizes a file by its name, size and timestamps, so neither side reveals a whole path.
 
 pub mod folders;
 
@@ -25,18 +24,19 @@ use tokio::time::{Instant, sleep};
 
 use self::folders::MusicFolders;
 
-/// With the longest names, so many fit into one request.
+/// This many files fit into one request, even with the longest names.
 const FILES_PER_REQUEST: usize = 100;
-/// A scan may wait 5 s for a new file to be complete. After this, the file is uploaded, and merges
-/// with its song later.
-const SCAN_PATIENCE: Duration = Duration::from_secs(10);
+/// A scan may wait 5 s for a new file to be complete. After this timeout the file is uploaded, and
+/// the upload is merged with its song later.
+const SCAN_TIMEOUT: Duration = Duration::from_secs(10);
 const SCAN_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The songs of the library among the files of a plan, by their indexes.
 pub(crate) type Hosted = BTreeMap<usize, IdentifiedSong>;
 
-/// Finds the songs of the library in a plan, in which a disc image is replaced by its tracks. With
-/// `may_scan`, new and changed files of this machine's music folders are scanned first.
+/// Finds the songs of the library in a plan, and replaces each disc image in the plan by its
+/// tracks. With `may_scan`, new and changed files of this machine's music folders are scanned
+/// first.
 pub(crate) async fn resolve(
     options: &Options,
     cluster: &mut ClusterConnection,
@@ -44,11 +44,13 @@ pub(crate) async fn resolve(
     may_scan: bool,
 ) -> Result<Hosted, Failure> {
     let mut found = identify(options, cluster, plan).await?;
+
     if may_scan && is_supported(cluster) {
         let folders = MusicFolders::find(options);
         let unknown = plan.files.iter().zip(&found).filter(|(_, songs)| songs.is_empty());
         let sources: BTreeSet<String> =
             unknown.filter_map(|(path, _)| folders.source_of(path)).collect();
+
         for source in &sources {
             match scan(options, cluster, source).await {
                 // Only operators may ask for a scan.
@@ -56,14 +58,16 @@ pub(crate) async fn resolve(
                 scanned => scanned?,
             }
         }
+
         if !sources.is_empty() {
             found = identify(options, cluster, plan).await?;
         }
     }
+
     Ok(expand(plan, found))
 }
 
-/// The songs of each file of a plan: none, one, or the tracks of a disc image.
+/// Returns the library's songs for each file of a plan: none, one, or the tracks of a disc image.
 pub(crate) async fn identify(
     options: &Options,
     cluster: &mut ClusterConnection,
@@ -73,20 +77,25 @@ pub(crate) async fn identify(
     if !is_supported(cluster) {
         return Ok(found);
     }
+
     let world = World::real();
-    let local: Vec<(usize, LocalFile)> = (0..plan.files.len())
+    let described: Vec<(usize, LocalFile)> = (0..plan.files.len())
         .filter_map(|index| Some((index, describe(&world, plan, index)?)))
         .collect();
-    for batch in local.chunks(FILES_PER_REQUEST) {
-        let asked = IdentifyFilesRequest { files: batch.iter().map(|it| it.1.clone()).collect() };
+
+    for batch in described.chunks(FILES_PER_REQUEST) {
+        let request =
+            IdentifyFilesRequest { files: batch.iter().map(|(_, file)| file.clone()).collect() };
+
         cluster.extend(options.deadline);
         let asking = cluster.ask("whether the library has the files", async |node, _| {
-            node.service(PlaylistsClient::new).identify_files(asked.clone()).await
+            node.service(PlaylistsClient::new).identify_files(request.clone()).await
         });
         let files = match asking.await {
             Err(failure) if failure.code() == ErrorCode::Unimplemented => break,
             reply => reply?.files,
         };
+
         if files.len() != batch.len() {
             return Err(malformed("the wrong number of files"));
         }
@@ -102,12 +111,13 @@ fn is_supported(cluster: &ClusterConnection) -> bool {
     cluster.status().level >= FeatureLevel::CONTROLS.0
 }
 
-/// `None`: it is no file that can be read, which is reported when its turn comes.
+/// Returns `None` if the file can't be read. That is reported later, when the file is added.
 fn describe(world: &World, plan: &Plan, index: usize) -> Option<LocalFile> {
     let path = system::real_path(&plan.files[index]).ok()?;
     let folder = path.parent()?;
     let name = path.file_name()?;
     let (_, stat) = world.disk.open_within(folder, Path::new(name)).ok()?;
+
     let track = plan.tracks.get(&index);
     Some(LocalFile {
         folder: folder.file_name().unwrap_or_default().to_string_lossy().into_owned(),
@@ -120,20 +130,22 @@ fn describe(world: &World, plan: &Plan, index: usize) -> Option<LocalFile> {
     })
 }
 
+/// Starts a scan of a source, and waits for its end or for [`SCAN_TIMEOUT`].
 async fn scan(
     options: &Options,
     cluster: &mut ClusterConnection,
     source: &str,
 ) -> Result<(), Failure> {
-    let asked = ScanRequest { source: source.to_owned() };
-    let give_up = Instant::now() + SCAN_PATIENCE;
+    let request = ScanRequest { source: source.to_owned() };
+    let give_up_at = Instant::now() + SCAN_TIMEOUT;
     cluster.extend(options.deadline);
     let starting = cluster.ask("the scan", async |node, _| {
-        node.service(SourcesClient::new).scan(asked.clone()).await
+        node.service(SourcesClient::new).scan(request.clone()).await
     });
     let mut status = starting.await?;
-    while status.sources.iter().any(|it| it.name == source && it.scanning)
-        && Instant::now() < give_up
+
+    while status.sources.iter().any(|other| other.name == source && other.scanning)
+        && Instant::now() < give_up_at
     {
         sleep(SCAN_POLL_INTERVAL).await;
         cluster.extend(options.deadline);
@@ -145,31 +157,39 @@ async fn scan(
     Ok(())
 }
 
-/// Gives each song that was found an index of its own.
+/// Rebuilds the plan so that each song that was found has an index of its own. A disc image is
+/// repeated for each of its tracks.
 fn expand(plan: &mut Plan, found: Vec<Vec<IdentifiedSong>>) -> Hosted {
     let files = std::mem::take(&mut plan.files);
     let mut titles = std::mem::take(&mut plan.titles);
     let mut tracks = std::mem::take(&mut plan.tracks);
     let mut hosted = Hosted::new();
-    for (old, (path, mut songs)) in files.into_iter().zip(found).enumerate() {
-        let title = titles.remove(&old);
+
+    for (old_index, (path, mut songs)) in files.into_iter().zip(found).enumerate() {
+        let title = titles.remove(&old_index);
         // An exported playlist names an image once for each of its tracks.
         if let Some(named) = title.as_deref().and_then(|listed| named_in(&songs, listed)) {
             songs = vec![named.clone()];
         }
-        let first = plan.files.len();
+
+        let first_index = plan.files.len();
         if songs.len() <= 1 {
-            plan.titles.extend(title.map(|title| (first, title)));
-            plan.tracks.extend(tracks.remove(&old).map(|track| (first, track)));
+            if let Some(title) = title {
+                plan.titles.insert(first_index, title);
+            }
+            if let Some(track) = tracks.remove(&old_index) {
+                plan.tracks.insert(first_index, track);
+            }
         }
         plan.files.extend(std::iter::repeat_n(path, songs.len().max(1)));
-        hosted.extend((first..).zip(songs));
+        hosted.extend((first_index..).zip(songs));
     }
     hosted
 }
 
+/// The song whose title ends a playlist's `Artist - Title` text. The longest title wins.
 fn named_in<'a>(songs: &'a [IdentifiedSong], listed: &str) -> Option<&'a IdentifiedSong> {
-    songs.iter().filter(|it| listed.ends_with(&it.title)).max_by_key(|it| it.title.len())
+    songs.iter().filter(|song| listed.ends_with(&song.title)).max_by_key(|song| song.title.len())
 }
 
 #[cfg(test)]
@@ -187,6 +207,7 @@ mod tests {
             titles: BTreeMap::from([(1, "Own".into()), (2, "Owls - After Dawn".into())]),
             ..Plan::default()
         };
+
         let hosted = expand(&mut plan, vec![image.clone(), Vec::new(), image]);
         assert_eq!(plan.files, ["cd.flac", "cd.flac", "own.mp3", "cd.flac"].map(PathBuf::from));
         assert_eq!(plan.titles[&2], "Own");

@@ -1,5 +1,5 @@
-//! Where a player that can't log in finds a song: at its plain URL if that works, else in its file
-//! on this machine, else at a URL with a ticket.
+//! Chooses the location of each song in an exported playlist, for players that can't log in. It is
+//! the song's plain URL if that works, else its file on this machine, else a URL with a ticket.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -22,21 +22,21 @@ use tokio::time::timeout;
 use super::hosted;
 use super::hosted::folders::MusicFolders;
 
-/// Where nodes serve a song of the library, which needs no copy.
+/// The URL path under which nodes serve a song of the library, whether or not it is copied.
 pub(crate) const SOUND: &str = "/web/sound/";
 /// The limit of `Library.Locate`.
 const SONGS_PER_REQUEST: usize = 100;
 
-/// How a node names a song.
+/// A song as a node identifies it.
 #[derive(Clone, Copy)]
 pub(crate) enum Song {
-    /// With its song in the library, if the user sees one.
+    /// A track, with its song in the library if the user can see one.
     Track(TrackId, Option<ItemId>),
     Item(ItemId),
 }
 
 impl Song {
-    /// Without credentials.
+    /// The song's URL, without credentials.
     pub fn url(self, base: &str) -> String {
         match self {
             Self::Track(track, _) => format!("{base}{AUDIO}{track}"),
@@ -44,7 +44,7 @@ impl Song {
         }
     }
 
-    /// By its item if it has one, which outlasts the copy.
+    /// Prefers the library item, which stays valid after the track's copy is deleted.
     fn lasting(self) -> Self {
         match self {
             Self::Track(_, Some(item)) => Self::Item(item),
@@ -60,7 +60,7 @@ impl Song {
     }
 }
 
-/// One location for each song. Tells the user of those that expire or will not play.
+/// Returns one location for each song, and tells the user of those that expire or will not play.
 pub(crate) async fn find(
     options: &Options,
     cluster: &mut ClusterConnection,
@@ -74,26 +74,31 @@ pub(crate) async fn find(
     if is_open && cluster.dialer().login().is_none() {
         return Ok(songs.iter().map(|song| song.url(base)).collect());
     }
+
     let ids: Vec<String> = songs.iter().map(|song| song.lasting().id()).collect();
-    let told = locate(options, cluster, &ids).await?;
-    let mut files = local_files(options, cluster, &ids, &told).await?;
+    let located = locate(options, cluster, &ids).await?;
+    let mut files = local_files(options, cluster, &ids, &located).await?;
+
     let mut locations = Vec::new();
     let mut with_ticket = 0;
     let mut unplayable = 0;
-    for (index, (song, told)) in songs.iter().zip(told).enumerate() {
-        let location = if is_open && (told.is_public || matches!(song, Song::Track(..))) {
+    for (index, (song, remote)) in songs.iter().zip(located).enumerate() {
+        let location = if is_open && (remote.is_public || matches!(song, Song::Track(..))) {
             song.url(base)
         } else if let Some(path) = files.remove(&index) {
             path
-        } else if told.ticket.is_empty() {
-            unplayable += usize::from(!is_open);
+        } else if remote.ticket.is_empty() {
+            if !is_open {
+                unplayable += 1;
+            }
             song.url(base)
         } else {
             with_ticket += 1;
-            format!("{}?ticket={}", song.lasting().url(base), text::clean(&told.ticket))
+            format!("{}?ticket={}", song.lasting().url(base), text::clean(&remote.ticket))
         };
         locations.push(location);
     }
+
     if with_ticket > 0 {
         let songs = text::count(with_ticket, "song");
         output.remark(&format!(
@@ -109,7 +114,8 @@ pub(crate) async fn find(
     Ok(locations)
 }
 
-/// A node of an earlier release tells nothing.
+/// Asks for the path and the ticket of each song. With a node of an earlier release, they are all
+/// empty.
 async fn locate(
     options: &Options,
     cluster: &mut ClusterConnection,
@@ -117,10 +123,10 @@ async fn locate(
 ) -> Result<Vec<SongLocation>, Failure> {
     let mut all = Vec::new();
     for ids in ids.chunks(SONGS_PER_REQUEST) {
-        let asked = LocateRequest { ids: ids.to_vec() };
+        let request = LocateRequest { ids: ids.to_vec() };
         cluster.extend(options.deadline);
         let asking = cluster.ask("the addresses of the songs", async |node, _| {
-            node.service(LibraryClient::new).locate(asked.clone()).await
+            node.service(LibraryClient::new).locate(request.clone()).await
         });
         let songs = match asking.await {
             Err(failure) if failure.code() == ErrorCode::Unimplemented => {
@@ -128,6 +134,7 @@ async fn locate(
             }
             reply => reply?.songs,
         };
+
         if songs.len() != ids.len() {
             return Err(malformed("the wrong number of songs"));
         }
@@ -136,35 +143,44 @@ async fn locate(
     Ok(all)
 }
 
-/// The paths of the songs that are whole files on this machine, by index. Another machine's folder
-/// may have the same names.
+/// The paths of the songs that are whole files on this machine, by index. The node confirms each
+/// file, because another machine's music folder may have the same names.
 async fn local_files(
     options: &Options,
     cluster: &mut ClusterConnection,
     ids: &[String],
-    told: &[SongLocation],
+    located: &[SongLocation],
 ) -> Result<BTreeMap<usize, String>, Failure> {
     let folders = MusicFolders::find(options);
-    let mut plan = Plan::default();
+    let mut candidates = Plan::default();
+    // The index of the song for each candidate file.
     let mut indexes = Vec::new();
-    for (index, song) in told.iter().enumerate() {
-        plan.files.extend(folders.files_at(Path::new(&song.path)));
-        indexes.resize(plan.files.len(), index);
+    for (index, song) in located.iter().enumerate() {
+        candidates.files.extend(folders.files_at(Path::new(&song.path)));
+        indexes.resize(candidates.files.len(), index);
     }
-    let found = hosted::identify(options, cluster, &plan).await?;
+
+    let found = hosted::identify(options, cluster, &candidates).await?;
     let mut paths = BTreeMap::new();
-    for ((index, file), songs) in indexes.into_iter().zip(&plan.files).zip(found) {
+    for ((index, file), songs) in indexes.into_iter().zip(&candidates.files).zip(found) {
         let is_song = matches!(&songs[..], [only] if only.id == ids[index]);
-        // A line of M3U can't hold every name.
-        let path = file.to_str().filter(|path| is_song && !path.contains(char::is_control));
-        paths.extend(path.map(|path| (index, path.to_owned())));
+        // A line of M3U can't hold every file name.
+        if is_song
+            && let Some(path) = file.to_str()
+            && !path.contains(char::is_control)
+        {
+            paths.insert(index, path.to_owned());
+        }
     }
     Ok(paths)
 }
 
-/// The library's song at an exported address. On another cluster, the same id is another song.
+/// The library's song at an exported address. The address must be of this cluster, since the same
+/// id is another song elsewhere.
 pub(crate) fn item_at(address: &Path, target: &Target) -> Option<ItemId> {
     let (_, address) = address.to_str()?.split('?').next()?.split_once("://")?;
     let (node, id) = address.split_once(SOUND)?;
-    ItemId::parse(id).filter(|_| target.cluster.addresses().iter().any(|it| it.to_string() == node))
+    let item = ItemId::parse(id)?;
+    let is_own_node = target.cluster.addresses().iter().any(|known| known.to_string() == node);
+    is_own_node.then_some(item)
 }

@@ -1,5 +1,5 @@
-//! Questions: commands that only look. A majority has to answer them or, with `--stale`, one node
-//! does.
+//! Support for commands that only read. A majority has to confirm their answer, or with `--stale`
+//! one node gives it.
 
 use std::time::Duration;
 
@@ -26,16 +26,16 @@ pub struct LookArgs {
 }
 
 impl View {
-    /// The room that somebody asks about. They may not expect that it becomes the default, so they
-    /// are told.
-    pub(crate) async fn asked_at(
+    /// Reads the room that a query names. The user may not expect that it becomes the default room,
+    /// so they are told.
+    pub(crate) async fn for_query(
         target: &mut Target,
         args: &LookArgs,
         output: Output,
     ) -> Result<Self, Failure> {
         let is_new_default = target.replaces_default();
-        let looked = Self::read(target, args.stale).await;
-        let view = looked.map_err(|failure| match (args.stale, failure.code()) {
+        let result = Self::read(target, args.stale).await;
+        let view = result.map_err(|failure| match (args.stale, failure.code()) {
             (true, ErrorCode::RoomUnknown) => Failure::refused(
                 ErrorCode::RoomUnknown,
                 format!(
@@ -43,8 +43,9 @@ impl View {
                     target.room
                 ),
             ),
-            _ => unanswered(failure, SHOW_STALE),
+            _ => explain_no_quorum(failure, SHOW_STALE),
         })?;
+
         if is_new_default {
             let name = text::clean(view.room.name());
             output.remark(&format!("later commands act on '{name}'; `jam use ROOM` changes that"));
@@ -52,8 +53,9 @@ impl View {
         Ok(view)
     }
 
-    /// The room for who needs no more than its name: from one node, if no majority answers.
-    pub(crate) async fn by_any_node(target: &mut Target) -> Result<Self, Failure> {
+    /// Reads the room, and falls back to one node's state if no majority answers. That is enough
+    /// for a command that needs only the room's name.
+    pub(crate) async fn of_or_stale(target: &mut Target) -> Result<Self, Failure> {
         match Self::of(target).await {
             Err(failure) if lacks_majority(&failure) => Self::read(target, true).await,
             view => view,
@@ -65,21 +67,21 @@ fn lacks_majority(failure: &Failure) -> bool {
     matches!(failure.code(), ErrorCode::NoQuorum | ErrorCode::NoLeader)
 }
 
-/// What to do about a question that no majority answers.
+/// The advice for a query that no majority answers.
 pub(crate) const SHOW_STALE: &str = "add --stale to see what one node has";
 
-/// A node without a majority says that nothing was changed. Who asked a question wanted no change,
-/// but an answer: `instead` says how to get one.
-pub fn unanswered(failure: Failure, instead: &str) -> Failure {
+/// Rewords the failure of a query that lacks a majority. The node's message says that nothing was
+/// changed, which does not help a user who wanted an answer. `advice` says how to get one.
+pub fn explain_no_quorum(failure: Failure, advice: &str) -> Failure {
     if !lacks_majority(&failure) {
         return failure;
     }
     let what = "most nodes don't answer, so the current state is unknown";
-    Failure::refused(failure.code(), format!("{what}; {instead}"))
+    Failure::refused(failure.code(), format!("{what}; {advice}"))
 }
 
-/// Says how old a stale answer may be.
-pub(crate) fn tell_age(output: Output, is_stale: bool, stale_ms: Option<u64>) {
+/// Tells the user how old a stale answer may be.
+pub(crate) fn report_age(output: Output, is_stale: bool, stale_ms: Option<u64>) {
     match (is_stale, stale_ms) {
         (false, _) => {}
         (true, None) => {
@@ -92,7 +94,7 @@ pub(crate) fn tell_age(output: Output, is_stale: bool, stale_ms: Option<u64>) {
     }
 }
 
-/// A stale answer for programs says how old it may be.
+/// Adds to a stale JSON answer how old it may be.
 pub(crate) fn with_age(mut answer: Value, is_stale: bool, stale_ms: Option<u64>) -> Value {
     if is_stale {
         answer["stale_ms"] = json!(stale_ms);

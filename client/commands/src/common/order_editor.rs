@@ -16,7 +16,7 @@ use super::once::{self, RequestId};
 use super::order::show;
 use super::preparation::PreparationBar;
 
-/// Who edits which room's order, and where the result goes.
+/// Edits the order of one room, and shows the results.
 pub(crate) struct OrderEditor<'a> {
     pub options: &'a Options,
     pub target: Target,
@@ -24,7 +24,7 @@ pub(crate) struct OrderEditor<'a> {
 }
 
 impl<'a> OrderEditor<'a> {
-    /// For the room that `word` names; without one, for the default.
+    /// Opens the room that `word` names, or else the default room.
     pub async fn open(
         options: &'a Options,
         word: Option<&str>,
@@ -34,6 +34,7 @@ impl<'a> OrderEditor<'a> {
         Ok(Self { options, target, output })
     }
 
+    /// Applies an action to a row at most once.
     pub async fn edit(&mut self, action: &str, row: &str) -> Result<EditOrderReply, Failure> {
         let id = self.request_id(&(action, row))?;
         let outcome = self.send(action, row, "", id.text.clone()).await;
@@ -44,6 +45,8 @@ impl<'a> OrderEditor<'a> {
         RequestId::open(self.options, &self.target.cluster, &(&self.target.room, content))
     }
 
+    /// Sends an edit with the request id `request`. While the nodes prepare a song for it, this
+    /// shows their progress and repeats the request.
     pub async fn send(
         &mut self,
         action: &str,
@@ -51,29 +54,28 @@ impl<'a> OrderEditor<'a> {
         before: &str,
         request: String,
     ) -> Result<EditOrderReply, Failure> {
-        let [room, action, row, before] =
-            [self.target.room.as_str(), action, row, before].map(str::to_owned);
-        let user = self.options.user()?;
-        let asked = EditOrderRequest {
-            room,
-            action,
-            row,
-            before,
+        let edit = EditOrderRequest {
+            room: self.target.room.as_str().to_owned(),
+            action: action.to_owned(),
+            row: row.to_owned(),
+            before: before.to_owned(),
             request,
-            user,
+            user: self.options.user()?,
             report_progress: true,
             undoes: 0,
         };
+
         let mut bar = PreparationBar::new(self.options);
         loop {
             let sending =
                 once::send(self.options, &mut self.target.cluster, "the edit", async |node| {
-                    node.service(OrderClient::new).edit(asked.clone()).await
+                    node.service(OrderClient::new).edit(edit.clone()).await
                 });
             let reply = sending.await.map_err(|failure| match failure.code() {
                 ErrorCode::Unimplemented => needs_upgrade(),
                 _ => failure,
             })?;
+
             let Some(preparation) = &reply.preparing else {
                 self.target.used(None);
                 return Ok(reply);
@@ -89,10 +91,12 @@ impl<'a> OrderEditor<'a> {
     }
 }
 
+/// Names the song of a reply, or else the row that was edited.
 pub(crate) fn song(reply: &EditOrderReply, row: &str) -> String {
     reply.song.as_ref().map_or_else(|| format!("song {row}"), show::song_name)
 }
 
+/// The error for a cluster whose feature level has no lists.
 pub(crate) fn needs_upgrade() -> Failure {
     let message = format!(
         "this needs feature level {}; upgrade every node, and see `jam cluster feature-level`",

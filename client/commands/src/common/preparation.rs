@@ -1,4 +1,5 @@
-//! Shows how far the nodes are with a song of the library that a command waits for.
+//! Shows the progress of the nodes while they prepare a song of the library that a command waits
+//! for.
 
 use std::io::{self, IsTerminal};
 use std::time::Duration;
@@ -16,7 +17,8 @@ const TITLE_COLUMNS: usize = 40;
 /// Where no bar can be drawn, a line is printed this often.
 const LINE_INTERVAL: Duration = Duration::from_secs(3);
 
-/// A bar in a terminal, and lines elsewhere. The bar is cleared when this is dropped.
+/// Shows progress as a bar in a terminal, and as lines elsewhere. The bar is cleared when this is
+/// dropped.
 pub(crate) struct PreparationBar {
     output: Output,
     is_wanted: bool,
@@ -24,7 +26,7 @@ pub(crate) struct PreparationBar {
     lines: PreparationLines,
 }
 
-/// Picks the reports that are worth a line.
+/// Limits progress reports to one line every few seconds.
 pub struct PreparationLines {
     due_at: Instant,
 }
@@ -36,7 +38,8 @@ impl PreparationBar {
     }
 
     pub fn show(&mut self, preparation: &Preparation) {
-        let is_drawn = Capture::current().is_some() || self.is_wanted && io::stderr().is_terminal();
+        let is_drawn =
+            Capture::current().is_some() || (self.is_wanted && io::stderr().is_terminal());
         if is_drawn {
             let bar = self.bar.get_or_insert_with(new_bar);
             bar.set_prefix(text::fit(&title(preparation), TITLE_COLUMNS));
@@ -62,7 +65,7 @@ impl Default for PreparationLines {
 }
 
 impl PreparationLines {
-    /// Such as `Night Mix: 40%`.
+    /// Returns a line such as `Night Mix: 40%`, or `None` if none is due.
     pub fn next(&mut self, preparation: &Preparation) -> Option<String> {
         if Instant::now() < self.due_at {
             return None;
@@ -72,7 +75,7 @@ impl PreparationLines {
     }
 }
 
-/// Whoever captures the output draws it.
+/// Creates a bar on standard error. If the output is captured, the capture draws it instead.
 fn new_bar() -> ProgressBar {
     let style = ProgressStyle::with_template(TEMPLATE).expect("the template is a constant");
     let bar = ProgressBar::hidden().with_style(style);

@@ -1,5 +1,5 @@
-//! The bars of `jam add`: how much of a song is on its way, what the nodes do with it, and how far
-//! the whole command is.
+//! The progress bars of `jam add`, for the upload of each song, for its check by the nodes, and for
+//! the whole command.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -11,39 +11,41 @@ use jam_listener::print::text;
 use jam_listener::songs::order::Plan;
 use jam_listener::songs::upload::Stage;
 
-/// All fit into 80 columns.
+/// The templates of a song's three stages. Each fits into 80 columns.
 const READING: &str = "{prefix} {spinner} reading";
 const SENDING: &str = "{prefix} [{bar:16}] {decimal_bytes}/{decimal_total_bytes}, {eta} left";
 const STORING: &str = "{prefix} {spinner} sent; the nodes check and store it{msg} ({elapsed})";
-/// Columns for a song's name and place.
-const NAME: usize = 28;
+/// The width of a song's number and name.
+const NAME_COLUMNS: usize = 28;
 const TICK: Duration = Duration::from_millis(200);
+/// The value of `SongBar::sent` before the upload has begun.
+const NOT_STARTED: u64 = u64::MAX;
 
 /// The bars of one command.
 pub(crate) struct Progress {
     bars: MultiProgress,
-    /// If there are several songs.
+    /// The bar for all songs together, if there are several.
     whole: Option<ProgressBar>,
     songs: usize,
 }
 
 impl Progress {
-    /// For these files, on standard error if that is a terminal. Whoever captures the output draws
-    /// the bars.
+    /// Creates the bars for a plan, on standard error if that is a terminal. If the output is
+    /// captured, the capture draws them instead.
     pub fn new(plan: &Plan, is_shown: bool) -> Self {
         let is_shown = is_shown && Capture::current().is_none();
         let target =
             if is_shown { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
-        // A file that can't be read is told of when its turn comes.
+        // A file that can't be read is reported later, when it is added.
         let sizes = (0..plan.files.len()).map(|index| plan.bytes(index));
-        Self::on(target, plan.files.len(), sizes.sum())
+        Self::with_target(target, plan.files.len(), sizes.sum())
     }
 
-    fn on(target: ProgressDrawTarget, songs: usize, bytes: u64) -> Self {
+    fn with_target(target: ProgressDrawTarget, songs: usize, bytes: u64) -> Self {
         let bars = MultiProgress::with_draw_target(target);
         let whole = (songs > 1).then(|| {
             let bar = bars.add(ProgressBar::new(bytes).with_style(style(SENDING)));
-            bar.with_prefix(text::pad(&format!("all {songs} songs"), NAME))
+            bar.with_prefix(text::pad(&format!("all {songs} songs"), NAME_COLUMNS))
         });
         Self { bars, whole, songs }
     }
@@ -54,40 +56,42 @@ impl Progress {
         self.song(index, &name, plan.bytes(index))
     }
 
-    /// A bar for the song at this place of the command line, counted from 0.
-    pub fn song(&self, place: usize, name: &str, bytes: u64) -> SongBar {
-        let place = match self.whole {
-            Some(_) => format!("{}/{} ", place + 1, self.songs),
+    /// A bar for the song at `index` among the command's songs, counted from 0.
+    pub fn song(&self, index: usize, name: &str, bytes: u64) -> SongBar {
+        let number = match self.whole {
+            Some(_) => format!("{}/{} ", index + 1, self.songs),
             None => String::new(),
         };
-        let name = text::pad(&text::clean(name), NAME.saturating_sub(place.len()));
+        let name = text::pad(&text::clean(name), NAME_COLUMNS.saturating_sub(number.len()));
+
         let bar = ProgressBar::new(bytes).with_style(style(READING));
-        // The whole stays below it.
-        let bar = self.bars.insert(0, bar).with_prefix(format!("{place}{name}"));
+        // The overall bar stays below the song's bar.
+        let bar = self.bars.insert(0, bar).with_prefix(format!("{number}{name}"));
         bar.enable_steady_tick(TICK);
         if let Some(capture) = Capture::current() {
             capture.show_bar(bar.clone());
         }
+
         let whole = self.whole.clone();
         let before = whole.as_ref().map_or(0, ProgressBar::position);
-        SongBar { bar, whole, before, bytes, sent: Arc::new(AtomicU64::new(u64::MAX)) }
+        SongBar { bar, whole, before, bytes, sent: Arc::new(AtomicU64::new(NOT_STARTED)) }
     }
 
-    /// Prints something while the bars are out of its way.
-    pub fn around<T>(&self, print: impl FnOnce() -> T) -> T {
+    /// Hides the bars while `print` runs.
+    pub fn suspend<T>(&self, print: impl FnOnce() -> T) -> T {
         self.bars.suspend(print)
     }
 }
 
-/// How far one song is.
+/// The progress of one song.
 #[derive(Clone)]
 pub(crate) struct SongBar {
     bar: ProgressBar,
     whole: Option<ProgressBar>,
-    /// Where the whole was when this song began.
+    /// The position of the overall bar when this song began.
     before: u64,
     bytes: u64,
-    /// As told last; `u64::MAX`: not yet.
+    /// The number of bytes that was reported last, or [`NOT_STARTED`].
     sent: Arc<AtomicU64>,
 }
 
@@ -108,27 +112,28 @@ impl SongBar {
         }
     }
 
-    /// The cluster has so many of its bytes, or they are on their way.
+    /// Reports that `at` bytes of the song have reached the cluster or are on their way.
     pub fn sent(&self, at: u64) {
         let last = self.sent.swap(at, Ordering::Relaxed);
-        let begins = last == u64::MAX || at < last;
+        let is_new_attempt = last == NOT_STARTED || at < last;
         self.bar.set_position(at);
         if let Some(whole) = &self.whole {
             whole.set_position(self.before + at);
         }
-        if begins {
-            // What an earlier attempt brought says nothing of how fast this one is.
-            self.begin(SENDING);
+
+        if is_new_attempt {
+            // The bytes of an earlier attempt say nothing about the speed of this one.
+            self.begin_stage(SENDING);
             if let Some(whole) = &self.whole {
                 whole.reset_eta();
             }
         }
         if at >= self.bytes {
-            self.begin(STORING);
+            self.begin_stage(STORING);
         }
     }
 
-    /// The song is there, or was given up.
+    /// Removes the bar, whether the song has arrived or has failed.
     pub fn end(&self) {
         self.bar.finish_and_clear();
         if let Some(whole) = &self.whole {
@@ -136,8 +141,8 @@ impl SongBar {
         }
     }
 
-    fn begin(&self, stage: &str) {
-        self.bar.set_style(style(stage));
+    fn begin_stage(&self, template: &str) {
+        self.bar.set_style(style(template));
         self.bar.set_message("");
         self.bar.reset_eta();
         self.bar.reset_elapsed();
@@ -182,30 +187,39 @@ mod tests {
         fn width(&self) -> u16 {
             80
         }
+
         fn height(&self) -> u16 {
             24
         }
+
         fn move_cursor_up(&self, _: usize) -> io::Result<()> {
             Ok(())
         }
+
         fn move_cursor_down(&self, _: usize) -> io::Result<()> {
             Ok(())
         }
+
         fn move_cursor_right(&self, _: usize) -> io::Result<()> {
             Ok(())
         }
+
         fn move_cursor_left(&self, _: usize) -> io::Result<()> {
             Ok(())
         }
+
         fn write_line(&self, text: &str) -> io::Result<()> {
             self.put(text)
         }
+
         fn write_str(&self, text: &str) -> io::Result<()> {
             self.put(text)
         }
+
         fn clear_line(&self) -> io::Result<()> {
             Ok(())
         }
+
         fn flush(&self) -> io::Result<()> {
             Ok(())
         }
@@ -214,10 +228,10 @@ mod tests {
     fn progress(songs: usize, bytes: u64) -> (Progress, Terminal) {
         let terminal = Terminal::default();
         let target = ProgressDrawTarget::term_like_with_hz(Box::new(terminal.clone()), 255);
-        (Progress::on(target, songs, bytes), terminal)
+        (Progress::with_target(target, songs, bytes), terminal)
     }
 
-    /// What is drawn of a song now: its own line.
+    /// Draws a song's bar, and returns its line.
     fn drawn(bar: &SongBar, terminal: &Terminal) -> String {
         terminal.lines();
         bar.bar.force_draw();
@@ -225,16 +239,17 @@ mod tests {
     }
 
     #[test]
-    fn it_counts_what_was_sent_then_says_what_the_nodes_do() {
+    fn a_bar_counts_the_sent_bytes_and_then_shows_the_check() {
         let (progress, terminal) = progress(1, 20_000_000);
         let bar = progress.song(0, "song.flac", 20_000_000);
         assert!(drawn(&bar, &terminal).ends_with("reading"));
+
         for (at, want) in [
             (0, "0 B/20.00 MB"),
             (65_536, "65.54 kB/20.00 MB"),
             (10_000_000, "10.00 MB/20.00 MB"),
             (20_000_000, "sent; the nodes check and store it"),
-            // The line broke: it goes on from what the cluster has.
+            // The connection broke, and the upload resumes from what the cluster has.
             (15_000_000, "15.00 MB/20.00 MB"),
             (20_000_000, "sent; the nodes check and store it"),
         ] {
@@ -242,12 +257,13 @@ mod tests {
             let line = drawn(&bar, &terminal);
             assert!(line.contains(want) && line.starts_with("song.flac "), "{at}: {line}");
         }
+
         bar.show(Stage::Checked(40));
         assert!(drawn(&bar, &terminal).contains("store it 40% ("));
     }
 
     #[test]
-    fn with_several_songs_the_whole_is_shown_as_well() {
+    fn several_songs_get_an_overall_bar() {
         let (progress, terminal) = progress(12, 60_000_000);
         let first = progress.song(0, "first.flac", 20_000_000);
         first.sent(5_000_000);
@@ -255,6 +271,7 @@ mod tests {
         let lines = terminal.lines();
         assert!(lines.iter().any(|line| line.starts_with("1/12 first.flac")), "{lines:?}");
         assert!(lines.iter().any(|line| line.starts_with("all 12 songs")), "{lines:?}");
+
         first.end();
         let second = progress.song(1, "second.flac", 10_000_000);
         second.sent(10_000_000);
@@ -270,6 +287,7 @@ mod tests {
             bar.sent(at);
             bar.bar.force_draw();
         }
+
         let lines = terminal.lines();
         assert!(lines.len() > 3);
         for line in lines {

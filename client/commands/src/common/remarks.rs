@@ -1,5 +1,5 @@
-//! What a room says about an entry or a row besides its song: its note, its votes, and why it
-//! stands where it does.
+//! The remarks that are printed next to a song of the queue or the order: its note, its votes, its
+//! origin, and the reason for its position.
 
 use std::collections::BTreeMap;
 
@@ -14,14 +14,17 @@ use super::view::{View, entry_json};
 
 const LIST_COLUMNS_MAX: usize = 24;
 
-/// About all songs of one room.
+/// The remarks for all songs of one room.
 pub(crate) struct Remarks<'a> {
     room: &'a Room,
     list: Option<&'a PlayingList>,
+    /// The rows of the order that are queued, by their entries.
     rows: BTreeMap<EntryId, &'a OrderRow>,
     played: &'a [PlayedEntry],
+    /// The turn of each request, by row id.
     row_turns: BTreeMap<&'a str, Turn>,
-    /// Only without an order: the queue alone would give turns to the songs of a list.
+    /// It is filled only without an order, because the queue alone would give turns to the songs of
+    /// a list.
     entry_turns: BTreeMap<EntryId, Turn>,
 }
 
@@ -34,7 +37,9 @@ impl<'a> Remarks<'a> {
             list: order.and_then(|order| order.list.as_ref()),
             rows: rows.filter(|row| row.entry != 0).map(|row| (EntryId(row.entry), row)).collect(),
             played: order.map(|order| order.played.as_slice()).unwrap_or_default(),
-            row_turns: order.map(|it| turns(it, !queued_turns.is_empty())).unwrap_or_default(),
+            row_turns: order
+                .map(|order| turns(order, !queued_turns.is_empty()))
+                .unwrap_or_default(),
             entry_turns: if order.is_some() { BTreeMap::new() } else { queued_turns },
         }
     }
@@ -43,8 +48,8 @@ impl<'a> Remarks<'a> {
         self.rows.get(&entry).copied()
     }
 
-    /// The list that a song is from, or who added it. On repeat, the entries of the list's next
-    /// round have no row.
+    /// Names the list that a song is from, or the person who added it. On repeat, the entries of
+    /// the list's next round have no row, so `by` decides.
     pub fn origin(&self, row: Option<&OrderRow>, by: &str) -> String {
         let is_from = |list: &&PlayingList| row.map_or(list.by == by, |row| row.section == "list");
         match self.list.filter(is_from) {
@@ -62,7 +67,7 @@ impl<'a> Remarks<'a> {
         }
     }
 
-    /// Empty if there is nothing to say.
+    /// The remarks for an entry, which may be empty.
     pub fn text(&self, entry: EntryId) -> String {
         self.describe(entry, self.row(entry))
     }
@@ -71,11 +76,14 @@ impl<'a> Remarks<'a> {
         self.describe(EntryId(row.entry), Some(row))
     }
 
-    /// The entry, with a field for each remark that it has.
+    /// The entry as JSON, with a field for each of its remarks.
     pub fn json(&self, entry: &Entry) -> Value {
         let mut value = entry_json(entry);
-        self.add(&mut value, entry.id, self.row(entry.id));
-        if let Some(note) = self.room.note(entry.id).filter(|_| entry.added_by.is_automatic()) {
+        self.add_fields(&mut value, entry.id, self.row(entry.id));
+
+        if entry.added_by.is_automatic()
+            && let Some(note) = self.room.note(entry.id)
+        {
             value["reason"] = json!(note);
         }
         if let Some(played) = self.played(entry.id) {
@@ -85,9 +93,9 @@ impl<'a> Remarks<'a> {
         value
     }
 
-    /// Adds the same fields for a row.
+    /// Adds the remarks of a row to its JSON object.
     pub fn add_row(&self, value: &mut Value, row: &OrderRow) {
-        self.add(value, EntryId(row.entry), Some(row));
+        self.add_fields(value, EntryId(row.entry), Some(row));
     }
 
     fn played(&self, entry: EntryId) -> Option<&'a PlayedEntry> {
@@ -95,30 +103,43 @@ impl<'a> Remarks<'a> {
     }
 
     fn describe(&self, entry: EntryId, row: Option<&OrderRow>) -> String {
+        let mut remarks = Vec::new();
+        if let Some(row) = row
+            && row.upvotes > 0
+        {
+            remarks.push(text::count(row.upvotes as usize, "upvote"));
+        }
+        if let Some(turn) = self.turn(entry, row) {
+            remarks.push(text::turn(turn));
+        }
+        if row.is_some_and(|row| row.resumes) {
+            remarks.push("waits to resume".to_owned());
+        }
+
         let votes = self.room.votes(entry);
-        let tally = || format!("{} to skip", text::tally(votes.voters.len(), votes.needed));
-        let remarks = [
-            row.filter(|it| it.upvotes > 0).map(|it| text::count(it.upvotes as usize, "upvote")),
-            self.turn(entry, row).map(text::turn),
-            row.filter(|it| it.resumes).map(|_| "waits to resume".to_owned()),
-            (!votes.voters.is_empty()).then(tally),
-            self.room.note(entry).map(|note| format!("“{}”", text::clean(note))),
-        ];
-        remarks.into_iter().flatten().collect::<Vec<_>>().join("  ")
+        if !votes.voters.is_empty() {
+            remarks.push(format!("{} to skip", text::tally(votes.voters.len(), votes.needed)));
+        }
+        if let Some(note) = self.room.note(entry) {
+            remarks.push(format!("“{}”", text::clean(note)));
+        }
+        remarks.join("  ")
     }
 
-    fn add(&self, value: &mut Value, entry: EntryId, row: Option<&OrderRow>) {
+    fn add_fields(&self, value: &mut Value, entry: EntryId, row: Option<&OrderRow>) {
         if let Some(note) = self.room.note(entry) {
             value["note"] = json!(note);
         }
         if let Some(turn) = self.turn(entry, row) {
             value["turn"] = json!({"lap": turn.lap().map(|lap| lap + 1), "why": text::turn(turn)});
         }
+
         let votes = self.room.votes(entry);
         if !votes.voters.is_empty() {
             let voters: Vec<&str> = votes.voters.iter().map(|voter| voter.name()).collect();
             value["votes"] = json!({"by": voters, "needed": votes.needed});
         }
+
         let Some(row) = row else { return };
         value["row"] = json!(row.row);
         value["section"] = json!(row.section);
@@ -141,20 +162,28 @@ fn from_list(title: &str) -> String {
     format!("from {}", text::fit(&text::clean(title), LIST_COLUMNS_MAX))
 }
 
-/// Explains the round of each request. `is_fair`: people take turns, even if no request has a
-/// round.
+/// Derives the turn of each request from its round, by row id. `is_fair` says that people take
+/// turns, even if no request has a round.
 fn turns(order: &OrderPage, is_fair: bool) -> BTreeMap<&str, Turn> {
-    let is_fair = is_fair || order.rows.iter().any(|row| row.round.is_some());
-    let (mut turns, mut waiting) = (BTreeMap::new(), BTreeMap::<&str, usize>::new());
+    let mut turns = BTreeMap::new();
+    if !is_fair && order.rows.iter().all(|row| row.round.is_none()) {
+        return turns;
+    }
+
+    let mut waiting_by_name = BTreeMap::<&str, usize>::new();
     let is_request = |row: &OrderRow| row.section == "request" && !row.announcement && !row.resumes;
-    for row in order.rows.iter().filter(|row| is_fair && is_request(row)) {
-        let turn = row.round.map_or(Turn::Pinned, |round| {
-            let (round, own) = (round as usize, waiting.entry(&row.by).or_default());
-            // Two guests may have one name, so the round decides.
-            let behind_own = (*own).clamp(round.saturating_sub(1), round);
-            *own += 1;
-            Turn::InLap { had_turn: behind_own < round, behind_own }
-        });
+    for row in order.rows.iter().filter(|row| is_request(row)) {
+        let turn = match row.round {
+            None => Turn::Pinned,
+            Some(round) => {
+                let round = round as usize;
+                let waiting = waiting_by_name.entry(&row.by).or_default();
+                // Two guests may have the same name, so the round limits the count.
+                let behind_own = (*waiting).clamp(round.saturating_sub(1), round);
+                *waiting += 1;
+                Turn::InLap { had_turn: behind_own < round, behind_own }
+            }
+        };
         turns.insert(row.row.as_str(), turn);
     }
     turns

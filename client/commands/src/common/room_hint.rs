@@ -3,7 +3,7 @@
 use jam_listener::error::Failure;
 use jam_listener::options::RoomArg;
 
-/// What to say if the word in the place of a command's room turns out to be no room.
+/// The advice to give if a command's room argument turns out not to be a room.
 pub struct RoomHint {
     word: String,
     advice: String,
@@ -16,7 +16,7 @@ impl RoomHint {
         Some(Self { word: word.to_owned(), advice })
     }
 
-    /// Replaces the advice of a failure that is about the word.
+    /// If a usage error is about this word, replaces the advice after its semicolon.
     pub fn apply(&self, failure: Failure) -> Failure {
         match failure {
             Failure::Usage(message) if message.contains(&format!("'{}'", self.word)) => {
@@ -28,6 +28,7 @@ impl RoomHint {
     }
 }
 
+/// The advice for `jam COMMAND WORD`, if the word is a likely guess at the syntax.
 pub fn for_argument(command: &str, word: &str) -> Option<String> {
     match (command, word) {
         ("queue", "add" | "clear" | "move" | "remove" | "rm" | "shuffle") => {

@@ -1,4 +1,4 @@
-//! What a room takes from the library: `jam add --item`, and its cursors.
+//! Queues items of the library in a room, and reads the cursors that keep adding songs to it.
 
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
@@ -12,7 +12,7 @@ use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::{
     ChangeRoomRequest, QueueReply, QueueRequest, RoomCursor, RoomLibrary, Row, ShowRoomRequest,
 };
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::add_items::AddItems;
 use super::catalog::Catalog;
@@ -31,60 +31,75 @@ pub async fn add(
     if args.dry_run {
         return Ok(());
     }
-    // Each goes right behind the current song, so the last one goes first.
-    if args.next || args.flags.now {
-        ids[usize::from(args.flags.now)..].reverse();
+
+    // Each item goes right behind the current song, so the last one is sent first. With `--now`,
+    // the first item plays at once and keeps its position.
+    if args.flags.now {
+        ids[1..].reverse();
+    } else if args.next {
+        ids.reverse();
     }
-    // One id for the whole command: a second run repeats none of its parts.
+
+    // The whole command has one request id, so a second run repeats none of its parts.
     let request = RequestId::open(options, &target.cluster, &(&target.room, args))?;
-    let mut backwards: Vec<QueueReply> = Vec::new();
+    // The replies for items that were sent in reverse are shown afterwards, in playing order.
+    let mut reversed: Vec<QueueReply> = Vec::new();
     let adding = async {
-        let mut first = None;
-        for (at, id) in ids.into_iter().enumerate() {
+        let mut first_to_play: Option<u64> = None;
+        for (index, id) in ids.into_iter().enumerate() {
             let when = match (args.flags.now, args.next) {
-                (true, _) if at == 0 => "now",
+                (true, _) if index == 0 => "now",
                 (false, false) => "end",
                 _ => "next",
             };
-            let asked = QueueRequest {
+            let item = QueueRequest {
                 id,
                 when: when.to_owned(),
                 shuffle: args.flags.shuffle,
-                request: format!("{}-{at}", request.text),
+                request: format!("{}-{index}", request.text),
                 ..Default::default()
             };
-            let reply = queue(options, &mut target, asked).await?;
-            first = first.filter(|_| !args.next).or(Some(reply.entry));
+            let reply = queue(options, &mut target, item).await?;
+
+            if args.next || first_to_play.is_none() {
+                first_to_play = Some(reply.entry);
+            }
             if when == "next" {
-                backwards.push(reply);
+                reversed.push(reply);
             } else {
                 show_queued(&reply, output);
             }
         }
-        Ok(first.filter(|_| !args.flags.now))
+        Ok(first_to_play)
     };
     let outcome: Result<Option<u64>, Failure> = adding.await;
-    backwards.iter().rev().for_each(|reply| show_queued(reply, output));
-    if let Ok(Some(entry)) = outcome {
-        order::show::tell_wait(options, &mut target, entry, output).await;
+
+    for reply in reversed.iter().rev() {
+        show_queued(reply, output);
+    }
+    if !args.flags.now
+        && let Ok(Some(entry)) = outcome
+    {
+        order::show::report_wait(options, &mut target, entry, output).await;
     }
     request.close(outcome.map(drop))
 }
 
-/// Sends a request, for this room and user, and shows the progress of a song that takes long to
-/// prepare.
+/// Fills in the room and the user, and sends the request. While the nodes prepare a song that takes
+/// long, this shows their progress and repeats the request.
 pub async fn queue(
     options: &Options,
     target: &mut Target,
-    asked: QueueRequest,
+    request: QueueRequest,
 ) -> Result<QueueReply, Failure> {
     let room = target.room.to_string();
-    let asked = QueueRequest { room, user: options.user()?, report_progress: true, ..asked };
+    let request = QueueRequest { room, user: options.user()?, report_progress: true, ..request };
+
     let mut bar = PreparationBar::new(options);
     loop {
         let sending =
             once::send(options, &mut target.cluster, "adding from the library", async |node| {
-                node.service(LibraryClient::new).queue(asked.clone()).await
+                node.service(LibraryClient::new).queue(request.clone()).await
             });
         let reply = sending.await?;
         let Some(preparation) = &reply.preparing else {
@@ -95,24 +110,31 @@ pub async fn queue(
     }
 }
 
-/// The ids to queue. A dry run prints what they stand for.
+/// Returns the ids to queue. A dry run also prints the items that they stand for.
 async fn resolve(
     catalog: &mut Catalog,
     args: &AddItems,
     output: Output,
 ) -> Result<Vec<String>, Failure> {
-    let (mut ids, mut found) = (Vec::new(), Vec::new());
+    let mut ids = Vec::new();
+    let mut found = Vec::new();
     if args.flags.all {
         ids.push(Selection::Library.to_string());
     } else if !args.flags.find.is_empty() {
-        found.push(catalog.best_match(&args.flags.find.join(" "), "").await?);
-        ids.push(found[0].id.clone());
+        let row = catalog.best_match(&args.flags.find.join(" "), "").await?;
+        ids.push(row.id.clone());
+        found.push(row);
     }
+
     for text in &args.flags.item {
         if text == LIKES {
             ids.push(text.clone());
-            let [r#type, id, title] = ["playlist", LIKES, "Liked songs"].map(str::to_owned);
-            found.push(Row { r#type, id, title, ..Row::default() });
+            found.push(Row {
+                r#type: "playlist".to_owned(),
+                id: LIKES.to_owned(),
+                title: "Liked songs".to_owned(),
+                ..Row::default()
+            });
         } else if !args.dry_run && Selection::parse(text).is_some() {
             ids.push(text.clone());
         } else {
@@ -121,6 +143,7 @@ async fn resolve(
             found.push(row);
         }
     }
+
     if args.dry_run {
         rows::show(output, &found, "this would play the whole library");
     }
@@ -129,43 +152,61 @@ async fn resolve(
 
 /// Prints the first entry of what was queued, what it replaced, and what was left out.
 pub fn show_queued(reply: &QueueReply, output: Output) {
-    let QueueReply { entry, following, unavailable, left_out, frames, sample_rate, .. } = *reply;
     let song = reply.song.clone().unwrap_or_default();
-    let mut object = rows::json(&song);
-    let numbers = [
-        ("entry", entry),
-        ("frames", frames),
-        ("sample_rate", sample_rate.into()),
-        ("bytes_sent", 0),
-        ("following", following.into()),
-        ("unavailable", unavailable.into()),
-        ("left_out", left_out.into()),
-    ];
-    for (name, number) in numbers {
-        object[name] = json!(number);
-    }
+    let notes = text::clean(&queued_notes(reply).join("; "));
+    let suffix = if notes.is_empty() { notes } else { format!("  ({notes})") };
+    output.show(
+        || queued_json(reply, &song),
+        || format!("{:>4}  {}{suffix}", reply.entry, rows::name(&song)),
+    );
+}
+
+fn queued_json(reply: &QueueReply, song: &Row) -> Value {
+    let mut object = rows::json(song);
+    object["entry"] = json!(reply.entry);
+    object["frames"] = json!(reply.frames);
+    object["sample_rate"] = json!(reply.sample_rate);
+    object["bytes_sent"] = json!(0);
+    object["following"] = json!(reply.following);
+    object["unavailable"] = json!(reply.unavailable);
+    object["left_out"] = json!(reply.left_out);
+
+    // An empty text becomes `null`.
     for (name, text) in [("row", &reply.row), ("from", &reply.title), ("replaced", &reply.replaced)]
     {
         object[name] = json!((!text.is_empty()).then_some(text));
     }
-    let from =
-        if reply.title.is_empty() { String::new() } else { format!(" from {}", reply.title) };
-    let notes = [
-        (following > 0).then(|| format!("{following} more to follow{from}")),
-        (following > 0 && unavailable > 0).then(|| format!("{unavailable} offline")),
-        (left_out > 0).then(|| format!("{left_out} left out by the room's limit on waiting songs")),
-        (!reply.replaced.is_empty()).then(|| format!("replaces {}", reply.replaced)),
-    ];
-    let notes = text::clean(&notes.into_iter().flatten().collect::<Vec<_>>().join("; "));
-    let rest = if notes.is_empty() { notes } else { format!("  ({notes})") };
-    output.show(|| object, || format!("{entry:>4}  {}{rest}", rows::name(&song)));
+    object
 }
 
-/// Below feature level 12, commands reach only the queued songs of a list.
+fn queued_notes(reply: &QueueReply) -> Vec<String> {
+    let QueueReply { following, unavailable, left_out, .. } = *reply;
+    let mut notes = Vec::new();
+    if following > 0 {
+        let from =
+            if reply.title.is_empty() { String::new() } else { format!(" from {}", reply.title) };
+        notes.push(format!("{following} more to follow{from}"));
+        if unavailable > 0 {
+            notes.push(format!("{unavailable} offline"));
+        }
+    }
+
+    if left_out > 0 {
+        notes.push(format!("{left_out} left out by the room's limit on waiting songs"));
+    }
+    if !reply.replaced.is_empty() {
+        notes.push(format!("replaces {}", reply.replaced));
+    }
+    notes
+}
+
+/// Warns that a command reaches only the queued songs of a list, as it does below feature level 12.
 pub async fn warn_of_unqueued(target: &mut Target, output: Output) {
     if target.cluster.status().level != FeatureLevel::LIBRARY.0 {
         return;
     }
+
+    // The command does not fail just because this warning can't be prepared.
     for cursor in read(target).await.unwrap_or_default().cursors {
         output.warn(&format!(
             "this covers only the queued songs of {}; a whole list needs a higher `jam cluster feature-level`",
@@ -174,7 +215,8 @@ pub async fn warn_of_unqueued(target: &mut Target, output: Output) {
     }
 }
 
-/// Fails at a node of a release without a library.
+/// Reads the room's cursors and library settings. It fails at a node of a release without a
+/// library.
 pub async fn read(target: &mut Target) -> Result<RoomLibrary, Failure> {
     let request = ShowRoomRequest { room: target.room.to_string() };
     let asking = target.cluster.ask("the room's status", async |node, _| {
@@ -183,9 +225,10 @@ pub async fn read(target: &mut Target) -> Result<RoomLibrary, Failure> {
     asking.await
 }
 
-/// A line below the queue.
+/// Describes a cursor, for a line below the queue.
 pub fn cursor_text(cursor: &RoomCursor) -> String {
-    let (title, by) = (text::clean(&cursor.title), text::clean(&cursor.by));
+    let title = text::clean(&cursor.title);
+    let by = text::clean(&cursor.by);
     let order = if cursor.shuffle { " on shuffle" } else { "" };
     format!(
         "more follows from {title}{order}, added by {by}; `jam library stop {}` ends that",
@@ -193,6 +236,7 @@ pub fn cursor_text(cursor: &RoomCursor) -> String {
     )
 }
 
+/// Fills in the room and the user, and sends a change of how the room uses the library.
 pub(crate) async fn change(
     options: &Options,
     target: &mut Target,

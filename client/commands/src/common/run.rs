@@ -1,4 +1,4 @@
-//! What each command implements, and what it is given.
+//! The trait that each command implements, and the context that it runs in.
 
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
@@ -7,7 +7,7 @@ use jam_screen::commands::{Commands, JobKind};
 
 use super::room_hint::RoomHint;
 
-/// The arguments of a command, which carry it out.
+/// A command. It is implemented by the struct of the command's arguments.
 pub trait Run {
     #[allow(
         async_fn_in_trait,
@@ -20,8 +20,8 @@ pub trait Run {
     /// Whether it changes something that lasts, so that it must not be run again to see its result.
     fn changes_something(&self) -> bool;
 
-    /// How the full screen treats it. `None`: it needs a shell, because it reads the keyboard,
-    /// never ends, changes who the user is, or is not about the screen's room.
+    /// How the full screen treats the command. `None` means that it needs a shell, because it reads
+    /// the keyboard, never ends, changes who the user is, or is not about the screen's room.
     fn on_screen(&self) -> Option<JobKind> {
         None
     }
@@ -31,7 +31,7 @@ pub trait Run {
         Ok(())
     }
 
-    /// Advice for a word in the room's place that is more likely a guess at the syntax.
+    /// Advice for a room argument that is more likely a guess at the syntax.
     fn room_hint(&self) -> Option<RoomHint> {
         None
     }
@@ -43,7 +43,7 @@ pub struct Context<'a> {
     /// The global options without a login, since a link may lead to another cluster than the last
     /// login's.
     pub typed: &'a Options,
-    /// For a command that starts a player.
+    /// The commands that the full screen offers, for a command that starts a player.
     pub screen: Commands,
     /// Builds the parser of all commands.
     pub parser: fn() -> clap::Command,

@@ -15,19 +15,19 @@ use serde_json::json;
 
 use super::once;
 
-/// Of the stations that match ambiguous words.
+/// How many stations the error for ambiguous words lists.
 const CHOICES_MAX: usize = 5;
 
 pub(crate) fn is_id(word: &str) -> bool {
     word.strip_prefix("station-").is_some_and(|number| number.parse::<u64>().is_ok())
 }
 
-/// Whether `words` are its id or its whole name.
+/// Whether `words` are the station's id or its whole name.
 pub(crate) fn is_named(station: &wire::Station, words: &str) -> bool {
     station.id == words || station.name.to_lowercase() == words.trim().to_lowercase()
 }
 
-/// The best match first, or without words all by name.
+/// The stations that match, best first. Without words, it returns all of them by name.
 pub(crate) async fn matching(
     options: &Options,
     cluster: &mut ClusterConnection,
@@ -54,23 +54,24 @@ pub(crate) async fn best(
     choose(&found, words).cloned()
 }
 
-/// The one of `found` that `words` name, or else the only one. A station replaces what a room
-/// hears, so this takes no guess.
+/// Chooses the station of `found` that `words` name, or else the only one. This never guesses,
+/// because a station replaces what the room hears.
 pub(crate) fn choose<'a>(
     found: &'a [wire::Station],
     words: &str,
 ) -> Result<&'a wire::Station, Failure> {
-    let mut meant = Vec::from_iter(found.iter().filter(|station| is_named(station, words)));
-    if meant.is_empty() {
-        meant.extend(found);
+    let mut candidates = Vec::from_iter(found.iter().filter(|station| is_named(station, words)));
+    if candidates.is_empty() {
+        candidates.extend(found);
     }
-    match meant[..] {
+
+    match candidates[..] {
         [] => Err(unknown(words)),
         [only] => Ok(only),
         _ => {
             let choices =
-                Vec::from_iter(meant.iter().copied().take(CHOICES_MAX).map(label)).join(", ");
-            let count = meant.len();
+                Vec::from_iter(candidates.iter().copied().take(CHOICES_MAX).map(label)).join(", ");
+            let count = candidates.len();
             Err(Failure::Usage(format!(
                 "{count} stations match; give a whole name or an id, such as {choices}"
             )))
@@ -78,6 +79,7 @@ pub(crate) fn choose<'a>(
     }
 }
 
+/// Starts a station in the room.
 pub(crate) async fn play(
     options: &Options,
     target: &mut Target,
@@ -98,6 +100,7 @@ pub(crate) async fn play(
         node.service(LiveClient::new).start(asked).await
     });
     let stream = starting.await?.stream;
+
     output.show(
         || json!({"id": station.id, "name": station.name, "stream": stream}),
         || format!("tuning in to {}", text::clean(&station.name)),

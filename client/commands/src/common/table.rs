@@ -1,23 +1,34 @@
-//! Prints a list for programs or for people.
+//! Prints a list as JSON or as a table.
 
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use serde_json::Value;
 
-/// A line of JSON for each, or one table.
+/// Prints a line of JSON for each item, or one table of all. Empty `headings` leave out the table's
+/// first line.
 pub(crate) fn show_rows<T>(
     output: Output,
     headings: &[&str],
-    all: &[T],
+    items: &[T],
     object: impl Fn(&T) -> Value,
     row: impl Fn(&T) -> Vec<String>,
 ) {
     if output.is_json() {
-        all.iter().for_each(|one| output.show(|| object(one), String::new));
-    } else if !all.is_empty() {
-        let headings =
-            (!headings.is_empty()).then(|| headings.iter().map(|it| it.to_string()).collect());
-        let rows = all.iter().map(|one| row(one).iter().map(|cell| text::clean(cell)).collect());
-        output.line(text::table(&headings.into_iter().chain(rows).collect::<Vec<_>>()));
+        for item in items {
+            output.show(|| object(item), String::new);
+        }
+        return;
     }
+    if items.is_empty() {
+        return;
+    }
+
+    let mut rows: Vec<Vec<String>> = Vec::new();
+    if !headings.is_empty() {
+        rows.push(headings.iter().map(|heading| (*heading).to_owned()).collect());
+    }
+    for item in items {
+        rows.push(row(item).iter().map(|cell| text::clean(cell)).collect());
+    }
+    output.line(text::table(&rows));
 }

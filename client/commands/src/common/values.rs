@@ -5,7 +5,12 @@ use std::time::Duration;
 use jam_cli::time_span;
 use jam_proto::limits::INVITE_SECS_MAX;
 
-/// A unit is required: `50` meant as gigabytes would evict every copy.
+/// Sizes must be below one exabyte, which fits into a `u64`.
+const BYTES_LIMIT: f64 = 1e18;
+const DAY_SECS: u32 = 24 * 3600;
+
+/// Parses a size in bytes. A unit is required, because `50` meant as gigabytes would evict every
+/// copy.
 pub(crate) fn size(text: &str) -> Result<u64, String> {
     let number = text.trim_end_matches(char::is_alphabetic);
     let unit: Option<u64> = match text[number.len()..].to_lowercase().as_str() {
@@ -21,24 +26,30 @@ pub(crate) fn size(text: &str) -> Result<u64, String> {
         "tib" => Some(1 << 40),
         _ => None,
     };
-    let bytes =
-        number.trim().parse::<f64>().ok().zip(unit).map(|(number, unit)| number * unit as f64);
-    let bytes = bytes.filter(|bytes| (0.0..1e18).contains(bytes));
-    bytes
-        .map(|bytes| bytes.round() as u64)
-        .ok_or_else(|| "give a size such as 500MB or 20GiB".to_owned())
+
+    if let Some(unit) = unit
+        && let Ok(number) = number.trim().parse::<f64>()
+    {
+        let bytes = number * unit as f64;
+        if (0.0..BYTES_LIMIT).contains(&bytes) {
+            return Ok(bytes.round() as u64);
+        }
+    }
+    Err("give a size such as 500MB or 20GiB".to_owned())
 }
 
+/// Parses how long an invite is valid.
 pub fn lifetime(text: &str) -> Result<Duration, String> {
     let span = time_span(text)?;
-    match (1..=INVITE_SECS_MAX.into()).contains(&span.as_secs()) {
-        true => Ok(span),
-        false => Err(format!("must be from 1s to {}d", INVITE_SECS_MAX / 86_400)),
+    if (1..=INVITE_SECS_MAX.into()).contains(&span.as_secs()) {
+        Ok(span)
+    } else {
+        Err(format!("must be from 1s to {}d", INVITE_SECS_MAX / DAY_SECS))
     }
 }
 
 /// Splits two or three words into an optional room and the last two.
-pub(crate) fn room_and_two(words: &[String]) -> (Option<&str>, &str, &str) {
-    let (room, [one, other]) = words.split_last_chunk().expect("the command line has two words");
-    (room.first().map(String::as_str), one, other)
+pub(crate) fn room_and_two(words: &[String]) -> (Option<&str>, [&str; 2]) {
+    let (room, [first, second]) = words.split_last_chunk().expect("the command line has two words");
+    (room.first().map(String::as_str), [first.as_str(), second.as_str()])
 }

@@ -19,46 +19,51 @@ pub struct View {
 }
 
 impl View {
+    /// Reads the current room, as a majority confirms it.
     pub async fn of(target: &mut Target) -> Result<Self, Failure> {
         Self::read(target, false).await
     }
 
-    /// From a room that is followed here.
+    /// Makes a view of a room that this process follows, without a request.
     pub(crate) fn at(room: &Room, now: SharedTime) -> Self {
         let reply = wire::StatusReply { shared_time: now.0, ..Default::default() };
         Self { room: room.clone(), reply }
     }
 
-    /// `is_stale`: from what the node has that answers, which asks no other one.
+    /// Reads the room. With `is_stale`, the answering node uses its own state and asks no other
+    /// node.
     pub(crate) async fn read(target: &mut Target, is_stale: bool) -> Result<Self, Failure> {
         let code = target.room.as_str();
         let reply = target
             .cluster
-            .ask("the room's status", async |door, _| {
+            .ask("the room's status", async |node, _| {
                 let request = wire::StatusRequest { room: code.to_owned() };
-                match is_stale {
-                    true => door.rooms().stale_status(request).await,
-                    false => door.rooms().status(request).await,
+                if is_stale {
+                    node.rooms().stale_status(request).await
+                } else {
+                    node.rooms().status(request).await
                 }
             })
             .await?;
+
         let snapshot = reply.room.as_ref().ok_or_else(|| malformed("a status without a room"))?;
         let room = Room::from_wire(snapshot).map_err(malformed)?;
         target.used(Some(room.name()));
         Ok(Self { room, reply })
     }
 
+    /// The shared time at which the room was read.
     pub fn now(&self) -> SharedTime {
         SharedTime(self.reply.shared_time)
     }
 
-    /// Now, or the moment ahead at which all that was acknowledged will have taken effect: a song
-    /// that was added just now is in the queue, and `play` names it.
+    /// The time at which all acknowledged edits will have taken effect, or now if that is later. At
+    /// this time, a song that was just added is in the queue, so `play` can name it.
     pub fn settled(&self) -> SharedTime {
         self.now().max(self.room.last_effective())
     }
 
-    /// What the room is playing, for every command.
+    /// What the room is playing. All commands use this, so that they agree.
     pub fn playing(&self) -> Playing<'_> {
         Playing::current(&self.room, self.now())
     }

@@ -23,9 +23,10 @@ use tokio::time::{sleep, timeout};
 use super::{day, no_downloads, try_contact};
 
 const CONTACT_INTERVAL: Duration = Duration::from_secs(60);
-/// How long the end waits for a node to take the last plays.
+/// How long the command waits at its end for a node to accept the last plays.
 const LAST_CONTACT_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// Plays the downloaded songs that `word` selects, or all of them.
 pub(crate) async fn listen(
     options: &Options,
     word: Option<&str>,
@@ -35,8 +36,11 @@ pub(crate) async fn listen(
 ) -> Result<(), Failure> {
     let store = options.downloads()?.ok_or_else(no_downloads)?;
     let lists = Lists::read(&store)?;
-    lists.songs().next().ok_or_else(no_downloads)?;
-    expect_lease(options, &store).await?;
+    if lists.songs().next().is_none() {
+        return Err(no_downloads());
+    }
+    require_valid_lease(options, &store).await?;
+
     let downloaded = Downloaded::new(store, &lists);
     let chosen = choose(&lists, word).into_iter();
     let mut queue: Vec<_> = chosen.filter_map(|song| downloaded.track(song)).collect();
@@ -49,33 +53,44 @@ pub(crate) async fn listen(
     if shuffle {
         queue.shuffle(&mut rand::rng());
     }
+
     tokio::select! {
         ended = play_offline(options, args, downloaded, &queue, line) => ended?,
         never = look_for_cluster(options) => match never {},
     }
-    // Otherwise the next command that reaches a node reports them.
+
+    // If this times out, the next command that reaches a node reports the plays.
     let _ = timeout(LAST_CONTACT_TIMEOUT, try_contact(options)).await;
     Ok(())
 }
 
-/// Unlike the renewal that comes with every command, this one waits for an election to end.
+/// Renews the lease. Unlike the renewal that comes with every command, this one waits for an
+/// election to end.
 async fn unlock(options: &Options) -> Result<u32, Failure> {
     let options = Options { quiet: true, ..options.clone() };
-    super::renew(&options, &mut Box::pin(options.find()).await?, None).await
+    let mut cluster = Box::pin(options.find()).await?;
+    super::renew(&options, &mut cluster, None).await
 }
 
-/// A lease that expires while the music plays does not stop it.
-async fn expect_lease(options: &Options, store: &Store) -> Result<(), Failure> {
+/// Fails if the lease has expired and can't be renewed. It is checked only at the start, so a lease
+/// that expires later does not stop the music.
+async fn require_valid_lease(options: &Options, store: &Store) -> Result<(), Failure> {
     if Ledger::read(store)?.is_locked()
         && let Err(failure) = unlock(options).await
     {
         tracing::debug!(%failure, "could not renew the lease");
     }
+
+    // Contacting the cluster removes the downloads if this device was logged out.
     if !Store::exists(store.folder()) {
         return Err(Failure::refused(ErrorCode::LoggedOut, Denial::LoggedOut.to_string()));
     }
+
     let ledger = Ledger::read(store)?;
-    let Some(expired) = ledger.expires_unix().filter(|_| ledger.is_locked()) else { return Ok(()) };
+    let Some(expired) = ledger.expires_unix() else { return Ok(()) };
+    if !ledger.is_locked() {
+        return Ok(());
+    }
     let why = format!(
         "your downloads are locked, since their lease expired on {}; nothing was deleted, so connect to the cluster and try again",
         day(expired)
@@ -90,18 +105,22 @@ async fn look_for_cluster(options: &Options) -> Infallible {
     }
 }
 
-/// The download of this name, or else each song once that matches all words.
+/// The songs of the download with this name, or else the songs that match all its words, without
+/// duplicates.
 fn choose<'a>(lists: &'a Lists, name: Option<&str>) -> Vec<&'a ListedSong> {
     if let Some(list) = lists.all.iter().find(|list| name.is_some_and(|name| list.is_named(name))) {
         return list.songs.iter().collect();
     }
+
     let words = name.unwrap_or_default().to_lowercase();
-    let (mut chosen, mut seen) = (Vec::new(), BTreeSet::new());
+    let mut chosen = Vec::new();
+    let mut seen = BTreeSet::new();
     for list in &lists.all {
         for song in &list.songs {
             let text = format!("{} {} {} {}", list.title, song.artist, song.album, song.title)
                 .to_lowercase();
-            let matches = song.id == words || words.split_whitespace().all(|it| text.contains(it));
+            let matches =
+                song.id == words || words.split_whitespace().all(|word| text.contains(word));
             if matches && seen.insert(&song.id) {
                 chosen.push(song);
             }

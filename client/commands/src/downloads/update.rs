@@ -1,5 +1,5 @@
-//! `jam download`: reads what each list holds now, deletes what none holds, and fetches what is not
-//! here.
+//! `jam download`: reads the current songs of each list, deletes the files that no list needs any
+//! more, and fetches the missing ones.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -23,25 +23,26 @@ use jam_proto::wire::v1::{DownloadRequest, Row};
 use jam_screen::commands::JobKind;
 use serde_json::json;
 
-use super::{NONE, lock, renew, summary};
+use super::{NO_DOWNLOADS, lock, renew, summary};
 use crate::common::catalog::{Catalog, is_id};
 use crate::common::run::{Context, Run};
 use crate::common::values;
 use crate::podcasts::Episodes;
 
-const BAR: &str = "{prefix} {spinner} [{bar:16}] {decimal_bytes}/{decimal_total_bytes}";
+const BAR_TEMPLATE: &str = "{prefix} {spinner} [{bar:16}] {decimal_bytes}/{decimal_total_bytes}";
 const NAME_COLUMNS: usize = 36;
 const TICK: Duration = Duration::from_millis(200);
 const PAGE_BYTES_MAX: usize = 32 << 20;
-/// Search results among which a playlist, an album or a podcast of the exact name is preferred.
+/// How many search results are checked for a playlist, an album or a podcast with the exact name.
 const CANDIDATES: u32 = 50;
 
+/// The state of one run of `jam download`.
 struct Update<'a> {
     options: &'a Options,
     cluster: ClusterConnection,
     store: Store,
     used_bytes: u64,
-    /// Songs and lists that were left out.
+    /// The number of songs and lists that were left out.
     failed: usize,
 }
 
@@ -78,26 +79,32 @@ impl Run for DownloadArgs {
 }
 
 async fn download(options: &Options, args: &DownloadArgs) -> Result<(), Failure> {
-    let mut catalog = Catalog::new(options, options.find().await?, String::new())?;
+    let cluster = options.find().await?;
+    let mut catalog = Catalog::new(options, cluster, String::new())?;
     let mut ids = resolve(options, &mut catalog, &args.words).await?;
+
     let mut cluster = catalog.cluster;
     let store = Store::create(&options.downloads_from(&cluster)?)?;
     renew(options, &mut cluster, None).await?;
     let _lock = lock(options, &store).await?;
+
     let mut lists = Lists::read(&store)?;
     lists.bytes_max = args.max_size.unwrap_or(lists.bytes_max);
     if ids.is_empty() {
         ids = lists.all.iter().map(|list| list.id.clone()).collect();
     }
     if ids.is_empty() {
-        options.output().remark(NONE);
+        options.output().remark(NO_DOWNLOADS);
     }
+
+    // Read the current songs of each list. When all downloads are updated, a list that can't be
+    // read does not stop the others.
     let mut update = Update { options, cluster, store, used_bytes: 0, failed: 0 };
     let mut gone = Vec::new();
     for id in &ids {
-        let before = lists.get(id).map_or(0, |list| list.kbps);
-        let kbps = args.quality.map_or(before, |quality| quality.best().to_wire());
-        match update.read(id, kbps).await {
+        let previous_kbps = lists.get(id).map_or(0, |list| list.kbps);
+        let kbps = args.quality.map_or(previous_kbps, |quality| quality.best().to_wire());
+        match update.read_list(id, kbps).await {
             Ok(list) => lists.put(&update.store, list),
             Err(failure) if args.words.is_empty() && failure.code() == ErrorCode::ItemUnknown => {
                 let why = format!(
@@ -112,10 +119,12 @@ async fn download(options: &Options, args: &DownloadArgs) -> Result<(), Failure>
         }
     }
     lists.save(&update.store)?;
+
     update.used_bytes = update.store.used_bytes();
     for list in lists.all.iter().filter(|list| ids.contains(&list.id) && !gone.contains(&list.id)) {
-        update.complete(&lists, list).await?;
+        update.fetch_missing(&lists, list).await?;
     }
+
     if update.failed > 0 {
         let failed = text::count(update.failed, "item");
         let retry = if update.failed > gone.len() { "; `jam download` tries again" } else { "" };
@@ -125,7 +134,7 @@ async fn download(options: &Options, args: &DownloadArgs) -> Result<(), Failure>
     Ok(())
 }
 
-/// Ids, or words that together name one thing.
+/// The ids to download. The words are either all ids, or together name one item.
 async fn resolve(
     options: &Options,
     catalog: &mut Catalog,
@@ -138,17 +147,19 @@ async fn resolve(
         }
         return Ok(ids);
     }
+
     let words = words.join(" ");
     let is_exact = |row: &&Row| {
         matches!(row.r#type.as_str(), "playlist" | "album" | "podcast")
             && row.title.to_lowercase() == words.to_lowercase()
     };
-    let found = catalog.search_widely(&words, ("", &["podcast"]), 0, CANDIDATES).await?.rows;
+    let found = catalog.search_widely(&words, "", &["podcast"], 0, CANDIDATES).await?.rows;
     let best = found.first().filter(|row| !row.close);
     let best_show = best.filter(|row| row.r#type == "podcast");
     if let Some(row) = found.iter().find(is_exact).or(best_show) {
         return Ok(vec![row.id.clone()]);
     }
+
     // Guests and older nodes have no episodes.
     if let Ok(episodes) = Episodes::load(options, options.output()).boxed_local().await
         && (best.is_none() || episodes.has_name(&words))
@@ -156,6 +167,7 @@ async fn resolve(
     {
         return Ok(vec![episode.id]);
     }
+
     match catalog.best_match(&words, "").await?.id {
         // A liked upload also has a song's id.
         id if id.starts_with("track-") => Ok(vec![catalog.resolve(&id, "").await?.id]),
@@ -164,11 +176,13 @@ async fn resolve(
 }
 
 impl Update<'_> {
-    /// All pages of one revision.
-    async fn read(&mut self, id: &str, kbps: u32) -> Result<List, Failure> {
-        let (mut songs, mut revision) = (Vec::<ListedSong>::new(), String::new());
+    /// Reads all pages of a list. It starts again if the list changes between two pages.
+    async fn read_list(&mut self, id: &str, kbps: u32) -> Result<List, Failure> {
+        let mut songs = Vec::<ListedSong>::new();
+        let mut revision = String::new();
         loop {
-            let (offset, user) = (songs.len() as u32, self.options.user()?);
+            let offset = songs.len() as u32;
+            let user = self.options.user()?;
             let request = DownloadRequest { id: id.to_owned(), offset, user };
             self.cluster.extend(self.options.deadline);
             let asking = self.cluster.ask("the list", async |node, _| {
@@ -176,10 +190,12 @@ impl Update<'_> {
                 client.max_decoding_message_size(PAGE_BYTES_MAX).list(request.clone()).await
             });
             let page = asking.await?;
+
             if offset > 0 && page.revision != revision {
                 songs.clear();
                 continue;
             }
+
             revision = page.revision;
             let is_empty = page.songs.is_empty();
             songs.extend(page.songs.into_iter().map(|song| ListedSong::new(song, kbps)));
@@ -189,37 +205,46 @@ impl Update<'_> {
         }
     }
 
-    /// Fetches the songs that a list lacks, in its order, until one does not fit.
-    async fn complete(&mut self, lists: &Lists, list: &List) -> Result<(), Failure> {
+    /// Fetches the missing songs of a list in order, until one does not fit, and prints a summary.
+    async fn fetch_missing(&mut self, lists: &Lists, list: &List) -> Result<(), Failure> {
         let mut seen = BTreeSet::new();
         let mut wanted: Vec<&ListedSong> = list.songs.iter().collect();
         wanted.retain(|song| seen.insert(song.file.clone()) && !self.store.is_current(&song.file));
-        let (mut fetched, mut bytes, mut ended) = (0usize, 0u64, Ok(()));
+
+        let mut fetched = 0usize;
+        let mut bytes = 0u64;
+        let mut outcome = Ok(());
         for (index, song) in wanted.iter().enumerate() {
             let name = text::song(&song.title, &song.artist);
-            let bar = self.bar(&format!("↓ {}/{} {name}", index + 1, wanted.len()));
-            let result = self.fetch(lists, list.kbps, song, &bar).await;
+            let bar = self.progress_bar(&format!("↓ {}/{} {name}", index + 1, wanted.len()));
+            let result = self.fetch_song(lists, list.kbps, song, &bar).await;
             bar.finish_and_clear();
+
             match result {
-                Ok(Some(received)) => (fetched, bytes) = (fetched + 1, bytes + received),
-                Ok(None) => ended = Err(over_limit(lists.bytes_max)),
-                Err(failure) => ended = self.leave_out(&song.id, &name, failure),
+                Ok(Some(received)) => {
+                    fetched += 1;
+                    bytes += received;
+                }
+                Ok(None) => outcome = Err(over_limit(lists.bytes_max)),
+                Err(failure) => outcome = self.leave_out(&song.id, &name, failure),
             }
-            if ended.is_err() {
+            if outcome.is_err() {
                 break;
             }
         }
+
         let (mut object, words) = summary(&self.store, list);
         object["fetched"] = fetched.into();
         object["bytes_fetched"] = bytes.into();
-        let news = format!("fetched {} ({})", text::count(fetched, "song"), text::bytes(bytes));
-        let news = if wanted.is_empty() { "up to date" } else { &news };
-        self.options.output().show(|| object, || format!("{words}; {news}"));
-        ended
+        let change = format!("fetched {} ({})", text::count(fetched, "song"), text::bytes(bytes));
+        let change = if wanted.is_empty() { "up to date" } else { &change };
+        self.options.output().show(|| object, || format!("{words}; {change}"));
+        outcome
     }
 
-    /// Returns how many bytes came. `None`: the song does not fit.
-    async fn fetch(
+    /// Returns the number of bytes received, or `None` if the song does not fit into the size
+    /// limit.
+    async fn fetch_song(
         &mut self,
         lists: &Lists,
         kbps: u32,
@@ -232,51 +257,67 @@ impl Update<'_> {
                 format!("its file is {}", song.state),
             ));
         }
+
+        // The song's previous file is deleted afterwards unless a list still uses it, so it does
+        // not count against the limit.
         let store = &self.store;
         let replaced =
-            song.previous.as_deref().filter(|old| lists.songs().all(|it| it.file != *old));
+            song.previous.as_deref().filter(|old| lists.songs().all(|other| other.file != *old));
         let own_bytes = || store.size(&song.file) + replaced.map_or(0, |old| store.size(old));
-        let others = self.used_bytes.saturating_sub(own_bytes());
-        let bytes_max = lists.bytes_max.saturating_sub(others);
+        let other_bytes = self.used_bytes.saturating_sub(own_bytes());
+        let bytes_max = lists.bytes_max.saturating_sub(other_bytes);
+
         let mut fetch = Fetch { store, song, kbps, bytes_max, bar, received_bytes: 0 };
         let fits = fetch.run(&mut self.cluster, self.options.deadline).await;
         if matches!(fits, Ok(true)) {
-            replaced.map_or(Ok(()), |old| store.remove_song(old))?;
+            if let Some(old) = replaced {
+                store.remove_song(old)?;
+            }
             if self.options.json {
                 let ListedSong { id, title, artist, album, .. } = song;
                 let object = json!({
-                    "type": "song", "id": id, "title": title, "artist": artist, "album": album, "bytes_fetched": fetch.received_bytes,
+                    "type": "song",
+                    "id": id,
+                    "title": title,
+                    "artist": artist,
+                    "album": album,
+                    "bytes_fetched": fetch.received_bytes,
                 });
                 self.options.output().line(object.to_string());
             }
         }
-        self.used_bytes = others + own_bytes();
+
+        self.used_bytes = other_bytes + own_bytes();
         Ok(fits?.then_some(fetch.received_bytes))
     }
 
-    /// Reports why one song or list is left out. Returns a failure that all others would meet too.
+    /// Reports why one song or list is left out. A failure that would affect all others too is
+    /// returned instead.
     fn leave_out(&mut self, id: &str, name: &str, failure: Failure) -> Result<(), Failure> {
         if !matches!(failure, Failure::Refused { .. }) || failure.code() == ErrorCode::LoggedOut {
             return Err(failure);
         }
+
         self.failed += 1;
         let mut object = error_json(&failure);
         object["id"] = id.into();
-        match self.options.json {
-            true => self.options.output().line(object.to_string()),
-            false => self.options.output().quiet(false).remark(&format!("! {name}: {failure}")),
+        if self.options.json {
+            self.options.output().line(object.to_string());
+        } else {
+            self.options.output().quiet(false).remark(&format!("! {name}: {failure}"));
         }
         Ok(())
     }
 
-    /// Without a terminal, it prints one line instead.
-    fn bar(&self, name: &str) -> ProgressBar {
+    /// Creates the progress bar of one song. Without a terminal, it prints one line instead.
+    fn progress_bar(&self, name: &str) -> ProgressBar {
         let capture = Capture::current();
         let is_shown = capture.is_none() && !self.options.json && !self.options.quiet;
         let bar = if is_shown { ProgressBar::new(1) } else { ProgressBar::hidden() };
-        let style = ProgressStyle::with_template(BAR).expect("the template is a constant");
+        let style = ProgressStyle::with_template(BAR_TEMPLATE).expect("the template is a constant");
         let bar =
             bar.with_style(style.progress_chars("━╸ ")).with_prefix(text::pad(name, NAME_COLUMNS));
+
         match capture {
             Some(capture) => capture.show_bar(bar.clone()),
             None if bar.is_hidden() => self.options.output().remark(name),

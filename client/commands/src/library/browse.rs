@@ -136,7 +136,8 @@ impl Run for GenresArgs {
     }
 }
 
-/// `None`: there are no words.
+/// The filter for the words of a listing, or `None` without words. Words that name only a decade
+/// select its years.
 fn filter_of(words: &[String]) -> Option<Arrangement> {
     let words = words.join(" ");
     match Decade::named_in(&words).filter(|decade| decade.rest.is_empty()) {
@@ -146,6 +147,7 @@ fn filter_of(words: &[String]) -> Option<Arrangement> {
     }
 }
 
+/// Lists the items of one kind: songs, albums, artists or genres.
 pub(super) async fn list(
     options: &Options,
     kind: &str,
@@ -156,68 +158,90 @@ pub(super) async fn list(
     let order = args.order.unwrap_or_default();
     let seed = rand::random();
     let mut request = ListRequest { r#type: kind.to_owned(), order, seed, ..Default::default() };
-    for (kind, text) in [("album", args.album), ("artist", args.artist), ("genre", args.genre)] {
+    for (group_kind, text) in
+        [("album", args.album), ("artist", args.artist), ("genre", args.genre)]
+    {
         if let Some(text) = text {
-            request.within = catalog.resolve(&text, kind).await?.id;
+            request.within = catalog.resolve(&text, group_kind).await?.id;
         }
     }
+
     let filter = filter_of(&args.words);
-    let none = match filter {
+    let empty_message = match filter {
         Some(_) => format!("no {kind}s match; `jam search` also forgives typos"),
         None => format!("no {kind}s; `jamd --music DIR` and `jam library add` fill the library"),
     };
-    let is_plain = args.role.is_none() && !output.is_json();
+
+    // Each role is one section of the output, and the empty role stands for all.
+    let chooses_roles = args.role.is_none() && !output.is_json();
     let is_paged = args.offset > 0 || args.limit.is_some();
     let roles = match (kind, Group::parse(&request.within).map(|group| group.kind)) {
-        ("artist", None | Some(GroupKind::Genre)) if is_plain => vec!["main"],
-        ("album", Some(GroupKind::Artist)) if is_plain && !is_paged => {
-            let mut first_of = async |role: &str| {
-                let first = ListRequest { role: role.to_owned(), limit: 1, ..request.clone() };
-                catalog.list_filtered(first, filter.as_ref()).await.map(|listing| listing.rows)
-            };
-            match (first_of("main").await?, first_of("guest").await?) {
-                // An older node ignores the role.
-                (main, guest) if guest.is_empty() || main == guest => vec![""],
-                (main, _) if main.is_empty() => vec!["guest"],
-                _ => vec!["main", "guest"],
-            }
+        ("artist", None | Some(GroupKind::Genre)) if chooses_roles => vec!["main"],
+        ("album", Some(GroupKind::Artist)) if chooses_roles && !is_paged => {
+            album_roles(&mut catalog, &request, filter.as_ref()).await?
         }
         _ => vec![args.role.as_deref().filter(|role| *role != "all").unwrap_or_default()],
     };
+
     for role in roles {
-        if is_plain && role == "guest" {
+        if chooses_roles && role == "guest" {
             output.line("Appears on:".to_owned());
         }
         request.role = role.to_owned();
-        let none = match role {
-            "" => none.clone(),
-            "main" if is_plain => format!("{none}, and `--role all` includes guests"),
+        let empty_message = match role {
+            "" => empty_message.clone(),
+            "main" if chooses_roles => format!("{empty_message}, and `--role all` includes guests"),
             _ => format!("no {kind}s in this role; `--role all` lists all"),
         };
+
         let page = async |offset, limit| {
             let request = ListRequest { offset, limit, ..request.clone() };
             catalog.list_filtered(request, filter.as_ref()).await
         };
-        show_pages(args.offset, args.limit.unwrap_or(u32::MAX), page, &none, output).await?;
+        show_pages(args.offset, args.limit.unwrap_or(u32::MAX), page, &empty_message, output)
+            .await?;
     }
     Ok(())
 }
 
-/// Prints each page as it arrives.
+/// The sections in which to list an artist's albums: their own, those that they appear on, or one
+/// for all.
+async fn album_roles(
+    catalog: &mut Catalog,
+    request: &ListRequest,
+    filter: Option<&Arrangement>,
+) -> Result<Vec<&'static str>, Failure> {
+    let first_in = |role: &str| ListRequest { role: role.to_owned(), limit: 1, ..request.clone() };
+    let main = catalog.list_filtered(first_in("main"), filter).await?.rows;
+    let guest = catalog.list_filtered(first_in("guest"), filter).await?.rows;
+
+    // An older node ignores the role, and gives the same answer twice.
+    if guest.is_empty() || main == guest {
+        Ok(vec![""])
+    } else if main.is_empty() {
+        Ok(vec!["guest"])
+    } else {
+        Ok(vec!["main", "guest"])
+    }
+}
+
+/// Prints up to `limit` rows from `offset` on, each page as it arrives. `page(offset, limit)`
+/// fetches one page.
 pub(crate) async fn show_pages(
     mut offset: u32,
     limit: u32,
     mut page: impl AsyncFnMut(u32, u32) -> Result<Listing, Failure>,
-    none: &str,
+    empty_message: &str,
     output: Output,
 ) -> Result<(), Failure> {
     let end = offset.saturating_add(limit);
     while offset < end {
-        let asked = PAGE_ROWS.min(end - offset);
-        let Listing { rows, total } = page(offset, asked).await?;
+        let page_rows = PAGE_ROWS.min(end - offset);
+        let Listing { rows, total } = page(offset, page_rows).await?;
         let past_end = format!("the list ends after {total}; use a lower --offset");
-        rows::show(output, &rows, if total == 0 { none } else { &past_end });
-        offset += asked;
+        rows::show(output, &rows, if total == 0 { empty_message } else { &past_end });
+
+        offset += page_rows;
         if offset >= total {
             break;
         } else if offset == end {

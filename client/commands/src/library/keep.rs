@@ -25,14 +25,24 @@ use jam_proto::wire::v1::{KeepRequest, Row};
 use jam_world::system;
 
 use crate::common::catalog::Catalog;
-use crate::common::file_failures::{ends_all, tell_failed, tell_skipped};
+use crate::common::file_failures::{ends_command, report_failed, report_skipped};
 use crate::common::progress::{Progress, SongBar};
 
-/// Between attempts while a rate limit outlasts the deadline.
+/// The pause between attempts while a rate limit outlasts the deadline.
 const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
 const LEVEL_PAUSE: Duration = Duration::from_millis(250);
 const LEVEL_ATTEMPTS: usize = 8;
 
+/// What the library can learn from where a file is stored. Both are empty for an earlier upload.
+#[derive(Default)]
+struct PathHints {
+    /// The file's folder, which groups songs into albums.
+    folder: String,
+    /// The end of the file's path, which fills in missing tags.
+    path: String,
+}
+
+/// `jam library add`
 pub(super) async fn add(
     options: &Options,
     paths: &[PathBuf],
@@ -41,44 +51,43 @@ pub(super) async fn add(
     let mut cluster = connect(options).await?;
     cluster.allow_slow_answers();
     let plan = Plan::of(paths)?;
-    tell_skipped(options, &plan, output);
+    report_skipped(options, &plan, output);
+
     let progress = Progress::new(&plan, !output.is_json());
-    let (mut preparer, mut failed, total) = (Preparer::default(), 0, plan.files.len());
+    let mut preparer = Preparer::default();
+    let mut failed = 0;
+    let total = plan.files.len();
     for (index, path) in plan.files.iter().enumerate() {
         let mut bar = progress.file(&plan, index);
-        let kept = match send(options, &mut cluster, &mut preparer, (&plan, index), &mut bar).await
-        {
-            Ok((id, sent)) => keep(
-                options,
-                &mut cluster,
-                id.to_string(),
-                (folder_of(path), naming_path(path, paths)),
-            )
-            .await
-            .map(|row| (row, sent)),
-            Err(failure) => Err(failure),
+        let adding = async {
+            let (id, bytes_sent) =
+                upload_file(options, &mut cluster, &mut preparer, &plan, index, &mut bar).await?;
+            let hints = PathHints { folder: folder_of(path), path: naming_path(path, paths) };
+            let row = keep(options, &mut cluster, id.to_string(), hints).await?;
+            Ok::<_, Failure>((row, bytes_sent))
         };
+        let added = adding.await;
         bar.end();
-        match kept {
-            Ok((row, sent)) => progress.around(|| show(&row, sent, output)),
+
+        match added {
+            Ok((row, bytes_sent)) => progress.suspend(|| show(&row, bytes_sent, output)),
             Err(failure) if total == 1 => return Err(failure),
-            Err(failure) if failure.exit_code() == 3 || ends_all(&failure.code()) => {
-                progress.around(|| {
-                    output.remark(
-                        "run the same command again to add the rest; nothing is added twice",
-                    )
-                });
+            Err(failure) if ends_command(&failure) => {
+                let advice = "run the same command again to add the rest; nothing is added twice";
+                progress.suspend(|| output.remark(advice));
                 return Err(failure);
             }
             Err(failure) => {
-                progress.around(|| tell_failed(path, &failure, output));
+                progress.suspend(|| report_failed(path, &failure, output));
                 failed += 1;
             }
         }
     }
+
     if failed == 0 { Ok(()) } else { Err(Failure::Some { failed, total }) }
 }
 
+/// `jam library share`. It looks up all names before it changes anything.
 pub(super) async fn share(
     options: &Options,
     names: &[String],
@@ -87,30 +96,34 @@ pub(super) async fn share(
     let mut catalog = Catalog::open(options).await?;
     let mut tracks = Vec::new();
     for name in names {
-        let track = match blake3::Hash::from_hex(name.trim_start_matches("track-")) {
-            Ok(hash) => hash.to_string(),
-            Err(_) => {
-                let row = catalog.resolve_exactly(name, "song").await?;
-                if row.track.is_empty() || !row.source.is_empty() {
-                    let name = rows::name(&row);
-                    return Err(Failure::Usage(format!(
-                        "'{name}' is not an upload; name a song that you added from a file"
-                    )));
-                }
-                row.track
-            }
-        };
-        tracks.push(track);
+        tracks.push(find_upload(&mut catalog, name).await?);
     }
+
     for track in tracks {
-        let row = keep(options, &mut catalog.cluster, track, Default::default()).await?;
+        let row = keep(options, &mut catalog.cluster, track, PathHints::default()).await?;
         output.show(|| rows::json(&row), || format!("{}  {}", row.id, rows::name(&row)));
     }
     Ok(())
 }
 
-/// A cluster that was just founded has not raised its feature level yet, and no cover would be sent
-/// to it.
+/// The track, in hex, of the upload that a hash, an id or an exact name stands for.
+async fn find_upload(catalog: &mut Catalog, name: &str) -> Result<String, Failure> {
+    if let Ok(hash) = blake3::Hash::from_hex(name.trim_start_matches("track-")) {
+        return Ok(hash.to_string());
+    }
+
+    let row = catalog.resolve_exactly(name, "song").await?;
+    if row.track.is_empty() || !row.source.is_empty() {
+        let name = rows::name(&row);
+        return Err(Failure::Usage(format!(
+            "'{name}' is not an upload; name a song that you added from a file"
+        )));
+    }
+    Ok(row.track)
+}
+
+/// Connects, and waits a moment if the cluster is at the first feature level. A cluster that was
+/// just founded has not raised its level yet, and no cover would be sent to it.
 async fn connect(options: &Options) -> Result<ClusterConnection, Failure> {
     for _ in 0..LEVEL_ATTEMPTS {
         let cluster = options.find().await?;
@@ -122,20 +135,24 @@ async fn connect(options: &Options) -> Result<ClusterConnection, Failure> {
     options.find().await
 }
 
-/// The track of a planned file, and the bytes that had to be sent.
-async fn send(
+/// Uploads the file at `index` of a plan, with its lyrics. Returns its track, and the number of
+/// bytes that had to be sent.
+async fn upload_file(
     options: &Options,
     cluster: &mut ClusterConnection,
     preparer: &mut Preparer,
-    (plan, index): (&Plan, usize),
+    plan: &Plan,
+    index: usize,
     bar: &mut SongBar,
 ) -> Result<(TrackId, u64), Failure> {
     if let Some(id) = playlist::track_at(&plan.files[index]) {
         return Ok((id, 0));
     }
+
     let mut song = preparer.prepare(plan, index).await?;
     song.as_own = true;
     bar.resize(song.file.size());
+
     let uploaded = loop {
         let bar = bar.clone();
         match upload(cluster, &song, options.deadline, move |stage| bar.show(stage)).await {
@@ -145,6 +162,7 @@ async fn send(
             uploaded => break uploaded?,
         }
     };
+
     if let Some(lyrics) = &song.lyrics
         && let Err(warning) = lyrics.attach(cluster, song.id, options.deadline).await
     {
@@ -153,13 +171,15 @@ async fn send(
     Ok((song.id, uploaded.bytes_sent))
 }
 
+/// Adds an uploaded track to the library, and waits out any rate limit.
 async fn keep(
     options: &Options,
     cluster: &mut ClusterConnection,
     track: String,
-    (folder, path): (String, String),
+    hints: PathHints,
 ) -> Result<Row, Failure> {
-    let request = KeepRequest { track, folder, path, user: options.user()? };
+    let request =
+        KeepRequest { track, folder: hints.folder, path: hints.path, user: options.user()? };
     let mut maybe_applied = false;
     loop {
         cluster.extend(options.deadline);
@@ -176,23 +196,32 @@ async fn keep(
     }
 }
 
-/// The same however the path was typed, since it decides which songs form an album.
+/// The real path of a song's folder. It decides which songs form an album, so it must not depend on
+/// how the path was typed.
 fn folder_of(song: &Path) -> String {
-    let folder = song.parent().and_then(|folder| system::real_path(&folder.join(".")).ok());
-    text::path(&folder.unwrap_or_default())
+    text::path(&real_folder(song))
 }
 
-/// The end of a song's path that may name its artist and album. The folders of a single file count
-/// only if it has a track number.
-fn naming_path(song: &Path, named: &[PathBuf]) -> String {
-    let folder =
-        song.parent().and_then(|it| system::real_path(&it.join(".")).ok()).unwrap_or_default();
+/// The folder of a song with all links resolved, or an empty path if that fails.
+fn real_folder(song: &Path) -> PathBuf {
+    song.parent().and_then(|folder| system::real_path(&folder.join(".")).ok()).unwrap_or_default()
+}
+
+/// The end of a song's path, which may name its artist and album. If the song itself is one of the
+/// `typed` paths, its folders count only if it has a track number.
+fn naming_path(song: &Path, typed: &[PathBuf]) -> String {
+    let folder = real_folder(song);
     let roots = [std::env::home_dir(), Some(std::env::temp_dir())];
-    let below = roots.iter().flatten().find_map(|root| folder.strip_prefix(root).ok());
+    let relative_folder: PathBuf =
+        match roots.iter().flatten().find_map(|root| folder.strip_prefix(root).ok()) {
+            Some(below_root) => below_root.to_owned(),
+            // Leave out the root and a folder such as `mnt`.
+            None => folder.iter().skip(2).collect(),
+        };
+
     let name = song.file_name().unwrap_or_default();
-    // Otherwise the root and a folder such as `mnt` are left out.
-    let path = below.map_or_else(|| folder.iter().skip(2).collect(), Path::to_owned).join(name);
-    let is_single = named.iter().any(|it| it == song) && Implied::by(&path).number == 0;
+    let path = relative_folder.join(name);
+    let is_single = typed.iter().any(|typed| typed == song) && Implied::by(&path).number == 0;
     names::display(if is_single { name } else { path.as_os_str() })
         .replace(std::path::MAIN_SEPARATOR, "/")
 }

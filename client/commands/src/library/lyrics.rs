@@ -9,6 +9,7 @@ use jam_listener::print::{lyrics, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::library::Selection;
 use jam_proto::playing::Ability;
+use jam_proto::time::Flicks;
 use jam_proto::wire::v1::lyrics_client::LyricsClient;
 use jam_proto::wire::v1::{LyricsRequest, Row};
 use jam_screen::commands::JobKind;
@@ -45,27 +46,54 @@ impl Run for LyricsArgs {
     }
 }
 
-async fn show(options: &Options, words: &[String], output: Output) -> Result<(), Failure> {
-    let (mut catalog, song, position) = if words.is_empty() {
+/// The song whose lyrics are shown.
+struct Subject {
+    catalog: Catalog,
+    song: Row,
+    /// The playing position, if it is the room's current song.
+    position: Option<Flicks>,
+}
+
+impl Subject {
+    async fn current(options: &Options) -> Result<Self, Failure> {
         let mut target = Target::find(options, None).await?;
         let sounding = View::of(&mut target).await?.song_for(Ability::Lyrics)?;
-        let silent = "nothing is playing; name a song, as in `jam lyrics blue monday`";
-        let entry =
-            sounding.entry.ok_or_else(|| Failure::refused(ErrorCode::EntryUnknown, silent))?;
-        let (title, artist) = (entry.title.clone(), entry.artist.clone());
-        let song =
-            Row { id: Selection::Track(entry.track).to_string(), title, artist, ..Row::default() };
-        (Catalog::of(options, &target)?, song, Some(sounding.position))
-    } else {
+        let Some(entry) = sounding.entry else {
+            let message = "nothing is playing; name a song, as in `jam lyrics blue monday`";
+            return Err(Failure::refused(ErrorCode::EntryUnknown, message));
+        };
+
+        let song = Row {
+            id: Selection::Track(entry.track).to_string(),
+            title: entry.title.clone(),
+            artist: entry.artist.clone(),
+            ..Row::default()
+        };
+        let catalog = Catalog::of(options, &target)?;
+        Ok(Self { catalog, song, position: Some(sounding.position) })
+    }
+
+    async fn named(options: &Options, words: &[String]) -> Result<Self, Failure> {
         let mut catalog = Catalog::open(options).await?;
         let song = catalog.resolve(&words.join(" "), "song").await?;
-        (catalog, song, None)
+        Ok(Self { catalog, song, position: None })
+    }
+}
+
+async fn show(options: &Options, words: &[String], output: Output) -> Result<(), Failure> {
+    let Subject { mut catalog, song, position } = if words.is_empty() {
+        Subject::current(options).await?
+    } else {
+        Subject::named(options, words).await?
     };
+
     let request = LyricsRequest { id: song.id.clone(), room: catalog.room.clone() };
     let asking = catalog.cluster.ask("the lyrics", async |node, _| {
         node.service(LyricsClient::new).get(request.clone()).await
     });
-    let (found, name) = (asking.await?, text::song(&song.title, &song.artist));
+    let found = asking.await?;
+
+    let name = text::song(&song.title, &song.artist);
     let current = position.map_or(0..0, |position| lyrics::current(&found, position));
     let object = json!({
         "type": "lyrics",
@@ -76,11 +104,12 @@ async fn show(options: &Options, words: &[String], output: Output) -> Result<(),
         "lines": found.lines,
         "current": (!current.is_empty()).then_some(current.start),
     });
-    let page = || match found.lines.is_empty() {
-        true => {
+    let page = || {
+        if found.lines.is_empty() {
             format!("{name} has no lyrics; they come from its tags, or from an .lrc file beside it")
+        } else {
+            format!("{name}\n\n{}", lyrics::page(&found, &current))
         }
-        false => format!("{name}\n\n{}", lyrics::page(&found, &current)),
     };
     output.show(|| object, page);
     Ok(())

@@ -64,25 +64,27 @@ pub(super) async fn remove(
     names: &[String],
     output: Output,
 ) -> Result<(), Failure> {
-    let mut catalog = Catalog::new(options, options.find_for_operator().await?, String::new())?;
+    let cluster = options.find_for_operator().await?;
+    let mut catalog = Catalog::new(options, cluster, String::new())?;
     let mut asked = RemoveItemsRequest { user: options.user()?, ..Default::default() };
     for name in names {
         let id =
             if is_id(name) { name.clone() } else { catalog.resolve_exactly(name, "").await?.id };
         asked.ids.push(id);
     }
-    let reply = once::change(
+
+    let removing = once::change(
         options,
         &mut catalog.cluster,
         "the removal",
         &asked,
         async |node, request| {
-            node.service(LibraryClient::new)
-                .remove(RemoveItemsRequest { request, ..asked.clone() })
-                .await
+            let removal = RemoveItemsRequest { request, ..asked.clone() };
+            node.service(LibraryClient::new).remove(removal).await
         },
     );
-    let reply = reply.await?;
+    let reply = removing.await?;
+
     let songs = text::count(reply.removed as usize, "song");
     output.show(|| json!(reply), || format!("removed {songs} from the library"));
     Ok(())
@@ -94,87 +96,117 @@ pub(super) async fn source(
     output: Output,
 ) -> Result<(), Failure> {
     let mut cluster = options.find_for_operator().await?;
-    let name = text::clean(&args.name);
     if args.changes_something() {
-        let mut result = json!({"name": args.name});
-        if args.forget {
-            let sources = status::read(options, &mut cluster).await?.sources;
-            if let Some(source) = sources.iter().find(|it| it.name == args.name && !it.online) {
-                confirm_forgetting(source, args.yes, output)?;
-                result["forgot"] = json!(source);
-            }
-        }
-        let request = ConfigureLibraryRequest {
-            source: args.name.clone(),
-            copy_all: args.copy.map(|which| which == "all"),
-            restricted: (args.restrict.is_some() || args.unrestrict).then_some(!args.unrestrict),
-            accounts: args.restrict.unwrap_or_default(),
-            restore: args.restore,
-            forget: args.forget,
-            copy_budget_bytes: None,
-        };
-        configure(options, &mut cluster, request).await?;
-        if args.unrestrict_moved {
-            let request = UnrestrictMovedRequest { source: args.name.clone() };
-            let sending =
-                once::send(options, &mut cluster, "the change of the library", async |node| {
-                    node.service(SourcesClient::new).unrestrict_moved(request.clone()).await
-                });
-            sending.await?;
-        }
-        let done = if args.forget { "forgot" } else { "changed" };
-        output.show(|| result, || format!("{done} the source {name}"));
-        if args.unrestrict
-            && let Ok(status) = status::read(options, &mut cluster).await
-            && status.sources.iter().any(|it| it.name == args.name && !it.moved.is_empty())
-        {
-            output.remark("songs that came from a restricted source stay restricted; --unrestrict-moved opens them too");
-        }
-        return Ok(());
+        return change_source(options, &mut cluster, args, output).await;
     }
+
     let sources = status::read(options, &mut cluster).await?.sources;
-    let source = sources.iter().find(|source| source.name == args.name).ok_or_else(|| {
+    let Some(source) = sources.iter().find(|source| source.name == args.name) else {
+        let name = text::clean(&args.name);
         let message = format!("there is no source '{name}'; `jam library status` lists them");
-        Failure::refused(ErrorCode::ItemUnknown, message)
-    })?;
+        return Err(Failure::refused(ErrorCode::ItemUnknown, message));
+    };
     output.show(|| json!(source), || status::source_text(source));
     Ok(())
 }
 
-/// Says what it affects. Only a person at a terminal is asked.
+async fn change_source(
+    options: &Options,
+    cluster: &mut ClusterConnection,
+    args: SourceArgs,
+    output: Output,
+) -> Result<(), Failure> {
+    let mut result = json!({"name": args.name});
+    if args.forget {
+        let sources = status::read(options, cluster).await?.sources;
+        if let Some(source) =
+            sources.iter().find(|source| source.name == args.name && !source.online)
+        {
+            confirm_forgetting(source, args.yes, output)?;
+            result["forgot"] = json!(source);
+        }
+    }
+
+    let restricted = match (args.unrestrict, &args.restrict) {
+        (true, _) => Some(false),
+        (false, Some(_)) => Some(true),
+        (false, None) => None,
+    };
+    let request = ConfigureLibraryRequest {
+        source: args.name.clone(),
+        copy_all: args.copy.map(|which| which == "all"),
+        restricted,
+        accounts: args.restrict.unwrap_or_default(),
+        restore: args.restore,
+        forget: args.forget,
+        copy_budget_bytes: None,
+    };
+    configure(options, cluster, request).await?;
+
+    if args.unrestrict_moved {
+        let request = UnrestrictMovedRequest { source: args.name.clone() };
+        let sending = once::send(options, cluster, "the change of the library", async |node| {
+            node.service(SourcesClient::new).unrestrict_moved(request.clone()).await
+        });
+        sending.await?;
+    }
+
+    let name = text::clean(&args.name);
+    let done = if args.forget { "forgot" } else { "changed" };
+    output.show(|| result, || format!("{done} the source {name}"));
+
+    // The change is done, whether or not the status for this hint can be read.
+    if args.unrestrict
+        && let Ok(status) = status::read(options, cluster).await
+        && status.sources.iter().any(|source| source.name == args.name && !source.moved.is_empty())
+    {
+        output.remark("songs that came from a restricted source stay restricted; --unrestrict-moved opens them too");
+    }
+    Ok(())
+}
+
+/// Shows what forgetting a source affects, and asks a person at a terminal to confirm it.
 fn confirm_forgetting(source: &SourceStatus, is_sure: bool, output: Output) -> Result<(), Failure> {
     if output.is_json() {
         return Ok(());
     }
-    let count = |number: u32, what| text::count(number as usize, what);
-    let (name, songs) = (text::clean(&source.name), count(source.items + source.missing, "song"));
-    let mut lines = vec![format!("Forgetting {name} takes {songs} out of the library.")];
-    lines.extend(source.used_by.filter(|used| used.entries + used.likes > 0).map(|used| {
-        format!(
-            "This affects {} in {}, and {}. They keep their titles, and play again when the files return.",
-            count(used.entries, "song"),
-            count(used.playlists, "playlist"),
-            count(used.likes, "like"),
-        )
-    }));
-    if source.used_by.is_none() {
-        lines.push(
-            "Until the cluster is upgraded, playlists and likes lose them for good.".to_owned(),
-        );
-    }
-    let copies = source.copied + source.set_aside;
-    lines.extend((copies > 0).then(|| {
-        format!(
-            "It deletes Jam's copies of {}; only the files can bring those back.",
-            count(copies, "song")
-        )
-    }));
-    let effects = lines.join("\n");
+
+    let effects = effects_of_forgetting(source);
+    // The full screen can't ask a question.
     if Capture::current().is_some() && !is_sure {
         return Err(Failure::Usage(format!("{effects}\nAdd --yes to forget it.")));
     }
     output.show(|| json!(source), || effects);
     confirm("Forget it?", is_sure || !stdout().is_terminal())
+}
+
+fn effects_of_forgetting(source: &SourceStatus) -> String {
+    let count = |number: u32, what| text::count(number as usize, what);
+    let name = text::clean(&source.name);
+    let songs = count(source.items + source.missing, "song");
+    let mut lines = vec![format!("Forgetting {name} takes {songs} out of the library.")];
+
+    match &source.used_by {
+        Some(used) if used.entries + used.likes > 0 => lines.push(format!(
+            "This affects {} in {}, and {}. They keep their titles, and play again when the files return.",
+            count(used.entries, "song"),
+            count(used.playlists, "playlist"),
+            count(used.likes, "like"),
+        )),
+        Some(_) => {}
+        None => lines.push(
+            "Until the cluster is upgraded, playlists and likes lose them for good.".to_owned(),
+        ),
+    }
+
+    let copies = source.copied + source.set_aside;
+    if copies > 0 {
+        lines.push(format!(
+            "It deletes Jam's copies of {}; only the files can bring those back.",
+            count(copies, "song")
+        ));
+    }
+    lines.join("\n")
 }
 
 pub(super) async fn budget(

@@ -57,30 +57,39 @@ pub(crate) async fn run(
     args: RegionArgs,
     output: Output,
 ) -> Result<(), Failure> {
-    let (kind, name, mut regions) =
-        (args.kind.unwrap_or_default(), args.name.unwrap_or_default(), args.regions);
+    let kind = args.kind.unwrap_or_default();
+    let name = args.name.unwrap_or_default();
+    let mut regions = args.regions;
     if regions.iter().any(|region| region.eq_ignore_ascii_case(NONE)) {
         if regions.len() > 1 {
             return Err(Failure::Usage(format!("give either regions or `{NONE}`")));
         }
         regions.clear();
     }
-    regions.iter_mut().for_each(|region| region.make_ascii_uppercase());
-    let mut catalog = Catalog::new(options, options.find_for_operator().await?, String::new())?;
+    for region in &mut regions {
+        region.make_ascii_uppercase();
+    }
+
+    let cluster = options.find_for_operator().await?;
+    let mut catalog = Catalog::new(options, cluster, String::new())?;
     let id = match kind.as_str() {
         "room" => Target::find(options, Some(&name)).await?.room.to_string(),
         "item" if !is_id(&name) => catalog.resolve_exactly(&name, "").await?.id,
         _ => name.clone(),
     };
+
+    // A rule without a type changes nothing, and the answer lists all rules.
     let rule = RegionRule { r#type: kind, id, regions, title: name };
     let sending = once::send(options, &mut catalog.cluster, "the regions", async |node| {
         node.service(RegionsClient::new).set(rule.clone()).await
     });
     let all = sending.await?;
+
     if !rule.r#type.is_empty() {
         output.show(|| json!(rule), || rule_text(&rule));
         return Ok(());
     }
+
     for rule in &all.rules {
         output.show(|| json!(rule), || rule_text(rule));
     }
@@ -96,7 +105,8 @@ pub(crate) async fn run(
 
 /// Adds the account's region to `jam me export`.
 pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
-    match status::read(options, &mut options.find().await?).await {
+    let mut cluster = options.find().await?;
+    match status::read(options, &mut cluster).await {
         // A node of an earlier release stores none.
         Err(failure) if failure.code() == ErrorCode::Unimplemented => {}
         status => all["region"] = status?.region.into(),
@@ -104,13 +114,16 @@ pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<
     Ok(())
 }
 
-fn rule_text(RegionRule { r#type: kind, id, regions, title }: &RegionRule) -> String {
-    let state = match (kind.as_str(), regions.join(", ")) {
-        ("source" | "item", list) if list.is_empty() => "is not limited to regions".to_owned(),
-        ("source" | "item", list) => format!("is limited to {list}"),
-        (_, list) if list.is_empty() => "has no region".to_owned(),
-        (_, list) => format!("is in {list}"),
+fn rule_text(rule: &RegionRule) -> String {
+    let RegionRule { r#type: kind, id, regions, title } = rule;
+    let list = regions.join(", ");
+    let state = match kind.as_str() {
+        "source" | "item" if list.is_empty() => "is not limited to regions".to_owned(),
+        "source" | "item" => format!("is limited to {list}"),
+        _ if list.is_empty() => "has no region".to_owned(),
+        _ => format!("is in {list}"),
     };
+
     let name = if id == title { id.clone() } else { format!("{title} ({id})") };
     text::clean(&format!("{kind} {name} {state}"))
 }

@@ -42,13 +42,15 @@ impl Run for SearchArgs {
         let mut catalog = Catalog::open(options).await?;
         let words = self.words.join(" ");
         let kind = self.kind.as_deref().unwrap_or_default();
-        // Scripts get the further types only if they ask.
-        let types: (&str, &[&str]) = match (kind, output.is_json()) {
-            ("all", _) | ("", false) => ("", &["genre", "podcast"]),
-            _ => (kind, &[]),
-        };
+
+        // Scripts get genres, podcasts, stations and episodes only if they ask for them.
+        let finds_every_kind = kind == "all" || (kind.is_empty() && !output.is_json());
+        let library_kind = if finds_every_kind { "" } else { kind };
+        let extra_kinds: &[&str] = if finds_every_kind { &["genre", "podcast"] } else { &[] };
+
+        // The user's own stations and episodes are not in the library's search.
         let mut own = Vec::new();
-        if kind == "station" || !types.1.is_empty() {
+        if kind == "station" || finds_every_kind {
             match stations::matching(options, &mut catalog.cluster, &words).boxed_local().await {
                 Ok(found) => own.extend(found.into_iter().map(rows::of_station)),
                 Err(failure) if kind == "station" => return Err(failure),
@@ -56,7 +58,7 @@ impl Run for SearchArgs {
                 Err(_) => {}
             }
         }
-        if kind == "episode" || !types.1.is_empty() {
+        if kind == "episode" || finds_every_kind {
             match Episodes::load(options, output).boxed_local().await {
                 Ok(all) => own.extend(all.matching(&words)),
                 Err(failure) if kind == "episode" => return Err(failure),
@@ -64,17 +66,26 @@ impl Run for SearchArgs {
                 Err(_) => {}
             }
         }
-        let mut library = async |offset: u32, limit: u32| match kind {
+
+        let mut search_library = async |offset: u32, limit: u32| match kind {
             "episode" | "station" => Ok(Listing::default()),
-            _ => catalog.search_widely(&words, types, offset, limit).await,
+            _ => catalog.search_widely(&words, library_kind, extra_kinds, offset, limit).await,
         };
-        // Stations and episodes follow the library, unless they match better.
-        let are_first = !own.is_empty()
-            && (own.iter().any(|row| row.title.to_lowercase() == words.to_lowercase())
-                || library(0, 1).await?.rows.iter().all(|row| row.close));
-        let (before, after) = own.split_at(if are_first { own.len() } else { 0 });
+
+        // Stations and episodes follow the library's rows, unless they match better: one has the
+        // exact name, or the library has no full match.
+        let own_come_first = if own.is_empty() {
+            false
+        } else if own.iter().any(|row| row.title.to_lowercase() == words.to_lowercase()) {
+            true
+        } else {
+            let best = search_library(0, 1).await?.rows;
+            best.iter().all(|row| row.close)
+        };
+        let (before, after) = own.split_at(if own_come_first { own.len() } else { 0 });
+
         let page = async |offset: u32, limit: u32| {
-            let found = library(offset.saturating_sub(before.len() as u32), limit).await;
+            let found = search_library(offset.saturating_sub(before.len() as u32), limit).await;
             found.map(|found| merge(before, found, after, offset, limit))
         };
         show_pages(self.offset, self.limit, page, "no matches; try other words", output).await
@@ -89,8 +100,9 @@ impl Run for SearchArgs {
     }
 }
 
-/// One page of a list that has rows before and after those of the library. `found` begins where the
-/// page does, or at 0.
+/// Builds one page of a list that has rows before and after those of the library. `found` holds the
+/// library's rows from the start of the page, or from the first one if the page starts within
+/// `before`.
 fn merge(before: &[Row], found: Listing, after: &[Row], offset: u32, limit: u32) -> Listing {
     let start_of_after = before.len() + found.total as usize;
     let before = before.iter().skip(offset as usize).cloned();

@@ -12,12 +12,14 @@ use jam_proto::wire::v1::sources_client::SourcesClient;
 use jam_proto::wire::v1::{LibraryStatus, LibraryStatusRequest, ScanRequest, SourceStatus};
 use serde_json::json;
 
-/// A short scan is noticed soon, and a long one is not slowed by counting its songs.
+/// The interval grows between these limits, so that the end of a short scan is noticed soon, and a
+/// long scan is not slowed by counting its songs.
 const POLL_INTERVAL_MIN: Duration = Duration::from_millis(25);
 const POLL_INTERVAL_MAX: Duration = Duration::from_millis(400);
 
 pub(super) async fn status(options: &Options, output: Output) -> Result<(), Failure> {
-    let status = read(options, &mut options.find_for_operator().await?).await?;
+    let mut cluster = options.find_for_operator().await?;
+    let status = read(options, &mut cluster).await?;
     output.show(|| json!(status), || status_text(&status));
     Ok(())
 }
@@ -36,8 +38,9 @@ pub(super) async fn scan(
             node.service(SourcesClient::new).scan(request.clone()).await
         })
         .await?;
+
     let is_scanning = |status: &LibraryStatus| match &source {
-        Some(name) => status.sources.iter().any(|it| it.name == *name && it.scanning),
+        Some(name) => status.sources.iter().any(|other| other.name == *name && other.scanning),
         None => status.scanning,
     };
     let is_hidden = options.quiet || output.is_json() || Capture::current().is_some();
@@ -47,11 +50,13 @@ pub(super) async fn scan(
         let seen = status.sources.iter().map(|source| source.files_seen as usize).sum();
         bar.set_message(format!("{} seen, {}", text::count(seen, "file"), totals(&status)));
         bar.tick();
+
         tokio::time::sleep(interval).await;
         interval = POLL_INTERVAL_MAX.min(interval * 9 / 8);
         status = read(options, &mut cluster).await?;
     }
     bar.finish_and_clear();
+
     output.show(|| json!(status), || status_text(&status));
     Ok(())
 }
@@ -76,6 +81,7 @@ fn status_text(status: &LibraryStatus) -> String {
     if status.sources.is_empty() && status.items == 0 {
         lines.push("`jamd --music DIR` and `jam library add` fill the library".to_owned());
     }
+
     lines.extend(status.sources.iter().map(|source| format!("\n{}", source_text(source))));
     lines.join("\n")
 }
@@ -85,13 +91,14 @@ fn totals(status: &LibraryStatus) -> String {
 }
 
 fn counts(items: u32, copied: u32, missing: u32, skipped: u32) -> String {
-    let (items, skipped) =
-        (text::count(items as usize, "song"), text::count(skipped as usize, "file"));
+    let items = text::count(items as usize, "song");
+    let skipped = text::count(skipped as usize, "file");
     format!("{items} indexed, {copied} copied, {missing} missing, {skipped} skipped")
 }
 
 pub(super) fn budget_text(status: &LibraryStatus) -> String {
-    let [used, budget] = [status.copied_bytes, status.copy_budget_bytes].map(text::bytes);
+    let used = text::bytes(status.copied_bytes);
+    let budget = text::bytes(status.copy_budget_bytes);
     format!("copies take {used} of {budget} on each node")
 }
 
@@ -103,25 +110,36 @@ pub(super) fn source_text(source: &SourceStatus) -> String {
         (false, false) => "offline".to_owned(),
     };
     // A source loses its node in a restore or a recovery.
-    let place = if source.node == 0 { String::new() } else { format!(" on node {}", source.node) };
-    let mut lines = vec![format!("{}{place}: {state}", text::clean(&source.name))];
-    lines.extend((!source.problem.is_empty()).then(|| text::clean(&source.problem)));
+    let location =
+        if source.node == 0 { String::new() } else { format!(" on node {}", source.node) };
+
+    let mut lines = vec![format!("{}{location}: {state}", text::clean(&source.name))];
+    if !source.problem.is_empty() {
+        lines.push(text::clean(&source.problem));
+    }
     lines.push(counts(source.items, source.copied, source.missing, source.skipped));
-    lines.extend(source.copy_all.then(|| "set to copy all songs".to_owned()));
-    lines.extend(source.restricted.then(|| match source.accounts.join(", ").as_str() {
-        "" => "restricted".to_owned(),
-        names => format!("restricted to operators and {}", text::clean(names)),
-    }));
+
+    if source.copy_all {
+        lines.push("set to copy all songs".to_owned());
+    }
+    if source.restricted {
+        lines.push(match source.accounts.join(", ").as_str() {
+            "" => "restricted".to_owned(),
+            names => format!("restricted to operators and {}", text::clean(names)),
+        });
+    }
+
     for moved in &source.moved {
-        let (songs, from) = (text::count(moved.songs as usize, "song"), text::clean(&moved.source));
+        let songs = text::count(moved.songs as usize, "song");
+        let from = text::clean(&moved.source);
         lines.push(format!(
             "{songs} from {from}, still restricted as there (see --unrestrict-moved)"
         ));
     }
-    lines.extend((source.set_aside > 0).then(|| {
+    if source.set_aside > 0 {
         let versions = text::count(source.set_aside as usize, "earlier version");
-        format!("{versions} of moved songs set aside (see --restore)")
-    }));
+        lines.push(format!("{versions} of moved songs set aside (see --restore)"));
+    }
     for file in &source.skipped_files {
         lines.push(format!("skipped {}: {}", text::clean(&file.path), text::clean(&file.reason)));
     }

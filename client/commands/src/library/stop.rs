@@ -11,6 +11,8 @@ use serde_json::json;
 
 use crate::common::room_library::{change, read};
 
+/// Stops the cursor with this number, or all cursors of the room. A cursor keeps adding the songs
+/// of an album, a playlist or the library.
 pub(crate) async fn stop(
     options: &Options,
     number: Option<u64>,
@@ -19,16 +21,17 @@ pub(crate) async fn stop(
     let mut target = Target::find(options, None).await?;
     let mut cursors = read(&mut target).await?.cursors;
     cursors.retain(|cursor| number.is_none_or(|number| cursor.cursor == number));
-    match number {
-        _ if !cursors.is_empty() => {}
-        None => output.remark("nothing is being added to this room"),
-        Some(number) => {
+
+    if cursors.is_empty() {
+        if let Some(number) = number {
             let message = format!(
                 "nothing with the number {number} is being added; see `jam queue --verbose`"
             );
             return Err(Failure::refused(ErrorCode::ItemUnknown, message));
         }
+        output.remark("nothing is being added to this room");
     }
+
     for cursor in cursors {
         let request = ChangeRoomRequest { stop_cursor: cursor.cursor, ..Default::default() };
         change(options, &mut target, request).await?;

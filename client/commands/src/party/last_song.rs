@@ -45,16 +45,19 @@ impl Run for LastSongArgs {
     }
 }
 
-/// For `jam host`: opens requests that an earlier evening has closed. False: they were closed this
-/// evening, and stay so.
+/// Reopens requests that an earlier evening has closed, for `jam host`. Returns whether requests
+/// are open; those that were closed this evening stay closed.
 pub async fn begin_evening(options: &Options, target: &mut Target) -> Result<bool, Failure> {
     match read_recap(options, target).await {
         Ok(reply) if reply.new_evening => {
-            last_song(options, target, true, Output::silent()).await.map(|()| true)
+            last_song(options, target, true, Output::silent()).await?;
+            Ok(true)
         }
         Ok(reply) => Ok(!reply.requests_closed),
         // Other machines run an earlier release.
-        Err(it) if matches!(it.code(), ErrorCode::LevelNeeded | ErrorCode::Unimplemented) => {
+        Err(failure)
+            if matches!(failure.code(), ErrorCode::LevelNeeded | ErrorCode::Unimplemented) =>
+        {
             Ok(true)
         }
         Err(failure) => Err(failure),
@@ -81,6 +84,7 @@ async fn last_song(
         },
     );
     let reply = calling.await?;
+
     let line = match (cancel, reply.title.is_empty()) {
         (true, _) if !reply.changed => {
             let room = room_name(target).await;
@@ -95,6 +99,7 @@ async fn last_song(
             )
         }
     };
+
     output.show(|| json!(reply), || text::clean(&line));
     if !cancel {
         output.remark("`jam recap` shows the evening, and `jam last-song --cancel` continues it");

@@ -35,11 +35,11 @@ impl Run for RecapArgs {
 
         let mut target = Target::find(options, self.room.as_deref()).await?;
         let Some(recap) = read_recap(options, &mut target).await?.recap else {
-            let none = format!(
-                "{} has no recap for you; {OTHER_ROOM}, or end its evening with `jam last-song`",
-                room_name(&mut target).await
+            let room = room_name(&mut target).await;
+            let message = format!(
+                "{room} has no recap for you; {OTHER_ROOM}, or end its evening with `jam last-song`"
             );
-            return Err(Failure::refused(ErrorCode::NoSongs, none));
+            return Err(Failure::refused(ErrorCode::NoSongs, message));
         };
 
         if let Some(name) = self.save {
@@ -59,25 +59,28 @@ impl Run for RecapArgs {
 }
 
 fn recap_text(recap: &wire::Recap) -> String {
-    let mut all =
+    let mut page =
         format!("{}: {}", text::clean(&recap.name), text::count(recap.songs.len(), "song"));
     let set_list = if recap.since_arrival { "Set list since you came" } else { "Set list" };
+
     for (heading, songs) in [("Most upvoted", &recap.most_upvoted), (set_list, &recap.songs)] {
-        let lines = songs.iter().enumerate().map(|(at, it)| {
-            let name = it.song.as_ref().map(rows::name).unwrap_or_default();
-            let upvotes = match it.upvotes {
+        if songs.is_empty() {
+            continue;
+        }
+        let lines = songs.iter().enumerate().map(|(index, played)| {
+            let name = played.song.as_ref().map(rows::name).unwrap_or_default();
+            let upvotes = match played.upvotes {
                 0 => String::new(),
                 count => text::count(count as usize, "upvote"),
             };
-            vec![(at + 1).to_string(), name, text::clean(&it.by), upvotes]
+            vec![(index + 1).to_string(), name, text::clean(&played.by), upvotes]
         });
-        if !songs.is_empty() {
-            all += &format!("\n\n{heading}\n{}", text::table(&lines.collect::<Vec<_>>()));
-        }
+        page += &format!("\n\n{heading}\n{}", text::table(&lines.collect::<Vec<_>>()));
     }
-    all
+    page
 }
 
+/// Saves the set list as a playlist, without the songs that the user can no longer play.
 async fn save_recap(
     options: &Options,
     target: &mut Target,
@@ -85,14 +88,15 @@ async fn save_recap(
     name: String,
     output: Output,
 ) -> Result<(), Failure> {
-    let songs = recap.songs.iter().filter_map(|it| it.song.as_ref());
-    let ids: Vec<String> = songs.map(|it| it.id.clone()).filter(|id| !id.is_empty()).collect();
+    let songs = recap.songs.iter().filter_map(|played| played.song.as_ref());
+    let ids: Vec<String> = songs.map(|song| song.id.clone()).filter(|id| !id.is_empty()).collect();
     let saved = ids.len();
     let left_out = recap.songs.len() - saved;
     if saved == 0 {
-        let none = "you can play none of these songs any more; `jam recap` lists them";
-        return Err(Failure::refused(ErrorCode::NoSongs, none));
+        let message = "you can play none of these songs any more; `jam recap` lists them";
+        return Err(Failure::refused(ErrorCode::NoSongs, message));
     }
+
     let asked =
         wire::CreatePlaylistRequest { name, ids, user: options.user()?, ..Default::default() };
     let saving = once::change(
@@ -106,6 +110,7 @@ async fn save_recap(
         },
     );
     saving.await?;
+
     output.show(
         || json!({"name": asked.name, "songs": saved, "left_out": left_out}),
         || format!("saved {} as {}", text::count(saved, "song"), text::clean(&asked.name)),

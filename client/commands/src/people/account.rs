@@ -1,4 +1,4 @@
-//! What several commands do with an account and this device's login.
+//! Operations on an account and on this device's login that several commands share.
 
 use jam_listener::error::Failure;
 use jam_listener::net::login::Login;
@@ -13,7 +13,7 @@ use serde_json::json;
 use super::calls::{ask, change};
 use crate::common::prompt::confirm;
 
-/// Has the cluster forget somebody.
+/// Asks for confirmation, and then has the cluster delete a person.
 pub(super) async fn forget(
     options: &Options,
     who: Who,
@@ -24,39 +24,43 @@ pub(super) async fn forget(
     let name = text::clean(name);
     confirm(&format!("Delete {name}, and remove the name from all rooms?"), is_sure)?;
     change(options, "the deletion", async |mut node| node.forget(request.clone()).await).await?;
+
     let text = || format!("The cluster has forgotten {name}. Its backups keep the name.");
     options.output().show(|| json!({"forgotten": name}), text);
     Ok(())
 }
 
-/// Ends this device's login at the cluster. It may have ended before.
+/// Ends this device's login at the cluster. It also succeeds if the login has ended already.
 pub(super) async fn end_login(options: &Options) -> Result<(), Failure> {
-    match ask(options, "the logout", async |mut node| node.log_out(LogOutRequest::default()).await)
-        .await
-    {
+    let logging_out =
+        ask(options, "the logout", async |mut node| node.log_out(LogOutRequest::default()).await);
+    match logging_out.await {
         Err(failure) if failure.code() != ErrorCode::LoggedOut => Err(failure),
         _ => Ok(()),
     }
 }
 
-/// Takes it off this machine.
+/// Deletes the login and its downloads from this machine.
 pub(super) async fn forget_login(options: &Options) -> Result<(), Failure> {
     let Some(login) = &options.login else { return Ok(()) };
-    let downloads = options.remove_downloads();
+    // The login is removed even if its downloads can't be.
+    let downloads_removed = options.remove_downloads();
     login
         .remove()
         .await
         .map_err(|error| Failure::local(format!("can't remove {login:?}"), error))?;
-    downloads
+    downloads_removed
 }
 
+/// Reads what the cluster knows about the caller.
 pub(super) async fn me(options: &Options, with_rooms: bool) -> Result<MeReply, Failure> {
     let request = MeRequest { user: options.user()?, with_rooms };
     ask(options, "the login check", async |mut node| node.me(request.clone()).await).await
 }
 
-pub(super) fn login(options: &Options) -> Result<&Login, Failure> {
-    let none = Denial::NeedsLogin;
-    let why = || options.stopped_party().unwrap_or_else(|| none.to_string());
-    options.login.as_deref().ok_or_else(|| Failure::refused(none.code(), why()))
+/// Returns this device's login, and fails if it has none.
+pub(super) fn require_login(options: &Options) -> Result<&Login, Failure> {
+    let denial = Denial::NeedsLogin;
+    let why = || options.stopped_party().unwrap_or_else(|| denial.to_string());
+    options.login.as_deref().ok_or_else(|| Failure::refused(denial.code(), why()))
 }

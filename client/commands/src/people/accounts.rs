@@ -1,4 +1,4 @@
-//! `jam people`: what operators do about other people.
+//! `jam people`: lists, invites, resets and deletes accounts and guests.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use jam_proto::people::Purpose;
 use jam_proto::wire::v1::forget_request::Who;
 use jam_proto::wire::v1::{ListPeopleReply, ListPeopleRequest, Person};
 
-use super::calls::{ask, is_id, only, person_json, short, show_all};
+use super::calls::{ask, is_id, only_match, person_json, short_id, show_all};
 use super::{account, invites};
 use crate::common::run::{Context, Run};
 use crate::common::values;
@@ -93,21 +93,23 @@ impl Run for PeopleArgs {
 }
 
 async fn list(options: &Options) -> Result<(), Failure> {
-    let ListPeopleReply { mut people, locked } = named(options, "").await?;
+    let ListPeopleReply { mut people, locked } = list_by_name(options, "").await?;
     people.sort_by_cached_key(|person| person.name.to_lowercase());
     if !options.output().is_json() {
         for person in people.iter_mut().filter(|person| locked.contains(&person.id)) {
             person.kind += " (locked)";
         }
     }
+
     show_all(options, &people, person_json, |person| {
-        vec![short(&person.id), person.name.clone(), person.kind.clone()]
+        vec![short_id(&person.id), person.name.clone(), person.kind.clone()]
     });
     Ok(())
 }
 
 async fn reset(options: &Options, word: &str) -> Result<(), Failure> {
-    let id = PersonId::from_wire(&find(options, word).await?.id).map_err(malformed)?;
+    let person = find(options, word).await?;
+    let id = PersonId::from_wire(&person.id).map_err(malformed)?;
     invites::make(options, &Purpose::Reset(id), RESET_LIFETIME, 1).await
 }
 
@@ -124,19 +126,21 @@ async fn forget(
     account::forget(options, Who::Person(person.id), &person.name, is_sure).await
 }
 
-/// By id, or else by name: anybody may call themselves as another one's id reads.
+/// Finds a person by id, or else by name. The id comes first, because anybody may choose a name
+/// that looks like another person's id.
 async fn find(options: &Options, word: &str) -> Result<Person, Failure> {
     jam_proto::ids::check_user_name(word)?;
-    let mut found = named(options, "").await?.people;
+
+    let mut found = list_by_name(options, "").await?.people;
     found.retain(|person| is_id(word, &person.id));
     if found.is_empty() {
-        found = named(options, word).await?.people;
+        found = list_by_name(options, word).await?.people;
     }
-    only(found, word, "people")
+    only_match(found, word, "people")
 }
 
-/// An empty name fits all.
-async fn named(options: &Options, name: &str) -> Result<ListPeopleReply, Failure> {
+/// Lists the people with this name, or everybody if it is empty.
+async fn list_by_name(options: &Options, name: &str) -> Result<ListPeopleReply, Failure> {
     let request = ListPeopleRequest { name: name.to_owned() };
     ask(options, "the people", async |mut node| node.list_people(request.clone()).await).await
 }

@@ -1,4 +1,4 @@
-//! The four ways in which this device gets a login.
+//! Gets a login for this device, and saves it.
 
 use std::io;
 use std::path::Path;
@@ -18,44 +18,60 @@ use super::account::{end_login, forget_login};
 use super::calls::{change, person_json, person_text};
 use super::passwords::DeviceArgs;
 
+/// The ways to get a login. The variants' names are part of the file name of a pending login, so
+/// they must not change.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Way {
+pub(super) enum LoginMethod {
+    /// Creates an account.
     Register,
+    /// Uses an account's password.
     LogIn,
+    /// Enters a room as a guest, with an invite.
     Enter,
+    /// Sets a new password, with a reset link.
     Recover,
 }
 
-/// If a room is given as a link, comes in by it, and names the room instead. Returns the options
-/// with the login to go on with.
+/// If `room` is an invite link, accepts the invite and replaces the link by the room's code. A
+/// device without a login enters as a guest. Returns the options with the login to continue with.
 pub async fn follow_link(typed: &Options, room: &mut RoomArg) -> Result<Options, Failure> {
-    let Some(link) = room.word().filter(|word| is_link(word)).map(parse).transpose()? else {
+    let Some(word) = room.word().filter(|word| is_link(word)) else {
         return Ok(typed.logged_in());
     };
-    let other = "this link is not a room invite; it is for `jam register --invite LINK` or `jam passwd --reset LINK`";
-    *room = RoomArg::named(link.room.as_ref().ok_or(Failure::Usage(other.to_owned()))?.to_string());
-    let (options, invite) = (typed.following(&link).logged_in(), link.secret.0.to_vec());
+    let link = parse_link(word)?;
+    let Some(code) = &link.room else {
+        let message = "this link is not a room invite; it is for `jam register --invite LINK` or `jam passwd --reset LINK`";
+        return Err(Failure::Usage(message.to_owned()));
+    };
+    *room = RoomArg::named(code.to_string());
+
+    let options = typed.following(&link).logged_in();
+    let invite = link.secret.0.to_vec();
     if let Some(login) = &options.login {
         let request = AcceptRequest { invite: invite.clone() };
         match change(&options, "the invite", async |mut node| node.accept(request.clone()).await)
             .await
         {
+            // The login has ended, so the device enters as a guest.
             Err(failure) if failure.code() == ErrorCode::LoggedOut => {}
-            // A guest who was away for too long enters anew. If it is the link that has ended, that
+            // A guest who was away for too long enters again. If the link itself has expired, that
             // fails too.
             Err(failure)
                 if failure.code() == ErrorCode::InviteVoid && login.saved().reach.as_guest => {}
             accepted => return accepted.map(|_| options),
         }
     }
-    let asked = Credentials { name: typed.user()?, invite, ..Credentials::default() };
-    let guest = admit(&options, Way::Enter, asked, DeviceArgs::default()).await;
+
+    let credentials = Credentials { name: typed.user()?, invite, ..Credentials::default() };
+    let guest =
+        obtain_login(&options, LoginMethod::Enter, credentials, DeviceArgs::default()).await;
     let guest = guest.map_err(|failure| match failure.code() {
         ErrorCode::NameTaken | ErrorCode::Invalid => {
             Failure::refused(failure.code(), format!("{failure} (--user NAME)"))
         }
         _ => failure,
     })?;
+
     options.output().remark(&format!(
         "you are logged in as {}, until you run `jam logout`",
         person_text(&guest)
@@ -63,48 +79,53 @@ pub async fn follow_link(typed: &Options, room: &mut RoomArg) -> Result<Options,
     Ok(options.logged_in())
 }
 
-pub(super) fn parse(link: &str) -> Result<InviteLink, Failure> {
+pub(super) fn parse_link(link: &str) -> Result<InviteLink, Failure> {
     link.parse().map_err(|error: NoInvite| Failure::Usage(error.to_string()))
 }
 
-pub(super) async fn admit_and_tell(
+/// Gets a login, and shows whose it is. A guest who registers keeps their identity.
+pub(super) async fn authenticate(
     options: &Options,
-    way: Way,
-    asked: Credentials,
+    method: LoginMethod,
+    credentials: Credentials,
     device: DeviceArgs,
 ) -> Result<(), Failure> {
     let guest = options.login.as_ref().filter(|login| login.saved().reach.as_guest);
-    let registered = match (way, guest) {
-        (Way::Register, Some(guest)) => register_guest(options, guest, &asked, &device).await?,
+    let registered = match (method, guest) {
+        (LoginMethod::Register, Some(guest)) => {
+            register_guest(options, guest, &credentials, &device).await?
+        }
         _ => None,
     };
     let person = match registered {
         Some(person) => person,
-        None => admit(options, way, asked, device).await?,
+        None => obtain_login(options, method, credentials, device).await?,
     };
-    tell(options, &person);
+    show_login(options, &person);
     Ok(())
 }
 
-pub(super) fn tell(options: &Options, person: &Person) {
+pub(super) fn show_login(options: &Options, person: &Person) {
     options
         .output()
         .show(|| person_json(person), || format!("Logged in as {}.", person_text(person)));
 }
 
-/// Turns this device's guest into an account, with the same rooms. `None`: the guest's login has
-/// ended.
+/// Turns this device's guest into an account, with the same rooms. Returns `None` if the guest's
+/// login has ended.
 async fn register_guest(
     options: &Options,
     guest: &Login,
-    asked: &Credentials,
+    credentials: &Credentials,
     device: &DeviceArgs,
 ) -> Result<Option<Person>, Failure> {
     let device = device.device.clone().unwrap_or_else(machine_name);
-    let (asked, dialer) = (Credentials { device, ..asked.clone() }, options.dialer()?);
+    let credentials = Credentials { device, ..credentials.clone() };
+    let dialer = options.dialer()?;
     let registered = ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| {
-        guest.register(node.unsigned(), asked.clone()).await.map(Response::new)
+        guest.register(node.unsigned(), credentials.clone()).await.map(Response::new)
     });
+
     match registered.await {
         Err(failure) if failure.code() == ErrorCode::LoggedOut => Ok(None),
         Err(failure) if failure.code() == ErrorCode::Unauthenticated => {
@@ -115,84 +136,99 @@ async fn register_guest(
     }
 }
 
-/// Gets a login and keeps it, in place of the one that this device had at the cluster.
-async fn admit(
+/// Gets a login and saves it, in place of the one that this device had at the cluster.
+async fn obtain_login(
     options: &Options,
-    way: Way,
-    mut asked: Credentials,
+    method: LoginMethod,
+    mut credentials: Credentials,
     device: DeviceArgs,
 ) -> Result<Person, Failure> {
-    let (dialer, reach, folder) = (options.dialer()?, options.reach()?, options.logins_dir()?);
-    let (disk, trouble) = (dialer.world().disk.as_ref(), |error| unsaved(&folder, error));
-    let intent = format!("{way:?} {:?} {} {:?}", reach.servers, asked.name, asked.invite);
+    let dialer = options.dialer()?;
+    let reach = options.reach()?;
+    let folder = options.logins_dir()?;
+    let disk = dialer.world().disk.as_ref();
+    let save_failed = |error| save_failure(&folder, error);
+
+    let intent =
+        format!("{method:?} {:?} {} {:?}", reach.servers, credentials.name, credentials.invite);
     let pending = folder.join(hex::encode(digest("jam pending login", intent.as_bytes())));
-    let token = make_lasting_folder(disk, &folder)
-        .and_then(|()| first_token(disk, &pending))
-        .map_err(trouble)?;
-    asked.refresh_token = token.0.to_vec();
-    asked.device = device.device.unwrap_or_else(machine_name);
+    make_lasting_folder(disk, &folder).map_err(save_failed)?;
+    let token = pending_token(disk, &pending).map_err(save_failed)?;
+
+    credentials.refresh_token = token.0.to_vec();
+    credentials.device = device.device.unwrap_or_else(machine_name);
     let reply =
-        ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| match way {
-            Way::Register => node.auth().register(asked.clone()).await,
-            Way::LogIn => node.auth().log_in(asked.clone()).await,
-            Way::Enter => node.auth().enter(asked.clone()).await,
-            Way::Recover => node.auth().recover(asked.clone()).await,
+        ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| match method {
+            LoginMethod::Register => node.auth().register(credentials.clone()).await,
+            LoginMethod::LogIn => node.auth().log_in(credentials.clone()).await,
+            LoginMethod::Enter => node.auth().enter(credentials.clone()).await,
+            LoginMethod::Recover => node.auth().recover(credentials.clone()).await,
         });
+
     let reply = reply.await.inspect_err(|failure| {
         if failure.code() == ErrorCode::Unauthenticated {
-            // An earlier run kept its login and died before it removed this. The next one draws
-            // another token.
+            // An earlier run saved its login and died before it removed this file. Without the
+            // file, the next run draws a new token. The refusal is the error to report.
             let _ = disk.remove(&pending);
         }
     })?;
-    let person = save(options, token, reply, matches!(way, Way::Enter))?;
-    disk.remove(&pending).map_err(trouble)?;
-    end_previous(options, &person, token).await?;
+
+    let person = save_login(options, token, reply, matches!(method, LoginMethod::Enter))?;
+    disk.remove(&pending).map_err(save_failed)?;
+    end_previous_login(options, &person, token).await?;
     Ok(person)
 }
 
-pub(super) fn save(
+/// Writes a new login to its file, and returns the person that it belongs to.
+pub(super) fn save_login(
     options: &Options,
     token: RefreshToken,
     reply: wire::Login,
     as_guest: bool,
 ) -> Result<Person, Failure> {
-    let (dialer, folder) = (options.dialer()?, options.logins_dir()?);
-    let (disk, now_unix) = (dialer.world().disk.as_ref(), dialer.world().clock.unix_secs());
+    let dialer = options.dialer()?;
+    let folder = options.logins_dir()?;
+    let disk = dialer.world().disk.as_ref();
+    let now_unix = dialer.world().clock.unix_secs();
+
     let person = reply.person.clone().unwrap_or_default();
     let path = folder.join(hex::encode(token.device().0)).with_extension("json");
     let reach = Reach { as_guest, since_unix: now_unix, ..options.reach()? };
-    make_lasting_folder(disk, &folder)
-        .and_then(|()| Saved::new(reach, token, reply, now_unix).write(disk, &path))
-        .map_err(|error| unsaved(&folder, error))?;
+
+    let save_failed = |error| save_failure(&folder, error);
+    make_lasting_folder(disk, &folder).map_err(save_failed)?;
+    Saved::new(reach, token, reply, now_unix).write(disk, &path).map_err(save_failed)?;
     Ok(person)
 }
 
 /// Ends the login that this device had before it got `token`.
-pub(super) async fn end_previous(
+pub(super) async fn end_previous_login(
     options: &Options,
     person: &Person,
     token: RefreshToken,
 ) -> Result<(), Failure> {
     if options.login.as_ref().is_some_and(|before| before.saved().refresh != token.0) {
         options.pass_downloads_to(&person.id, &token);
-        // Without its file nobody has the old login, whether or not the cluster hears of that.
+        // Once its file is deleted nobody can use the old login, even if the cluster does not learn
+        // of the logout.
         let _ = end_login(options).await;
         forget_login(options).await?;
     }
     Ok(())
 }
 
-fn unsaved(folder: &Path, error: io::Error) -> Failure {
+fn save_failure(folder: &Path, error: io::Error) -> Failure {
     Failure::local(format!("can't save the login in {}", folder.display()), error)
 }
 
-/// It stays in its file until there is a login, so the same command after a lost answer is the same
-/// request, and uses no invite twice.
-fn first_token(disk: &dyn Disk, pending: &Path) -> io::Result<RefreshToken> {
+/// The first refresh token of a new login. It stays in the file `pending` until the login is saved,
+/// so that a rerun after a lost answer sends the same request and does not use an invite twice.
+fn pending_token(disk: &dyn Disk, pending: &Path) -> io::Result<RefreshToken> {
+    // Usually there is no file, because this is the first run.
     let earlier = disk.read(pending).ok().and_then(|bytes| RefreshToken::from_wire(&bytes).ok());
     let token = earlier.unwrap_or_else(|| RefreshToken(rand::random()));
-    replace_secret(disk, pending, &token.0).map(|()| token)
+    replace_secret(disk, pending, &token.0)?;
+    Ok(token)
 }
 
 pub(super) fn machine_name() -> String {

@@ -49,19 +49,14 @@ impl Run for AppPasswordArgs {
         let options = &context.logged_in();
 
         match self.verb {
-            Some(AppPasswordVerb::Create { name }) => create(options, name).await?,
-            Some(AppPasswordVerb::Revoke { name }) => {
-                let asked =
-                    AppPasswordsRequest { revoke: Some(name.clone()), ..Default::default() };
-                change(options, &mut options.find().await?, asked).await?;
-                let said = || format!("The app password '{}' is revoked.", text::clean(&name));
-                options.output().show(|| json!({"revoked": name}), said);
-            }
+            Some(AppPasswordVerb::Create { name }) => create(options, name).await,
+            Some(AppPasswordVerb::Revoke { name }) => revoke(options, name).await,
             Some(AppPasswordVerb::List) | None => {
-                show_all(options, &list(options).await?, password_json, password_row);
+                let passwords = list(options).await?;
+                show_all(options, &passwords, password_json, password_row);
+                Ok(())
             }
         }
-        Ok(())
     }
 
     fn changes_something(&self) -> bool {
@@ -69,11 +64,14 @@ impl Run for AppPasswordArgs {
     }
 }
 
-/// For `jam me export`.
+/// Lists the app passwords for `jam me export`.
 pub(super) async fn export(options: &Options) -> Result<Value, Failure> {
     let all = match list(options).await {
-        // A node of an earlier release, or somebody without a login.
-        Err(it) if matches!(it.code(), ErrorCode::Unimplemented | ErrorCode::Forbidden) => {
+        // A node of an earlier release has no app passwords, and neither has a user without a
+        // login.
+        Err(failure)
+            if matches!(failure.code(), ErrorCode::Unimplemented | ErrorCode::Forbidden) =>
+        {
             Vec::new()
         }
         listed => listed?,
@@ -85,22 +83,40 @@ async fn create(options: &Options, name: String) -> Result<(), Failure> {
     let mut cluster = options.find().await?;
     let scheme = if options.reach()?.tls { "https" } else { "http" };
     let node = format!("{scheme}://{}", address_for_guests(&cluster)?);
+
     let asked = AppPasswordsRequest { create: Some(name.clone()), ..Default::default() };
     let AppPasswordsReply { user, password, id, public_url, .. } =
         change(options, &mut cluster, asked).await?;
+
     let server = if public_url.is_empty() { node } else { public_url };
     let rows = [("Server", &server), ("User", &user), ("Password", &password)];
     let rows = rows.map(|(label, value)| format!("{label:<10}{}", text::clean(value)));
-    let object = json!({"id": id, "name": name.trim(), "server": server, "user": user, "password": password});
+    let object = json!({
+        "id": id,
+        "name": name.trim(),
+        "server": server,
+        "user": user,
+        "password": password,
+    });
     options.output().show(|| object, || rows.join("\n"));
     options.output().remark("enter these in your Subsonic app; the password is not shown again");
     Ok(())
 }
 
+async fn revoke(options: &Options, name: String) -> Result<(), Failure> {
+    let asked = AppPasswordsRequest { revoke: Some(name.clone()), ..Default::default() };
+    let mut cluster = options.find().await?;
+    change(options, &mut cluster, asked).await?;
+
+    let message = || format!("The app password '{}' is revoked.", text::clean(&name));
+    options.output().show(|| json!({"revoked": name}), message);
+    Ok(())
+}
+
 async fn list(options: &Options) -> Result<Vec<AppPassword>, Failure> {
     let mut cluster = options.find().await?;
-    let asked = async |node: NodeClient, _| manage(node, AppPasswordsRequest::default()).await;
-    Ok(cluster.ask("the lookup", asked).await?.passwords)
+    let call = async |node: NodeClient, _| manage(node, AppPasswordsRequest::default()).await;
+    Ok(cluster.ask("the lookup", call).await?.passwords)
 }
 
 async fn change(
@@ -123,7 +139,13 @@ async fn manage(
 
 fn password_json(password: &AppPassword) -> Value {
     let AppPassword { id, name, created_unix } = password;
-    json!({"type": "app_password", "id": id, "title": name, "name": name, "created_unix": created_unix})
+    json!({
+        "type": "app_password",
+        "id": id,
+        "title": name,
+        "name": name,
+        "created_unix": created_unix,
+    })
 }
 
 fn password_row(password: &AppPassword) -> Vec<String> {

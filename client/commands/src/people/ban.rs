@@ -1,4 +1,5 @@
-//! `jam ban`: also says what became of the person's link, and makes one that replaces it.
+//! `jam ban`. It also reports whether the person's invite link was closed, and creates a
+//! replacement.
 
 use std::time::Duration;
 
@@ -18,9 +19,10 @@ use super::invites;
 use super::member::{self, MemberArgs};
 use crate::common::run::{Context, Run};
 
-/// As for `jam invite`. An older cluster does not tell how many uses were left.
+/// The default of `jam invite`. It is used with an older cluster, which does not report how many
+/// uses were left.
 const USES_DEFAULT: u32 = 100;
-/// Leaves time to pass the new link on.
+/// The shortest lifetime of the new link, which leaves time to pass it on.
 const LIFETIME_SECS_MIN: i64 = 3600;
 
 /// Ban somebody from a room, and replace its guest links
@@ -50,7 +52,8 @@ impl Run for BanArgs {
     }
 }
 
-/// `object` and `done` describe the ban. It stands whether or not a new link can be made.
+/// Shows the ban, which `object` and `done` describe, with the new link if the old one was closed.
+/// The ban stands even if no new link can be created.
 async fn report(
     options: &Options,
     room: &RoomCode,
@@ -63,11 +66,12 @@ async fn report(
     if !reply.link_closed {
         output.show(|| object, || format!("{done}; no link has changed"));
     } else if let Err(failure) = replace_link(options, room, reply, object.clone(), done).await {
-        output.show(|| object, || format!("{done}; {}", what_has_ended(reply)));
+        output.show(|| object, || format!("{done}; {}", ended_links_text(reply)));
         output.warn(&format!("can't make a new link ({failure}); run `jam invite` for one"));
     }
 }
 
+/// Creates and shows a link with the role, the remaining uses and the expiry of the closed one.
 async fn replace_link(
     options: &Options,
     room: &RoomCode,
@@ -82,19 +86,23 @@ async fn replace_link(
     let secs = closed.expires_unix.saturating_sub(now_unix());
     let secs = secs.clamp(LIFETIME_SECS_MIN, INVITE_SECS_MAX.into());
     let lifetime = Duration::from_secs(secs.unsigned_abs());
+
     let heading =
-        format!("{done}; {}. The new {} link is:\n", what_has_ended(reply), role.as_str());
+        format!("{done}; {}. The new {} link is:\n", ended_links_text(reply), role.as_str());
     let purpose = Purpose::Room(room.clone(), role);
     let is_shared = has_ended_guest_links(reply);
     invites::make_with(options, &purpose, lifetime, uses, is_shared, |_| object, &heading).await
 }
 
-/// An older cluster ends only the person's own link.
+/// Whether the ban has closed all guest links. An older cluster closes only the person's own link.
 fn has_ended_guest_links(reply: &SubmitReply) -> bool {
-    reply.closed_link.as_ref().is_some_and(|it| it.role == Role::Guest.as_str() && it.uses > 0)
+    reply
+        .closed_link
+        .as_ref()
+        .is_some_and(|link| link.role == Role::Guest.as_str() && link.uses > 0)
 }
 
-fn what_has_ended(reply: &SubmitReply) -> &'static str {
+fn ended_links_text(reply: &SubmitReply) -> &'static str {
     if has_ended_guest_links(reply) {
         "the link that they came by and all earlier guest links no longer work"
     } else {

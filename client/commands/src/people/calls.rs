@@ -1,5 +1,4 @@
-//! What the commands about people share: calls of the `Accounts` service, and how their answers are
-//! shown.
+//! Calls the `Accounts` service and shows its answers, for the commands about people.
 
 use jam_listener::error::Failure;
 use jam_listener::net::connection::Signed;
@@ -11,33 +10,38 @@ use jam_proto::wire::v1::accounts_client::AccountsClient;
 use serde_json::{Value, json};
 use tonic::{Response, Status};
 
-/// A question, at any of the servers that were given: an admin token counts at one of them only.
+const SHORT_ID_BYTES: usize = 4;
+
+/// Sends a query. It tries each of the given servers, because an admin token is valid at only one
+/// of them.
 pub async fn ask<T>(
     options: &Options,
     what: &str,
     call: impl AsyncFn(AccountsClient<Signed>) -> Result<Response<T>, Status>,
 ) -> Result<T, Failure> {
     let mut cluster = options.find_for_operator().await?;
-    cluster.ask(what, async |door, _| call(door.accounts()).await).await
+    cluster.ask(what, async |node, _| call(node.accounts()).await).await
 }
 
-/// A change, in the same way.
+/// Sends a change, to the same servers as [`ask`].
 pub async fn change<T>(
     options: &Options,
     what: &str,
     call: impl AsyncFn(AccountsClient<Signed>) -> Result<Response<T>, Status>,
 ) -> Result<T, Failure> {
     let mut cluster = options.find_for_operator().await?;
-    cluster.edit(what, &mut false, async |door, _| call(door.accounts()).await).await
+    cluster.edit(what, &mut false, async |node, _| call(node.accounts()).await).await
 }
 
-/// The only one of those that a word fits. `list` is the command that shows them.
-pub(super) fn only<T>(
+/// Returns the only match for `word`, and fails if there are none or several. `list` names the
+/// command that lists the candidates.
+pub(super) fn only_match<T>(
     found: impl IntoIterator<Item = T>,
     word: &str,
     list: &str,
 ) -> Result<T, Failure> {
-    let (mut found, word) = (found.into_iter(), text::clean(word));
+    let mut found = found.into_iter();
+    let word = text::clean(word);
     let why = match (found.next(), found.next()) {
         (Some(one), None) => return Ok(one),
         (Some(_), Some(_)) => {
@@ -48,15 +52,15 @@ pub(super) fn only<T>(
     Err(Failure::refused(ErrorCode::Invalid, why))
 }
 
-/// Enough of an id to tell it from others.
-pub(super) fn short(id: &[u8]) -> String {
-    hex::encode(&id[..id.len().min(4)])
+/// The beginning of an id in hex, which is enough to distinguish it from others.
+pub(super) fn short_id(id: &[u8]) -> String {
+    hex::encode(&id[..id.len().min(SHORT_ID_BYTES)])
 }
 
-/// Whether a word is an id, or as much of it as [`short`] shows. Less might be a name, such as
-/// `ada`.
+/// Whether a word is this id, or at least as much of it as [`short_id`] shows. A shorter prefix
+/// might be a name, such as `ada`.
 pub(super) fn is_id(word: &str, id: &[u8]) -> bool {
-    word.starts_with(&short(id)) && hex::encode(id).starts_with(word)
+    word.starts_with(&short_id(id)) && hex::encode(id).starts_with(word)
 }
 
 pub(super) fn person_json(person: &Person) -> Value {
@@ -69,7 +73,7 @@ pub(super) fn person_text(person: &Person) -> String {
     text::clean(&format!("{} ({kind})", person.name))
 }
 
-/// A line of JSON for each, or one table.
+/// Prints a line of JSON for each item, or one table of all.
 pub(super) fn show_all<T>(
     options: &Options,
     all: &[T],
@@ -78,7 +82,9 @@ pub(super) fn show_all<T>(
 ) {
     let output = options.output();
     if output.is_json() {
-        all.iter().for_each(|one| output.show(|| json(one), String::new));
+        for item in all {
+            output.show(|| json(item), String::new);
+        }
     } else if all.is_empty() {
         output.remark("there are none");
     } else {

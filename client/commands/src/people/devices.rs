@@ -9,8 +9,8 @@ use jam_proto::wire::v1::{Device, LogOutRequest};
 use jiff::tz::TimeZone;
 use serde_json::{Value, json};
 
-use super::account::{login, me};
-use super::calls::{change, is_id, only, short, show_all};
+use super::account::{me, require_login};
+use super::calls::{change, is_id, only_match, short_id, show_all};
 use super::logout::log_out;
 use crate::common::run::{Context, Run};
 
@@ -51,28 +51,27 @@ impl Run for DevicesArgs {
 }
 
 async fn devices(options: &Options) -> Result<(), Failure> {
-    show_all(options, &own_devices(options).await?, device_json, |device| {
+    let devices = own_devices(options).await?;
+    show_all(options, &devices, device_json, |device| {
         let seen = if device.is_this {
             "this device".to_owned()
         } else {
-            // The node tells only the day, in UTC.
+            // The node reports only the day, in UTC.
             format!("last seen {}", zoned(device.seen_unix, &TimeZone::UTC).date())
         };
-        vec![short(&device.id), device.name.clone(), seen]
+        vec![short_id(&device.id), device.name.clone(), seen]
     });
     Ok(())
 }
 
 async fn forget_device(options: &Options, word: &str) -> Result<(), Failure> {
-    let devices = own_devices(options).await?.into_iter();
-    let device = only(
-        devices.filter(|device| device.name == word || is_id(word, &device.id)),
-        word,
-        "devices",
-    )?;
+    let mut devices = own_devices(options).await?;
+    devices.retain(|device| device.name == word || is_id(word, &device.id));
+    let device = only_match(devices, word, "devices")?;
     if device.is_this {
         return log_out(options, false).await;
     }
+
     let request = LogOutRequest { device: device.id.clone(), everywhere: false };
     change(options, "the logout", async |mut node| node.log_out(request.clone()).await).await?;
     options
@@ -81,13 +80,19 @@ async fn forget_device(options: &Options, word: &str) -> Result<(), Failure> {
     Ok(())
 }
 
+/// The caller's devices: this one first, and then the most recently seen.
 async fn own_devices(options: &Options) -> Result<Vec<Device>, Failure> {
-    login(options)?;
+    require_login(options)?;
     let mut devices = me(options, false).await?.devices;
     devices.sort_by_key(|device| std::cmp::Reverse((device.is_this, device.seen_unix)));
     Ok(devices)
 }
 
 pub(super) fn device_json(device: &Device) -> Value {
-    json!({"device": hex::encode(&device.id), "name": device.name, "seen_unix": device.seen_unix, "this": device.is_this})
+    json!({
+        "device": hex::encode(&device.id),
+        "name": device.name,
+        "seen_unix": device.seen_unix,
+        "this": device.is_this,
+    })
 }

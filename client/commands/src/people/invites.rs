@@ -1,4 +1,4 @@
-//! `jam invites`, and how the other commands make an invite.
+//! `jam invites`, and the code with which other commands create an invite.
 
 use std::io::{IsTerminal, stdout};
 use std::time::Duration;
@@ -23,7 +23,7 @@ use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
 use serde_json::{Value, json};
 
-use super::calls::{ask, change, is_id, only, short, show_all};
+use super::calls::{ask, change, is_id, only_match, short_id, show_all};
 use crate::common::run::{Context, Run};
 
 /// List your open invites, or withdraw one
@@ -67,29 +67,34 @@ impl Run for InvitesArgs {
 }
 
 async fn list(options: &Options) -> Result<(), Failure> {
-    show_all(options, &open(options).await?, invite_json, |invite| {
+    let invites = list_open(options).await?;
+    show_all(options, &invites, invite_json, |invite| {
         let (purpose, room) = purpose_of(invite);
         let left = format!("{} left", text::count(invite.uses_left as usize, "use"));
         let until = format!("until {}", minute(invite.expires_unix));
-        vec![short(&invite.id), purpose.to_owned(), room.unwrap_or_default(), left, until]
+        vec![short_id(&invite.id), purpose.to_owned(), room.unwrap_or_default(), left, until]
     });
     Ok(())
 }
 
 async fn withdraw(options: &Options, word: &str) -> Result<(), Failure> {
-    let linked = word.parse::<InviteLink>().ok().map(|link| link.secret.id().to_wire());
-    let ids = open(options).await?.into_iter().map(|invite| invite.id);
-    let id =
-        only(ids.filter(|id| is_id(word, id) || linked.as_ref() == Some(id)), word, "invites")?;
+    // The word is either a link or an id.
+    let id_of_link = word.parse::<InviteLink>().ok().map(|link| link.secret.id().to_wire());
+    let ids = list_open(options).await?.into_iter().map(|invite| invite.id);
+    let matching = ids.filter(|id| is_id(word, id) || id_of_link.as_ref() == Some(id));
+    let id = only_match(matching, word, "invites")?;
+
     let request = WithdrawRequest { invite: id.clone() };
     change(options, "the withdrawal", async |mut node| node.withdraw(request.clone()).await)
         .await?;
+
     let text = || "The invite is withdrawn. People who have already used it stay.".to_owned();
     options.output().show(|| json!({"withdrawn": hex::encode(&id)}), text);
     Ok(())
 }
 
-/// Prints the link of a new invite, and for a person its QR code and how to use it.
+/// Creates an invite and prints its link. At a terminal it also prints a QR code, and how to use
+/// the link.
 pub(super) async fn make(
     options: &Options,
     purpose: &Purpose,
@@ -99,9 +104,9 @@ pub(super) async fn make(
     make_with(options, purpose, lifetime, uses, false, invite_json, "").await
 }
 
-/// As [`make`]. `describe` gives the JSON object that gets the link, and `heading` goes before the
-/// text. With `is_shared`, it is the guest link that `jam host` and walls show too, which may have
-/// other terms.
+/// Like [`make`]. `describe` builds the JSON object to which the link is added, and `heading` is
+/// printed before the text. With `is_shared`, the link is the guest link that `jam host` and walls
+/// show too, whose lifetime and uses may differ from the requested ones.
 pub(super) async fn make_with(
     options: &Options,
     purpose: &Purpose,
@@ -119,28 +124,42 @@ pub(super) async fn make_with(
         uses,
     };
     let mut cluster = options.find_for_operator().await?;
-    let asked = async |node: NodeClient, _| node.accounts().invite(request.clone()).await;
-    let reply = cluster.edit("the invite", &mut false, asked).await?;
+    let call = async |node: NodeClient, _| node.accounts().invite(request.clone()).await;
+    let reply = cluster.edit("the invite", &mut false, call).await?;
     if is_shared {
-        secret = secret_in(&reply)?;
+        secret = shared_secret(&reply)?;
     }
-    let node = reply.public_url.is_empty().then(|| address_for_guests(&cluster)).transpose()?;
+
+    // The link leads to the cluster's public URL, or to a node if there is none.
+    let node = if reply.public_url.is_empty() { Some(address_for_guests(&cluster)?) } else { None };
     let base = match &node {
         Some(node) if options.reach()?.tls => format!("https://{node}"),
         Some(node) => format!("http://{node}"),
         None => text::clean(&reply.public_url),
     };
     let warning = reachable::warning(&base, node.as_deref(), cluster.dialer()).await;
-    let (link, invite) =
-        (invite_link::write(&base, purpose, secret), reply.invite.unwrap_or_default());
+    let link = invite_link::write(&base, purpose, secret);
+
+    let invite = reply.invite.unwrap_or_default();
     let mut object = describe(&invite);
     object["link"] = link.clone().into();
     if let Some(warning) = &warning {
         object["warning"] = warning.as_str().into();
     }
-    let is_seen = stdout().is_terminal() && !options.quiet;
-    let code = qr_code(&link).filter(|_| is_seen).unwrap_or_default();
+    let shows_code = stdout().is_terminal() && !options.quiet;
+    let code = if shows_code { qr_code(&link).unwrap_or_default() } else { String::new() };
     options.output().show(|| object, || format!("{heading}{code}{link}"));
+
+    let uses = if is_shared { invite.uses_left } else { uses };
+    options.output().remark(&usage_hint(purpose, uses, invite.expires_unix));
+    if let Some(warning) = warning {
+        options.output().quiet(false).remark(&format!("warning: {warning}"));
+    }
+    Ok(())
+}
+
+/// Says which command takes a link, how often, and until when.
+fn usage_hint(purpose: &Purpose, uses: u32, expires_unix: i64) -> String {
     let command = match purpose {
         Purpose::Room(..) => "jam join 'LINK' --user NAME",
         Purpose::Reset(_) => "jam passwd --reset 'LINK'",
@@ -148,22 +167,17 @@ pub(super) async fn make_with(
             "jam register NAME --invite 'LINK'"
         }
     };
-    let uses = if is_shared { invite.uses_left } else { uses };
-    let (uses, until) = (text::count(uses as usize, "time"), minute(invite.expires_unix));
-    options.output().remark(&format!("`{command}` works {uses}, until {until}"));
-    if let Some(warning) = warning {
-        options.output().quiet(false).remark(&format!("warning: {warning}"));
-    }
-    Ok(())
+    let uses = text::count(uses as usize, "time");
+    format!("`{command}` works {uses}, until {}", minute(expires_unix))
 }
 
-/// Of a shared link.
-pub fn secret_in(reply: &InviteReply) -> Result<InviteSecret, Failure> {
+/// The secret of a shared link, which the node chooses.
+pub fn shared_secret(reply: &InviteReply) -> Result<InviteSecret, Failure> {
     InviteSecret::from_wire(&reply.secret).map_err(|_| malformed("a link without a secret"))
 }
 
-/// What the answering node advertises, or another one if that is drained. The first of `--servers`
-/// may be down, or an admin port.
+/// The address that the answering node advertises, or another node's if it is drained. The first of
+/// `--servers` is not used, because it may be down or an admin port.
 pub(super) fn address_for_guests(cluster: &ClusterConnection) -> Result<String, Failure> {
     let status = cluster.status();
     let running = status.nodes.iter().filter(|node| node.alive || node.id == status.answered_by);
@@ -172,29 +186,36 @@ pub(super) fn address_for_guests(cluster: &ClusterConnection) -> Result<String, 
     Ok(text::clean(&node.address))
 }
 
-/// Lines of black on white, whatever colours the terminal has.
+/// Draws a QR code in black on white, whatever colours the terminal has. Returns `None` if the link
+/// does not fit into one.
 pub fn qr_code(link: &str) -> Option<String> {
     let code = QrCode::with_error_correction_level(link, EcLevel::L).ok()?;
     let drawn = code.render::<Dense1x2>().build();
     Some(drawn.lines().map(|line| format!("\x1b[30;107m{line}\x1b[0m\n")).collect())
 }
 
-/// The one that ends first comes first.
-pub async fn open(options: &Options) -> Result<Vec<Invite>, Failure> {
-    let asked = ask(options, "the invites", async |mut node| {
+/// The open invites, ordered by their expiry.
+pub async fn list_open(options: &Options) -> Result<Vec<Invite>, Failure> {
+    let asking = ask(options, "the invites", async |mut node| {
         node.list_invites(ListInvitesRequest {}).await
     });
-    let mut invites = asked.await?.invites;
+    let mut invites = asking.await?.invites;
     invites.sort_by_key(|invite| invite.expires_unix);
     Ok(invites)
 }
 
 pub(super) fn invite_json(invite: &Invite) -> Value {
     let (purpose, room) = purpose_of(invite);
-    json!({"invite": hex::encode(&invite.id), "as": purpose, "room": room, "uses": invite.uses_left, "expires_unix": invite.expires_unix})
+    json!({
+        "invite": hex::encode(&invite.id),
+        "as": purpose,
+        "room": room,
+        "uses": invite.uses_left,
+        "expires_unix": invite.expires_unix,
+    })
 }
 
-/// What it is for, and its room.
+/// The name of an invite's purpose or role, and its room if it has one.
 fn purpose_of(invite: &Invite) -> (&'static str, Option<String>) {
     match Purpose::from_wire(invite.purpose.as_ref()) {
         Ok(Purpose::Room(room, role)) => (role.as_str(), Some(room.to_string())),
@@ -203,6 +224,7 @@ fn purpose_of(invite: &Invite) -> (&'static str, Option<String>) {
     }
 }
 
+/// The parser for `--uses`.
 pub fn uses() -> impl TypedValueParser<Value = u32> {
     clap::value_parser!(u32).range(1..=Cap::InviteUses.ceiling() as i64)
 }

@@ -7,7 +7,7 @@ use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_proto::wire::v1::Credentials;
 
-use super::admit::{Way, admit_and_tell};
+use super::admit::{LoginMethod, authenticate};
 use super::passwords::{DeviceArgs, Passwords};
 use crate::common::run::{Context, Run};
 
@@ -44,8 +44,11 @@ async fn log_in(
     name: Option<String>,
     device: DeviceArgs,
 ) -> Result<(), Failure> {
-    let name = name.or(options.user.clone()).map_or_else(|| options.user(), Ok)?;
+    let name = match name.or(options.user.clone()) {
+        Some(name) => name,
+        None => options.user()?,
+    };
     let password = Passwords::open(options, &device)?.read("Password")?;
-    let asked = Credentials { name, password, ..Credentials::default() };
-    admit_and_tell(options, Way::LogIn, asked, device).await
+    let credentials = Credentials { name, password, ..Credentials::default() };
+    authenticate(options, LoginMethod::LogIn, credentials, device).await
 }

@@ -6,7 +6,7 @@ use jam_listener::options::Options;
 use jam_proto::wire::v1::LogOutRequest;
 use serde_json::json;
 
-use super::account::{end_login, forget_login, login};
+use super::account::{end_login, forget_login, require_login};
 use super::calls::change;
 use crate::common::run::{Context, Run};
 
@@ -32,13 +32,13 @@ impl Run for LogoutArgs {
 
 pub(super) async fn log_out(options: &Options, everywhere: bool) -> Result<(), Failure> {
     let text = if everywhere {
-        login(options)?;
+        require_login(options)?;
         let request = LogOutRequest { everywhere, ..LogOutRequest::default() };
         change(options, "the logout", async |mut node| node.log_out(request.clone()).await).await?;
         "Logged out on all devices."
     } else if options.login.is_some() {
         if let Err(failure) = end_login(options).await {
-            // No server can keep its login on this machine.
+            // The login is deleted anyway, so that no server can prevent a logout on this machine.
             forget_login(options).await?;
             let message = format!(
                 "the login is gone from this machine, but the cluster may still list the device: {failure}"
@@ -49,6 +49,7 @@ pub(super) async fn log_out(options: &Options, everywhere: bool) -> Result<(), F
     } else {
         "You were not logged in."
     };
+
     forget_login(options).await?;
     options
         .output()

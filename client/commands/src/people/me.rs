@@ -9,7 +9,7 @@ use jam_proto::wire::v1::RenameRequest;
 use jam_proto::wire::v1::forget_request::Who;
 use serde_json::json;
 
-use super::account::{forget, forget_login, login};
+use super::account::{forget, forget_login, require_login};
 use super::calls::change;
 use crate::common::run::{Context, Run};
 use crate::podcasts;
@@ -60,10 +60,11 @@ impl Run for MeArgs {
 }
 
 async fn rename(options: &Options, name: String) -> Result<(), Failure> {
-    let login = login(options)?;
+    let login = require_login(options)?;
     let request = RenameRequest { name: name.clone() };
     change(options, "the new name", async |mut node| node.rename(request.clone()).await).await?;
-    // If this fails, the name comes with the next token.
+
+    // If the saved login can't be updated, the new name arrives with the next token.
     let _ = login.rename(&name).await;
     options.output().show(|| json!({"name": name}), || format!("You are {name} now."));
     Ok(())
@@ -76,6 +77,10 @@ async fn delete(options: &Options, is_sure: bool) -> Result<(), Failure> {
         None => Who::Unverified(name.clone()),
     };
     forget(options, who, &name, is_sure).await?;
-    podcasts::Store::of(options).map_or(Ok(()), |store| store.clear())?;
+
+    // Without a state folder there are no subscriptions to delete.
+    if let Ok(subscriptions) = podcasts::Store::of(options) {
+        subscriptions.clear()?;
+    }
     forget_login(options).await
 }

@@ -1,4 +1,4 @@
-//! What `jam role`, `kick`, `ban` and `unban` share.
+//! Changes a member of a room, for `jam role`, `kick`, `ban` and `unban`.
 
 use std::collections::BTreeSet;
 
@@ -32,7 +32,7 @@ pub struct MemberArgs {
     pub person: String,
 }
 
-/// A change of a member that is still to be shown.
+/// The result of changing a member, which the caller still has to show.
 pub(super) struct MemberChanged {
     pub room: RoomCode,
     pub reply: SubmitReply,
@@ -46,7 +46,7 @@ impl MemberChanged {
     }
 }
 
-/// `word` names the person.
+/// Applies a change to the person whom `word` names.
 pub(super) async fn change(
     options: &Options,
     room: Option<&str>,
@@ -65,6 +65,8 @@ pub(super) async fn change(
         Edit::new(Command::Member { person, change }, done)
     };
     let intent = text::member_changed(&word.into(), change);
+
+    // The former owner can't read the schedule afterwards, so the warning is prepared first.
     let warning = match change {
         MemberChange::Role(Role::Owner) => {
             schedules::handover_warning(editor.options, &editor.target).await
@@ -72,12 +74,16 @@ pub(super) async fn change(
         _ => None,
     };
     let (settled, done) = editor.settle(&intent, &intent, edit).await?;
-    warning.iter().for_each(|warning| editor.output.warn(warning));
+    if let Some(warning) = &warning {
+        editor.output.warn(warning);
+    }
+
     let json = edit_json(&editor.target.room, &settled);
     Ok(MemberChanged { room: settled.room, reply: settled.reply, json, done })
 }
 
-/// Whom a word means. The node looks up a name that the room does not list.
+/// Finds the person whom a word names. A name that the room does not list is passed on, and the
+/// node looks it up.
 fn find_person(view: &View, word: &str) -> Result<Author, Failure> {
     let listed =
         view.room.members().into_iter().map(|(person, _)| person).chain(view.room.banned());
@@ -86,7 +92,8 @@ fn find_person(view: &View, word: &str) -> Result<Author, Failure> {
     };
     let (by_id, others): (BTreeSet<&Author>, _) = listed.partition(|person| has_id(*person));
     let by_name = others.into_iter().filter(|person| person.to_lowercase() == word.to_lowercase());
-    // Nobody hides behind a name that is another person's id.
+
+    // An id overrides a name, so that nobody can hide behind a name that is another person's id.
     let found: Vec<&Author> =
         if by_id.is_empty() { by_name.collect() } else { by_id.into_iter().collect() };
     match found[..] {

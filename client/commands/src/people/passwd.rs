@@ -6,8 +6,8 @@ use jam_listener::options::Options;
 use jam_proto::wire::v1::{Credentials, SetPasswordRequest};
 use serde_json::json;
 
-use super::account::login;
-use super::admit::{Way, admit_and_tell, parse};
+use super::account::require_login;
+use super::admit::{LoginMethod, authenticate, parse_link};
 use super::calls::change;
 use super::passwords::{DeviceArgs, Passwords};
 use crate::common::run::{Context, Run};
@@ -39,22 +39,27 @@ impl Run for PasswdArgs {
 }
 
 async fn set_password(options: &Options, device: &DeviceArgs) -> Result<(), Failure> {
-    login(options)?;
+    require_login(options)?;
     let mut passwords = Passwords::open(options, device)?;
-    let request =
-        SetPasswordRequest { old: passwords.read("Old password")?, password: passwords.choose()? };
+    let old = passwords.read("Old password")?;
+    let password = passwords.choose()?;
+
+    let request = SetPasswordRequest { old, password };
     change(options, "the new password", async |mut node| node.set_password(request.clone()).await)
         .await?;
+
     let text =
         || "Your password is changed, and your other devices and apps are logged out.".to_owned();
     options.output().show(|| json!({"changed": "password"}), text);
     Ok(())
 }
 
+/// Sets a new password with a reset link, and logs in.
 async fn recover(typed: &Options, link: &str, device: DeviceArgs) -> Result<(), Failure> {
-    let link = parse(link)?;
+    let link = parse_link(link)?;
     let options = typed.following(&link).for_password()?;
     let password = Passwords::open(&options, &device)?.choose()?;
-    let asked = Credentials { password, invite: link.secret.0.to_vec(), ..Credentials::default() };
-    admit_and_tell(&options, Way::Recover, asked, device).await
+    let credentials =
+        Credentials { password, invite: link.secret.0.to_vec(), ..Credentials::default() };
+    authenticate(&options, LoginMethod::Recover, credentials, device).await
 }

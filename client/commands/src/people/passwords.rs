@@ -1,4 +1,4 @@
-//! Reads passwords. One never stands on the command line, where other users would see it.
+//! Reads passwords. They are never taken from the command line, where other users would see them.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read, stdin};
@@ -9,7 +9,7 @@ use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_listener::surroundings::is_stdin_terminal;
 
-/// More than two passwords may have.
+/// How much of a file or of standard input is read. It is more than two passwords may take.
 const BYTES_MAX: u64 = 3000;
 
 /// What a device logs in with.
@@ -25,9 +25,9 @@ pub struct DeviceArgs {
 
 /// Where passwords come from.
 pub(super) enum Passwords {
-    /// With the host that they go to.
+    /// A prompt, which names the host that the password is sent to.
     Terminal(String),
-    /// One on each line.
+    /// A file or standard input, with one password on each line.
     Lines(Box<dyn BufRead>),
 }
 
@@ -45,13 +45,14 @@ impl Passwords {
         Ok(Self::Lines(Box::new(BufReader::new(source.take(BYTES_MAX)))))
     }
 
-    /// One that the person has. `what` begins with a capital letter.
+    /// Reads one password. `what` is the prompt, and begins with a capital letter.
     pub fn read(&mut self, what: &str) -> Result<String, Failure> {
         let read = match self {
             Self::Terminal(host) => rpassword::prompt_password(format!("{what} for {host}: ")),
             Self::Lines(source) => source.lines().next().unwrap_or(Ok(String::new())),
         };
         let read = read.map_err(|error| Failure::local("can't read the password", error))?;
+
         // Editors on Windows begin a file with a byte order mark.
         match read.trim_start_matches('\u{feff}') {
             "" => Err(Failure::Usage(format!(
@@ -62,7 +63,7 @@ impl Passwords {
         }
     }
 
-    /// One that the person chooses now. Who can't see it types it twice.
+    /// Reads a new password. At a terminal, where the user can't see it, it is typed twice.
     pub fn choose(&mut self) -> Result<String, Failure> {
         let password = self.read("New password")?;
         if matches!(self, Self::Terminal(_)) && self.read("Same password again")? != password {

@@ -6,7 +6,7 @@ use clap::Args;
 use jam_listener::error::Failure;
 use jam_proto::wire::v1::Credentials;
 
-use super::admit::{Way, admit_and_tell, parse};
+use super::admit::{LoginMethod, authenticate, parse_link};
 use super::passwords::{DeviceArgs, Passwords};
 use crate::common::run::{Context, Run};
 
@@ -33,23 +33,30 @@ pub struct RegisterArgs {
 impl Run for RegisterArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let typed = context.typed;
-        let from_file = self.invite_file.map(|path| {
-            jam_files::settings::read(&path).map_err(|error| {
+        let invite = match self.invite_file {
+            Some(path) => Some(jam_files::settings::read(&path).map_err(|error| {
                 Failure::local(format!("can't read the invite in {}", path.display()), error)
-            })
-        });
-        let link = from_file.transpose()?.or(self.invite).as_deref().map(parse).transpose()?;
-        let options = link
-            .as_ref()
-            .map_or_else(|| typed.clone(), |link| typed.following(link))
-            .for_password()?;
-        let asked = Credentials {
-            name: self.name.map_or_else(|| typed.user(), Ok)?,
-            password: Passwords::open(&options, &self.device)?.choose()?,
+            })?),
+            None => self.invite,
+        };
+        let link = invite.as_deref().map(parse_link).transpose()?;
+        let options = match &link {
+            Some(link) => typed.following(link).for_password()?,
+            None => typed.for_password()?,
+        };
+
+        let name = match self.name {
+            Some(name) => name,
+            None => typed.user()?,
+        };
+        let password = Passwords::open(&options, &self.device)?.choose()?;
+        let credentials = Credentials {
+            name,
+            password,
             invite: link.map(|link| link.secret.0.to_vec()).unwrap_or_default(),
             ..Credentials::default()
         };
-        admit_and_tell(&options, Way::Register, asked, self.device).await
+        authenticate(&options, LoginMethod::Register, credentials, self.device).await
     }
 
     fn changes_something(&self) -> bool {

@@ -27,10 +27,10 @@ impl Run for RoleArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
 
-        let (room, person, role) = room_and_two(&self.words);
-        let wrong =
+        let (room, [person, role]) = room_and_two(&self.words);
+        let not_a_role =
             || Failure::Usage(format!("'{role}' is not a role; use listener, guest, dj or owner"));
-        let role = Role::parse(role).ok_or_else(wrong)?;
+        let role = Role::parse(role).ok_or_else(not_a_role)?;
 
         let changed = member::change(options, room, person, MemberChange::Role(role)).await?;
         changed.show(context.output());

@@ -42,7 +42,7 @@ pub struct PlayArgs {
     pub flags: PlayFlags,
 }
 
-// The flags of `jam add`, with a help of their own.
+// The same flags as for `jam add`, with their own help texts.
 #[derive(Args, Debug, Default)]
 pub struct PlayFlags {
     /// Play the library's best match for these words
@@ -63,8 +63,8 @@ pub struct PlayFlags {
 }
 
 impl PlayArgs {
-    /// `None` unless one is typed. `JAM_ALL` or a `shuffle` in the config file must not make
-    /// `jam play` replace the room's list.
+    /// The flags, or `None` if none of them is on the command line. `JAM_ALL` or a `shuffle` in the
+    /// configuration file must not make `jam play` replace the room's list.
     pub fn typed_flags(&self) -> Option<ItemFlags> {
         let names = ["find", "item", "all", "shuffle"];
         if !names.iter().any(|name| self.sources.is_typed(name)) {
@@ -112,29 +112,38 @@ impl Run for PlayArgs {
     }
 }
 
+/// `jam play` without flags: resumes the room, jumps to an entry or a row, or adds songs and plays
+/// them now.
 async fn play(options: &Options, words: &[String], output: Output) -> Result<(), Failure> {
     let (named, rest) = split_room(options, words, true).await?;
     let has_room = named.is_some();
-    let target = async || match named {
+    let find_target = async || match named {
         Some(target) => Ok(target),
         None => Target::find_to_play(options).await,
     };
-    match (rest, rest.first().and_then(|word| entry(word))) {
-        ([], _) => Editor::of(options, target().await?, output).play().await,
+
+    match (rest, rest.first().and_then(|word| parse_entry(word))) {
+        ([], _) => {
+            let target = find_target().await?;
+            Editor::of(options, target, output).play().await
+        }
         ([word], Some(entry)) => {
-            let mut editor = Editor::of(options, target().await?, output);
+            let target = find_target().await?;
+            let mut editor = Editor::of(options, target, output);
             let jumped = jump(&mut editor, entry).await;
             jumped.map_err(|failure| with_search_advice(failure, word))
         }
         ([row], _) if RowId::parse(row).is_some() => {
-            let mut editor = OrderEditor { options, target: target().await?, output };
+            let target = find_target().await?;
+            let mut editor = OrderEditor { options, target, output };
             play_row(&mut editor, row).await
         }
         _ => {
             let words = selection(options, rest, has_room)?;
             let mut args = AddItems::default();
             args.flags.now = true;
-            Box::pin(add::add_to(options, target().await?, &words, args, output)).await
+            let target = find_target().await?;
+            Box::pin(add::add_to(options, target, &words, args, output)).await
         }
     }
 }
@@ -148,27 +157,32 @@ async fn play_items(
 ) -> Result<(), Failure> {
     let (named, rest) = split_room(options, words, false).await?;
     match rest {
-        [] => flags.all |= flags.selections() == 0,
+        // `--shuffle` alone plays the whole library.
+        [] if flags.selections() == 0 => flags.all = true,
+        [] => {}
         _ if flags.selections() > 0 => {
             return Err(Failure::Usage("give either words, --find, --item or --all".to_owned()));
         }
-        [word] if entry(word).is_some() || RowId::parse(word).is_some() => {
+        [word] if parse_entry(word).is_some() || RowId::parse(word).is_some() => {
             return Err(Failure::Usage(format!(
                 "an entry of the queue can't be shuffled; `jam play --find {word} --shuffle` searches the library"
             )));
         }
         _ => {}
     }
+
     let words = selection(options, rest, named.is_some())?;
     let target = match named {
         Some(target) => target,
         None => Target::find_to_play(options).await?,
     };
+
     flags.now = true;
     let args = AddItems { flags, ..AddItems::default() };
-    match words.is_empty() {
-        true => items::add(options, target, &args, output).boxed_local().await,
-        false => add::add_to(options, target, &words, args, output).boxed_local().await,
+    if words.is_empty() {
+        items::add(options, target, &args, output).boxed_local().await
+    } else {
+        add::add_to(options, target, &words, args, output).boxed_local().await
     }
 }
 
@@ -186,12 +200,14 @@ async fn play_row(editor: &mut OrderEditor<'_>, row: &str) -> Result<(), Failure
     Ok(())
 }
 
-/// The words as `jam add` takes them. Fails if they need a search whose result nobody would see.
+/// Converts the words to the form that `jam add` takes. Fails if they need a search whose result
+/// nobody would see.
 fn selection(options: &Options, rest: &[String], has_room: bool) -> Result<Vec<PathBuf>, Failure> {
     let words: Vec<PathBuf> = rest.iter().map(PathBuf::from).collect();
     if words.is_empty() || Meaning::of(&words) != Meaning::Search || options.may_guess() {
         return Ok(words);
     }
+
     let typed = rest.join(" ");
     let room = if has_room { "" } else { "room of yours, " };
     Err(Failure::Usage(format!(
@@ -201,8 +217,8 @@ fn selection(options: &Options, rest: &[String], has_room: bool) -> Result<Vec<P
     )))
 }
 
-/// The number may be a title. It starts no search, since a stale entry number would then replace
-/// the room's list.
+/// Suggests a search if no entry has this number, since it may be a title. The search is not
+/// started automatically, because a stale entry number would then replace the room's list.
 fn with_search_advice(failure: Failure, number: &str) -> Failure {
     if failure.code() != ErrorCode::EntryUnknown {
         return failure;
@@ -211,7 +227,8 @@ fn with_search_advice(failure: Failure, number: &str) -> Failure {
     Failure::refused(ErrorCode::EntryUnknown, format!("{failure}. If it is a title, {advice}"))
 }
 
-/// The room that the first word names, if any, and the other words.
+/// Returns the room that the first word names, if any, and the remaining words. With
+/// `allows_prefix`, the beginning of a room's name is enough, unless the words may be a search.
 async fn split_room<'a>(
     options: &Options,
     words: &'a [String],
@@ -220,19 +237,21 @@ async fn split_room<'a>(
     let is_row = |word: &str| RowId::parse(word).is_some();
     let may_be_prefix = match words {
         [] => return Ok((None, words)),
-        [word] if entry(word).is_some() => {
-            // A room may be called so as well.
-            return Ok((Some(Target::find_in(options, words, |_| true).await?.0), words));
+        [word] if parse_entry(word).is_some() => {
+            // A room may have this number as its name too.
+            let (target, _) = Target::find_in(options, words, |_| true).await?;
+            return Ok((Some(target), words));
         }
         [word] => !is_row(word),
-        [_, word] => entry(word).is_some() || is_row(word),
+        [_, word] => parse_entry(word).is_some() || is_row(word),
         _ => false,
     };
+
     let target = Target::find_if_room(options, &words[0], allows_prefix && may_be_prefix).await?;
-    let rest = &words[usize::from(target.is_some())..];
+    let rest = if target.is_some() { &words[1..] } else { words };
     Ok((target, rest))
 }
 
-fn entry(word: &str) -> Option<EntryId> {
+fn parse_entry(word: &str) -> Option<EntryId> {
     Entries::parse(word).ok().and_then(Entries::only)
 }

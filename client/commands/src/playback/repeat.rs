@@ -31,7 +31,7 @@ pub struct RepeatArgs {
     pub what: Option<Repeated>,
 }
 
-/// What a room plays again.
+/// The repeat mode, as the command line names it.
 #[derive(ValueEnum, Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Repeated {
     /// Nothing
@@ -82,6 +82,7 @@ async fn show(options: &Options, output: Output) -> Result<(), Failure> {
     let repeat = View::of(&mut target).await?.room.repeat();
     let mode = repeat_name(repeat);
     let meaning = text::repeated(repeat).unwrap_or("nothing is repeated");
+
     output.show(
         || json!({"room": target.room.as_str(), "repeat": mode}),
         || format!("repeat is {mode}: {meaning}"),
@@ -106,5 +107,6 @@ async fn set(editor: &mut Editor<'_>, repeat: Repeat) -> Result<(), Failure> {
         };
         Edit::new(Command::Repeat { repeat }, done)
     };
+
     editor.edit(&format!("repeat {repeat:?}"), "set the repeat mode", set).await
 }

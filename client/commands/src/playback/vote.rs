@@ -61,12 +61,15 @@ impl Run for VoteArgs {
 }
 
 async fn withdraw(editor: &mut OrderEditor<'_>) -> Result<(), Failure> {
-    let (view, user) = (View::of(&mut editor.target).await?, editor.options.author()?);
-    let done = match view.current().entry.filter(|it| view.room.votes(it.id).voters.contains(&user))
-    {
-        Some(entry) => format!("withdrew your vote to skip {}", text::entry_song(&entry)),
-        None => "you have no vote to skip the current song".to_owned(),
+    let view = View::of(&mut editor.target).await?;
+    let user = editor.options.author()?;
+    let done = match view.current().entry {
+        Some(entry) if view.room.votes(entry.id).voters.contains(&user) => {
+            format!("withdrew your vote to skip {}", text::entry_song(&entry))
+        }
+        _ => "you have no vote to skip the current song".to_owned(),
     };
+
     let reply = editor.edit("withdraw_vote", "").await?;
     editor.show(&reply, json!({}), done);
     Ok(())

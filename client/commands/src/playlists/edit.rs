@@ -13,7 +13,7 @@ use super::args::{Page, PlayListArgs, ShareArgs, Which};
 use super::names::id_in;
 use super::service::{Service, row_of};
 use super::show::{playlist_json, summary};
-use crate::common::order::show::tell_wait;
+use crate::common::order::show::report_wait;
 use crate::common::room_library;
 
 impl Service<'_> {
@@ -211,7 +211,7 @@ impl Service<'_> {
         let reply = room_library::queue(self.options, &mut target, asked).await?;
         room_library::show_queued(&reply, self.output);
         if when != "now" {
-            tell_wait(self.options, &mut target, reply.entry, self.output).await;
+            report_wait(self.options, &mut target, reply.entry, self.output).await;
         }
         Ok(())
     }

@@ -17,7 +17,7 @@ use jam_proto::wire::v1::{ListedSong, Playlist, PlaylistEntry, Row};
 use super::args::{Page, Which};
 use super::service::{Service, row_of};
 use crate::common::catalog::is_id;
-use crate::common::file_failures::tell_skipped;
+use crate::common::file_failures::report_skipped;
 use crate::common::hosted;
 use crate::common::hosted::folders::MusicFolders;
 use crate::common::view::View;
@@ -82,7 +82,7 @@ impl Service<'_> {
             // A playlist is often named after one of its songs, so it is added by id only.
             let found = self
                 .catalog
-                .search_widely(&phrase, ("", &["genre"]), 0, 20)
+                .search_widely(&phrase, "", &["genre"], 0, 20)
                 .await?
                 .rows
                 .into_iter()
@@ -107,7 +107,7 @@ impl Service<'_> {
     /// identified as an import does.
     async fn ids_at(&mut self, path: PathBuf) -> Result<Vec<String>, Failure> {
         let mut plan = Plan::of(std::slice::from_ref(&path))?;
-        tell_skipped(self.options, &plan, self.output);
+        report_skipped(self.options, &plan, self.output);
         let hosted =
             hosted::resolve(self.options, &mut self.catalog.cluster, &mut plan, true).await?;
         let others = (0..plan.files.len()).filter(|index| !hosted.contains_key(index));

@@ -19,7 +19,7 @@ use self::grouping::BookFile;
 use super::index::wire_chapters;
 use super::service::{Service, blocking, failure};
 use super::transfer;
-use crate::common::file_failures::tell_skipped;
+use crate::common::file_failures::report_skipped;
 
 const LIMITS: Limits = Limits { secs_max: 100 * 3600 };
 
@@ -34,7 +34,7 @@ pub(super) async fn add(
         ));
     }
     let mut plan = Plan::of(paths)?;
-    tell_skipped(service.options, &plan, service.output);
+    report_skipped(service.options, &plan, service.output);
     // A cue sheet names its file once for each track.
     plan.files.dedup();
     let mut files = Vec::new();

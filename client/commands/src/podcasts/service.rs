@@ -15,7 +15,7 @@ use jam_proto::wire::v1::podcasts_client::PodcastsClient;
 use jam_proto::wire::v1::{self as wire, Episode, EpisodeList};
 
 use super::store::Store;
-use crate::common::file_failures::ends_all;
+use crate::common::file_failures::ends_command;
 use crate::common::once;
 use crate::common::view::View;
 
@@ -98,7 +98,7 @@ impl<'a> Service<'a> {
 
     /// Notes the failure of one feed or file, unless it is one that the others would have too.
     pub fn skip(&mut self, name: &str, failure: Failure) -> Result<(), Failure> {
-        if failure.exit_code() == 3 || ends_all(&failure.code()) {
+        if ends_command(&failure) {
             return Err(failure);
         }
         self.failures.push(match name {

@@ -11,7 +11,7 @@ use jam_screen::commands::JobKind;
 use super::listing::{EMPTY, Listing};
 use crate::common::look::{LookArgs, with_age};
 use crate::common::order::read;
-use crate::common::order::show::{self, Shown};
+use crate::common::order::show::{self, OrderPrinter};
 use crate::common::room_hint::RoomHint;
 use crate::common::room_library;
 use crate::common::run::{Context, Run};
@@ -82,7 +82,7 @@ async fn all(options: &Options, args: &QueueArgs, output: Output) -> Result<(), 
         return Ok(());
     };
     let (shown, rows) =
-        (Shown::new(&listing.view, &order), order.current.iter().chain(&order.rows));
+        (OrderPrinter::new(&listing.view, &order), order.current.iter().chain(&order.rows));
     if let Some(format) = &args.format {
         rows.for_each(|row| output.line(format.fill(|field| show::field(row, field))));
     } else if output.is_json() {

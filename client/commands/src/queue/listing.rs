@@ -12,8 +12,8 @@ use jam_proto::event::Entry;
 use jam_proto::wire::v1::OrderPage;
 use serde_json::Value;
 
-use crate::common::look::{LookArgs, tell_age, with_age};
-use crate::common::order::show::Shown;
+use crate::common::look::{LookArgs, report_age, with_age};
+use crate::common::order::show::OrderPrinter;
 use crate::common::remarks::Remarks;
 use crate::common::view::View;
 
@@ -37,8 +37,8 @@ impl<'a> Listing<'a> {
         output: Output,
     ) -> Result<Self, Failure> {
         let mut target = Target::find(options, look.room.word()).await?;
-        let view = View::asked_at(&mut target, look, output).await?;
-        tell_age(output, look.stale, view.reply.stale_ms);
+        let view = View::for_query(&mut target, look, output).await?;
+        report_age(output, look.stale, view.reply.stale_ms);
         Ok(Self { target, view, order: None, is_stale: look.stale, format, output })
     }
 
@@ -52,7 +52,7 @@ impl<'a> Listing<'a> {
     pub fn show_queue(&self) {
         let (view, order) = (&self.view, self.order.as_ref());
         let entries = view.room.queue_at(view.settled());
-        self.show(&entries, EMPTY, || match Shown::with_sections(view, order) {
+        self.show(&entries, EMPTY, || match OrderPrinter::with_sections(view, order) {
             Some(shown) => shown.entries(&entries),
             None => {
                 let (sounding, remarks) = (view.room.at(view.settled()), Remarks::of(view, order));

@@ -31,7 +31,7 @@ impl Run for NoteArgs {
         let options = &context.logged_in();
         let output = context.output();
 
-        let (room, entry, text) = room_and_two(&self.words);
+        let (room, [entry, text]) = room_and_two(&self.words);
         let wrong = |_| {
             Failure::Usage(format!(
                 "'{entry}' is not an entry; give its number, and the note in quotes"

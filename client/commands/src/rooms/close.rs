@@ -43,7 +43,7 @@ impl Run for CloseArgs {
 
 async fn close(editor: &mut Editor<'_>) -> Result<(), Failure> {
     // An operator may close a room without being allowed to look at it.
-    let schedule = schedules::at_stake(editor.options, &editor.target).await;
+    let schedule = schedules::closing_impact(editor.options, &editor.target).await;
     let asks = schedule.has_times && !editor.output.is_json() && is_stdin_terminal();
     if asks {
         let lines = schedule.lines.join("\n");

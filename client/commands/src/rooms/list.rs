@@ -9,7 +9,7 @@ use jam_proto::wire::v1 as wire;
 use jam_screen::commands::JobKind;
 use serde_json::{Value, json};
 
-use crate::common::look::{SHOW_STALE, tell_age, unanswered, with_age};
+use crate::common::look::{SHOW_STALE, explain_no_quorum, report_age, with_age};
 use crate::common::run::{Context, Run};
 
 /// List your rooms and the listed ones, those with listeners first
@@ -36,9 +36,9 @@ impl Run for RoomsArgs {
             true => door.rooms().stale_rooms(wire::ListRoomsRequest {}).await,
             false => door.rooms().list_rooms(wire::ListRoomsRequest {}).await,
         });
-        let listed = listed.await.map_err(|failure| unanswered(failure, SHOW_STALE))?;
+        let listed = listed.await.map_err(|failure| explain_no_quorum(failure, SHOW_STALE))?;
         let wire::ListRoomsReply { mut rooms, stale_ms } = listed;
-        tell_age(output, self.stale, stale_ms);
+        report_age(output, self.stale, stale_ms);
         let all = rooms.len();
         if let Some(word) = self.word.as_ref().map(|word| word.to_lowercase()) {
             let matches = |room: &wire::RoomSummary| {

@@ -42,7 +42,7 @@ impl Run for RoomSettingsArgs {
             return show(options, self.words.first(), output).await;
         }
 
-        let (room, name, value) = room_and_two(&self.words);
+        let (room, [name, value]) = room_and_two(&self.words);
         if name == open_sources::NAME {
             return open_sources::set(options, room, value, output).await;
         }

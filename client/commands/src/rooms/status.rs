@@ -19,9 +19,9 @@ use jam_proto::wire::v1 as wire;
 use jam_screen::commands::JobKind;
 use serde_json::{Value, json};
 
-use crate::common::look::{LookArgs, tell_age, with_age};
+use crate::common::look::{LookArgs, report_age, with_age};
 use crate::common::order::read;
-use crate::common::order::show::Shown;
+use crate::common::order::show::OrderPrinter;
 use crate::common::remarks::Remarks;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
@@ -46,10 +46,10 @@ impl Run for StatusArgs {
         let output = context.output();
 
         let mut target = Target::find(options, self.look.room.word()).await?;
-        let view = View::asked_at(&mut target, &self.look, output).await?;
+        let view = View::for_query(&mut target, &self.look, output).await?;
         let is_stale = self.look.stale;
         let stale_ms = view.reply.stale_ms;
-        tell_age(output, is_stale, stale_ms);
+        report_age(output, is_stale, stale_ms);
         let details = live::details(&mut target, &view).await;
         match &self.format {
             Some(format) => output.line(format.fill(|field| status_field(&view, &details, field))),
@@ -179,7 +179,7 @@ fn status_text(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetai
     let queue = view.room.queue_at(view.settled());
     let current = sounding.entry.as_ref().map(|entry| entry.id);
     let upcoming: Vec<_> = queue.into_iter().filter(|entry| Some(entry.id) != current).collect();
-    let sections = Shown::with_sections(view, order).map(|shown| shown.entries(&upcoming));
+    let sections = OrderPrinter::with_sections(view, order).map(|shown| shown.entries(&upcoming));
     if let Some(sections) = sections.filter(|text| !text.is_empty()) {
         out += &format!("\n{sections}\n");
     } else if upcoming.is_empty() {

@@ -26,7 +26,7 @@ impl Run for UseArgs {
         let output = context.output();
 
         let mut target = Target::find(options, self.room.word()).await?;
-        let view = View::by_any_node(&mut target).await?;
+        let view = View::of_or_stale(&mut target).await?;
         let (code, name) = (view.room.code(), view.room.name());
         output.show(
             || json!({"room": code.as_str(), "name": name}),

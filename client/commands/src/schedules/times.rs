@@ -196,7 +196,7 @@ impl Editor<'_> {
             return Ok(wire::WeeklyTime::DAILY_MIX.to_owned());
         }
         let mut catalog = Catalog::of(self.options, &self.target)?;
-        let best = catalog.search_widely(words, ("", &["genre"]), 0, 1).await?.rows.pop();
+        let best = catalog.search_widely(words, "", &["genre"], 0, 1).await?.rows.pop();
         let full_match = best.filter(|row| !row.close);
         // As in `jam play`, a whole title goes first, and then the whole name of a station.
         if full_match.as_ref().is_none_or(|row| row.title.to_lowercase() != words.to_lowercase()) {

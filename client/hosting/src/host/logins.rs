@@ -115,7 +115,7 @@ pub(super) async fn record_sync_time(admin: &Options, folder: &Folder) -> Infall
 async fn record(admin: &Options, folder: &Folder, cluster_id: &[u8]) -> Result<(), Failure> {
     let now_unix = World::real().clock.unix_secs();
     // The node answers this only after it has caught up with the leader.
-    invites::open(admin).await?;
+    invites::list_open(admin).await?;
     folder.write(SYNCED, &format!("{} {now_unix}", hex::encode(cluster_id)))
 }
 

@@ -95,7 +95,7 @@ impl<'a> Party<'a> {
     pub async fn link(&self) -> Result<Link, Failure> {
         let purpose = Purpose::Room(self.room.clone(), Role::Guest);
         let mut secret = InviteSecret(self.folder.state().invite);
-        let open = invites::open(&self.admin).await?;
+        let open = invites::list_open(&self.admin).await?;
         let mut uses_left =
             open.iter().find(|it| it.id == secret.id().to_wire()).map(|it| it.uses_left);
         if uses_left.is_none() {
@@ -121,7 +121,7 @@ impl<'a> Party<'a> {
             it.invite(request.clone()).await
         });
         match asked.await {
-            Ok(reply) => Ok((invites::secret_in(&reply)?, reply.invite.map(|it| it.uses_left))),
+            Ok(reply) => Ok((invites::shared_secret(&reply)?, reply.invite.map(|it| it.uses_left))),
             // A node of an earlier release has no shared links.
             Err(failure) if failure.code() == ErrorCode::Invalid => {
                 let secret = InviteSecret(rand::random());
@@ -231,7 +231,7 @@ impl<'a> Party<'a> {
     /// This ties the link and the account to the node, also if it joined before feature level 12.
     async fn repeat_link(&self) -> Result<(), Failure> {
         let secret = InviteSecret(self.folder.state().invite);
-        if invites::open(&self.admin).await?.iter().any(|it| it.id == secret.id().to_wire()) {
+        if invites::list_open(&self.admin).await?.iter().any(|it| it.id == secret.id().to_wire()) {
             let purpose = Purpose::Room(self.room.clone(), Role::Guest);
             match account::invite(&self.admin, secret, &purpose, LINK_LIFETIME, LINK_USES).await {
                 // Somebody else has made it, after a ban.
@@ -245,7 +245,7 @@ impl<'a> Party<'a> {
     /// A machine that is out of the room admits no more guests to it.
     async fn withdraw_link(&self) -> Result<(), Failure> {
         let invite = InviteSecret(self.folder.state().invite).id().to_wire();
-        if invites::open(&self.admin).await?.iter().any(|it| it.id == invite) {
+        if invites::list_open(&self.admin).await?.iter().any(|it| it.id == invite) {
             let request = wire::WithdrawRequest { invite };
             calls::change(&self.admin, "the link", async |mut it| {
                 it.withdraw(request.clone()).await

@@ -66,7 +66,7 @@ pub(super) async fn ready(admin: &Options) -> ClusterStatusReply {
         if let Ok(status) = admin.find_for_operator().await.map(|cluster| cluster.status().clone())
             && status.leader != 0
             && status.level >= FeatureLevel::LIBRARY.0
-            && invites::open(admin).await.is_ok()
+            && invites::list_open(admin).await.is_ok()
         {
             return status;
         }

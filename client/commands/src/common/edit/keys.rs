@@ -1,4 +1,4 @@
-//! Keys of `jam join` that change the room.
+//! Handles the keys of `jam join` that change the room.
 
 use std::rc::Rc;
 
@@ -14,8 +14,8 @@ use tokio::sync::Mutex;
 
 use super::Editor;
 
-/// Sends the edits that keys stand for, all over the connection of `target`. The room itself tells
-/// what came of them.
+/// Returns a handler that sends the edit of each key over the connection of `target`. It prints
+/// nothing, because the room's events show the result.
 pub fn edits(options: &Options, target: Target) -> Edit<'_> {
     let editor = Rc::new(Mutex::new(Editor::of(options, target, Output::silent())));
     Box::new(move |pressed| {
@@ -30,14 +30,14 @@ pub fn edits(options: &Options, target: Target) -> Edit<'_> {
     })
 }
 
-/// The same for commands that are complete already.
+/// Like [`edits`], but for commands that the screen has built itself.
 pub fn submit(options: &Options, target: Target) -> Submit<'_> {
     let editor = Rc::new(Mutex::new(Editor::of(options, target, Output::silent())));
     Box::new(move |command, seen| {
         let editor = editor.clone();
         let submitting = async move {
             let mut editor = editor.lock().await;
-            editor.go_on(seen).await;
+            editor.prepare_next_edit(seen).await;
             let sent = editor.send(&format!("{command:?}"), &command).await;
             editor.release();
             Ok(sent?.reply)
@@ -47,7 +47,7 @@ pub fn submit(options: &Options, target: Target) -> Submit<'_> {
 }
 
 async fn press(editor: &mut Editor<'_>, pressed: Pressed) -> Result<(), Failure> {
-    editor.go_on(pressed.seen).await;
+    editor.prepare_next_edit(pressed.seen).await;
     match pressed.key {
         RoomKey::Toggle => editor.toggle().await,
         RoomKey::Skip => editor.skip(pressed.skips).await,

@@ -12,7 +12,7 @@ use super::{Edit, Editor, nothing_current, song_of};
 use crate::common::view::View;
 
 impl Editor<'_> {
-    /// `jam vote`; `entry`: only if this one is current.
+    /// `jam vote`. With `entry`, it votes only if that entry is current.
     pub(crate) async fn vote(&mut self, entry: Option<EntryId>) -> Result<(), Failure> {
         let vote = |view: &View| {
             let entry = entry.or_else(|| view.playing().sound.id());
@@ -22,6 +22,7 @@ impl Editor<'_> {
             Edit::new(Command::Vote { entry, present: 0 }, format!("voted to skip {song}"))
         };
         let (settled, mut done) = self.settle(&format!("vote {entry:?}"), "voted", vote).await?;
+
         // The vote counts, whether or not the tally can be read.
         if let Ok(view) = View::of(&mut self.target).await
             && view.room.revision().0 == settled.reply.revision
@@ -31,11 +32,12 @@ impl Editor<'_> {
             let is_skipped = view.room.last_action().is_some_and(|last| {
                 last.what == Action::Skipped && last.at.0 == settled.reply.effective_at
             });
-            done += &match votes.filter(|votes| !votes.voters.is_empty()) {
+            let outcome = match votes.filter(|votes| !votes.voters.is_empty()) {
                 Some(votes) => format!(": {}", text::tally(votes.voters.len(), votes.needed)),
                 None if is_skipped => "; skipped by vote".to_owned(),
                 None => "; the song is no longer playing".to_owned(),
             };
+            done.push_str(&outcome);
         }
         self.show(&settled, done);
         Ok(())

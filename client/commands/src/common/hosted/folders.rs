@@ -8,10 +8,11 @@ use jam_listener::options::{Options, hosts};
 use jam_world::system;
 use serde::Deserialize;
 
-/// In the data folder of a host. Also marks that as created by `jam host`.
+/// The name of the state file in a host's data folder. It also marks the folder as created by
+/// `jam host`.
 pub const STATE: &str = "host.json";
 
-/// Those of all running hosts.
+/// The music folders of all running hosts.
 pub(crate) struct MusicFolders(Vec<MusicFolder>);
 
 /// `[NAME=]DIR`, as `jamd --music` takes it.
@@ -23,16 +24,17 @@ pub struct MusicFolder {
 
 /// The part of a host's state that other commands read.
 #[derive(Deserialize)]
-struct Saved {
+struct HostState {
     music: Vec<OsString>,
 }
 
 impl MusicFolders {
     pub fn find(options: &Options) -> Self {
+        // Without a state folder, no host is known.
         let logins = options.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
-        // A state that can't be read is for its host to report.
+        // A state file that can't be read is skipped, since its host reports that.
         let files = logins.iter().filter_map(|login| fs::read(login.with_file_name(STATE)).ok());
-        let states = files.filter_map(|bytes| serde_json::from_slice::<Saved>(&bytes).ok());
+        let states = files.filter_map(|bytes| serde_json::from_slice::<HostState>(&bytes).ok());
         Self(states.flat_map(|state| state.music).map(|word| MusicFolder::split(&word)).collect())
     }
 
@@ -43,28 +45,34 @@ impl MusicFolders {
         Some(folder.source_name().to_string_lossy().into_owned())
     }
 
-    /// The files that have this path within their music folder.
+    /// The files that exist at this relative path in any music folder. A path that could lead out
+    /// of a folder finds nothing.
     pub fn files_at(&self, path: &Path) -> Vec<PathBuf> {
-        let is_relative = path.components().all(|part| matches!(part, Component::Normal(_)));
+        if !path.components().all(|part| matches!(part, Component::Normal(_))) {
+            return Vec::new();
+        }
+
         let files = self.0.iter().map(|folder| folder.path.join(path));
-        files.filter(|file| is_relative && file.is_file()).collect()
+        files.filter(|file| file.is_file()).collect()
     }
 }
 
 impl MusicFolder {
-    /// A `=` after a `/` is part of the path.
+    /// Parses `[NAME=]DIR`. A `=` after a `/` is part of the path.
     pub fn split(word: &OsStr) -> Self {
         let bytes = word.as_encoded_bytes();
-        let at = bytes
-            .iter()
-            .position(|&byte| byte == b'=' || std::path::is_separator(byte.into()))
-            .filter(|at| bytes[*at] == b'=');
-        Self {
-            name: at.map(|at| system::os_str(&bytes[..at]).to_owned()),
-            path: system::os_str(&bytes[at.map_or(0, |at| at + 1)..]).into(),
+        let delimiter =
+            bytes.iter().position(|&byte| byte == b'=' || std::path::is_separator(byte.into()));
+        match delimiter {
+            Some(at) if bytes[at] == b'=' => Self {
+                name: Some(system::os_str(&bytes[..at]).to_owned()),
+                path: system::os_str(&bytes[at + 1..]).into(),
+            },
+            _ => Self { name: None, path: system::os_str(bytes).into() },
         }
     }
 
+    /// The given name, or else the name of the folder.
     pub fn source_name(&self) -> OsString {
         self.name.as_deref().or(self.path.file_name()).unwrap_or_default().to_owned()
     }

@@ -15,7 +15,7 @@ use jam_proto::wire::v1::{OrderPage, ShowOrderRequest};
 use crate::common::catalog::{PAGE_BYTES_MAX, PAGE_ROWS};
 use crate::common::view::View;
 
-/// Enough for the queued songs of most rooms.
+/// The size of the first page, which is enough for the queued songs of most rooms.
 const FIRST_ROWS: u32 = 50;
 /// Offsets shift whenever a song ends or a scan finds one, so pages overlap and are joined at a row
 /// that both have.
@@ -25,12 +25,13 @@ const READS_MAX: usize = 5;
 
 pub type Read = Result<Option<OrderPage>, Failure>;
 
-/// The current song, the list, and the number of rows in each section.
+/// Reads the current song, the list, and the number of rows in each section.
 pub async fn head(options: &Options, target: &mut Target) -> Read {
     page(options, target, 0, 1).await
 }
 
-/// The same, if it only improves a message: an edit does not fail for it.
+/// Reads the head only to improve a message. It returns `None` on failure, so that an edit does not
+/// fail because of it.
 pub(crate) async fn for_message(
     options: &Options,
     target: &mut Target,
@@ -42,13 +43,15 @@ pub(crate) async fn for_message(
     head(options, target).await.ok()?
 }
 
-/// The head, with the origins of the played songs. A node of an earlier release sends none.
+/// Reads the head and the origins of the played songs. A node of an earlier release sends no
+/// origins.
 pub(crate) async fn with_played(options: &Options, target: &mut Target) -> Read {
-    let asked = ShowOrderRequest { limit: 1, with_played: true, ..Default::default() };
-    show(options, target, asked).await
+    let request = ShowOrderRequest { limit: 1, with_played: true, ..Default::default() };
+    show(options, target, request).await
 }
 
-/// The rows up to the last one that is queued. Without them, the queue is still worth showing.
+/// Reads the rows up to the last queued one. It returns `None` on failure, because the queue is
+/// still worth showing without them.
 pub(crate) async fn queued(
     options: &Options,
     target: &mut Target,
@@ -62,7 +65,7 @@ pub(crate) async fn queued(
     until(options, target, is_enough).await.ok()?
 }
 
-/// Reads on until the rows are enough, or end.
+/// Reads pages until `is_enough` accepts the rows so far, or the order ends.
 pub(crate) async fn until(
     options: &Options,
     target: &mut Target,
@@ -76,35 +79,48 @@ pub(crate) fn total(order: &OrderPage) -> usize {
     [order.requests, order.from_list, order.picks].iter().map(|count| *count as usize).sum()
 }
 
+/// Whether the page holds the whole order, and each of its songs is in the queue.
 pub(crate) fn is_all_queued(order: &OrderPage) -> bool {
     order.rows.len() >= total(order)
         && order.current.iter().chain(&order.rows).all(|row| row.entry != 0)
 }
 
+/// Joins the pages that `fetch(offset, limit)` returns. It starts again if two pages have no row in
+/// common, or if the room's list changes between them.
 async fn join_pages(
     mut fetch: impl AsyncFnMut(u32, u32) -> Read,
     is_enough: impl Fn(&OrderPage) -> bool,
 ) -> Read {
-    let list = |order: &OrderPage| order.list.as_ref().map(|it| (it.title.clone(), it.seed));
+    let list_identity =
+        |order: &OrderPage| order.list.as_ref().map(|list| (list.title.clone(), list.seed));
+
     'read: for _ in 0..READS_MAX {
         let Some(mut order) = fetch(0, FIRST_ROWS).await? else { return Ok(None) };
-        let (mut end, mut has_more) = (FIRST_ROWS, order.rows.len() == FIRST_ROWS as usize);
+        let mut end = FIRST_ROWS;
+        let mut has_more = order.rows.len() == FIRST_ROWS as usize;
+
         while has_more && !is_enough(&order) {
-            let Some(next) = fetch(end - OVERLAP_ROWS, PAGE_ROWS).await? else { return Ok(None) };
-            let last = order.rows.last().map(|row| &row.row);
-            let shared = next.rows.iter().position(|row| Some(&row.row) == last);
-            let Some(shared) = shared.filter(|_| list(&next) == list(&order)) else {
+            let offset = end - OVERLAP_ROWS;
+            let Some(next) = fetch(offset, PAGE_ROWS).await? else { return Ok(None) };
+            let last_id = order.rows.last().map(|row| &row.row);
+            let Some(shared) = next.rows.iter().position(|row| Some(&row.row) == last_id) else {
                 continue 'read;
             };
-            (end, has_more) =
-                (end - OVERLAP_ROWS + PAGE_ROWS, next.rows.len() == PAGE_ROWS as usize);
+            if list_identity(&next) != list_identity(&order) {
+                continue 'read;
+            }
+
+            end = offset + PAGE_ROWS;
+            has_more = next.rows.len() == PAGE_ROWS as usize;
             order.rows.extend(next.rows.into_iter().skip(shared + 1));
         }
-        // On repeat, a song that has ended meanwhile is also at the end.
+
+        // On repeat, a song that has ended meanwhile appears again at the end.
         let mut seen = BTreeSet::new();
         order.rows.retain(|row| seen.insert(row.row.clone()));
         return Ok(Some(order));
     }
+
     Err(Failure::refused(
         ErrorCode::Changed,
         "the queue keeps changing while it is read; try again",
@@ -115,18 +131,20 @@ async fn page(options: &Options, target: &mut Target, offset: u32, limit: u32) -
     show(options, target, ShowOrderRequest { offset, limit, ..Default::default() }).await
 }
 
-/// Sends a request, for this room and user.
-async fn show(options: &Options, target: &mut Target, asked: ShowOrderRequest) -> Read {
+/// Fills in the room and the user, and sends the request.
+async fn show(options: &Options, target: &mut Target, request: ShowOrderRequest) -> Read {
     if target.cluster.status().level < FeatureLevel::LISTS.0 {
         return Ok(None);
     }
-    let asked = ShowOrderRequest { room: target.room.to_string(), user: options.user()?, ..asked };
-    if asked.offset > 0 {
+
+    let request =
+        ShowOrderRequest { room: target.room.to_string(), user: options.user()?, ..request };
+    if request.offset > 0 {
         target.cluster.extend(options.deadline);
     }
     let asking = target.cluster.ask("the queue", async |node, _| {
         let client = node.service(OrderClient::new);
-        client.max_decoding_message_size(PAGE_BYTES_MAX).show(asked.clone()).await
+        client.max_decoding_message_size(PAGE_BYTES_MAX).show(request.clone()).await
     });
     asking.await.map(Some)
 }
@@ -147,6 +165,7 @@ mod tests {
             change(&mut all);
             Ok(Some(page))
         };
+
         let order = join_pages(fetch, |_| false).await.map_err(|failure| failure.code())?;
         Ok(order.expect("an order").rows.iter().map(|it| it.row.parse().expect("a key")).collect())
     }

@@ -19,16 +19,23 @@ const NAME_COLUMNS_MAX: usize = 56;
 /// The section of the current song, which has no heading.
 const CURRENT: &str = "";
 
-/// A room and its order.
-pub(crate) struct Shown<'a> {
+/// Formats the order of a room.
+pub(crate) struct OrderPrinter<'a> {
     view: &'a View,
     order: &'a OrderPage,
     remarks: Remarks<'a>,
-    /// What is left of the current song. `None`: it repeats, so no waiting time is known.
+    /// The remaining time of the current song. It is `None` if that song repeats, since no waiting
+    /// time is known then.
     left_ms: Option<u64>,
 }
 
-impl<'a> Shown<'a> {
+/// One line of the table, and the section that it is listed under.
+struct Line<'a> {
+    section: &'a str,
+    cells: Vec<String>,
+}
+
+impl<'a> OrderPrinter<'a> {
     pub fn new(view: &'a View, order: &'a OrderPage) -> Self {
         let sounding = view.room.at(view.settled());
         let left_ms = match (&order.current, sounding.entry) {
@@ -41,17 +48,19 @@ impl<'a> Shown<'a> {
         Self { view, order, remarks: Remarks::of(view, Some(order)), left_ms }
     }
 
-    /// `None`: all songs are queued requests, which need no headings.
+    /// Returns `None` if all songs are queued requests, which need no headings.
     pub fn with_sections(view: &'a View, order: Option<&'a OrderPage>) -> Option<Self> {
-        let is_plain =
-            |it: &OrderPage| source(it).is_none() && it.picks == 0 && read::is_all_queued(it);
+        let is_plain = |order: &OrderPage| {
+            source(order).is_none() && order.picks == 0 && read::is_all_queued(order)
+        };
         order.filter(|order| !is_plain(order)).map(|order| Self::new(view, order))
     }
 
-    /// Every row, with its waiting time.
+    /// A table of every row, with its waiting time.
     pub fn all(&self) -> String {
         let current = self.order.current.iter().map(|row| (CURRENT, row));
         let rows = current.chain(self.order.rows.iter().map(|row| (row.section.as_str(), row)));
+
         let lines = rows.map(|(section, row)| {
             let wait = match self.wait_ms(row) {
                 Some(ms) => format!("in {}", text::clock(Flicks::from_millis(ms as i64))),
@@ -66,14 +75,15 @@ impl<'a> Shown<'a> {
                 self.remarks.origin(Some(row), &row.by),
                 self.remarks.row_text(row),
             ];
-            (section, cells)
+            Line { section, cells }
         });
         self.table(lines.collect(), false)
     }
 
-    /// These entries, and how many more songs each section has.
+    /// A table of these queue entries, which also says how many more songs each section has.
     pub fn entries(&self, entries: &[Entry]) -> String {
         let current = self.view.room.at(self.view.settled()).entry.map(|entry| entry.id);
+
         let lines = entries.iter().map(|entry| {
             let row = self.remarks.row(entry.id);
             let section = match row {
@@ -83,6 +93,7 @@ impl<'a> Shown<'a> {
                 None if self.order.list.is_some() => "list",
                 None => "request",
             };
+
             let cells = vec![
                 format!("{} {:>3}", self.mark(section), entry.id.0),
                 text::fit(&text::entry_song(entry), NAME_COLUMNS_MAX),
@@ -90,7 +101,7 @@ impl<'a> Shown<'a> {
                 self.remarks.origin(row, &entry.added_by),
                 self.remarks.text(entry.id),
             ];
-            (section, cells)
+            Line { section, cells }
         });
         self.table(lines.collect(), true)
     }
@@ -105,7 +116,8 @@ impl<'a> Shown<'a> {
         object
     }
 
-    /// The playing time until a row begins. Live sound has no known end.
+    /// The playing time until a row begins. It is unknown behind live sound, which has no known
+    /// end.
     fn wait_ms(&self, row: &OrderRow) -> Option<u64> {
         if self.view.playing().holds_queue() {
             return None;
@@ -113,6 +125,7 @@ impl<'a> Shown<'a> {
         Some(self.left_ms? + row.after_ms?)
     }
 
+    /// The symbol in front of a line, which marks the current song.
     fn mark(&self, section: &str) -> char {
         match section {
             CURRENT if self.view.room.at(self.view.settled()).playing => '▶',
@@ -121,28 +134,34 @@ impl<'a> Shown<'a> {
         }
     }
 
-    /// One table, so that the columns of all sections line up.
-    fn table(&self, lines: Vec<(&str, Vec<String>)>, is_partial: bool) -> String {
-        let (order, (sections, cells)) =
-            (self.order, lines.into_iter().unzip::<_, _, Vec<_>, Vec<_>>());
+    /// Lays out all lines as one table, so that the columns of all sections line up, and puts the
+    /// headings between them. With `is_partial`, it also counts the songs that are not listed.
+    fn table(&self, lines: Vec<Line<'_>>, is_partial: bool) -> String {
+        let order = self.order;
+        let (sections, cells): (Vec<&str>, Vec<Vec<String>>) =
+            lines.into_iter().map(|line| (line.section, line.cells)).unzip();
         let table = text::table(&cells);
-        let lines_of = |section: &str| -> Vec<String> {
-            let own = sections.iter().zip(table.lines()).filter(|(it, _)| **it == section);
-            own.map(|(_, line)| line.to_owned()).collect()
+        let lines_of = |wanted: &str| -> Vec<String> {
+            let lines =
+                sections.iter().zip(table.lines()).filter(|(section, _)| **section == wanted);
+            lines.map(|(_, line)| line.to_owned()).collect()
         };
+
         let mut out = lines_of(CURRENT);
-        if let Some(song) = awaited(order).filter(|_| is_partial) {
+        if is_partial && let Some(song) = awaited(order) {
             out.push(format!("  {song} starts as soon as it is copied"));
         }
+
         let counts =
             [("request", order.requests), ("list", order.from_list), ("pick", order.picks)];
         for (section, count) in counts {
-            let own = lines_of(section);
-            let more = if is_partial { (count as usize).saturating_sub(own.len()) } else { 0 };
+            let listed = lines_of(section);
+            let more = if is_partial { (count as usize).saturating_sub(listed.len()) } else { 0 };
+            let total = listed.len() + more;
             let has_offline = order.list.as_ref().is_some_and(|list| list.unavailable > 0);
-            if own.len() + more > 0 || section == "list" && has_offline {
-                out.push(format!("\n{}", heading(order, section, own.len() + more)));
-                out.extend(own);
+            if total > 0 || (section == "list" && has_offline) {
+                out.push(format!("\n{}", heading(order, section, total)));
+                out.extend(listed);
             }
             if more > 0 {
                 out.push(format!("  {more} more to follow; `jam queue --all` lists everything"));
@@ -158,9 +177,9 @@ fn heading(order: &OrderPage, section: &str, count: usize) -> String {
         ("request", _) => "Requests".to_owned(),
         ("list", Some(list)) => {
             facts.push(format!("shuffle {}", if list.shuffle { "on" } else { "off" }));
-            facts.extend(
-                (list.unavailable > 0).then(|| format!("{} more offline", list.unavailable)),
-            );
+            if list.unavailable > 0 {
+                facts.push(format!("{} more offline", list.unavailable));
+            }
             format!("Next from {}", text::clean(&list.title))
         }
         _ => format!("Next from {}", radio(order).as_deref().unwrap_or("autoplay")),
@@ -168,8 +187,9 @@ fn heading(order: &OrderPage, section: &str, count: usize) -> String {
     format!("{name} ({}):", facts.join(", "))
 }
 
-/// Remarks when a new entry will play. The full screen shows that by itself.
-pub async fn tell_wait(
+/// Tells the user when a new request will play, except on the full screen, which shows that itself.
+/// This is only a remark, so if the room can't be read it prints nothing and returns `None`.
+pub async fn report_wait(
     options: &Options,
     target: &mut Target,
     entry: u64,
@@ -178,16 +198,20 @@ pub async fn tell_wait(
     if !output.is_text() || options.quiet || Capture::current().is_some() {
         return None;
     }
+
     let position = |order: &OrderPage| order.rows.iter().position(|row| row.entry == entry);
-    let is_enough = |it: &OrderPage| position(it).is_some() || it.rows.len() > it.requests as usize;
+    let is_enough =
+        |order: &OrderPage| position(order).is_some() || order.rows.len() > order.requests as usize;
     let order = read::until(options, target, is_enough).await.ok()??;
-    let (ahead, view) = (position(&order)?, View::of(target).await.ok()?);
+    let ahead = position(&order)?;
+    let view = View::of(target).await.ok()?;
+
     let when = match ahead {
         0 => "next".to_owned(),
         _ => format!("after {}", text::count(ahead, "more song")),
     };
     let playing = view.playing();
-    let wait_ms = Shown::new(&view, &order).wait_ms(&order.rows[ahead]);
+    let wait_ms = OrderPrinter::new(&view, &order).wait_ms(&order.rows[ahead]);
     let wait = match (queue_waits_for(&playing.sound), wait_ms) {
         (Some(sound), _) => format!(", after {sound}"),
         _ if !playing.is_playing => "; the room is paused".to_owned(),
@@ -208,7 +232,7 @@ pub fn awaited(order: &OrderPage) -> Option<String> {
     order.current.as_ref().filter(|row| row.entry == 0).map(row_name)
 }
 
-/// What `--format` says of a row.
+/// The value of a `--format` field for a row.
 pub fn field(row: &OrderRow, field: EntryField) -> String {
     let song = song_of(row);
     text::clean(&match field {
@@ -240,6 +264,7 @@ fn song_of(row: &OrderRow) -> Row {
     row.song.clone().unwrap_or_default()
 }
 
+/// The id that commands accept for a row: its entry number, or its row id if it is not queued.
 fn id(row: &OrderRow) -> String {
     if row.entry == 0 { text::clean(&row.row) } else { row.entry.to_string() }
 }

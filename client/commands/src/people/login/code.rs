@@ -14,7 +14,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 use tonic::{Code, Status};
 
-use crate::people::admit::{end_previous, machine_name, save, tell};
+use crate::people::admit::{end_previous_login, machine_name, save_login, show_login};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const WAIT_MINUTES: u64 = 10;
@@ -23,25 +23,34 @@ pub(crate) async fn run(typed: &Options, device: Option<String>) -> Result<(), F
     let options = &typed.for_password()?;
     let first = RefreshToken(rand::random());
     let device = device.unwrap_or_else(machine_name);
-    wait(options, &DeviceLoginRequest { refresh_token: first.0.to_vec(), device }).await?;
-    let (token, dialer) = (first.successor(rand::random()), options.dialer()?);
+    let approval = DeviceLoginRequest { refresh_token: first.0.to_vec(), device };
+    wait_for_approval(options, &approval).await?;
+
+    // The approved token is exchanged for a login, like any refresh token.
+    let token = first.successor(rand::random());
+    let dialer = options.dialer()?;
     let request = RefreshRequest {
         refresh_token: first.0.to_vec(),
         next: token.0.to_vec(),
         ..Default::default()
     };
-    let reply = ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| {
+    let refreshing = ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| {
         node.auth().refresh(request.clone()).await
     });
-    let person = save(options, token, reply.await?, false)?;
-    end_previous(options, &person, token).await?;
-    tell(options, &person);
+    let reply = refreshing.await?;
+
+    let person = save_login(options, token, reply, false)?;
+    end_previous_login(options, &person, token).await?;
+    show_login(options, &person);
     Ok(())
 }
 
-async fn wait(options: &Options, request: &DeviceLoginRequest) -> Result<(), Failure> {
+/// Polls until the login is approved, and shows the code whenever it changes.
+async fn wait_for_approval(options: &Options, request: &DeviceLoginRequest) -> Result<(), Failure> {
     let deadline = Instant::now() + Duration::from_secs(60 * WAIT_MINUTES);
-    let (dialer, mut shown) = (options.dialer()?, String::new());
+    let dialer = options.dialer()?;
+    let mut shown = String::new();
+
     while Instant::now() < deadline {
         let reply = ask_as_stranger(&dialer, options.servers()?, options.deadline, async |node| {
             DeviceLoginClient::new(node.unsigned()).poll(request.clone()).await.map_err(explain)
@@ -50,12 +59,14 @@ async fn wait(options: &Options, request: &DeviceLoginRequest) -> Result<(), Fai
         if reply.is_approved {
             return Ok(());
         }
+
         if reply.code != shown {
             show(options, &reply)?;
             shown = reply.code;
         }
         sleep(POLL_INTERVAL).await;
     }
+
     let why = format!("nobody confirmed the code within {WAIT_MINUTES} minutes; run this again");
     Err(Failure::refused(ErrorCode::InviteVoid, why))
 }
@@ -63,10 +74,11 @@ async fn wait(options: &Options, request: &DeviceLoginRequest) -> Result<(), Fai
 fn show(options: &Options, reply: &DeviceLoginReply) -> Result<(), Failure> {
     let reach = options.reach()?;
     let scheme = if reach.tls { "https" } else { "http" };
-    let url = match reach.servers.first().filter(|_| reply.public_url.is_empty()) {
-        Some(server) => format!("{scheme}://{server}/link"),
-        None => format!("{}/link", text::clean(&reply.public_url)),
+    let url = match reach.servers.first() {
+        Some(server) if reply.public_url.is_empty() => format!("{scheme}://{server}/link"),
+        _ => format!("{}/link", text::clean(&reply.public_url)),
     };
+
     let code = text::clean(&reply.code);
     options.output().show(
         || json!({"code": code, "url": url}),
@@ -75,7 +87,7 @@ fn show(options: &Options, reply: &DeviceLoginReply) -> Result<(), Failure> {
     Ok(())
 }
 
-/// An older node does not know the call, or requires a login for it.
+/// Explains the failure at an older node, which does not know the call or requires a login for it.
 fn explain(status: Status) -> Status {
     match status.code() {
         Code::Unimplemented | Code::Unauthenticated => ErrorCode::Invalid

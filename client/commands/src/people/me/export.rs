@@ -25,7 +25,9 @@ pub(super) async fn run(options: &Options) -> Result<(), Failure> {
         }
         document => document?,
     };
-    // It stays text, because a tree of a million entries would take gigabytes.
+
+    // The document is only validated and stays text, because a tree of a million entries would take
+    // gigabytes.
     serde_json::from_str::<IgnoredAny>(&document)
         .map_err(|_| malformed("an export that is not JSON"))?;
     if options.output().is_json() {
@@ -36,46 +38,66 @@ pub(super) async fn run(options: &Options) -> Result<(), Failure> {
 }
 
 async fn read(options: &Options) -> Result<String, Failure> {
-    let (mut cluster, mut parts) = (options.find().await?, Vec::new());
-    let mut asked = DataExportRequest { cursor: String::new(), user: options.user()? };
+    let mut cluster = options.find().await?;
+    let mut parts = Vec::new();
+    let mut request = DataExportRequest { cursor: String::new(), user: options.user()? };
     cluster.allow_slow_answers();
+
     loop {
         cluster.extend(options.deadline);
         let part = cluster
             .ask("the export", async |node, _| {
                 let client = node.service(DataExportClient::new);
-                client.max_decoding_message_size(PART_BYTES_MAX).read(asked.clone()).await
+                client.max_decoding_message_size(PART_BYTES_MAX).read(request.clone()).await
             })
             .await?;
+
+        // If the data changed meanwhile, the index goes back, and this part replaces all from there
+        // on.
         parts.truncate(part.index as usize);
         parts.push(part.text);
         if part.next.is_empty() {
             return Ok(parts.concat());
         }
-        asked.cursor = part.next;
+        request.cursor = part.next;
     }
 }
 
-/// For nodes without the `DataExport` service. New data belongs in that service, not here.
+/// Assembles the export here, for nodes without the `DataExport` service. New data belongs in that
+/// service, not here.
 async fn export_from_older_node(options: &Options) -> Result<(), Failure> {
     let MeReply { person, devices, roles, uploads, rooms, is_cut, play_queue } =
         me(options, true).await?;
+
     let mut all = person_json(&person.unwrap_or_default());
     all["devices"] = devices.iter().map(device_json).collect();
     all["app_passwords"] = app_passwords::export(options).await?;
-    all["guest_of"] = roles.iter().map(|has| json!({"room": has.room, "role": has.role})).collect();
-    all["invites"] = invites::open(options).await?.iter().map(invites::invite_json).collect();
+    all["guest_of"] = roles
+        .iter()
+        .map(|membership| json!({"room": membership.room, "role": membership.role}))
+        .collect();
+    let open_invites = invites::list_open(options).await?;
+    all["invites"] = open_invites.iter().map(invites::invite_json).collect();
     all["play_queue"] = json!(play_queue);
     all["uploads"] = uploads.iter().map(hex::encode).collect();
+
     plays::export(options, &mut all).await?;
     let rooms = rooms.iter().map(|room| {
-        json!({"room": room.room, "name": room.name, "created": room.created, "added": room.added, "last_action": room.last_action})
+        json!({
+            "room": room.room,
+            "name": room.name,
+            "created": room.created,
+            "added": room.added,
+            "last_action": room.last_action,
+        })
     });
     all["rooms"] = rooms.collect();
+
     radio::add_to_export(options, &mut all).await?;
     playlists::add_to_export(options, &mut all).await?;
     regions::add_to_export(options, &mut all).await?;
     Box::pin(podcasts::add_to_export(options, &mut all)).await?;
+
     all["complete"] = (!is_cut).into();
     options.output().show(|| all.clone(), || format!("{all:#}"));
     Ok(())

@@ -13,7 +13,7 @@ use jam_proto::wire::v1 as wire;
 use serde_json::json;
 
 use crate::common::catalog::Catalog;
-use crate::common::file_failures::tell_failed;
+use crate::common::file_failures::report_failed;
 use crate::common::hosted::Hosted;
 use crate::common::locations::item_at;
 
@@ -32,7 +32,7 @@ pub(super) async fn show(
             Ok(song) => song,
             Err(failure) => {
                 failed += 1;
-                tell_failed(path, &failure, output);
+                report_failed(path, &failure, output);
                 continue;
             }
         };

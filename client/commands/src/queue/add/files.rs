@@ -34,11 +34,11 @@ use self::queued::{Queued, QueuedTrack};
 use super::dry_run;
 use crate::common::add_items::AddItems;
 use crate::common::edit::claim;
-use crate::common::file_failures::{ends_all, tell_failed, tell_skipped};
+use crate::common::file_failures::{ends_command, report_failed, report_skipped};
 use crate::common::hosted::{self, Hosted};
 use crate::common::locations::item_at;
 use crate::common::once::RequestId;
-use crate::common::order::show::tell_wait;
+use crate::common::order::show::report_wait;
 use crate::common::progress::{Progress, SongBar};
 use crate::common::room_library;
 use crate::common::view::View;
@@ -73,7 +73,7 @@ pub(super) async fn add_files(
     output: Output,
 ) -> Result<(), Failure> {
     let mut plan = Plan::of(files)?;
-    tell_skipped(options, &plan, output);
+    report_skipped(options, &plan, output);
     if plan.files.len() > QUEUE_ENTRIES_MAX {
         let message = format!(
             "these are {} songs, and the limit of a queue is {QUEUE_ENTRIES_MAX}; add fewer, or use `jam library add`",
@@ -147,7 +147,7 @@ impl Adding<'_> {
         self.session.finish()?;
         drop(self.progress);
         if let Some(entry) = first.filter(|_| !self.args.flags.now) {
-            tell_wait(self.options, &mut self.target, entry, self.output).await;
+            report_wait(self.options, &mut self.target, entry, self.output).await;
         }
         match self.failed.pop() {
             None => Ok(()),
@@ -246,7 +246,7 @@ impl Adding<'_> {
         if let Some(lyrics) = &song.lyrics
             && let Err(warning) = lyrics.attach(&self.target.cluster, song.id, patience).await
         {
-            self.progress.around(|| self.output.remark(&warning));
+            self.progress.suspend(|| self.output.remark(&warning));
         }
         Ok((song, uploaded))
     }
@@ -314,11 +314,11 @@ impl Adding<'_> {
 
     /// One file that failed does not stop the others, unless they would all fail alike.
     fn note(&mut self, path: &Path, failure: Failure, total: usize) -> Result<(), Failure> {
-        if failure.exit_code() == 3 || ends_all(&failure.code()) {
+        if ends_command(&failure) {
             return Err(failure);
         }
         if total > 1 {
-            self.progress.around(|| tell_failed(path, &failure, self.output));
+            self.progress.suspend(|| report_failed(path, &failure, self.output));
         }
         self.failed.push(failure);
         Ok(())

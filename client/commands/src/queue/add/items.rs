@@ -41,7 +41,7 @@ pub(crate) async fn add(
         return room_library::add(options, target, args, output).boxed_local().await;
     }
     let mut catalog = Catalog::of(options, &target)?;
-    let best = catalog.search_widely(words, ("", &["genre"]), 0, 1).await?.rows.pop();
+    let best = catalog.search_widely(words, "", &["genre"], 0, 1).await?.rows.pop();
     let full_match = best.filter(|row| !row.close);
     if full_match.as_ref().is_none_or(|row| row.title.to_lowercase() != words.to_lowercase()) {
         if let Some(songs) = DecadeSongs::find(&mut catalog, words, args.flags.shuffle).await? {

@@ -79,7 +79,7 @@ impl Adding<'_> {
     }
 
     fn show(&self, queued: &Queued) {
-        self.progress.around(|| match queued {
+        self.progress.suspend(|| match queued {
             Queued::Track(track) => self.output.show(|| track.json(), || track.text()),
             Queued::Item(reply) => room_library::show_queued(reply, self.output),
         });

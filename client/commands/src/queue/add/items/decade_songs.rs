@@ -13,7 +13,7 @@ use crate::common::add_items::AddItems;
 use crate::common::catalog::{Catalog, PAGE_ROWS};
 use crate::common::decade::Decade;
 use crate::common::once::RequestId;
-use crate::common::order::show::tell_wait;
+use crate::common::order::show::report_wait;
 use crate::common::room_library;
 
 /// The songs of a decade, in the library or of one genre or artist.
@@ -83,7 +83,7 @@ impl DecadeSongs {
         let reply = id.close(queued)?;
         room_library::show_queued(&reply, output);
         if !args.flags.now {
-            tell_wait(options, &mut target, reply.entry, output).await;
+            report_wait(options, &mut target, reply.entry, output).await;
         }
         Ok(())
     }
