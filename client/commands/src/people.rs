@@ -2,7 +2,6 @@
 
 mod account;
 pub mod accounts;
-mod admit;
 pub mod app_passwords;
 pub mod ban;
 pub mod calls;
@@ -14,6 +13,7 @@ pub mod login;
 pub mod logout;
 pub mod me;
 pub mod member;
+mod new_login;
 pub mod passwd;
 pub mod passwords;
 pub mod register;
@@ -21,4 +21,4 @@ pub mod role;
 pub mod unban;
 pub mod whoami;
 
-pub use admit::follow_link;
+pub use new_login::follow_link;

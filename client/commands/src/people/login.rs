@@ -7,7 +7,7 @@ use jam_listener::error::Failure;
 use jam_listener::options::Options;
 use jam_proto::wire::v1::Credentials;
 
-use super::admit::{LoginMethod, authenticate};
+use super::new_login::{LoginMethod, authenticate};
 use super::passwords::{DeviceArgs, Passwords};
 use crate::common::run::{Context, Run};
 

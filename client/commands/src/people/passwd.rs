@@ -7,8 +7,8 @@ use jam_proto::wire::v1::{Credentials, SetPasswordRequest};
 use serde_json::json;
 
 use super::account::require_login;
-use super::admit::{LoginMethod, authenticate, parse_link};
 use super::calls::change;
+use super::new_login::{LoginMethod, authenticate, parse_link};
 use super::passwords::{DeviceArgs, Passwords};
 use crate::common::run::{Context, Run};
 

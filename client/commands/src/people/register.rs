@@ -6,7 +6,7 @@ use clap::Args;
 use jam_listener::error::Failure;
 use jam_proto::wire::v1::Credentials;
 
-use super::admit::{LoginMethod, authenticate, parse_link};
+use super::new_login::{LoginMethod, authenticate, parse_link};
 use super::passwords::{DeviceArgs, Passwords};
 use crate::common::run::{Context, Run};
 

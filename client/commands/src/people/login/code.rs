@@ -14,7 +14,7 @@ use serde_json::json;
 use tokio::time::{Instant, sleep};
 use tonic::{Code, Status};
 
-use crate::people::admit::{end_previous_login, machine_name, save_login, show_login};
+use crate::people::new_login::{end_previous_login, machine_name, save_login, show_login};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const WAIT_MINUTES: u64 = 10;
