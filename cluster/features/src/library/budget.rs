@@ -31,12 +31,13 @@ use crate::changes::operation;
 
 const GIB: u64 = 1 << 30;
 const POLL_INTERVAL: Duration = Duration::from_secs(3);
-/// A new copy stays at least so long: the request that it was made for is about to queue it.
-const FRESH: Flicks = Flicks::from_secs(5);
-/// Songs that one round evicts or copies.
-const AT_ONCE: usize = 64;
-/// Copying ahead leaves a tenth of the budget free, so that it does not take turns with eviction.
-const HEADROOM: u64 = 10;
+/// A new copy is not evicted for this long, because the request that caused it is about to queue
+/// it.
+const COPY_AGE_MIN: Flicks = Flicks::from_secs(5);
+/// The most songs that one operation evicts, or that one round copies.
+const BATCH_SONGS_MAX: usize = 64;
+/// Copying ahead leaves a tenth of the budget free, so that it does not alternate with eviction.
+const HEADROOM_DIVISOR: u64 = 10;
 
 /// A node's work on the copies of library songs.
 pub struct Copies {
@@ -45,65 +46,102 @@ pub struct Copies {
     pub leader: Leader,
 }
 
-/// Items that were evicted, or could not be copied. Bounds the work for damaged files and for a
-/// budget that is nearly used.
+/// The items that were evicted or could not be copied, and are not copied ahead again. This bounds
+/// the work for damaged files and for a budget that is nearly used.
 type Tried = Arc<BTreeSet<ItemId>>;
+
+/// What one round does.
+#[derive(Default)]
+struct Plan {
+    evict: Vec<ItemId>,
+    copy: Vec<ItemId>,
+}
+
+/// The copies that were chosen to free a number of bytes.
+struct Eviction {
+    items: Vec<ItemId>,
+    /// Whether they free all of those bytes.
+    is_enough: bool,
+}
 
 impl Copies {
     /// Runs for as long as the node does.
     pub async fn run(self) {
         let defer = DeferCopies::new(self.queueing.clone(), self.blobs.clone());
         let defer = self.leader.clone().repeat(defer);
-        tokio::join!(self.keep_budget(), self.give_way(), self.restore_lost(), defer);
+        tokio::join!(self.keep_budget(), self.relieve_shortages(), self.restore_lost(), defer);
     }
 
+    /// Runs a round at each interval. After a change of the budget, every song is tried again.
     async fn keep_budget(&self) {
-        let (mut tried, mut budget_bytes) = (Tried::default(), 0);
+        let mut tried = Tried::default();
+        let mut budget_bytes = 0;
         loop {
             poll::pause(POLL_INTERVAL).await;
+
             let state = self.leader.group.read(Shard::clone);
             if budget_bytes != state.library().copy_budget_bytes() {
-                (budget_bytes, tried) = (state.library().copy_budget_bytes(), Tried::default());
+                budget_bytes = state.library().copy_budget_bytes();
+                tried = Tried::default();
             }
+
             if let Err(error) = self.round(state, &mut tried).await {
                 tracing::debug!(%error, "could not evict or copy songs");
             }
         }
     }
 
+    /// Evicts the copies that exceed the budget, or else copies songs ahead.
     async fn round(&self, state: Shard, tried: &mut Tried) -> Result<(), ApiError> {
-        let (node, leads) = (self.leader.group.place(), self.leader.has(Needs::LeaseAndClock));
-        let has_source = state.library().sources().any(|(_, it)| it.is_online && it.node == node);
-        if !(has_source || leads && state.library().sources().any(|(_, it)| it.is_online)) {
+        let node = self.leader.group.place();
+        let is_leader = self.leader.has(Needs::LeaseAndClock);
+        let library = state.library();
+        let has_source =
+            library.sources().any(|(_, source)| source.is_online && source.node == node);
+        let enforces_budget = is_leader && library.sources().any(|(_, source)| source.is_online);
+        if !has_source && !enforces_budget {
             return Ok(());
         }
+
         let Some(space) = self.blobs.space().await else { return Ok(()) };
         let fitting = fitting_budget(space.for_songs);
-        let library = state.library();
-        let is_too_large = !library.has_copy_budget() && fitting < library.copy_budget_bytes();
-        // Where songs live in a store, this disk is only a cache.
+        let is_default_too_large =
+            !library.has_copy_budget() && fitting < library.copy_budget_bytes();
+        // If songs are kept in a song store, this disk is only a cache.
         let keeps_songs = !self.blobs.fetches_on_demand();
-        if leads && keeps_songs && is_too_large && state.level() >= FeatureLevel::COLLECTION {
+        if is_leader
+            && keeps_songs
+            && is_default_too_large
+            && state.level() >= FeatureLevel::COLLECTION
+        {
             // An upgrade must not evict the copies that an earlier release has made.
             let copied = state.copied_bytes().next_multiple_of(GIB);
             return self.set_budget(fitting.max(copied).min(library.copy_budget_bytes())).await;
         }
+
         if has_source && space.above_reserve() == 0 {
             self.restore_reserve().await?;
         }
-        let (now, skipped) = (self.leader.clock.now(), tried.clone());
-        let plan = move || {
-            let (used, budget) = (state.copied_bytes(), state.library().copy_budget_bytes());
-            if used > budget && leads {
-                return (to_evict(&state, now, used - budget, |_| true).0, Vec::new());
+
+        let now = self.leader.clock.now();
+        let skipped = tried.clone();
+        let make_plan = move || {
+            let used = state.copied_bytes();
+            let budget = state.library().copy_budget_bytes();
+            if used > budget && is_leader {
+                let evict = to_evict(&state, now, used - budget, |_| true).items;
+                return Plan { evict, ..Plan::default() };
             }
-            let free = (budget - budget / HEADROOM).saturating_sub(used);
-            (Vec::new(), to_copy(&state, node, free.min(space.above_reserve()), &skipped))
+
+            let free = (budget - budget / HEADROOM_DIVISOR).saturating_sub(used);
+            let copy = to_copy(&state, node, free.min(space.above_reserve()), &skipped);
+            Plan { copy, ..Plan::default() }
         };
-        let (surplus, wanted) = self.queueing.changes.compute(plan).await?;
-        let evicted = self.evict(&surplus, "to stay within the budget").await?;
+        let plan = self.queueing.changes.compute(make_plan).await?;
+
+        let evicted = self.evict(&plan.evict, "to stay within the budget").await?;
         Arc::make_mut(tried).extend(evicted);
-        self.copy(wanted, tried).await
+        self.copy_ahead(plan.copy, tried).await
     }
 
     /// The budget is in the log, so that no node copies what the leader would evict.
@@ -125,8 +163,9 @@ impl Copies {
     }
 
     /// Evicts copies when a wanted song does not fit.
-    async fn give_way(&self) {
+    async fn relieve_shortages(&self) {
         let mut shortages = self.blobs.shortages();
+        // Dropping `_done` tells the waiting writer that the eviction has ended.
         while let Some((bytes, _done)) = shortages.recv().await {
             if let Err(error) = self.free(bytes, true).await {
                 tracing::warn!(%error, "could not evict copies to free disk space");
@@ -134,12 +173,15 @@ impl Copies {
         }
     }
 
-    /// With `needs_all`, nothing is evicted unless that frees all of `bytes`.
+    /// Evicts copies to free `bytes` on this node's disk. With `needs_all`, nothing is evicted
+    /// unless that frees all of them.
     async fn free(&self, bytes: u64, needs_all: bool) -> Result<(), ApiError> {
-        let (state, now) = (self.leader.group.read(Shard::clone), self.leader.clock.now());
+        let state = self.leader.group.read(Shard::clone);
+        let now = self.leader.clock.now();
         let blobs = self.blobs.clone();
         let choose = move || to_evict(&state, now, bytes, |id| blobs.holds_every([&id.into()]));
-        let (items, is_enough) = self.queueing.changes.compute(choose).await?;
+        let Eviction { items, is_enough } = self.queueing.changes.compute(choose).await?;
+
         if is_enough || !needs_all {
             self.evict(&items, "to free disk space").await?;
             self.blobs.remove_released().await;
@@ -147,10 +189,11 @@ impl Copies {
         Ok(())
     }
 
-    /// The catalog may not know yet that a file is gone, so the source looks first.
+    /// Evicts the copies of those items whose files still exist, and returns those items. The
+    /// sources check the files first, because the catalog may not know yet that one is gone.
     async fn evict(&self, items: &[ItemId], why: &str) -> Result<Vec<ItemId>, ApiError> {
         let mut evicted = Vec::new();
-        for batch in items.chunks(AT_ONCE) {
+        for batch in items.chunks(BATCH_SONGS_MAX) {
             let present = self.queueing.sources.verify(batch).await;
             if !present.is_empty() {
                 let items = present.iter().map(|id| id.0).collect();
@@ -163,26 +206,31 @@ impl Copies {
         Ok(evicted)
     }
 
-    async fn copy(&self, items: Vec<ItemId>, tried: &mut Tried) -> Result<(), ApiError> {
+    /// Copies the items one by one while the disk has space. Adds those that fail to `tried`.
+    async fn copy_ahead(&self, items: Vec<ItemId>, tried: &mut Tried) -> Result<(), ApiError> {
         let lacks_copy = |id| {
             let group = &self.leader.group;
-            group.read(|state| state.library().item(id).is_some_and(|it| needs_copy(state, it)))
+            group.read(|state| state.library().item(id).is_some_and(|item| needs_copy(state, item)))
         };
+
         for item in items {
             if !lacks_copy(item) || self.blobs.space().await.map_or(0, Space::above_reserve) == 0 {
                 continue;
             }
+
             let began = Instant::now();
             match self.queueing.sources.copy_for(item, Purpose::Ahead).await {
                 Err(error) if is_temporary(&error) => return Err(error),
                 Err(error) => tracing::warn!(song = %item, %error, "could not copy a song"),
                 Ok(_) => {}
             }
+
             // A song that loses its copy later, as when its file is replaced, is copied again.
             if lacks_copy(item) {
                 Arc::make_mut(tried).insert(item);
             }
-            // Half of the time is left to those who listen.
+
+            // Pausing as long as the copy took leaves half of the time to serving listeners.
             sleep(began.elapsed()).await;
         }
         Ok(())
@@ -194,48 +242,67 @@ fn fitting_budget(space_bytes: u64) -> u64 {
     (space_bytes / 4 / GIB).max(1) * GIB
 }
 
-/// The least recently queued first, and those in playlists and likes last. Also returns whether
-/// they make up the excess.
+/// Chooses copies that add up to `excess` bytes, among the tracks that `is_candidate` accepts. The
+/// least recently queued come first, and those in playlists and likes last.
 fn to_evict(
     state: &Shard,
     now: SharedTime,
     mut excess: u64,
-    counts: impl Fn(TrackId) -> bool,
-) -> (Vec<ItemId>, bool) {
-    let (library, before) = (state.library(), state.aged(now) - FRESH);
+    is_candidate: impl Fn(TrackId) -> bool,
+) -> Eviction {
+    let library = state.library();
+    let unused_since = state.aged(now) - COPY_AGE_MIN;
     let mut copies: Vec<_> = library
         .copies()
-        .filter(|(track, item)| item.used <= before && state.is_evictable(item) && counts(*track))
+        .filter(|(track, item)| {
+            item.used <= unused_since && state.is_evictable(item) && is_candidate(*track)
+        })
         .collect();
     copies.sort_by_cached_key(|(_, item)| (library.is_held(item.id), item.used));
-    let needed = copies.into_iter().take_while(|(track, _)| {
-        let is_needed = excess > 0;
-        excess = excess.saturating_sub(state.stored_bytes(track));
-        is_needed
-    });
-    (needed.map(|(_, item)| item.id).collect(), excess == 0)
+
+    let mut items = Vec::new();
+    for (track, item) in copies {
+        if excess == 0 {
+            break;
+        }
+        excess = excess.saturating_sub(state.stored_bytes(&track));
+        items.push(item.id);
+    }
+    Eviction { items, is_enough: excess == 0 }
 }
 
-/// Songs in playlists and likes first, and then those of sources that copy everything.
+/// Chooses songs of this node's sources that fit into `free` bytes. Those in playlists and likes
+/// come first, and then those of sources that copy everything.
 fn to_copy(state: &Shard, node: u64, mut free: u64, tried: &BTreeSet<ItemId>) -> Vec<ItemId> {
     let library = state.library();
-    let whole = library.sources().filter(|(_, source)| source.copies_all && source.is_online);
-    let whole =
-        whole.flat_map(|(id, _)| library.items().filter(move |item| item.source == Some(id)));
-    let mut seen = BTreeSet::new();
-    let is_wanted = |item: &&Arc<Item>| {
-        is_read_by(state, item, node)
-            && needs_copy(state, item)
-            && !tried.contains(&item.id)
-            && seen.insert(item.id)
-    };
-    let fitting = library.held().chain(whole).filter(is_wanted).take(AT_ONCE).filter_map(|item| {
-        free = free.checked_sub(item.details().file?.bytes)?;
-        Some(item.id)
-    });
-    fitting.collect()
+    let whole_sources =
+        library.sources().filter(|(_, source)| source.copies_all && source.is_online);
+    let of_whole_sources = whole_sources
+        .flat_map(|(id, _)| library.items().filter(move |item| item.source == Some(id)));
+
+    let mut considered = BTreeSet::new();
+    let mut chosen = Vec::new();
+    for item in library.held().chain(of_whole_sources) {
+        let is_wanted =
+            is_read_by(state, item, node) && needs_copy(state, item) && !tried.contains(&item.id);
+        if !is_wanted || !considered.insert(item.id) {
+            continue;
+        }
+
+        if let Some(file) = item.details().file
+            && file.bytes <= free
+        {
+            free -= file.bytes;
+            chosen.push(item.id);
+        }
+        if considered.len() == BATCH_SONGS_MAX {
+            break;
+        }
+    }
+    chosen
 }
 
+/// Whether an item has a readable file and no copy. A deferred copy counts as a copy.
 fn needs_copy(state: &Shard, item: &Item) -> bool {
     state.state_of(item) == ItemState::Indexed
         && item
@@ -246,5 +313,7 @@ fn needs_copy(state: &Shard, item: &Item) -> bool {
 /// Whether the node with this `--id` can read an item's file now.
 fn is_read_by(state: &Shard, item: &Item, node: u64) -> bool {
     let source = item.source.and_then(|id| state.library().source(id));
-    !item.is_hidden && !item.is_missing && source.is_some_and(|it| it.is_online && it.node == node)
+    !item.is_hidden
+        && !item.is_missing
+        && source.is_some_and(|source| source.is_online && source.node == node)
 }

@@ -20,8 +20,8 @@ use crate::library::queueing::Queueing;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Tracks in one operation.
-const AT_ONCE: usize = 256;
+/// The most tracks in one operation.
+const BATCH_TRACKS_MAX: usize = 256;
 
 pub(super) struct DeferCopies {
     queueing: Queueing,
@@ -29,16 +29,18 @@ pub(super) struct DeferCopies {
     nodes: Vec<Node>,
 }
 
+/// A member that keeps songs, with the files that it is known to hold.
 struct Node {
     member: Neighbour,
     inventory: Inventory,
-    answers: bool,
+    /// Whether it has answered every call of this round.
+    is_reachable: bool,
 }
 
 #[derive(Default)]
 struct Plan {
     defer: Vec<TrackId>,
-    /// By their holders.
+    /// The tracks to confirm, grouped by the nodes that hold them.
     confirm: BTreeMap<Vec<u64>, Vec<TrackId>>,
 }
 
@@ -66,48 +68,60 @@ impl DeferCopies {
         if !state.defers_copies() || state.library().copies().next().is_none() {
             return Ok(());
         }
-        let (members, lost) = (self.blobs.keepers(), self.blobs.lost());
-        let mut known: BTreeMap<_, _> =
+
+        let members = self.blobs.keepers();
+        let lost = self.blobs.lost();
+        let mut inventories: BTreeMap<_, _> =
             self.nodes.drain(..).map(|node| (node.member.id, node.inventory)).collect();
-        if members.iter().all(|it| it.voter)
+        let is_settled = members.iter().all(|member| member.voter)
             && state.deferred_tracks().iter(state.core()).next().is_none()
-            && lost.is_empty()
-        {
+            && lost.is_empty();
+        if is_settled {
             return Ok(());
         }
+
         for member in members {
-            let inventory = known.remove(&member.id).unwrap_or_default();
-            self.nodes.push(Node { member, inventory, answers: true });
+            let inventory = inventories.remove(&member.id).unwrap_or_default();
+            self.nodes.push(Node { member, inventory, is_reachable: true });
         }
-        self.ask(&[]).await;
-        let (nodes, seen, now) =
-            (std::mem::take(&mut self.nodes), state.clone(), leader.clock.now());
-        let plan = move || (Plan::of(&seen, now, &nodes, &lost), nodes);
-        let (plan, nodes) = self.queueing.changes.compute(plan).await?;
+        self.update_inventories(&[]).await;
+
+        // The computation runs on another thread, so it takes the nodes and hands them back.
+        let nodes = std::mem::take(&mut self.nodes);
+        let planned_state = state.clone();
+        let now = leader.clock.now();
+        let make_plan = move || (Plan::of(&planned_state, now, &nodes, &lost), nodes);
+        let (plan, nodes) = self.queueing.changes.compute(make_plan).await?;
         self.nodes = nodes;
-        for tracks in plan.defer.chunks(AT_ONCE) {
+
+        for tracks in plan.defer.chunks(BATCH_TRACKS_MAX) {
             self.defer(leader, &state, tracks).await?;
         }
         for (holders, tracks) in &plan.confirm {
-            for tracks in tracks.chunks(AT_ONCE) {
+            for tracks in tracks.chunks(BATCH_TRACKS_MAX) {
                 self.confirm(leader, &state, holders, tracks).await?;
             }
         }
         Ok(())
     }
 
-    async fn ask(&mut self, check: &[ContentHash]) {
-        let (blobs, mut calls) = (&self.blobs, Vec::new());
-        for Node { member, inventory, answers } in &mut self.nodes {
+    /// Asks all nodes which files they hold, and whether they still hold those in `check`. A node
+    /// whose call fails is left out for the rest of the round.
+    async fn update_inventories(&mut self, check: &[ContentHash]) {
+        let blobs = &self.blobs;
+        let mut calls = Vec::new();
+        for Node { member, inventory, is_reachable } in &mut self.nodes {
             calls.push(async move {
-                *answers =
-                    *answers && blobs.update_inventory(member, inventory, check).await.is_ok();
+                if *is_reachable {
+                    *is_reachable = blobs.update_inventory(member, inventory, check).await.is_ok();
+                }
             });
         }
         join_all(calls).await;
     }
 
-    /// The catalog may not know yet that a file is gone or changed, so the source looks first.
+    /// Defers those tracks whose files still exist. The sources check the files first, because the
+    /// catalog may not know yet that one is gone or changed.
     async fn defer(
         &self,
         leader: &Leader,
@@ -119,6 +133,7 @@ impl DeferCopies {
         };
         let items: Vec<_> = tracks.iter().copied().flat_map(items_of).collect();
         let present = self.queueing.sources.verify(&items).await;
+
         let mut tracks = tracks.to_vec();
         tracks.retain(|track| items_of(*track).iter().all(|item| present.contains(item)));
         propose(leader, SetDeferred { defer: to_wire(&tracks), ..SetDeferred::default() }).await
@@ -134,52 +149,65 @@ impl DeferCopies {
         tracks: &[TrackId],
     ) -> Result<(), ApiError> {
         let files: Vec<_> = tracks.iter().map(|track| ContentHash::from(*track)).collect();
-        self.ask(&files).await;
+        self.update_inventories(&files).await;
+
         let mut tracks = tracks.to_vec();
         tracks.retain(|track| {
-            let still = holders_of(state, *track, &self.nodes);
-            holders.iter().all(|node| still.contains(node))
+            let current_holders = holders_of(state, *track, &self.nodes);
+            holders.iter().all(|node| current_holders.contains(node))
         });
-        let (confirm, holders) = (to_wire(&tracks), holders.to_vec());
-        propose(leader, SetDeferred { confirm, holders, ..SetDeferred::default() }).await
+
+        let set = SetDeferred {
+            confirm: to_wire(&tracks),
+            holders: holders.to_vec(),
+            ..SetDeferred::default()
+        };
+        propose(leader, set).await
     }
 }
 
 impl Plan {
-    /// `lost`: files that no node has. They can't be queued until their source has copied them
-    /// again.
+    /// `lost` has the files that no node holds. They can't be queued until their source has copied
+    /// them again.
     fn of(state: &Shard, now: SharedTime, nodes: &[Node], lost: &[ContentHash]) -> Self {
         let mut plan = Self::default();
         let voters = || nodes.iter().filter(|node| node.member.voter).map(|node| node.member.id);
         for (&track, _) in state.tracks().filter(|(track, _)| !state.is_lost(track)) {
             let holders = holders_of(state, track, nodes);
-            let mut learners = nodes.iter().filter(|node| node.answers && !node.member.voter);
+            let mut learners = nodes.iter().filter(|node| node.is_reachable && !node.member.voter);
+            // A learner may vote only once it holds the track, unless the track is deferred.
             let delays_vote = learners.any(|node| !holders.contains(&node.member.id));
-            if !state.deferred_tracks().is_deferred(state.core(), &track) {
+
+            if state.deferred_tracks().is_deferred(state.core(), &track) {
+                let holding_voters = voters().filter(|id| holders.contains(id)).count();
+                let is_on_majority = 2 * holding_voters > voters().count();
+                let stays_deferred = delays_vote && state.is_replaceable(track);
+                if is_on_majority && !stays_deferred {
+                    plan.confirm.entry(holders).or_default().push(track);
+                }
+            } else {
                 let is_lost = lost.binary_search(&track.into()).is_ok();
                 if (delays_vote || is_lost)
                     && state.deferred_tracks().may_defer(state.core(), track, now)
                 {
                     plan.defer.push(track);
                 }
-            } else if 2 * voters().filter(|id| holders.contains(id)).count() > voters().count()
-                && !(delays_vote && state.is_replaceable(track))
-            {
-                plan.confirm.entry(holders).or_default().push(track);
             }
         }
         plan
     }
 }
 
-/// A replaceable song also waits for its cover. One whose source is gone has to play without.
+/// The reachable nodes that hold a track. For a replaceable song they must also hold its derived
+/// files, such as the cover. A song whose source is gone has to play without those.
 fn holders_of(state: &Shard, track: TrackId, nodes: &[Node]) -> Vec<u64> {
     let mut files = Blobs::files_of(state, track);
     if !state.is_replaceable(track) {
         files.truncate(1);
     }
+
     let holds = |node: &&Node| files.iter().all(|(id, _)| node.inventory.held.contains(id));
-    nodes.iter().filter(|node| node.answers).filter(holds).map(|node| node.member.id).collect()
+    nodes.iter().filter(|node| node.is_reachable).filter(holds).map(|node| node.member.id).collect()
 }
 
 fn to_wire(tracks: &[TrackId]) -> Vec<Vec<u8>> {

@@ -17,15 +17,23 @@ use super::{Copies, is_read_by};
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const RETRY_AFTER: Duration = Duration::from_secs(20);
 
+/// A lost song that one of this node's sources can provide.
+struct LostSong {
+    track: TrackId,
+    item: ItemId,
+    purpose: Purpose,
+}
+
 impl Copies {
     pub(super) async fn restore_lost(&self) {
         let mut tried = BTreeMap::<TrackId, Instant>::new();
         loop {
-            tried.retain(|_, at| at.elapsed() < RETRY_AFTER);
-            let Some((track, item, purpose)) = self.next_lost(&tried).await else {
+            tried.retain(|_, tried_at| tried_at.elapsed() < RETRY_AFTER);
+            let Some(LostSong { track, item, purpose }) = self.next_lost(&tried).await else {
                 poll::pause(POLL_INTERVAL).await;
                 continue;
             };
+
             let began = Instant::now();
             match self.queueing.sources.copy_for(item, purpose).await {
                 Ok(_) => tracing::info!(song = %track, "copied a lost song from its source again"),
@@ -34,6 +42,8 @@ impl Copies {
                 }
             }
             tried.insert(track, Instant::now());
+
+            // Pausing as long as the copy took leaves half of the time to serving listeners.
             if purpose == Purpose::Ahead {
                 sleep(began.elapsed()).await;
             }
@@ -41,27 +51,33 @@ impl Copies {
     }
 
     /// Queued songs come first. The others are copied while the disk has space to spare.
-    async fn next_lost(
-        &self,
-        tried: &BTreeMap<TrackId, Instant>,
-    ) -> Option<(TrackId, ItemId, Purpose)> {
+    async fn next_lost(&self, tried: &BTreeMap<TrackId, Instant>) -> Option<LostSong> {
         let files = self.blobs.unobtainable();
         let mut lost: BTreeSet<_> = files.into_iter().map(|id| id.track()).collect();
         lost.retain(|track| !tried.contains_key(track));
-        lost.first()?;
-        let (changes, free) = (&self.queueing.changes, self.blobs.space().await?.above_reserve());
-        let (state, node) = (changes.group.read(Shard::clone), changes.group.place());
+        if lost.is_empty() {
+            return None;
+        }
+
+        let changes = &self.queueing.changes;
+        let free = self.blobs.space().await?.above_reserve();
+        let state = changes.group.read(Shard::clone);
+        let node = changes.group.place();
         let find = move || {
             let queued = soonest_first(&state).into_iter().filter(|track| lost.contains(track));
             queued.chain(lost.iter().copied()).find_map(|track| {
                 let item =
-                    state.library().items_of(track).find(|it| is_read_by(&state, it, node))?;
+                    state.library().items_of(track).find(|item| is_read_by(&state, item, node))?;
                 if state.is_queued(track) {
-                    return Some((track, item.id, Purpose::Wanted));
+                    return Some(LostSong { track, item: item.id, purpose: Purpose::Wanted });
                 }
-                (state.track(&track)?.bytes <= free).then_some((track, item.id, Purpose::Ahead))
+
+                let fits = state.track(&track)?.bytes <= free;
+                fits.then_some(LostSong { track, item: item.id, purpose: Purpose::Ahead })
             })
         };
+
+        // If the computation fails, the caller looks again after its next pause.
         changes.compute(find).await.ok()?
     }
 }
