@@ -2,7 +2,7 @@
 //!
 //! The search index and the sorted lists are derived from the replicated library. Each request
 //! first brings them up to date, so no answer is older than the state. One search and two listings
-//! run at a time, which bounds what they take from the music.
+//! run at a time, which bounds the CPU time that they take from playback.
 
 mod artists;
 mod browse;
@@ -30,7 +30,7 @@ use tonic::{Request, Response, Status};
 pub use self::artists::{IGNORED_ARTICLES, main_artists, sort_key};
 pub use self::groups::{changes_lists, group_row, is_listed};
 pub use self::lists::{Lists, Query, SmartLists, check_rules};
-use self::search::{Asker, Searcher};
+use self::search::{SearchContext, Searcher};
 use super::rows;
 use crate::JsonCall;
 use crate::changes::{Changes, browsing_viewer};
@@ -67,12 +67,13 @@ impl CatalogService {
             if revision != indexed {
                 indexed = revision;
                 let searcher =
-                    self.with(&self.searcher, |it, state| it.follow(state.library())).await;
-                let lists = self.with_lists(|it, state| it.follow(state.library())).await;
+                    self.with_searcher(|searcher, state| searcher.follow(state.library())).await;
+                let lists = self.with_lists(|lists, state| lists.follow(state.library())).await;
                 if let Err(error) = searcher.and(lists) {
                     tracing::warn!(%error, "can't update the search index");
                 }
             }
+
             idle_backoff.pause(&self.changes.group, FOLLOW_INTERVAL).await;
         }
     }
@@ -86,16 +87,18 @@ impl CatalogService {
         pages: [(&'static str, Range<usize>); N],
     ) -> Result<[Vec<Row>; N], ApiError> {
         expect_few_words(words)?;
+
         let words = words.to_owned();
         let now = Instant::now();
-        self.with(&self.searcher, move |it, state| {
-            let asker = Asker { state, viewer: &viewer, name: "", now };
-            it.search_types(asker, &words, pages).map(|listing| listing.rows)
+        self.with_searcher(move |searcher, state| {
+            let context = SearchContext { state, viewer: &viewer, name: "", now };
+            searcher.search_types(context, &words, pages).map(|listing| listing.rows)
         })
         .await
     }
 
-    /// Counts the songs of smart playlists. That may take long, so it holds up no other search.
+    /// Counts the songs of the smart playlists that a search has found. That may take long, so it
+    /// runs as a listing and holds up no other search.
     async fn complete_playlists(
         &self,
         viewer: Viewer,
@@ -104,16 +107,19 @@ impl CatalogService {
         if found.rows.iter().all(|row| row.r#type != "playlist") {
             return Ok(found);
         }
+
         let smart = self.smart.clone();
         self.with_lists(move |_, state| {
-            found.rows.iter_mut().for_each(|row| smart.complete(state, &viewer, row));
+            for row in &mut found.rows {
+                smart.complete(state, &viewer, row);
+            }
             found
         })
         .await
     }
 
-    /// Works off the threads that serve clients. The work holds its permit, since it goes on when
-    /// the caller hangs up.
+    /// Runs `work` on the lists, off the threads that serve clients. The work holds the permit
+    /// itself, since it continues when the caller disconnects.
     async fn with_lists<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Lists, &Shard) -> T + Send + 'static,
@@ -128,52 +134,58 @@ impl CatalogService {
         self.changes.compute(work).await
     }
 
-    /// Works on a view, off the threads that serve clients. The state is read under the lock, so a
-    /// view never moves backwards.
-    async fn with<View: Send + 'static, T: Send + 'static>(
+    /// Runs `work` on the search index, off the threads that serve clients. The state is read under
+    /// the lock, so the index never moves back to an older state.
+    async fn with_searcher<T: Send + 'static>(
         &self,
-        view: &Arc<Mutex<View>>,
-        work: impl FnOnce(&mut View, &Shard) -> T + Send + 'static,
+        work: impl FnOnce(&mut Searcher, &Shard) -> T + Send + 'static,
     ) -> Result<T, ApiError> {
-        let mut view = view.clone().lock_owned().await;
+        let mut searcher = self.searcher.clone().lock_owned().await;
         let state = self.changes.group.read(Shard::clone);
-        self.changes.compute(move || work(&mut view, &state)).await
+        self.changes.compute(move || work(&mut searcher, &state)).await
     }
 }
 
 #[tonic::async_trait]
 impl Catalog for CatalogService {
     async fn search(&self, request: Request<SearchRequest>) -> Result<Response<Listing>, Status> {
-        let who = Requester::of(request.extensions());
+        let requester = Requester::of(request.extensions());
         let is_json = request.extensions().get::<JsonCall>().is_some();
         let mut request = request.into_inner();
         // Over JSON, close matches are the default.
-        request.close = request.close.or(is_json.then_some(true));
+        if is_json && request.close.is_none() {
+            request.close = Some(true);
+        }
+
         expect_few_words(&request.words)?;
         if !extras::types(&request).iter().all(|kind| extras::TYPES.contains(kind)) {
             return Err(invalid(
                 "the type must be song, album, artist, genre, playlist or podcast".to_owned(),
             ));
         }
-        let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
+
+        let viewer = browsing_viewer(&self.changes.read().await, &requester, &request.room)?;
         let now = Instant::now();
         let searching_viewer = viewer.clone();
-        let search = self.with(&self.searcher, move |searcher, state| {
+        let search = self.with_searcher(move |searcher, state| {
             let viewer = &searching_viewer;
             let room = RoomCode::parse(&request.room).ok();
             let extras = extras::extras(state, viewer, room.as_ref(), &request);
-            let asker = Asker { state, viewer, name: &request.user, now };
-            searcher.search(asker, &request, &extras, page(request.offset, request.limit))
+            let context = SearchContext { state, viewer, name: &request.user, now };
+            searcher.search(context, &request, &extras, page(request.offset, request.limit))
         });
         let found = search.await?;
-        Ok(Response::new(self.complete_playlists(viewer, found).await?))
+
+        let listing = self.complete_playlists(viewer, found).await?;
+        Ok(Response::new(listing))
     }
 
     async fn list(&self, request: Request<ListRequest>) -> Result<Response<Listing>, Status> {
-        let who = Requester::of(request.extensions());
+        let requester = Requester::of(request.extensions());
         let request = request.into_inner();
         let query = Query::of_request(&request)?;
-        let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
+        let viewer = browsing_viewer(&self.changes.read().await, &requester, &request.room)?;
+
         let page = page(request.offset, request.limit);
         let found = self
             .with_lists(move |lists, state| lists.page(state, &viewer, "", &query, page))
@@ -183,46 +195,63 @@ impl Catalog for CatalogService {
     }
 
     async fn get(&self, request: Request<GetRequest>) -> Result<Response<Listing>, Status> {
-        let who = Requester::of(request.extensions());
+        let requester = Requester::of(request.extensions());
         let request = request.into_inner();
         if request.ids.len() > ROWS_MAX {
             return Err(invalid(format!("ask for {ROWS_MAX} ids at most")));
         }
-        let viewer = browsing_viewer(&self.changes.read().await, &who, &request.room)?;
+
+        let viewer = browsing_viewer(&self.changes.read().await, &requester, &request.room)?;
         let smart = self.smart.clone();
         let rows = self.with_lists(move |lists, state| {
-            let ids = request.ids.iter().filter_map(|id| Selection::parse(id));
-            let mut rows: Vec<_> =
-                ids.clone().filter_map(|id| row(lists, state, &who, &viewer, id)).collect();
-            rows.iter_mut().for_each(|row| smart.complete(state, &viewer, row));
-            let only = ids.take(1).find(|_| rows.is_empty() && request.ids.len() == 1);
-            only.and_then(|id| state.restriction_in(&viewer, id)).map_or(Ok(rows), Err)
+            let mut ids = request.ids.iter().filter_map(|id| Selection::parse(id));
+            let mut rows: Vec<_> = ids
+                .clone()
+                .filter_map(|id| row_of(lists, state, &requester, &viewer, id))
+                .collect();
+            for row in &mut rows {
+                smart.complete(state, &viewer, row);
+            }
+
+            // A request for a single id gets the reason why it is restricted.
+            if rows.is_empty()
+                && request.ids.len() == 1
+                && let Some(id) = ids.next()
+                && let Some(rejection) = state.restriction_in(&viewer, id)
+            {
+                return Err(rejection);
+            }
+            Ok(rows)
         });
+
         let rows = rows.await?.map_err(ApiError::from)?;
         Ok(Response::new(Listing { total: rows.len() as u32, rows }))
     }
 }
 
-fn row(
+/// The row for an id, or `None` if it is unknown or the caller may not see it.
+fn row_of(
     lists: &Lists,
     state: &Shard,
-    who: &Requester,
+    requester: &Requester,
     viewer: &Viewer,
     id: Selection,
 ) -> Option<Row> {
     match id {
         Selection::Song(id) => Some(rows::song(state, state.item_for(viewer, id).ok()?)),
         Selection::Group(group) => lists.group(state, viewer, group),
-        Selection::Playlist(id) => Some(rows::playlist(
-            state,
-            viewer,
-            state.playlists().playlist_seen_by(state.view(), viewer, id)?,
-        )),
+        Selection::Playlist(id) => {
+            let playlist = state.playlists().playlist_seen_by(state.view(), viewer, id)?;
+            Some(rows::playlist(state, viewer, playlist))
+        }
         Selection::Track(id) => {
-            match state.library().items_of(id).find(|it| state.may_use(viewer, it)) {
-                Some(item) => Some(rows::song(state, item)),
-                None => Some(rows::track(id, state.track(&id).filter(|_| who.may_hear(id))?)),
+            let mut items = state.library().items_of(id);
+            if let Some(item) = items.find(|item| state.may_use(viewer, item)) {
+                return Some(rows::song(state, item));
             }
+
+            let track = state.track(&id)?;
+            requester.may_hear(id).then(|| rows::track(id, track))
         }
         _ => None,
     }
@@ -236,6 +265,7 @@ fn expect_few_words(words: &str) -> Result<(), ApiError> {
     Ok(())
 }
 
+/// The positions of the rows that a request asks for. A limit of 0 means the default.
 pub(crate) fn page(offset: u32, limit: u32) -> Range<usize> {
     let limit = if limit == 0 { ROWS_DEFAULT } else { ROWS_MAX.min(limit as usize) };
     offset as usize..limit.saturating_add(offset as usize)

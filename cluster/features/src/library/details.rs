@@ -27,10 +27,11 @@ pub(crate) fn of_upload(file: Arc<dyn File>, track: &Track, folder: &str) -> Ite
     of_upload_at(file, track, folder, "")
 }
 
-/// `folder` is where its file was on the uploader's machine, and `path` the end of its path there.
-/// Blocks.
+/// The entry of an upload. `folder` is where its file was on the uploader's machine, and `path` the
+/// end of its path there. Blocks.
 pub fn of_upload_at(file: Arc<dyn File>, track: &Track, folder: &str, path: &str) -> ItemDetails {
     let source = || jam_media::source(Cursor::new(file.clone()), track.bytes);
+    // If the header can't be read, the entry is made from the track alone.
     let (mut header, more) = jam_media::read_header_and_more(source(), LIMITS).unwrap_or_default();
     let tags = &mut header.details;
     for (tag, known) in [
@@ -42,34 +43,41 @@ pub fn of_upload_at(file: Arc<dyn File>, track: &Track, folder: &str, path: &str
             tag.clone_from(known);
         }
     }
+
     // An untagged track is titled with the name of its file.
     let name = if tags.title.is_empty() { format!("{}.song", track.title) } else { String::new() };
     let tagged = ItemDetails {
         length_ms: (track.frames * 1000 / u64::from(track.sample_rate.max(1))) as u32,
-        has_cover: track.derived.iter().any(|made| made.name == "cover"),
+        has_cover: track.derived.iter().any(|derived| derived.name == "cover"),
         codec: track.codec.clone(),
         ..of_tags(header, more)
     };
-    let (folder, path) = (Path::new(folder), if path.is_empty() { name.as_str() } else { path });
+
+    let folder = Path::new(folder);
+    let path = if path.is_empty() { name.as_str() } else { path };
     let mut details = completed(tagged, folder, Path::new(path));
     let location = Some(paths::locate(&details, folder));
-    details.grouping = details.grouping.map(|own| Grouping { location, ..own });
+    details.grouping = details.grouping.map(|grouping| Grouping { location, ..grouping });
     spoken::with_chapters(details, || Some(source()))
 }
 
-/// The entry of a server's song at `path`, without its `file`.
+/// The entry of the song at `path` on a Subsonic server, without its `file`.
 pub(super) fn of_header(mut header: Header, path: &Path) -> ItemDetails {
     // Servers make up the tags that a file lacks.
     let tags = &mut header.details;
     let is_unknown =
         |tag: &str, kind| tag.is_empty() || fold(tag).strip_prefix("unknown ") == Some(kind);
     if is_unknown(&tags.artist, "artist") && is_unknown(&tags.album, "album") {
-        (tags.artist, tags.artists, tags.album, tags.album_artist, tags.album_artists) =
-            Default::default();
+        tags.artist.clear();
+        tags.artists.clear();
+        tags.album.clear();
+        tags.album_artist.clear();
+        tags.album_artists.clear();
         if path.ends_with(&tags.title) || path.with_extension("").ends_with(&tags.title) {
             tags.title.clear();
         }
     }
+
     completed(of_tags(header, MoreDetails::default()), path.parent().unwrap_or(path), path)
 }
 
@@ -80,9 +88,10 @@ pub(super) fn in_source(tagged: ItemDetails, source: &str) -> ItemDetails {
     completed(tagged, whole.parent().unwrap_or(&whole), &path)
 }
 
-/// An entry from below feature level 12 as it is made now, as far as that is possible without its
-/// file.
+/// Upgrades an entry from below feature level 12 to the current form, as far as that is possible
+/// without its file.
 pub(super) fn upgraded(mut old: ItemDetails, source: &str) -> ItemDetails {
+    // A title that was only the file's name is derived from the path again.
     let name = names::display(path_of(&old).file_name().unwrap_or_default());
     if old.file.is_some()
         && old.artist.is_empty()
@@ -90,11 +99,13 @@ pub(super) fn upgraded(mut old: ItemDetails, source: &str) -> ItemDetails {
     {
         old.title.clear();
     }
-    let (key, spoken) = (old.album_key, old.spoken.take());
+
+    let album_key = old.album_key;
+    let spoken = old.spoken.take();
     let mut new = in_source(old, source);
     new.spoken = spoken.or(new.spoken);
-    if key != 0 {
-        set_album_key(&mut new, key);
+    if album_key != 0 {
+        set_album_key(&mut new, album_key);
     }
     new
 }
@@ -102,20 +113,21 @@ pub(super) fn upgraded(mut old: ItemDetails, source: &str) -> ItemDetails {
 /// Overrides the album that a song's tags and folder imply.
 pub(super) fn set_album_key(song: &mut ItemDetails, album_key: u64) {
     song.album_key = album_key;
-    song.grouping = song.grouping.map(|own| Grouping { album_key, ..own });
+    song.grouping = song.grouping.map(|grouping| Grouping { album_key, ..grouping });
 }
 
-/// Within its source; empty for an upload.
+/// The path of a song's file within its source; empty for an upload.
 pub(super) fn path_of(song: &ItemDetails) -> &Path {
     Path::new(system::os_str(song.file.as_ref().map_or(&[][..], |file| &file.path[..])))
 }
 
-/// What a header says, and no more.
+/// An entry with only what the file's header says, and nothing from its path.
 pub(super) fn of_tags(header: Header, more: MoreDetails) -> ItemDetails {
     let mut tags = header.details;
     if tags.compilation && tags.album_artist.is_empty() {
         tags.album_artist = "Various Artists".to_owned();
     }
+
     ItemDetails {
         artists: credits::artists(tags.artists, &tags.artist),
         album_artists: credits::artists(tags.album_artists, &tags.album_artist),
@@ -146,29 +158,40 @@ pub(super) fn of_tags(header: Header, more: MoreDetails) -> ItemDetails {
     }
 }
 
-/// `folder` tells albums apart, and `path` may name the song.
+/// Completes a song's tags from its location, and derives its album. `folder` distinguishes albums
+/// of one title, and `path` supplies missing tags.
 fn completed(mut song: ItemDetails, folder: &Path, path: &Path) -> ItemDetails {
     // Rippers often tag every disc as the first.
     if song.disc <= 1 {
         song.disc = paths::disc_of(folder).unwrap_or(song.disc);
     }
-    if let Some((title, disc)) = layout::split_disc(&song.album).filter(|it| !it.0.is_empty()) {
-        (song.album, song.disc) = (title.to_owned(), song.disc.max(disc));
+    if let Some((title, disc)) = layout::split_disc(&song.album)
+        && !title.is_empty()
+    {
+        song.album = title.to_owned();
+        song.disc = song.disc.max(disc);
     }
+
     credits::split(&mut song);
-    // Such a file is a whole book, whatever its folder is called.
-    let name = path.file_name().filter(|_| spoken::is_book_file(path));
     let had_artist = !song.artist.is_empty();
-    paths::fill(&mut song, name.map_or(path, Path::new));
+    let tag_path = match path.file_name() {
+        // Such a file is a whole book, whatever its folder is called.
+        Some(name) if spoken::is_book_file(path) => Path::new(name),
+        _ => path,
+    };
+    paths::fill(&mut song, tag_path);
     if !had_artist {
         credits::split(&mut song);
     }
+
     song.album_key = paths::album_key(&song, folder);
-    // In a stored entry, album artists without this text are those that regrouping has added.
+    // Tagged album artists always get an `album_artist` text, because album artists without one are
+    // taken for those that regrouping has added.
     if song.album_artist.is_empty() {
-        let listed = Vec::from_iter(song.album_artists.iter().map(|it| it.name.as_str()));
+        let listed = Vec::from_iter(song.album_artists.iter().map(|artist| artist.name.as_str()));
         song.album_artist = cut_tag(listed.join("; "));
     }
+
     let mut song = spoken::classify(song, path);
     song.grouping = Some(Grouping {
         title_key: if song.album_key == 0 { 0 } else { hash(&[fold(&song.album).as_bytes()]) },
@@ -179,7 +202,8 @@ fn completed(mut song: ItemDetails, folder: &Path, path: &Path) -> ItemDetails {
     song
 }
 
-/// Never 0. The log stores these, so the function must not change.
+/// Hashes the parts into a key that is never 0. The log stores these keys, so the function must not
+/// change.
 pub(crate) fn hash(parts: &[&[u8]]) -> u64 {
     let mut hasher = blake3::Hasher::new();
     for part in parts {

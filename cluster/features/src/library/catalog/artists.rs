@@ -12,36 +12,44 @@ use crate::library::details::credits::without_guests;
 /// What sorting skips at the start of a name, separated by spaces.
 pub const IGNORED_ARTICLES: &str = "The";
 
-/// What a name is sorted by. `sort_name` is its sort tag, or empty.
+/// The text that a name is sorted by. `sort_name` is its sort tag, or empty.
 pub fn sort_key(name: &str, sort_name: &str) -> String {
     let name = if sort_name.is_empty() { name } else { sort_name };
     let is_article =
-        |word: &str| IGNORED_ARTICLES.split(' ').any(|it| it.eq_ignore_ascii_case(word));
-    fold(name.split_once(' ').filter(|(first, _)| is_article(first)).map_or(name, |it| it.1))
+        |word: &str| IGNORED_ARTICLES.split(' ').any(|article| article.eq_ignore_ascii_case(word));
+    match name.split_once(' ') {
+        Some((first, rest)) if is_article(first) => fold(rest),
+        _ => fold(name),
+    }
 }
 
 /// The keys of the artists who have an album of their own, or a song that is on no album. Decodes
 /// every song.
 pub fn main_artists(state: &Shard, viewer: &Viewer) -> BTreeSet<u64> {
-    main_artists_of(state.members(viewer, Selection::Library, false).iter().map(|it| &**it.item))
+    let members = state.members(viewer, Selection::Library, false);
+    main_artists_of(members.iter().map(|member| &**member.item))
 }
 
-/// As [`main_artists`], as far as these songs tell.
+/// As [`main_artists`], but considers only these songs.
 pub(super) fn main_artists_of<'a>(items: impl Iterator<Item = &'a Item>) -> BTreeSet<u64> {
-    let (mut main, mut albums) = (BTreeSet::new(), BTreeMap::<u64, AlbumCredit>::new());
+    let mut main = BTreeSet::new();
+    let mut albums = BTreeMap::<u64, AlbumCredit>::new();
     for song in items.map(Item::details) {
-        match song.album_key {
-            0 => main.extend(without_guests(&song.artist, &song.artists).1.iter().map(|it| it.key)),
-            key => albums.entry(key).or_default().add(&song),
+        if song.album_key == 0 {
+            let credit = without_guests(&song.artist, &song.artists);
+            main.extend(credit.artists.iter().map(|artist| artist.key));
+        } else {
+            albums.entry(song.album_key).or_default().add(&song);
         }
     }
+
     let credits = albums.into_values().filter_map(AlbumCredit::finish);
-    main.extend(credits.flat_map(|(_, artists)| artists).map(|artist| artist.key));
+    main.extend(credits.flat_map(|credit| credit.artists).map(|artist| artist.key));
     main
 }
 
 /// Whether an album is an artist's own, rather than one that they appear on.
 pub(super) fn is_album_of(state: &Shard, viewer: &Viewer, album: Group, artist: Group) -> bool {
     let members = state.members(viewer, Selection::Group(album), false);
-    main_artists_of(members.iter().map(|it| &**it.item)).contains(&artist.key)
+    main_artists_of(members.iter().map(|member| &**member.item)).contains(&artist.key)
 }

@@ -20,7 +20,7 @@ use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 use super::lists::{Query, SmartLists};
-use super::search::Asker;
+use super::search::SearchContext;
 use super::{CatalogService, invalid, page};
 use crate::changes::{browsing_viewer, viewer};
 use crate::library::{encodings, rows};
@@ -32,68 +32,81 @@ type Reply<T> = Result<Response<T>, Status>;
 #[tonic::async_trait]
 impl Browse for CatalogService {
     async fn page(&self, request: Request<BrowseRequest>) -> Reply<BrowsePage> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let requester = Requester::of(request.extensions());
+        let request = request.into_inner();
         let state = self.changes.read().await;
-        let viewer = browsing_viewer(&state, &who, &asked.room)?;
-        let user = User::new(who.person(), &asked.user);
-        let Some(within) = readable_id(&state, &user, &asked.within)? else {
+        let viewer = browsing_viewer(&state, &requester, &request.room)?;
+        let user = User::new(requester.person(), &request.user);
+        let Some(within) = readable_id(&state, &user, &request.within)? else {
             return Ok(Response::new(BrowsePage::default()));
         };
-        let how = asked.arrangement.clone().unwrap_or_default();
-        let query = Query::parse(&asked.r#type, &within, &asked.role, &how)?;
+
+        let arrangement = request.arrangement.clone().unwrap_or_default();
+        let query = Query::parse(&request.r#type, &within, &request.role, &arrangement)?;
         let query = query.at(self.changes.people.now_unix());
+
         let found = self.with_lists(move |lists, state| {
-            lists.page(state, &viewer, &asked.user, &query, page(asked.offset, asked.limit))
+            lists.page(state, &viewer, &request.user, &query, page(request.offset, request.limit))
         });
         Ok(Response::new(found.await?))
     }
 
     async fn top_songs(&self, request: Request<BrowseItemRequest>) -> Reply<Listing> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
-        let Some(group) = Group::parse(&asked.id) else {
+        let requester = Requester::of(request.extensions());
+        let request = request.into_inner();
+        let Some(group) = Group::parse(&request.id) else {
             return Err(invalid("`id` must be that of an artist, an album or a genre".to_owned()));
         };
-        let viewer = browsing_viewer(&self.changes.read().await, &who, &asked.room)?;
+        let viewer = browsing_viewer(&self.changes.read().await, &requester, &request.room)?;
+
         let now = Instant::now();
-        let found = self.with(&self.searcher, move |searcher, state| {
-            let asker = Asker { state, viewer: &viewer, name: &asked.user, now };
-            let mut songs = searcher.popular_songs(asker, group);
-            songs.sort_by_key(|(plays, _)| Reverse(*plays));
+        let found = self.with_searcher(move |searcher, state| {
+            let context = SearchContext { state, viewer: &viewer, name: &request.user, now };
+            let mut songs = searcher.popular_songs(context, group);
+            songs.sort_by_key(|song| Reverse(song.plays));
+
+            // Of several songs with one title, only the most played is listed.
             let mut titles = BTreeSet::new();
-            let songs = songs.into_iter().map(|(_, item)| rows::song(state, item));
+            let songs = songs.into_iter().map(|song| rows::song(state, song.item));
             songs
                 .filter(|row| titles.insert(fold(&row.title)))
                 .take(TOP_SONGS_MAX)
                 .collect::<Vec<Row>>()
         });
+
         let rows = found.await?;
         Ok(Response::new(Listing { total: rows.len() as u32, rows }))
     }
 
     async fn files(&self, request: Request<BrowseItemRequest>) -> Reply<SongFiles> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
-        let Some(id) = ItemId::parse(&asked.id) else {
+        let requester = Requester::of(request.extensions());
+        let request = request.into_inner();
+        let Some(id) = ItemId::parse(&request.id) else {
             return Err(invalid("`id` must be that of a song of the library".to_owned()));
         };
+
         let state = self.changes.read().await;
-        let viewer = browsing_viewer(&state, &who, &asked.room)?;
+        let viewer = browsing_viewer(&state, &requester, &request.room)?;
         let id = state.item_for(&viewer, id).map_err(ApiError::from)?.id;
+
         let items = encodings::all(&state, id).filter_map(|id| state.item_for(&viewer, id).ok());
         let files = items.map(|item| song_file(&state, &viewer, item)).collect();
         Ok(Response::new(SongFiles { files }))
     }
 
     async fn duplicates(&self, request: Request<DuplicatesRequest>) -> Reply<DuplicatesReply> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
-        let viewer = viewer(&self.changes.read().await, &who, "")?;
+        let requester = Requester::of(request.extensions());
+        let request = request.into_inner();
+        let viewer = viewer(&self.changes.read().await, &requester, "")?;
+
         let smart = self.smart.clone();
-        let found = self.with_lists(move |_, state| duplicates(&smart, state, &viewer, &asked));
+        let found = self.with_lists(move |_, state| duplicates(&smart, state, &viewer, &request));
         Ok(Response::new(found.await??))
     }
 }
 
-/// Resolves `likes`, and refuses a playlist that the user may not read. `None`: they have never
-/// liked a song.
+/// Resolves the id `likes`, and refuses a playlist that the user may not read. Returns `None` for
+/// the likes of a user who has never liked a song.
 fn readable_id(state: &Shard, user: &User, id: &str) -> Result<Option<String>, ApiError> {
     if id == LIKES {
         return Ok(state.playlists().likes_of(user).map(|likes| likes.id.to_string()));
@@ -106,7 +119,10 @@ fn readable_id(state: &Shard, user: &User, id: &str) -> Result<Option<String>, A
 
 fn song_file(state: &Shard, viewer: &Viewer, item: &Item) -> SongFile {
     let details = item.details();
-    let (file, track) = (details.file, state.copy_of(item).and_then(|id| state.track(&id)));
+    let file = details.file;
+    let track = state.copy_of(item).and_then(|id| state.track(&id));
+    let bytes = file.as_ref().map(|file| file.bytes).or(track.map(|track| track.bytes));
+
     SongFile {
         song: Some(rows::song(state, item)),
         path: rows::path(state, viewer, item),
@@ -114,51 +130,71 @@ fn song_file(state: &Shard, viewer: &Viewer, item: &Item) -> SongFile {
             Some(track) if details.codec.is_empty() => track.codec.clone(),
             _ => details.codec,
         },
-        bytes: file.as_ref().map(|it| it.bytes).or(track.map(|it| it.bytes)).unwrap_or(0),
-        cue: file.is_some_and(|it| it.cue_start != 0 || it.cue_end != 0),
-        sample_rate: track.map_or(0, |it| it.sample_rate),
-        channels: track.map_or(0, |it| it.channels),
-        loudness: track.and_then(|it| it.loudness.as_ref()).map(|it| it.integrated),
+        bytes: bytes.unwrap_or(0),
+        cue: file.is_some_and(|file| file.cue_start != 0 || file.cue_end != 0),
+        sample_rate: track.map_or(0, |track| track.sample_rate),
+        channels: track.map_or(0, |track| track.channels),
+        loudness: track
+            .and_then(|track| track.loudness.as_ref())
+            .map(|loudness| loudness.integrated),
     }
 }
 
+/// A song that is about to be added to a playlist.
+struct Addition {
+    id: String,
+    /// Whether the playlist has it already, in any encoding.
+    is_duplicate: bool,
+}
+
+/// Counts the requested songs that a playlist has already, and lists the others.
 fn duplicates(
     smart: &SmartLists,
     state: &Shard,
     viewer: &Viewer,
-    asked: &DuplicatesRequest,
+    request: &DuplicatesRequest,
 ) -> Result<DuplicatesReply, ApiError> {
-    let (library, user) = (state.library(), User::new(viewer.person(), &asked.user));
-    let Some(Selection::Playlist(playlist)) = Selection::parse(&asked.playlist) else {
+    let library = state.library();
+    let user = User::new(viewer.person(), &request.user);
+    let Some(Selection::Playlist(playlist)) = Selection::parse(&request.playlist) else {
         return Err(ApiError::Invalid("`playlist` must be the id of a playlist".to_owned()));
     };
+
     let entries = state.playlists().playlist_for(state.view(), &user, playlist)?.entries.iter();
     let items = entries.filter_map(|entry| state.item_for(viewer, entry.item).ok());
     let present: BTreeSet<u32> = items.map(|item| library.song_key(item.id)).collect();
     let is_present = |id: ItemId| present.contains(&library.song_key(id));
-    let mut songs: Vec<(String, bool)> = Vec::new();
-    for id in &asked.ids {
+
+    let mut songs = Vec::new();
+    for id in &request.ids {
         let Some(id) = readable_id(state, &user, id)? else { continue };
         match Selection::parse(&id).ok_or_else(|| Rejection::item_unknown(&"such id"))? {
             Selection::Track(track) => {
-                songs.push((id, library.items_of(track).any(|it| is_present(it.id))))
+                let is_duplicate = library.items_of(track).any(|item| is_present(item.id));
+                songs.push(Addition { id, is_duplicate });
             }
-            Selection::Song(song) => songs.push((id, is_present(state.item_for(viewer, song)?.id))),
+            Selection::Song(song) => {
+                let item = state.item_for(viewer, song)?;
+                songs.push(Addition { id, is_duplicate: is_present(item.id) });
+            }
             many => {
                 let members = smart.members(state, viewer, many, true);
                 if members.is_empty() {
                     return Err(Rejection::item_unknown(&format!("songs in `{many}`")).into());
                 }
-                songs.extend(
-                    members.iter().map(|it| (it.item.id.to_string(), is_present(it.item.id))),
-                );
+                songs.extend(members.iter().map(|member| Addition {
+                    id: member.item.id.to_string(),
+                    is_duplicate: is_present(member.item.id),
+                }));
             }
         }
+
         if songs.len() > BATCH_MAX {
             return Err(Rejection::batch_too_large().into());
         }
     }
-    let duplicates = songs.iter().filter(|it| it.1).count() as u32;
-    let new_ids = songs.into_iter().filter(|it| !it.1).map(|it| it.0).collect();
+
+    let duplicates = songs.iter().filter(|song| song.is_duplicate).count() as u32;
+    let new_ids = songs.into_iter().filter(|song| !song.is_duplicate).map(|song| song.id).collect();
     Ok(DuplicatesReply { duplicates, new_ids })
 }

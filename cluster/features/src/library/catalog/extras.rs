@@ -1,4 +1,5 @@
-//! What a search finds besides the catalog. It differs from caller to caller.
+//! The rows that a search finds besides the catalog: uploads, playlists and podcasts. They differ
+//! from caller to caller.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,21 +14,24 @@ use jam_proto::wire::v1::{Row, SearchRequest};
 
 use crate::library::rows;
 
-/// A search ends after so many entries and uploads, so that it takes a bounded time.
+/// A search looks at no more entries and uploads than this, so that it takes a bounded time.
 const SONGS_SEARCHED_MAX: usize = 50_000;
 
-/// A search without a type finds the first four.
+/// The types that a search may ask for.
 pub(super) const TYPES: [&str; 6] = ["song", "album", "artist", "playlist", "genre", "podcast"];
+/// A search without a type finds this many of the first [`TYPES`].
+const DEFAULT_TYPE_COUNT: usize = 4;
 
 /// The types that a request asks for, each once.
 pub(super) fn types(request: &SearchRequest) -> Vec<&str> {
     let named = [request.r#type.as_str()];
-    let first = if request.r#type.is_empty() { &TYPES[..4] } else { &named[..] };
+    let first = if request.r#type.is_empty() { &TYPES[..DEFAULT_TYPE_COUNT] } else { &named[..] };
     let all = first.iter().copied().chain(request.also.iter().map(String::as_str));
     Vec::from_iter(all.collect::<BTreeSet<_>>())
 }
 
-/// The rows of the requested types, matching or not. They are found by title, artist and album.
+/// All extra rows of the requested types, whether or not they match the words. The search finds
+/// them by title, artist and album.
 pub(super) fn extras(
     state: &Shard,
     viewer: &Viewer,
@@ -37,25 +41,27 @@ pub(super) fn extras(
     let wants = |kind: &str| types(request).contains(&kind);
     let mut extras = Vec::new();
     let person = Author::new(viewer.person(), &request.user);
+
     if wants("song") {
         let is_listed = |item: &Item| viewer.sees(item) || item.is_episode_of(&person);
         let is_extra = |id: &TrackId| !state.library().items_of(*id).any(|item| is_listed(item));
         let tracks: BTreeSet<_> = known_to(state, viewer.person(), room).filter(is_extra).collect();
         extras.extend(tracks.into_iter().filter_map(|id| Some(rows::track(id, state.track(&id)?))));
     }
+
     if wants("playlist") {
-        let lists = state
-            .playlists()
-            .playlists_listed_for(state.view(), &User::new(viewer.person(), &request.user));
+        let user = User::new(viewer.person(), &request.user);
+        let lists = state.playlists().playlists_listed_for(state.view(), &user);
         extras.extend(lists.iter().map(|list| rows::playlist(state, viewer, list)));
     }
+
     if wants("podcast") {
         extras.extend(shows(state, &person));
     }
     extras
 }
 
-/// A person's own podcasts and audiobooks. Those of music folders are albums.
+/// A person's own podcasts and audiobooks. Those in music folders are listed as albums instead.
 fn shows(state: &Shard, person: &Author) -> Vec<Row> {
     let mut shows = BTreeMap::new();
     for item in state.library().spoken().filter(|item| item.is_episode_of(person)) {
@@ -68,9 +74,9 @@ fn shows(state: &Shard, person: &Author) -> Vec<Row> {
     shows.into_values().collect()
 }
 
-/// The tracks of a room, a person's uploads, and the tracks of their other rooms. They may hear
-/// those of every open room too, but only once they know its code. A room's announcements are no
-/// songs, and are left out.
+/// The tracks that a person knows of: their uploads, and the tracks of `room` and of their other
+/// rooms. They may also hear the tracks of any open room, but only once they know its code. A
+/// room's announcements are not songs, and are left out.
 pub fn known_to<'a>(
     shard: &'a Shard,
     person: Option<PersonId>,
@@ -83,19 +89,22 @@ pub fn known_to<'a>(
     let rooms = here.into_iter().chain(shard.rooms_shown_to(person).map(|(_, room)| room));
     let queued = rooms.flat_map(move |room| {
         let played = room.history().rev();
-        let seen = played.filter(move |it| {
-            !shard.guest_access().is_before_arrival(shard.core(), person, room.code(), it.id)
+        let since_arrival = played.filter(move |entry| {
+            !shard.guest_access().is_before_arrival(shard.core(), person, room.code(), entry.id)
         });
-        let played = seen.filter_map(song_track);
+        let played = since_arrival.filter_map(song_track);
         let queue = room.queue_at(room.last_effective());
         played.chain(queue.into_iter().filter_map(|entry| song_track(&entry)))
     });
-    let uploads =
-        person.and_then(|id| shard.people().get(id)).into_iter().flat_map(|it| it.uploads.iter());
+
+    let account = person.and_then(|id| shard.people().get(id));
+    let uploads = account.into_iter().flat_map(|account| account.uploads.iter());
+
     let mut seen = BTreeSet::new();
     uploads.copied().chain(queued).take(SONGS_SEARCHED_MAX).filter(move |track| seen.insert(*track))
 }
 
+/// The track of a queue entry, unless its kind is left out of lists.
 fn song_track(entry: &Entry) -> Option<TrackId> {
     Kind::of(entry).allows(Ability::List).then_some(entry.track)
 }

@@ -18,7 +18,7 @@ const CACHED_SONGS_MIN: u32 = 50;
 const CACHED_ROWS_MAX: usize = 4096;
 pub(super) const VARIOUS_ARTISTS: &str = "Various Artists";
 
-/// The rows of large groups. Its owner replaces it after a change that [`changes_lists`].
+/// Caches the rows of large groups. Its owner replaces it after a change that [`changes_lists`].
 #[derive(Default)]
 pub(super) struct GroupRows(Mutex<BTreeMap<(Group, Scope), Row>>);
 
@@ -29,6 +29,7 @@ impl GroupRows {
         if let Some(row) = lock().get(&key) {
             return Some(row.clone());
         }
+
         let row = group_row(state, viewer, group)?;
         if row.songs >= CACHED_SONGS_MIN {
             let mut rows = lock();
@@ -41,36 +42,34 @@ impl GroupRows {
     }
 }
 
-/// Whether lists and searches have an item, for those who see its source.
+/// Whether an item appears in the lists and searches of those who see its source.
 pub fn is_listed(item: &Item) -> bool {
-    !item.is_hidden && (item.track.is_some() || item.source.is_some() && !item.is_missing)
+    let has_file = item.source.is_some() && !item.is_missing;
+    !item.is_hidden && (item.track.is_some() || has_file)
 }
 
 /// Whether the change of an item affects a list or a group. Copying or queueing it does not.
 pub fn changes_lists(old: Option<&Arc<Item>>, new: Option<&Arc<Item>>) -> bool {
-    let facts = |item: &Item| {
-        (
-            is_listed(item),
-            item.source,
-            item.added_unix,
-            item.regions.clone(),
-            item.restricted_by().to_vec(),
-        )
-    };
-    old.zip(new).is_none_or(|(old, new)| facts(old) != facts(new) || !old.has_details_of(new))
+    let Some((old, new)) = old.zip(new) else { return true };
+    is_listed(old) != is_listed(new)
+        || old.source != new.source
+        || old.added_unix != new.added_unix
+        || old.regions != new.regions
+        || old.restricted_by() != new.restricted_by()
+        || !old.has_details_of(new)
 }
 
-/// How a song names one of its artists or genres.
+/// A song's credit for one of its artists or genres. An album has no credit.
 pub(super) fn credit(details: &ItemDetails, group: Group) -> Option<&Credit> {
-    let is_it = |credit: &&Credit| credit.key == group.key;
+    let is_group = |credit: &&Credit| credit.key == group.key;
     match group.kind {
         GroupKind::Album => None,
-        GroupKind::Artist => details.artists.iter().chain(&details.album_artists).find(is_it),
-        GroupKind::Genre => details.genres.iter().find(is_it),
+        GroupKind::Artist => details.artists.iter().chain(&details.album_artists).find(is_group),
+        GroupKind::Genre => details.genres.iter().find(is_group),
     }
 }
 
-/// Whose album a song is on, as far as that song tells.
+/// The artist of a song's album, judging by that song alone.
 pub(super) fn album_artist(details: &ItemDetails) -> &str {
     match details.album_artist.as_str() {
         "" if details.compilation => VARIOUS_ARTISTS,
@@ -82,57 +81,77 @@ pub(super) fn album_artist(details: &ItemDetails) -> &str {
 /// The row of an album, an artist or a genre. `None` if the viewer sees none of its songs.
 pub fn group_row(state: &Shard, viewer: &Viewer, group: Group) -> Option<Row> {
     let group = state.library().resolve(group);
-    let (mut row, mut albums) = (Row { added_unix: i64::MAX, ..Row::default() }, BTreeSet::new());
-    let seen = state.library().items_in(group).filter(|item| viewer.sees(item) && is_listed(item));
-    let (mut items, mut album_credit) = (Vec::from_iter(seen), AlbumCredit::default());
+    let visible =
+        state.library().items_in(group).filter(|item| viewer.sees(item) && is_listed(item));
+    let mut items = Vec::from_iter(visible);
     state.keep_best_encodings(&mut items);
+
+    // Whether `group` is a main artist of a song's album. Without an album artist tag, that depends
+    // on all songs of the album, so the answer is remembered.
     let mut own_albums = BTreeMap::new();
+    let mut is_main_artist = |item: &Item, details: &ItemDetails| match details.album_group() {
+        Some(album) if details.album_artist.is_empty() => {
+            *own_albums.entry(album).or_insert_with(|| is_album_of(state, viewer, album, group))
+        }
+        _ => main_artists_of(std::iter::once(item)).contains(&group.key),
+    };
+
+    let mut row = Row { added_unix: i64::MAX, ..Row::default() };
+    let mut albums = BTreeSet::new();
+    let mut album_credit = AlbumCredit::default();
     for item in items {
         let details = item.details();
         row.songs += 1;
         row.length_ms += u64::from(details.length_ms);
         row.added_unix = row.added_unix.min(item.added_unix);
+
         if row.cover.is_empty() {
             row.cover =
                 if details.has_cover { item.id.to_string() } else { sibling_cover(state, item) };
             // The cover of a compilation, or of somebody else's album, would show the wrong artist.
-            if group.kind == GroupKind::Artist && !row.cover.is_empty() {
-                let is_own = match details.album_group().filter(|_| details.album_artist.is_empty())
-                {
-                    Some(album) => *own_albums
-                        .entry(album)
-                        .or_insert_with(|| is_album_of(state, viewer, album, group)),
-                    None => main_artists_of(std::iter::once(&**item)).contains(&group.key),
-                };
-                if !is_own {
-                    row.cover.clear();
-                }
+            if group.kind == GroupKind::Artist
+                && !row.cover.is_empty()
+                && !is_main_artist(item, &details)
+            {
+                row.cover.clear();
             }
         }
+
         if let Some(credit) = credit(&details, group) {
-            // Any other spelling reads better.
-            if row.title.ends_with(", The") {
-                row.title.clear();
-            }
-            fill(&mut row.title, &credit.name);
-            fill(&mut row.sort_name, &credit.sort_name);
-            fill(&mut row.musicbrainz_id, &credit.mbid);
+            add_credit(&mut row, credit);
             albums.extend(details.album_group());
         } else {
             album_credit.add(&details);
             add_to_album(&mut row, details);
         }
     }
-    match album_credit.finish() {
-        Some((name, artists)) => {
-            (row.artist, row.artists) = (name, links(GroupKind::Artist, artists))
-        }
-        None => (row.artist, row.compilation) = (VARIOUS_ARTISTS.to_owned(), true),
+
+    if let Some(credit) = album_credit.finish() {
+        row.artist = credit.name;
+        row.artists = links(GroupKind::Artist, credit.artists);
+    } else {
+        row.artist = VARIOUS_ARTISTS.to_owned();
+        row.compilation = true;
     }
-    let (kind, id) = (group.kind.as_str().to_owned(), group.to_string());
-    (row.songs > 0).then_some(Row { r#type: kind, id, albums: albums.len() as u32, ..row })
+
+    row.r#type = group.kind.as_str().to_owned();
+    row.id = group.to_string();
+    row.albums = albums.len() as u32;
+    (row.songs > 0).then_some(row)
 }
 
+/// Adds what one song says about an artist or a genre to its row.
+fn add_credit(row: &mut Row, credit: &Credit) {
+    // Any other spelling reads better than "Owls, The".
+    if row.title.ends_with(", The") {
+        row.title.clear();
+    }
+    fill(&mut row.title, &credit.name);
+    fill(&mut row.sort_name, &credit.sort_name);
+    fill(&mut row.musicbrainz_id, &credit.mbid);
+}
+
+/// Adds what one song says about its album to the album's row.
 fn add_to_album(row: &mut Row, details: ItemDetails) {
     fill(&mut row.title, &details.album);
     fill(&mut row.sort_name, &details.sort_album);
@@ -141,9 +160,12 @@ fn add_to_album(row: &mut Row, details: ItemDetails) {
     row.compilation |= details.compilation;
     row.explicit |= details.explicit;
     fill(&mut row.album_artist, &details.album_artist);
-    if row.date.is_empty() || !details.date.is_empty() && details.date < row.date {
+
+    let is_earlier = !details.date.is_empty() && details.date < row.date;
+    if row.date.is_empty() || is_earlier {
         row.date = details.date;
     }
+
     for genre in links(GroupKind::Genre, details.genres) {
         if row.genres.iter().all(|known| known.id != genre.id) {
             row.genres.push(genre);
@@ -151,7 +173,7 @@ fn add_to_album(row: &mut Row, details: ItemDetails) {
     }
 }
 
-/// The first song that has a tag decides.
+/// Sets a field only if it is empty, so the first song that has a tag decides.
 fn fill(field: &mut String, value: &str) {
     if field.is_empty() {
         field.push_str(value);

@@ -32,20 +32,28 @@ use self::visible::Visible;
 use super::groups::{GroupRows, changes_lists};
 use crate::library::rows;
 
-/// Each takes 16 bytes a row.
+/// A cached list takes 16 bytes for each row.
 const CACHED_LISTS_MAX: usize = 16;
 /// A list of fewer songs is sorted for each request, and evicts no other.
 const CACHED_SONGS_MIN: usize = 200;
 
-/// Its methods may look at every item: call them off the threads that serve clients.
+/// Sorts and filters lists, and caches the results. Its methods may look at every item: call them
+/// off the threads that serve clients.
 #[derive(Default)]
 pub struct Lists {
-    current: Mutex<(Library, Arc<Generation>)>,
-    /// The next generation's table is made from it.
+    current: Mutex<Current>,
+    /// The next generation's table is made from this one.
     last_table: Mutex<Arc<Table>>,
 }
 
-/// What stays valid until a change that [`changes_lists`].
+/// The version of the library that was seen last, and the caches that are valid for it.
+#[derive(Clone, Default)]
+struct Current {
+    library: Library,
+    generation: Arc<Generation>,
+}
+
+/// The caches, which stay valid until a change that [`changes_lists`].
 #[derive(Default)]
 struct Generation {
     table: OnceLock<Arc<Table>>,
@@ -55,21 +63,44 @@ struct Generation {
     smart: Mutex<smart::Results>,
 }
 
-/// Who may share a result: all with one scope, or one person at one revision of the playlists and
-/// likes.
-type Audience = (Scope, Option<(User, u64)>);
+/// The viewers who may share a cached result.
+#[derive(PartialEq)]
+struct Audience {
+    scope: Scope,
+    /// Set if the result is for one person only.
+    user: Option<User>,
+    /// For one person's result, the revision of the playlists and likes.
+    playlists_revision: Option<u64>,
+}
+
+impl Audience {
+    /// Everybody who sees the same items as `viewer`.
+    fn shared(viewer: &Viewer) -> Self {
+        Self { scope: viewer.scope().clone(), user: None, playlists_revision: None }
+    }
+
+    /// One person, until the playlists or likes change.
+    fn personal(state: &Shard, viewer: &Viewer, person: &Author) -> Self {
+        Self {
+            scope: viewer.scope().clone(),
+            user: Some(User::of(person)),
+            playlists_revision: Some(state.playlists().revision()),
+        }
+    }
+}
 
 impl Lists {
-    /// Frees what an earlier library needed.
+    /// Frees the caches of an earlier version of the library.
     pub fn follow(&self, library: &Library) {
         self.generation(library);
     }
 
+    /// The row of an album, an artist or a genre. `None` if the viewer sees none of its songs.
     pub fn group(&self, state: &Shard, viewer: &Viewer, group: Group) -> Option<Row> {
         self.generation(state.library()).groups.row(state, viewer, group)
     }
 
-    /// `name` counts only without a login.
+    /// One page of a list. `name` identifies a viewer who has no login.
     pub fn page(
         &self,
         state: &Shard,
@@ -85,30 +116,45 @@ impl Lists {
             Selection::Playlist(id) => state.playlists().playlist_seen_by(state.view(), viewer, id),
             _ => None,
         };
-        let entries = sorted.rows.iter().skip(page.start).take(page.len()).filter_map(|it| {
+
+        let entries = sorted.rows.iter().skip(page.start).take(page.len()).filter_map(|listed| {
             let row = match query.contents.kind {
-                Some(kind) => generation.groups.row(state, viewer, Group { kind, key: it.id })?,
-                None => rows::song(state, state.item_for(viewer, ItemId(it.id as u32)).ok()?),
+                Some(kind) => {
+                    generation.groups.row(state, viewer, Group { kind, key: listed.id })?
+                }
+                None => rows::song(state, state.item_for(viewer, ItemId(listed.id as u32)).ok()?),
             };
-            let entry = if playlist.is_some() { it.key } else { 0 };
-            Some(BrowseEntry { row: Some(row), entry, added_by: String::new(), plays: it.plays })
+            let entry = if playlist.is_some() { listed.key } else { 0 };
+            Some(BrowseEntry {
+                row: Some(row),
+                entry,
+                added_by: String::new(),
+                plays: listed.plays,
+            })
         });
         let mut entries: Vec<BrowseEntry> = entries.collect();
         if let Some(playlist) = playlist {
             add_contributors(state, playlist, &mut entries);
         }
+
         BrowsePage { entries, total: sorted.rows.len() as u32, initials: sorted.initials.clone() }
     }
 
     /// The songs of a room's list as they are listed; `None` if it is neither sorted nor filtered.
     pub fn songs(&self, state: &Shard, viewer: &Viewer, list: &List) -> Option<Vec<Slot>> {
+        // An invalid plan is refused when its list is queued.
         let query = Query::of_plan(&list.plan).ok()??;
         let sorted = self.sorted(state, viewer, &list.by, &query, true);
-        let slots = sorted.rows.iter().map(|it| Slot::new(it.key, ItemId(it.id as u32)));
+        let slots =
+            sorted.rows.iter().map(|listed| Slot::new(listed.key, ItemId(listed.id as u32)));
+
+        // Playing the whole library leaves out episodes and audiobooks.
         let is_library = query.contents.within == Selection::Library;
         Some(slots.filter(|slot| !is_library || !state.library().is_spoken(slot.item)).collect())
     }
 
+    /// The whole list for a query, from the cache if possible.
+    ///
     /// Plays are counted for the first page. Later pages continue that list, even if a song has
     /// been played since.
     fn sorted(
@@ -124,22 +170,32 @@ impl Lists {
             let visible = Visible::of_entries(&self.evaluate(state, viewer, list, query.moment));
             return Arc::new(self.arrange(&generation, state, person, query, &visible));
         }
+
         let is_playlist = matches!(query.contents.within, Selection::Playlist(_));
-        let audience = |is_personal: bool| -> Audience {
-            let own = is_personal.then(|| (User::of(person), state.playlists().revision()));
-            (viewer.scope().clone(), own)
+        let audience = |is_personal: bool| {
+            if is_personal {
+                Audience::personal(state, viewer, person)
+            } else {
+                Audience::shared(viewer)
+            }
         };
+
+        // The moment matters only within a smart playlist, so it is left out of the key.
         let timeless = Query { moment: Moment::default(), ..query.clone() };
         let key = (timeless, audience(is_playlist || query.is_personal()));
         let recounts = is_first_page && query.is_personal();
-        if let Some(sorted) = generation.sorted.find(&key).filter(|_| !recounts) {
+        if let Some(sorted) = generation.sorted.find(&key)
+            && !recounts
+        {
             return sorted;
         }
+
         let contents = (query.contents, audience(is_playlist));
         let visible = generation.visible.find(&contents);
         let visible =
             visible.unwrap_or_else(|| Arc::new(Visible::new(state, viewer, query.contents)));
         let sorted = Arc::new(self.arrange(&generation, state, person, query, &visible));
+
         if visible.slots.len() >= CACHED_SONGS_MIN {
             generation.visible.put(contents, visible);
             generation.sorted.put(key, sorted.clone());
@@ -147,6 +203,7 @@ impl Lists {
         sorted
     }
 
+    /// Filters and sorts the visible songs as the query asks.
     fn arrange(
         &self,
         generation: &Generation,
@@ -162,11 +219,12 @@ impl Lists {
             let rows = visible.slots.iter().copied().map(Listed::from).collect();
             return Sorted { rows, initials: Vec::new() };
         }
+
         let table = generation.table.get_or_init(|| self.updated_table(state.library()));
         Sorter::new(table, query, Personal::new(state, person, query)).sort(visible)
     }
 
-    /// Copies the last table only if a request still reads it.
+    /// Brings the last table up to date. It is copied only if a request still reads it.
     fn updated_table(&self, library: &Library) -> Arc<Table> {
         let mut last = lock(&self.last_table);
         let table = Arc::unwrap_or_clone(std::mem::take(&mut *last));
@@ -174,26 +232,33 @@ impl Lists {
         last.clone()
     }
 
+    /// The caches for this version of the library. They are replaced if a list may have changed.
     fn generation(&self, library: &Library) -> Arc<Generation> {
-        let (known, last): (Library, Arc<Generation>) = lock(&self.current).clone();
-        if known.revision() == library.revision() {
-            return last;
+        let last = lock(&self.current).clone();
+        if last.library.revision() == library.revision() {
+            return last.generation;
         }
+
         // Which encoding of a song is listed depends on the sources that are online.
-        let online = |library: &Library| Vec::from_iter(library.sources().map(|it| it.1.is_online));
-        let has_changed = online(library) != online(&known)
-            || library.changed_since(&known).any(|(old, new)| changes_lists(old, new));
-        let next = if has_changed { Arc::default() } else { last.clone() };
+        let online = |library: &Library| {
+            Vec::from_iter(library.sources().map(|(_, source)| source.is_online))
+        };
+        let has_changed = online(library) != online(&last.library)
+            || library.changed_since(&last.library).any(|(old, new)| changes_lists(old, new));
+        let next = if has_changed { Arc::default() } else { last.generation.clone() };
+
+        // Another request may have done the same while the lock was released.
         let mut current = lock(&self.current);
-        if current.0.revision() != library.revision() {
-            *current = (library.clone(), next);
+        if current.library.revision() != library.revision() {
+            *current = Current { library: library.clone(), generation: next };
         }
-        current.1.clone()
+        current.generation.clone()
     }
 }
 
+/// Fills in who added each entry of a page to the playlist.
 fn add_contributors(state: &Shard, playlist: &Playlist, page: &mut [BrowseEntry]) {
-    let mut shown = BTreeMap::from_iter(page.iter_mut().map(|it| (it.entry, it)));
+    let mut shown = BTreeMap::from_iter(page.iter_mut().map(|row| (row.entry, row)));
     for entry in playlist.entries.iter() {
         if let Some(row) = shown.get_mut(&entry.id) {
             let name = playlist.added_by(entry).map_or(FORGOTTEN_NAME, |user| state.name_of(user));
@@ -202,7 +267,7 @@ fn add_contributors(state: &Shard, playlist: &Playlist, page: &mut [BrowseEntry]
     }
 }
 
-/// The value that was used last comes first.
+/// A small cache that evicts the least recently used value. The most recently used comes first.
 struct Cache<K, V>(Mutex<VecDeque<(K, Arc<V>)>>);
 
 impl<K, V> Default for Cache<K, V> {
@@ -214,7 +279,7 @@ impl<K, V> Default for Cache<K, V> {
 impl<K: PartialEq, V> Cache<K, V> {
     fn find(&self, key: &K) -> Option<Arc<V>> {
         let mut all = lock(&self.0);
-        let at = all.iter().position(|it| it.0 == *key)?;
+        let at = all.iter().position(|(known, _)| known == key)?;
         let (key, value) = all.remove(at)?;
         all.push_front((key, value.clone()));
         Some(value)
@@ -222,7 +287,7 @@ impl<K: PartialEq, V> Cache<K, V> {
 
     fn put(&self, key: K, value: Arc<V>) {
         let mut all = lock(&self.0);
-        all.retain(|it| it.0 != key);
+        all.retain(|(known, _)| *known != key);
         all.push_front((key, value));
         all.truncate(CACHED_LISTS_MAX);
     }

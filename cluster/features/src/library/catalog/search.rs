@@ -1,5 +1,6 @@
 //! The search index of a node, which follows the library change by change.
 
+mod classes;
 mod preferences;
 #[cfg(test)]
 mod tests;
@@ -9,47 +10,56 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
 use jam_proto::author::Author;
-use jam_proto::library::{
-    Group, GroupKind, Item, ItemId, Library, Regions, Selection, SourceId, Viewer,
-};
+use jam_proto::library::{Group, GroupKind, Item, ItemId, Library, Selection, Viewer};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
 use jam_proto::wire::v1::{Listing, Row, SearchRequest};
-use jam_search::{Closeness, Document, Found, Hit, Id, Index, Options, Query, Rule};
+use jam_search::{Closeness, Document, Found, Hit, Id, Index, Options, Query};
 use tokio::time::Instant;
 
+use self::classes::{Access, Class, extra_class, extra_rules};
 use self::preferences::PlayCounts;
 use super::extras::types;
 use super::groups::{GroupRows, album_artist, changes_lists, credit, is_listed};
 use crate::library::rows;
 
-/// Indexes of extras that are kept, so that typing does not rebuild one for each letter.
+/// This many indexes of extras are cached, so that typing does not rebuild one for each letter.
 const EXTRA_INDEXES_MAX: usize = 8;
-/// A group of so many songs is not walked again for each new one.
+/// A group with at least this many songs is not indexed again for each new one.
 const LARGE_GROUP_SONGS: usize = 50;
-/// A song goes before the single or the album that is named after it.
-const ALBUM_BIAS: u8 = 30;
-/// Of two equal songs, the one that can be played goes first.
-const OFFLINE_BIAS: u8 = 1;
-/// A song goes before the genre of the same name.
-const GENRE_BIAS: u8 = 2;
-/// Words beyond the name of an artist or an album usually mean a song.
-const CLOSE_GROUP_BIAS: u8 = 60;
 
-/// Who searches, and when.
+/// Who searches, in which state, and when.
 #[derive(Clone, Copy)]
-pub(super) struct Asker<'a> {
+pub(super) struct SearchContext<'a> {
     pub state: &'a Shard,
     pub viewer: &'a Viewer,
-    /// Counts only without a login.
+    /// Identifies a viewer who has no login.
     pub name: &'a str,
     pub now: Instant,
 }
 
-/// An item's source, its regions, and the restricted sources that it has left.
-type Access = (Option<SourceId>, Regions, Vec<SourceId>);
+pub(super) struct PopularSong<'a> {
+    pub item: &'a Item,
+    /// Its plays, where a like counts as several.
+    pub plays: u64,
+}
 
-/// What a document is.
+/// One page of results, among the documents of some types.
+struct Page<'a> {
+    types: Vec<&'a str>,
+    rows: Range<usize>,
+}
+
+/// Which close matches a search returns.
+#[derive(Clone, Copy)]
+struct CloseMatches {
+    /// Those that follow the full matches.
+    below_full: Closeness,
+    /// Those that are returned if nothing matches in full.
+    without_full: Closeness,
+}
+
+/// What a document stands for.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Kind {
     Song,
@@ -57,7 +67,7 @@ enum Kind {
     Group(GroupKind),
 }
 
-/// In the order in which they win ties.
+/// The kinds, in the order in which they win ties. A document's id holds an index into this.
 const KINDS: [Kind; 5] = [
     Kind::Group(GroupKind::Artist),
     Kind::Song,
@@ -66,34 +76,30 @@ const KINDS: [Kind; 5] = [
     Kind::Group(GroupKind::Genre),
 ];
 
-/// Documents that every search treats alike. Access is checked once for each class.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Class {
-    /// `None`: songs.
-    group: Option<GroupKind>,
-    /// A viewer must see one of these sources, and be in the regions of its items.
-    sources: BTreeSet<Access>,
-    /// The source of a song without a copy.
-    needs: Option<SourceId>,
-    /// Songs that their album has in several files, of which each viewer finds one.
-    has_encodings: bool,
-}
-
 #[derive(Default)]
 pub(super) struct Searcher {
-    /// What is indexed.
+    /// The version of the library that is indexed.
     library: Library,
     index: Index,
+    /// The number of each class in the index.
     classes: BTreeMap<Class, u32>,
-    /// The sources of the class of each.
+    /// For each large group, the `sources` of its class.
     large_groups: BTreeMap<Group, BTreeSet<Access>>,
     groups: GroupRows,
     plays: PlayCounts,
-    /// By the hash of their texts. The one that was used last comes first.
-    extras: VecDeque<(blake3::Hash, Index)>,
+    /// The most recently used comes first.
+    extras: VecDeque<ExtrasIndex>,
+}
+
+/// The index of one caller's extra rows.
+struct ExtrasIndex {
+    /// The hash of the texts of those rows.
+    hash: blake3::Hash,
+    index: Index,
 }
 
 impl Searcher {
+    /// Brings the index up to date with the library.
     pub fn follow(&mut self, library: &Library) {
         if self.library.revision() != library.revision() {
             for group in self.index_songs(library) {
@@ -105,17 +111,18 @@ impl Searcher {
     /// One page of the types that the request names.
     pub fn search(
         &mut self,
-        asker: Asker,
+        context: SearchContext,
         request: &SearchRequest,
         extras: &[Row],
         page: Range<usize>,
     ) -> Listing {
-        let closeness = match request.close {
-            Some(true) => [Closeness::Near, Closeness::Loose],
-            _ => [Closeness::Full; 2],
+        let close = if request.close == Some(true) {
+            CloseMatches { below_full: Closeness::Near, without_full: Closeness::Loose }
+        } else {
+            CloseMatches { below_full: Closeness::Full, without_full: Closeness::Full }
         };
-        let [listing] =
-            self.run(asker, &request.words, closeness, extras, [(types(request), page)]);
+        let page = Page { types: types(request), rows: page };
+        let [listing] = self.run(context, &request.words, close, extras, [page]);
         listing
     }
 
@@ -123,37 +130,47 @@ impl Searcher {
     /// type has a full one.
     pub fn search_types<const N: usize>(
         &mut self,
-        asker: Asker,
+        context: SearchContext,
         words: &str,
         pages: [(&str, Range<usize>); N],
     ) -> [Listing; N] {
-        let pages = pages.map(|(kind, page)| (vec![kind], page));
-        self.run(asker, words, [Closeness::Full, Closeness::Loose], &[], pages)
+        let close = CloseMatches { below_full: Closeness::Full, without_full: Closeness::Loose };
+        let pages = pages.map(|(kind, rows)| Page { types: vec![kind], rows });
+        self.run(context, words, close, &[], pages)
     }
 
-    /// The songs of a group that have likes or plays, each with their sum.
-    pub fn popular_songs<'a>(&mut self, asker: Asker<'a>, group: Group) -> Vec<(u64, &'a Item)> {
-        let Asker { state, viewer, name, now } = asker;
+    /// The songs of a group that have likes or plays.
+    pub fn popular_songs<'a>(
+        &mut self,
+        context: SearchContext<'a>,
+        group: Group,
+    ) -> Vec<PopularSong<'a>> {
+        let SearchContext { state, viewer, name, now } = context;
         self.plays.follow(state, now);
         let preferences = self.plays.of(state, &Author::new(viewer.person(), name));
+
         let members = state.members(viewer, Selection::Group(group), false).into_iter();
-        let songs = members.map(|it| (preferences.plays_of(it.item.id), &**it.item));
-        songs.filter(|(plays, _)| *plays > 0).collect()
+        let songs = members.map(|member| PopularSong {
+            item: member.item,
+            plays: preferences.plays_of(member.item.id),
+        });
+        songs.filter(|song| song.plays > 0).collect()
     }
 
-    /// Without a full match, it tries the words as a file name, then with more typos, and then with
-    /// the second closeness.
+    /// Searches the catalog and the extras, and returns one listing for each page.
     fn run<const N: usize>(
         &mut self,
-        Asker { state, viewer, name, now }: Asker,
+        context: SearchContext,
         words: &str,
-        [below_full, alone]: [Closeness; 2],
+        close: CloseMatches,
         extras: &[Row],
-        pages: [(Vec<&str>, Range<usize>); N],
+        pages: [Page; N],
     ) -> [Listing; N] {
+        let SearchContext { state, viewer, name, now } = context;
         self.follow(state.library());
         self.index_extras(extras);
         self.plays.follow(state, now);
+
         let preferences = self.plays.of(state, &Author::new(viewer.person(), name));
         let preference = |Id { kind, key }| match KINDS[usize::from(kind)] {
             Kind::Song => preferences.of_song(ItemId(key as u32)),
@@ -161,47 +178,38 @@ impl Searcher {
             Kind::Extra => 0,
         };
         let is_best_encoding = |id: Id| {
-            state
-                .library()
-                .item(ItemId(id.key as u32))
-                .is_some_and(|it| state.is_best_encoding(viewer, it))
+            let item = state.library().item(ItemId(id.key as u32));
+            item.is_some_and(|item| state.is_best_encoding(viewer, item))
         };
-        let find = |query: &Query, closeness| {
-            pages.each_ref().map(|(types, page)| {
+
+        let find = |query: &Query, closeness: Closeness| {
+            pages.each_ref().map(|page| {
                 let mut rules = vec![None; self.classes.len()];
                 for (class, number) in &self.classes {
-                    rules[*number as usize] = class.rule(state.library(), viewer, types, closeness);
+                    rules[*number as usize] =
+                        class.rule(state.library(), viewer, &page.types, closeness);
                 }
-                let extra_rules = [false, true].map(|is_song| Some(rule(0, is_song, closeness)));
-                let mut options = Options::new(&rules, page.end.max(1));
+                let extra_rules = extra_rules(closeness);
+
+                let mut options = Options::new(&rules, page.rows.end.max(1));
                 options.closeness = closeness;
                 options.preference = &preference;
                 options.filter = &is_best_encoding;
-                let shared = self.index.search_with(query, options);
+                let in_catalog = self.index.search_with(query, options);
                 options.rules = &extra_rules;
-                let own = self.extras[0].1.search_with(query, options);
-                let mut hits = [own.hits, shared.hits].concat();
+                let in_extras = self.extras[0].index.search_with(query, options);
+
+                let mut hits = [in_extras.hits, in_catalog.hits].concat();
                 hits.sort();
-                Found { hits, total: own.total + shared.total }
+                Found { hits, total: in_extras.total + in_catalog.total }
             })
         };
-        let has_full =
-            |all: &[Found; N]| all.iter().flat_map(|it| &it.hits).any(|it| !it.is_close());
-        let (mut words, mut query) = (words, Query::new(words));
-        let mut found = find(&query, below_full);
-        for title in texts::titles_in_file_name(words) {
-            if !has_full(&found) {
-                (words, query) = (title, Query::new(title));
-                found = find(&query, below_full);
-            }
-        }
-        let found = Some(found)
-            .filter(has_full)
-            .or_else(|| Some(find(&Query::lenient(words), below_full)).filter(has_full))
-            .unwrap_or_else(|| find(&query, alone));
+        let found = find_with_fallbacks(words, close, find);
+
         std::array::from_fn(|at| {
-            let (Found { hits, total }, (_, page)) = (&found[at], &pages[at]);
-            let hits = hits.iter().skip(page.start).take(page.len());
+            let Found { hits, total } = &found[at];
+            let range = &pages[at].rows;
+            let hits = hits.iter().skip(range.start).take(range.len());
             let rows = hits.filter_map(|hit| self.row(state, viewer, extras, hit)).collect();
             Listing { rows, total: *total as u32 }
         })
@@ -227,7 +235,8 @@ impl Searcher {
                 self.groups = GroupRows::default();
                 groups.extend(old.iter().flat_map(|item| item.groups()));
                 if let Some((item, details)) = &listed {
-                    let is_affected = |group: &Group| old.is_some() || !self.covers(*group, item);
+                    let is_affected =
+                        |group: &Group| old.is_some() || !self.is_unchanged_by(*group, item);
                     groups.extend(details.groups().into_iter().filter(is_affected));
                 }
             }
@@ -241,55 +250,66 @@ impl Searcher {
         groups
     }
 
-    /// Whether a new song leaves a group's document the same. The texts are from the oldest song.
-    fn covers(&self, group: Group, new: &Item) -> bool {
-        self.large_groups.get(&group).is_some_and(|sources| sources.contains(&access(new)))
+    /// Whether a new song leaves a large group's document the same. The texts are from the oldest
+    /// song, so only a new kind of access changes it.
+    fn is_unchanged_by(&self, group: Group, new: &Item) -> bool {
+        self.large_groups.get(&group).is_some_and(|sources| sources.contains(&Access::of(new)))
     }
 
     fn index_song(&mut self, item: &Item, details: &ItemDetails) {
-        let class = self.class(Class {
+        let class = self.class_number(Class {
             group: None,
-            sources: [access(item)].into(),
-            needs: item.source.filter(|_| item.track.is_none()),
+            sources: [Access::of(item)].into(),
+            needed_source: if item.track.is_none() { item.source } else { None },
             has_encodings: details.encoding.is_some(),
         });
-        let (id, album) = (Kind::Song.id(item.id.0.into()), &texts::context(details));
+
+        let id = Kind::Song.id(item.id.0.into());
+        let album = &texts::context(details);
         let document = Document { title: &details.title, artist: &details.artist, album, class };
         self.index.put_with_keywords(id, &document, &texts::keywords(details));
     }
 
+    /// Adds, replaces or removes the document of an album, an artist or a genre.
     fn index_group(&mut self, library: &Library, group: Group) {
         self.large_groups.remove(&group);
         let id = Kind::Group(group.kind).id(group.key);
         let mut items = library.items_in(group).filter(|item| is_listed(item)).peekable();
-        // After a rename, these are the items of the new group.
-        let first =
-            items.peek().map(|item| item.details()).filter(|it| it.groups().contains(&group));
+        // After a rename, these are the items of the new group, and the old group is removed.
+        let first = items.peek().map(|item| item.details());
+        let first = first.filter(|details| details.groups().contains(&group));
         let Some(details) = first else { return self.index.remove(id) };
 
         let mut sources = BTreeSet::new();
         let mut songs = 0;
         for item in items {
-            sources.insert(access(item));
+            sources.insert(Access::of(item));
             songs += 1;
         }
         if songs >= LARGE_GROUP_SONGS {
             self.large_groups.insert(group, sources.clone());
         }
 
-        let class = self.class(Class {
+        let class = self.class_number(Class {
             group: Some(group.kind),
             sources,
-            needs: None,
+            needed_source: None,
             has_encodings: false,
         });
-        let (title, artist, album) = match credit(&details, group) {
-            Some(credit) => (&credit.name, "", &credit.sort_name),
-            None => (&details.album, album_artist(&details), &details.sort_album),
+        let document = match credit(&details, group) {
+            Some(credit) => {
+                Document { title: &credit.name, artist: "", album: &credit.sort_name, class }
+            }
+            None => Document {
+                title: &details.album,
+                artist: album_artist(&details),
+                album: &details.sort_album,
+                class,
+            },
         };
         let keywords =
             if group.kind == GroupKind::Album { texts::keywords(&details) } else { String::new() };
-        self.index.put_with_keywords(id, &Document { title, artist, album, class }, &keywords);
+        self.index.put_with_keywords(id, &document, &keywords);
     }
 
     /// Puts the index of these rows first in `self.extras`.
@@ -297,24 +317,27 @@ impl Searcher {
         let mut hasher = blake3::Hasher::new();
         for text in extras.iter().flat_map(|row| [&row.r#type, &row.title, &row.artist, &row.album])
         {
-            // UTF-8 has no such byte.
+            // The separator is a byte that UTF-8 never contains.
             hasher.update(text.as_bytes()).update(&[0xff]);
         }
         let hash = hasher.finalize();
-        let cached = self.extras.iter().position(|(known, _)| *known == hash);
+
+        let cached = self.extras.iter().position(|known| known.hash == hash);
         let entry = cached.and_then(|at| self.extras.remove(at)).unwrap_or_else(|| {
             let mut index = Index::default();
             for (key, Row { r#type, title, artist, album, .. }) in (0..).zip(extras) {
-                let class = (r#type == "song").into();
+                let class = extra_class(r#type);
                 index.put(Kind::Extra.id(key), &Document { title, artist, album, class });
             }
-            (hash, index)
+            ExtrasIndex { hash, index }
         });
+
         self.extras.push_front(entry);
         self.extras.truncate(EXTRA_INDEXES_MAX);
     }
 
-    fn class(&mut self, class: Class) -> u32 {
+    /// The number of a class in the index. A new class gets the next one.
+    fn class_number(&mut self, class: Class) -> u32 {
         let next = self.classes.len() as u32;
         *self.classes.entry(class).or_insert(next)
     }
@@ -327,44 +350,33 @@ impl Kind {
     }
 }
 
-impl Class {
-    /// `None`: the search leaves it out.
-    fn rule(
-        &self,
-        library: &Library,
-        viewer: &Viewer,
-        types: &[&str],
-        closeness: Closeness,
-    ) -> Option<Rule> {
-        let is_wanted = types.contains(&self.group.map_or("song", GroupKind::as_str));
-        let is_offline =
-            self.needs.and_then(|id| library.source(id)).is_some_and(|it| !it.is_online);
-        let bias = match self.group {
-            Some(GroupKind::Album) => ALBUM_BIAS,
-            Some(GroupKind::Genre) => GENRE_BIAS,
-            _ if is_offline => OFFLINE_BIAS,
-            _ => 0,
-        };
-        let is_seen = self.sources.iter().any(|(source, regions, left)| {
-            viewer.sees_source(*source) && viewer.is_in(regions) && viewer.passes(left)
-        });
-        let mut rule = rule(bias, self.group.is_none(), closeness);
-        rule.is_filtered = self.has_encodings;
-        (is_wanted && is_seen).then_some(rule)
+/// Searches for the words as they were typed. While nothing matches in full, it tries them as a
+/// file name, then allows more typos, and finally accepts looser matches.
+fn find_with_fallbacks<const N: usize>(
+    mut words: &str,
+    close: CloseMatches,
+    find: impl Fn(&Query, Closeness) -> [Found; N],
+) -> [Found; N] {
+    let has_full_match =
+        |pages: &[Found; N]| pages.iter().flat_map(|page| &page.hits).any(|hit| !hit.is_close());
+
+    let mut query = Query::new(words);
+    let mut found = find(&query, close.below_full);
+    for title in texts::titles_in_file_name(words) {
+        if !has_full_match(&found) {
+            words = title;
+            query = Query::new(title);
+            found = find(&query, close.below_full);
+        }
     }
-}
+    if has_full_match(&found) {
+        return found;
+    }
 
-/// Only songs follow full matches: every search for an artist's song is close to that artist.
-fn rule(bias: u8, is_song: bool, closeness: Closeness) -> Rule {
-    let mut rule = Rule::default();
-    rule.bias = bias;
-    rule.close_bias = match is_song {
-        true => Some(bias),
-        false => (closeness == Closeness::Loose).then_some(bias + CLOSE_GROUP_BIAS),
-    };
-    rule
-}
+    let with_typos = find(&Query::lenient(words), close.below_full);
+    if has_full_match(&with_typos) {
+        return with_typos;
+    }
 
-fn access(item: &Item) -> Access {
-    (item.source, item.regions.clone(), item.restricted_by().to_vec())
+    find(&query, close.without_full)
 }

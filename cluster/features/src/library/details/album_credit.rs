@@ -1,4 +1,4 @@
-//! Whose an album is.
+//! Decides which artists an album is credited to.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -6,19 +6,33 @@ use std::collections::BTreeMap;
 use jam_proto::wire::log::v1::{Credit, ItemDetails};
 use jam_search::fold;
 
-use super::credits::without_guests;
+use super::credits::{MainCredit, without_guests};
+
+/// A credit as it is written, and the artists in it.
+#[derive(Clone, Default)]
+pub(crate) struct ArtistCredit {
+    pub name: String,
+    pub artists: Vec<Credit>,
+}
+
+impl From<MainCredit<'_>> for ArtistCredit {
+    fn from(credit: MainCredit<'_>) -> Self {
+        Self { name: credit.name.to_owned(), artists: credit.artists.to_vec() }
+    }
+}
 
 /// Finds the artists of an album from its songs: its album artists, or else those who are credited
 /// on more than half.
 #[derive(Default)]
 pub(crate) struct AlbumCredit {
-    tagged: Option<(String, Vec<Credit>)>,
-    /// Those with an artist.
+    /// The first album artist tag, which overrides the artists of the songs.
+    tagged: Option<ArtistCredit>,
+    /// The number of songs that have an artist.
     songs: usize,
     /// How many songs each artist has, not counting those as a guest.
     counts: BTreeMap<u64, usize>,
     /// The credits of the songs, without immediate repeats.
-    credits: Vec<(String, Vec<Credit>)>,
+    credits: Vec<ArtistCredit>,
 }
 
 impl AlbumCredit {
@@ -26,36 +40,50 @@ impl AlbumCredit {
         if self.tagged.is_some() {
             return;
         }
+
         if !song.album_artist.is_empty() {
-            let (name, artists) = without_guests(&song.album_artist, &song.album_artists);
-            self.tagged = Some((name.to_owned(), artists.to_vec()));
+            self.tagged = Some(without_guests(&song.album_artist, &song.album_artists).into());
         } else if !song.artists.is_empty() {
-            let (name, artists) = without_guests(&song.artist, &song.artists);
+            let credit = without_guests(&song.artist, &song.artists);
             self.songs += 1;
-            artists.iter().for_each(|artist| *self.counts.entry(artist.key).or_default() += 1);
-            if self.credits.last().is_none_or(|last| last.0 != name) {
-                self.credits.push((name.to_owned(), artists.to_vec()));
+            for artist in credit.artists {
+                *self.counts.entry(artist.key).or_default() += 1;
+            }
+            if self.credits.last().is_none_or(|last| last.name != credit.name) {
+                self.credits.push(credit.into());
             }
         }
     }
 
-    /// The credit and its artists. `None`: it is a compilation.
-    pub fn finish(self) -> Option<(String, Vec<Credit>)> {
+    /// The credit of the album, or `None` if it is a compilation.
+    pub fn finish(self) -> Option<ArtistCredit> {
         if self.tagged.is_some() || self.songs == 0 {
             return Some(self.tagged.unwrap_or_default());
         }
-        let is_usual = |artist: &Credit| self.counts[&artist.key] * 2 > self.songs;
-        let whole = self.credits.iter().filter(|(_, artists)| artists.iter().all(is_usual));
-        let fullest = whole.min_by_key(|(name, artists)| (Reverse(artists.len()), name.len()));
-        fullest.cloned().or_else(|| {
-            let mut artists = self.credits.iter().flat_map(|(_, artists)| artists);
-            // Duets are often credited as `Ann & Bo`, which is never split.
-            let shortest = artists.clone().min_by_key(|artist| artist.name.len());
-            let in_all = shortest.filter(|artist| {
-                let name = format!(" {} ", fold(&artist.name));
-                self.credits.iter().all(|(credit, _)| format!(" {} ", fold(credit)).contains(&name))
-            });
-            artists.find(|it| is_usual(it)).or(in_all).map(|it| (it.name.clone(), vec![it.clone()]))
-        })
+
+        // Prefer a song's whole credit, if each artist in it is on most songs.
+        let is_on_most = |artist: &Credit| self.counts[&artist.key] * 2 > self.songs;
+        let whole = self.credits.iter().filter(|credit| credit.artists.iter().all(is_on_most));
+        let fullest = whole.min_by_key(|credit| (Reverse(credit.artists.len()), credit.name.len()));
+        if let Some(credit) = fullest {
+            return Some(credit.clone());
+        }
+
+        let artist =
+            self.artists().find(|artist| is_on_most(artist)).or_else(|| self.named_in_all())?;
+        Some(ArtistCredit { name: artist.name.clone(), artists: vec![artist.clone()] })
+    }
+
+    /// The artist with the shortest name, if every credit contains that name. Duets are often
+    /// credited as `Ann & Bo`, which is never split.
+    fn named_in_all(&self) -> Option<&Credit> {
+        let padded = |name: &str| format!(" {} ", fold(name));
+        let shortest = self.artists().min_by_key(|artist| artist.name.len())?;
+        let name = padded(&shortest.name);
+        self.credits.iter().all(|credit| padded(&credit.name).contains(&name)).then_some(shortest)
+    }
+
+    fn artists(&self) -> impl Iterator<Item = &Credit> {
+        self.credits.iter().flat_map(|credit| &credit.artists)
     }
 }

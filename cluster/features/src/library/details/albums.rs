@@ -33,7 +33,10 @@ use super::album_credit::AlbumCredit;
 use super::hash;
 use crate::changes::{Changes, operation};
 
+/// Leaves space for the other fields of an operation.
 const BATCH_BYTES_MAX: usize = OPERATION_BYTES_MAX - 1024;
+/// What an item adds to a batch besides its own encoding: a field tag and a length.
+const ITEM_FRAMING_BYTES: usize = 4;
 /// Bounds the comparisons among thousands of songs or folders with the same tags.
 const COMPARED_MAX: usize = 32;
 /// Bounds the memory for rewritten entries.
@@ -45,6 +48,7 @@ pub async fn regroup(changes: &Changes, earlier: Library) -> Result<(), ApiError
     if state.level() < FeatureLevel::HOUSEHOLD || state.library().revision() == earlier.revision() {
         return Ok(());
     }
+
     let survey = changes.compute(move || Survey::new(&state, &earlier)).await?;
     correct(changes, survey.respelled, survey.wrong_titles).await
 }
@@ -65,13 +69,14 @@ async fn correct(
             let songs = |title| songs_titled(&state, title, |item| item.details());
             step.into_iter().flat_map(|title| corrections(state.library(), songs(title))).collect()
         };
-        commit(changes, changes.compute(find).await?).await?;
+        let rewritten = changes.compute(find).await?;
+        commit(changes, rewritten).await?;
     }
     Ok(())
 }
 
-/// A file's new entry as the log takes it. An item stays where it was grouped unless the file now
-/// implies another album.
+/// Prepares a file's new entry for the log. An item stays in the album that it was grouped into,
+/// unless the file now implies another one.
 pub fn for_log(state: &Shard, id: Option<ItemId>, mut new: ItemDetails) -> ItemDetails {
     // Older nodes would drop these fields, and their state would differ.
     if state.level() < FeatureLevel::COLLECTION {
@@ -80,6 +85,7 @@ pub fn for_log(state: &Shard, id: Option<ItemId>, mut new: ItemDetails) -> ItemD
     if state.level() < FeatureLevel::HOUSEHOLD {
         return ItemDetails { grouping: None, composer: String::new(), replay_gain: None, ..new };
     }
+
     match id.and_then(|id| state.library().item(id)).map(|item| item.details()) {
         Some(ItemDetails { grouping, album_key, disc, encoding, .. })
             if grouping == new.grouping =>
@@ -90,28 +96,34 @@ pub fn for_log(state: &Shard, id: Option<ItemId>, mut new: ItemDetails) -> ItemD
     }
 }
 
-/// Whether a stored entry says all that a new one of its file does.
+/// Whether a stored entry equals a new one of its file, apart from what regrouping has changed.
 pub(crate) fn is_current(stored: ItemDetails, new: &ItemDetails) -> bool {
     let stored = artists::as_tagged(stored);
-    *new == match stored.grouping {
-        Some(own) => {
-            ItemDetails { album_key: own.album_key, disc: own.disc, encoding: None, ..stored }
-        }
+    let comparable = match stored.grouping {
+        Some(grouping) => ItemDetails {
+            album_key: grouping.album_key,
+            disc: grouping.disc,
+            encoding: None,
+            ..stored
+        },
+        // An entry from an older feature level lacks these fields.
         None => ItemDetails {
             grouping: new.grouping,
             composer: new.composer.clone(),
             replay_gain: new.replay_gain,
             ..stored
         },
-    }
+    };
+    *new == comparable
 }
 
-/// `None`: the song is on no album, or its entry is from an older release.
+/// The key of a song's album title. `None` if the song is on no album, or its entry is from an
+/// older release.
 fn title_key(song: &ItemDetails) -> Option<u64> {
-    song.grouping.map(|own| own.title_key).filter(|key| *key != 0)
+    song.grouping.map(|grouping| grouping.title_key).filter(|key| *key != 0)
 }
 
-/// The songs of one album title, by id. `decode` gives the details of an item.
+/// The songs of one album title, sorted by id. `decode` gives the details of an item.
 fn songs_titled<'a>(
     state: &'a Shard,
     title_key: u64,
@@ -120,31 +132,40 @@ fn songs_titled<'a>(
     let library = state.library();
     let items = library.albums_titled(title_key).flat_map(|album| library.items_in(album));
     let songs = items.filter_map(|item| Song::new(state, item, decode(item)));
-    let mut songs: Vec<_> = songs.filter(|song| song.own.title_key == title_key).collect();
+    let mut songs: Vec<_> = songs.filter(|song| song.grouping.title_key == title_key).collect();
     songs.sort_by_key(|song| song.item.id);
     songs
 }
 
 /// The entries to rewrite among the songs of one album title.
 fn corrections(library: &Library, songs: Vec<Song<'_>>) -> Vec<RegroupedItem> {
-    let mut albums = join::albums(parts::of(library, songs));
-    albums.iter_mut().for_each(|album| album.sort_by_key(|song| song.item.id));
-    albums.sort_by_key(|album| (!album.iter().any(|it| it.is_present), album[0].item.id));
-    let (mut taken, mut corrections) = (BTreeSet::new(), Vec::new());
+    let mut albums = join::albums(parts::split(library, songs));
+    for album in &mut albums {
+        album.sort_by_key(|song| song.item.id);
+    }
+    // The oldest album comes first, and those without a present song come last.
+    albums.sort_by_key(|album| (!album.iter().any(|song| song.is_present), album[0].item.id));
+
+    let mut taken_keys = BTreeSet::new();
+    let mut corrections = Vec::new();
     for album in albums {
-        // The oldest song names an album, so its id stays as others join. After a split, the oldest
-        // album keeps the id.
-        let mut album_key = album[0].own.album_key;
-        if !taken.insert(album_key) {
+        // An album has the key of its oldest song, so its id stays as others join. After a split,
+        // the oldest album keeps the id.
+        let mut album_key = album[0].grouping.album_key;
+        if !taken_keys.insert(album_key) {
             album_key = hash(&[&album_key.to_le_bytes(), &album[0].item.id.0.to_le_bytes()]);
         }
-        let (encodings, owners) = (encodings(&album), owners(&album));
+
+        let encodings = encodings(&album);
+        let album_artists = album_artists(&album);
         for Song { item, mut tags, disc, implied_artists, .. } in album {
             let encoding = encodings.get(&item.id).copied();
-            let implied = artists::implied(&tags, &owners);
-            if (tags.album_key, tags.disc, tags.encoding) != (album_key, disc, encoding)
-                || implied != implied_artists
-            {
+            let implied = artists::implied(&tags, &album_artists);
+            let has_changed = tags.album_key != album_key
+                || tags.disc != disc
+                || tags.encoding != encoding
+                || implied != implied_artists;
+            if has_changed {
                 tags.album_artists.extend(implied);
                 corrections.push(rewrite(item, ItemDetails { album_key, disc, encoding, ..*tags }));
             }
@@ -154,22 +175,27 @@ fn corrections(library: &Library, songs: Vec<Song<'_>>) -> Vec<RegroupedItem> {
 }
 
 /// The artists of an album. A compilation without an album artist has none.
-fn owners(album: &[Song]) -> Vec<Credit> {
+fn album_artists(album: &[Song]) -> Vec<Credit> {
     let mut credit = AlbumCredit::default();
-    album.iter().filter(|song| song.is_present).for_each(|song| credit.add(&song.tags));
-    credit.finish().unwrap_or_default().1
+    for song in album.iter().filter(|song| song.is_present) {
+        credit.add(&song.tags);
+    }
+    credit.finish().unwrap_or_default().artists
 }
 
-/// Of the songs that an album has more than once. `album` is sorted by id.
+/// The encoding of each file whose song the album has more than once. `album` is sorted by id.
 fn encodings(album: &[Song]) -> BTreeMap<ItemId, Encoding> {
-    let (mut firsts, mut found) = (BTreeMap::<_, Vec<&Song>>::new(), BTreeMap::new());
+    // For each position, the first file of each distinct song.
+    let mut firsts = BTreeMap::<_, Vec<&Song>>::new();
+    let mut found = BTreeMap::new();
     for song in album {
         let known = firsts.entry(song.position()).or_default();
         match known.iter().take(COMPARED_MAX).copied().find(|first| first.is_same(song)) {
             Some(first) => {
-                found.extend([first, song].map(|it| {
-                    (it.item.id, Encoding { song: first.item.id.0, quality: it.quality() })
-                }))
+                for file in [first, song] {
+                    let encoding = Encoding { song: first.item.id.0, quality: file.quality() };
+                    found.insert(file.item.id, encoding);
+                }
             }
             None => known.push(song),
         }
@@ -177,19 +203,25 @@ fn encodings(album: &[Song]) -> BTreeMap<ItemId, Encoding> {
     found
 }
 
+/// A change that replaces an item's details, provided that they have not changed meanwhile.
 fn rewrite(item: &Item, details: ItemDetails) -> RegroupedItem {
     RegroupedItem { item: item.id.0, if_hash: item.details_hash(), details: Some(details) }
 }
 
+/// Commits rewritten entries in batches, except those that exceed the size limit of an entry.
+///
 /// An item that has changed meanwhile is left alone. That change causes another round.
 async fn commit(changes: &Changes, items: Vec<RegroupedItem>) -> Result<(), ApiError> {
-    let mut rest = items.into_iter().filter(|it| it.encoded_len() <= DETAILS_BYTES_MAX).peekable();
+    let mut rest =
+        items.into_iter().filter(|item| item.encoded_len() <= DETAILS_BYTES_MAX).peekable();
     while rest.peek().is_some() {
-        let (mut items, mut bytes) = (Vec::new(), 0);
-        while let Some(item) = rest.next_if(|it| bytes + it.encoded_len() <= BATCH_BYTES_MAX) {
-            bytes += item.encoded_len() + 4;
+        let mut items = Vec::new();
+        let mut bytes = 0;
+        while let Some(item) = rest.next_if(|item| bytes + item.encoded_len() <= BATCH_BYTES_MAX) {
+            bytes += item.encoded_len() + ITEM_FRAMING_BYTES;
             items.push(item);
         }
+
         changes.propose(operation(None, Kind::RegroupItems(RegroupItems { items }))).await?;
     }
     Ok(())

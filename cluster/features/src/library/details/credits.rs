@@ -1,7 +1,7 @@
 //! Splits credits into artists and genres.
 //!
-//! Only what no name contains separates: a semicolon, a bullet, a slash between spaces, and
-//! "feat.". So AC/DC and Earth, Wind & Fire stay whole.
+//! Only separators that no name contains are used: a semicolon, a bullet, a slash between spaces,
+//! and "feat.". So AC/DC and Earth, Wind & Fire stay whole.
 
 use std::collections::BTreeSet;
 
@@ -14,11 +14,18 @@ use prost::Message;
 
 use super::hash;
 
-/// For each of the three lists of credits. Further names are dropped.
+/// The limit for each of a song's artists, album artists and genres. Further names are dropped.
 const CREDITS_BYTES_MAX: usize = DETAILS_BYTES_MAX / 8;
 const GUEST_MARKS: [&str; 5] = ["featuring ", "feat.", "feat ", "ft.", "ft "];
 
-/// The artists of a tag, unsplit.
+/// A credit without its guests.
+pub(crate) struct MainCredit<'a> {
+    /// The credit as it is written, up to "feat." or a similar mark.
+    pub name: &'a str,
+    pub artists: &'a [Credit],
+}
+
+/// The artists that a tag lists, or else the whole credit as one artist. Nothing is split yet.
 pub(super) fn artists(artists: Vec<Artist>, credited: &str) -> Vec<Credit> {
     let whole = artists.is_empty().then(|| credit("artist", credited));
     let listed = artists.into_iter().map(|artist| Credit {
@@ -33,22 +40,29 @@ pub(super) fn genres<'a>(names: impl Iterator<Item = &'a str>) -> Vec<Credit> {
     distinct(names.map(|name| credit("genre", name)))
 }
 
+/// Splits each of a song's artists, album artists and genres that names several.
 pub(super) fn split(details: &mut ItemDetails) {
     for credits in [&mut details.artists, &mut details.album_artists] {
-        if credits.iter().any(|it| may_split(&it.name)) {
+        if credits.iter().any(|artist| may_split(&artist.name)) {
             *credits = distinct(std::mem::take(credits).into_iter().flat_map(split_artist));
         }
     }
-    if details.genres.iter().any(|it| may_split(&it.name)) {
-        details.genres = genres(details.genres.iter().flat_map(|it| listed(&it.name)));
+
+    if details.genres.iter().any(|genre| may_split(&genre.name)) {
+        details.genres = genres(details.genres.iter().flat_map(|genre| split_list(&genre.name)));
     }
 }
 
-/// A credit and its artists, without the guests.
-pub(crate) fn without_guests<'a>(credited: &'a str, all: &'a [Credit]) -> (&'a str, &'a [Credit]) {
-    let Some((main, guests)) = split_guests(credited) else { return (credited, all) };
-    let first_guest = all.iter().skip(1).position(|it| guests.contains(&it.name));
-    (main, first_guest.map_or(all, |at| &all[..=at]))
+/// Removes the guests from a credit, and from `all`, which are the artists in it.
+pub(crate) fn without_guests<'a>(credited: &'a str, all: &'a [Credit]) -> MainCredit<'a> {
+    let Some((main, guests)) = split_guests(credited) else {
+        return MainCredit { name: credited, artists: all };
+    };
+
+    // The first artist is never a guest, so the position of the first guest among the others is the
+    // index of the last main artist.
+    let last_main = all.iter().skip(1).position(|artist| guests.contains(&artist.name));
+    MainCredit { name: main, artists: last_main.map_or(all, |at| &all[..=at]) }
 }
 
 /// The key of an artist in this spelling.
@@ -56,13 +70,14 @@ pub(super) fn own_key(name: &str) -> u64 {
     key("artist", name)
 }
 
-/// What the spellings of a name share: it is folded, and has neither "The" at an end nor "and"
-/// within.
+/// The form that all spellings of a name share: it is folded, and has neither "The" at an end nor
+/// "and" within.
 pub fn plain_name(name: &str) -> String {
     without_article(&fold(name)).replace(" and ", " ")
 }
 
-/// The folded forms that other files may have of a name, and its own. Folding drops `&` and `+`.
+/// The folded spellings of a name that files may have, including this one. Folding drops `&` and
+/// `+`.
 pub(crate) fn spellings(name: &str) -> BTreeSet<String> {
     let mut all = BTreeSet::new();
     for folded in [fold(name), fold(&name.replace(['&', '+'], " and ")), plain_name(name)] {
@@ -76,7 +91,8 @@ fn without_article(folded: &str) -> &str {
     folded.strip_prefix("the ").or(folded.strip_suffix(" the")).unwrap_or(folded)
 }
 
-/// Rules out most names quickly.
+/// Rules out most names quickly. Every separator contains `;`, `/`, a byte that is not ASCII, `fe`
+/// or `ft`.
 fn may_split(name: &str) -> bool {
     let mut rest = name.as_bytes();
     loop {
@@ -95,9 +111,10 @@ fn split_artist(whole: Credit) -> Vec<Credit> {
     if parts.is_empty() || parts == [whole.name.as_str()] {
         return vec![whole];
     }
-    // Sort names and ids belong to names only if there is one for each.
-    let [sort_names, mbids] = [names(&whole.sort_name), whole.mbid.split([';', '/']).collect()]
-        .map(|all| if all.len() == parts.len() { all } else { vec![""; parts.len()] });
+
+    // Sort names and ids are assigned to the names only if there is one for each.
+    let sort_names = one_for_each(names(&whole.sort_name), parts.len());
+    let mbids = one_for_each(whole.mbid.split([';', '/']).collect(), parts.len());
     let part = |at: usize| Credit {
         sort_name: sort_names[at].to_owned(),
         mbid: mbids[at].trim().to_owned(),
@@ -106,35 +123,50 @@ fn split_artist(whole: Credit) -> Vec<Credit> {
     (0..parts.len()).map(part).collect()
 }
 
+/// Returns `values` if there are `count` of them, and otherwise that many empty strings.
+fn one_for_each(values: Vec<&str>, count: usize) -> Vec<&str> {
+    if values.len() == count { values } else { vec![""; count] }
+}
+
+/// All names in a credit, including its guests.
 fn names(credited: &str) -> Vec<&str> {
-    let (mut names, mut rest) = (Vec::new(), credited);
+    let mut names = Vec::new();
+    let mut rest = credited;
     while let Some((main, guests)) = split_guests(rest) {
-        names.extend(listed(main));
+        names.extend(split_list(main));
         rest = guests;
     }
-    names.extend(listed(rest));
+    names.extend(split_list(rest));
     names
 }
 
-fn listed(text: &str) -> impl Iterator<Item = &str> {
-    let names =
-        text.split([';', '；']).flat_map(|it| it.split(" • ")).flat_map(|it| it.split(" / "));
+/// Splits a text at semicolons, bullets and slashes between spaces.
+fn split_list(text: &str) -> impl Iterator<Item = &str> {
+    let names = text
+        .split([';', '；'])
+        .flat_map(|part| part.split(" • "))
+        .flat_map(|part| part.split(" / "));
     names.map(str::trim).filter(|name| !name.is_empty())
 }
 
-/// `Ann` and `Bo` for `Ann feat. Bo` and `Ann (ft. Bo)`. `Little Feat & Friends` has no guest.
+/// Returns `Ann` and `Bo` for `Ann feat. Bo` and `Ann (ft. Bo)`. `Little Feat & Friends` has no
+/// guest.
 fn split_guests(credited: &str) -> Option<(&str, &str)> {
-    credited.match_indices([' ', '(', '[']).find_map(|(at, before)| {
-        let guests = after_mark(&credited[at + 1..])?.trim();
-        let guests = guests.strip_suffix([')', ']']).filter(|_| before != " ").unwrap_or(guests);
+    credited.match_indices([' ', '(', '[']).find_map(|(at, opener)| {
+        let mut guests = after_mark(&credited[at + 1..])?.trim();
+        if opener != " " {
+            guests = guests.strip_suffix([')', ']']).unwrap_or(guests);
+        }
+
         let main = credited[..at].trim_end_matches([' ', ',']);
-        let goes_on = guests.starts_with(['&', '/', '•', '('])
+        let is_mark_part_of_name = guests.starts_with(['&', '/', '•', '('])
             || guests.starts_with("and ")
             || after_mark(guests).is_some();
-        (!main.is_empty() && !guests.is_empty() && !goes_on).then_some((main, guests))
+        (!main.is_empty() && !guests.is_empty() && !is_mark_part_of_name).then_some((main, guests))
     })
 }
 
+/// If a text begins with one of the [`GUEST_MARKS`], returns the rest.
 fn after_mark(text: &str) -> Option<&str> {
     GUEST_MARKS.iter().find_map(|mark| {
         let (start, rest) = text.split_at_checked(mark.len())?;
@@ -151,8 +183,10 @@ fn key(kind: &str, name: &str) -> u64 {
     hash(&[kind.as_bytes(), fold(name).as_bytes()])
 }
 
+/// Drops empty and repeated credits, and those beyond [`CREDITS_BYTES_MAX`].
 fn distinct(credits: impl Iterator<Item = Credit>) -> Vec<Credit> {
-    let (mut kept, mut bytes) = (Vec::<Credit>::new(), 0);
+    let mut kept = Vec::<Credit>::new();
+    let mut bytes = 0;
     for credit in credits.filter(|credit| !credit.name.is_empty()) {
         bytes += credit.encoded_len();
         if bytes > CREDITS_BYTES_MAX {

@@ -12,8 +12,11 @@ use jam_search::fold;
 use super::hash;
 
 const NOTES_BYTES_MAX: usize = 4_000;
+const SUBSCRIBED_ON_BYTES_MAX: usize = 64;
+/// A key is sent as exactly this many hexadecimal digits.
+const KEY_DIGITS: usize = 16;
 const CHAPTERS_MAX: usize = 300;
-/// For the titles of all chapters together, so that the entry stays within its limit.
+/// The limit for the titles of all chapters together, so that the entry stays within its own limit.
 const CHAPTER_TITLES_BYTES_MAX: usize = 7_200;
 const BOOK_GENRES: [&str; 6] =
     ["audiobook", "audiobooks", "audio book", "horbuch", "livre audio", "audiolibro"];
@@ -23,8 +26,10 @@ pub(super) fn classify(mut details: ItemDetails, path: &Path) -> ItemDetails {
     let genres: Vec<String> = details.genres.iter().map(|genre| fold(&genre.name)).collect();
     let has = |names: &[&str]| genres.iter().any(|genre| names.contains(&genre.as_str()));
     let book = is_book_file(path) || has(&BOOK_GENRES);
+
     if book || has(&["podcast", "podcasts"]) {
         details.spoken = Some(Spoken { book, ..Spoken::default() });
+        // A file without an album is a book of its own.
         if details.album_key == 0 {
             details.album.clone_from(&details.title);
             details.album_key =
@@ -35,10 +40,10 @@ pub(super) fn classify(mut details: ItemDetails, path: &Path) -> ItemDetails {
 }
 
 pub(super) fn is_book_file(path: &Path) -> bool {
-    path.extension().is_some_and(|it| it.eq_ignore_ascii_case("m4b"))
+    path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("m4b"))
 }
 
-/// Of a person's show.
+/// The album key of a person's podcast or book.
 pub(crate) fn album_key(owner: &Author, show_key: u64) -> u64 {
     let own_name = if owner.id().is_none() { owner.name() } else { "" };
     hash(&[b"show", &owner.id_to_wire(), own_name.as_bytes(), &show_key.to_le_bytes()])
@@ -51,23 +56,27 @@ pub(crate) fn with_chapters(
 ) -> ItemDetails {
     if let Some(spoken) = &mut details.spoken {
         let read = open().map(jam_media::read_chapters).unwrap_or_default().into_iter();
-        let chapters = read.map(|it| Chapter { start_ms: it.start_ms, title: it.title }).collect();
+        let chapters = read
+            .map(|chapter| Chapter { start_ms: chapter.start_ms, title: chapter.title })
+            .collect();
         spoken.chapters = bounded(chapters, details.length_ms);
     }
     details
 }
 
-/// The entry of a person's episode. `file` is that of its upload. `None`: a key is invalid.
+/// The entry of a person's episode. `file` is the entry of its upload. Returns `None` if a key is
+/// invalid.
 pub(crate) fn of_episode(
     new: NewEpisode,
     owner: &Author,
     file: ItemDetails,
 ) -> Option<ItemDetails> {
-    let parse =
-        |key: &str| u64::from_str_radix(key, 16).ok().filter(|it| *it != 0 && key.len() == 16);
-    let (show_key, key) = (parse(&new.show_key)?, parse(&new.key)?);
-    let [title, album, artist] = [new.title, new.show, new.author].map(|it| cut_tag(clean(&it)));
+    let show_key = parse_key(&new.show_key)?;
+    let key = parse_key(&new.key)?;
+    let [title, album, artist] =
+        [new.title, new.show, new.author].map(|text| cut_tag(clean(&text)));
     let notes = new.notes.replace(|c: char| c.is_control() && c != '\n', " ");
+
     Some(ItemDetails {
         title: if title.is_empty() { file.title } else { title },
         album,
@@ -82,7 +91,7 @@ pub(crate) fn of_episode(
             show_key,
             key,
             book: new.book,
-            subscribed_on: cut(&clean(&new.subscribed_on), 64),
+            subscribed_on: cut(&clean(&new.subscribed_on), SUBSCRIBED_ON_BYTES_MAX),
             published_unix: new.published_unix.clamp(0, u32::MAX.into()),
             notes: cut(&notes, NOTES_BYTES_MAX),
             chapters: bounded(new.chapters, file.length_ms),
@@ -91,15 +100,23 @@ pub(crate) fn of_episode(
     })
 }
 
-/// Those that can be sought to, by start, each with a title.
+/// Parses the key of a show or an episode, which must not be 0.
+fn parse_key(text: &str) -> Option<u64> {
+    let key = u64::from_str_radix(text, 16).ok()?;
+    (key != 0 && text.len() == KEY_DIGITS).then_some(key)
+}
+
+/// Keeps the chapters that start within the file, sorted by start and within the limits. Each gets
+/// a title.
 fn bounded(mut chapters: Vec<Chapter>, length_ms: u32) -> Vec<Chapter> {
     chapters.retain(|chapter| chapter.start_ms < length_ms);
     chapters.sort_by_key(|chapter| chapter.start_ms);
     chapters.dedup_by_key(|chapter| chapter.start_ms);
     chapters.truncate(CHAPTERS_MAX);
-    let share = CHAPTER_TITLES_BYTES_MAX / chapters.len().max(1);
+
+    let title_bytes_max = CHAPTER_TITLES_BYTES_MAX / chapters.len().max(1);
     for (index, chapter) in chapters.iter_mut().enumerate() {
-        chapter.title = cut(&cut_tag(clean(&chapter.title)), share);
+        chapter.title = cut(&cut_tag(clean(&chapter.title)), title_bytes_max);
         if chapter.title.is_empty() {
             chapter.title = format!("Chapter {}", index + 1);
         }
@@ -107,6 +124,7 @@ fn bounded(mut chapters: Vec<Chapter>, length_ms: u32) -> Vec<Chapter> {
     chapters
 }
 
+/// Truncates a text to at most `bytes_max` bytes, at a character boundary.
 fn cut(text: &str, bytes_max: usize) -> String {
     let mut ends = (0..=bytes_max.min(text.len())).rev();
     ends.find_map(|end| text.get(..end)).unwrap_or_default().to_owned()

@@ -10,9 +10,10 @@ use jam_proto::shard::Shard;
 
 use super::query::{Order, Query};
 
+/// One person's like, rating and plays of a song or a group.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Record {
-    /// Higher for a later like.
+    /// `None` if it is not liked. The value is higher for a later like.
     pub liked: Option<i64>,
     pub rating: u32,
     pub plays: u32,
@@ -21,14 +22,16 @@ pub(super) struct Record {
 
 pub(super) struct Personal<'a> {
     library: &'a Library,
-    /// The encodings of a song share one.
+    /// The encodings of a song share one record.
     records: BTreeMap<Subject, Record>,
 }
 
 impl<'a> Personal<'a> {
+    /// Loads only what the query sorts or filters by.
     pub fn new(state: &'a Shard, person: &Author, query: &Query) -> Self {
         let mut all = Self { library: state.library(), records: BTreeMap::new() };
         let user = User::of(person);
+
         if query.filter.is_liked {
             all.add_likes(state, &user);
         }
@@ -41,7 +44,7 @@ impl<'a> Personal<'a> {
         all
     }
 
-    /// All that is known of a person, with their plays before an instant.
+    /// Loads all of a person's likes and ratings, and their plays before `before_unix`.
     pub fn until(state: &'a Shard, person: &Author, before_unix: i64) -> Self {
         let mut all = Self { library: state.library(), records: BTreeMap::new() };
         let user = User::of(person);
@@ -56,10 +59,12 @@ impl<'a> Personal<'a> {
     }
 
     fn add_likes(&mut self, state: &Shard, user: &User) {
-        let likes = state.playlists().likes_of(user).into_iter().flat_map(|it| it.entries.iter());
+        let playlist = state.playlists().likes_of(user);
+        let likes = playlist.into_iter().flat_map(|playlist| playlist.entries.iter());
         for (age, like) in (0_i64..).zip(likes) {
             self.entry(Subject::Song(like.item)).liked = Some(-age);
         }
+
         for (mark, marked) in state.playlists().marks_of(user) {
             if let Mark::Group(group) = mark {
                 self.entry(Subject::Group(*group)).liked = Some(marked.revision as i64);
@@ -73,7 +78,7 @@ impl<'a> Personal<'a> {
         }
     }
 
-    /// Imported plays are stored with the ratings.
+    /// Also adds the imported plays, which are stored with the ratings.
     fn add_ratings(&mut self, state: &Shard, user: &User) {
         let ratings = state.playlists().ratings_of(state.core(), user);
         for subject in ratings.subjects() {
@@ -93,6 +98,7 @@ impl<'a> Personal<'a> {
         self.records.entry(key).or_default()
     }
 
+    /// Maps all encodings of a song to the same key.
     fn key(&self, subject: Subject) -> Subject {
         match subject {
             Subject::Song(id) => Subject::Song(ItemId(self.library.song_key(id))),
@@ -101,7 +107,7 @@ impl<'a> Personal<'a> {
     }
 }
 
-/// A person's plays that count, before an instant.
+/// A person's plays before `before_unix`, without those that do not count.
 pub(super) fn plays_of<'a>(
     state: &'a Shard,
     person: &Author,

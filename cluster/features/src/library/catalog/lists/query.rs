@@ -12,9 +12,10 @@ use jam_search::fold;
 pub(super) const DAY_SECS: i64 = 86_400;
 const WORDS_MAX: usize = 16;
 const WORDS_BYTES_MAX: usize = 200;
-/// Those of `Catalog.List`, which nodes of feature level 12 can play too.
+/// The orders of `Catalog.List`, which nodes of feature level 12 can play too.
 const BASIC_ORDERS: [&str; 5] = ["", "name", "added", "year", "random"];
 
+/// A validated request for a list.
 #[derive(Clone, PartialEq)]
 pub struct Query {
     pub(super) contents: Contents,
@@ -28,18 +29,20 @@ pub struct Query {
 /// When the rules of a smart playlist are evaluated.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Moment {
-    /// Since 1970, in UTC.
+    /// Days since 1970, in UTC.
     pub day: i64,
     /// Later plays do not count.
     pub plays_before_unix: i64,
 }
 
 impl Moment {
-    /// All plays count, also those that a node with a faster clock has dated.
+    /// The present. All plays count, including those that a node with a faster clock has dated in
+    /// the future.
     pub fn current(now_unix: i64) -> Self {
         Self { day: now_unix.div_euclid(DAY_SECS), plays_before_unix: i64::MAX }
     }
 
+    /// A fixed instant, whose results do not change with later plays.
     pub fn frozen(at_unix: i64) -> Self {
         Self { plays_before_unix: at_unix, ..Self::current(at_unix) }
     }
@@ -49,13 +52,14 @@ impl Moment {
     }
 }
 
-/// What a list has before it is filtered.
+/// What a list contains before it is filtered.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) struct Contents {
-    /// `None`: songs.
+    /// `None` for a list of songs.
     pub kind: Option<GroupKind>,
     pub within: Selection,
-    /// Only album artists or an artist's own albums, or only the others.
+    /// `Some(true)` lists only album artists, or an artist's own albums. `Some(false)` lists only
+    /// the others.
     pub is_main: Option<bool>,
     /// Whether the songs have to be in the order of their selection.
     pub is_ordered: bool,
@@ -63,7 +67,7 @@ pub(super) struct Contents {
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Order {
-    /// That of the album or the playlist.
+    /// The order of the songs in their album or playlist.
     Position,
     Name,
     Artist,
@@ -80,7 +84,7 @@ pub(super) enum Order {
 
 #[derive(Clone, Default, PartialEq)]
 pub(super) struct Filter {
-    /// Folded.
+    /// The words that a row must contain, folded.
     pub words: Vec<String>,
     pub is_liked: bool,
     pub rating_min: u32,
@@ -93,29 +97,34 @@ impl Query {
         kind: &str,
         within: &str,
         role: &str,
-        how: &Arrangement,
+        arrangement: &Arrangement,
     ) -> Result<Self, ApiError> {
-        let (is_songs, kind) = (kind == "song", GroupKind::parse(kind));
+        let is_songs = kind == "song";
+        let kind = GroupKind::parse(kind);
         if kind.is_none() && !is_songs {
             return invalid("the type must be song, album, artist or genre");
         }
+
         let within = match Selection::parse(within) {
             None if within.is_empty() => Selection::Library,
-            Some(it @ (Selection::Library | Selection::Group(_))) => it,
-            Some(it @ Selection::Playlist(_)) if is_songs => it,
+            Some(selection @ (Selection::Library | Selection::Group(_))) => selection,
+            Some(selection @ Selection::Playlist(_)) if is_songs => selection,
             _ => {
                 return invalid(
                     "a list can be within an album, an artist or a genre, and a list of songs also within a playlist",
                 );
             }
         };
-        let order = match how.order.as_str() {
+
+        let order = match arrangement.order.as_str() {
             "" if is_songs && within != Selection::Library => Order::Position,
-            name => Order::parse(name, how.seed)?,
+            name => Order::parse(name, arrangement.seed)?,
         };
-        let has_roles = kind == Some(GroupKind::Artist)
-            || kind == Some(GroupKind::Album)
-                && matches!(within, Selection::Group(Group { kind: GroupKind::Artist, .. }));
+
+        let is_within_artist =
+            matches!(within, Selection::Group(Group { kind: GroupKind::Artist, .. }));
+        let has_roles =
+            kind == Some(GroupKind::Artist) || (kind == Some(GroupKind::Album) && is_within_artist);
         let is_main = match role {
             "" => None,
             "main" | "guest" if has_roles => Some(role == "main"),
@@ -125,17 +134,25 @@ impl Query {
                 );
             }
         };
+
         let contents = Contents { kind, within, is_main, is_ordered: order == Order::Position };
-        let filter = Filter::parse(how)?;
-        Ok(Self { contents, order, is_reversed: how.reverse, filter, moment: Moment::default() })
+        let filter = Filter::parse(arrangement)?;
+        Ok(Self {
+            contents,
+            order,
+            is_reversed: arrangement.reverse,
+            filter,
+            moment: Moment::default(),
+        })
     }
 
-    /// For a list that may be within a smart playlist.
+    /// Sets the current time, for a list that may be within a smart playlist.
     #[must_use]
     pub fn at(self, now_unix: i64) -> Self {
         Self { moment: Moment::current(now_unix), ..self }
     }
 
+    /// The query of a `Catalog.List` request.
     pub fn of_request(request: &ListRequest) -> Result<Self, ApiError> {
         if Group::parse(&request.within).is_none() && !request.within.is_empty() {
             return invalid("`within` must be the id of an album, an artist or a genre");
@@ -143,18 +160,19 @@ impl Query {
         if !BASIC_ORDERS.contains(&request.order.as_str()) {
             return invalid("the order must be name, added, year or random");
         }
-        let how = Arrangement {
+
+        let arrangement = Arrangement {
             order: request.order.clone(),
             seed: request.seed,
             ..Arrangement::default()
         };
-        Self::parse(&request.r#type, &request.within, &request.role, &how)
+        Self::parse(&request.r#type, &request.within, &request.role, &arrangement)
     }
 
-    /// The songs of a room's list; `None` if it is neither sorted nor filtered.
+    /// The query for the songs of a room's list; `None` if it is neither sorted nor filtered.
     pub fn of_plan(plan: &ListPlan) -> Result<Option<Self>, ApiError> {
-        if let Some(how) = &plan.arrangement {
-            let query = Self::parse("song", &plan.selection, "", how)?;
+        if let Some(arrangement) = &plan.arrangement {
+            let query = Self::parse("song", &plan.selection, "", arrangement)?;
             if query.order.is_personal() {
                 return invalid(
                     "an order by plays or rating changes while it plays; name its songs in `ids`",
@@ -162,9 +180,11 @@ impl Query {
             }
             return Ok(Some(Self { moment: Moment::frozen(plan.started_unix.into()), ..query }));
         }
+
         if plan.sort.is_empty() {
             return Ok(None);
         }
+
         let is_library = Selection::parse(&plan.selection) == Some(Selection::Library);
         let request = ListRequest {
             r#type: "song".to_owned(),
@@ -173,6 +193,8 @@ impl Query {
             seed: plan.sort_seed,
             ..ListRequest::default()
         };
+
+        // The errors of `of_request` name fields that a request to queue songs does not have.
         let message = "`order` takes name, added, year or random, for the library, an album, an artist or a genre";
         Self::of_request(&request).map(Some).or_else(|_| invalid(message))
     }
@@ -211,28 +233,43 @@ impl Order {
 }
 
 impl Filter {
-    fn parse(how: &Arrangement) -> Result<Self, ApiError> {
-        let words = (how.words.len() <= WORDS_BYTES_MAX)
-            .then(|| Vec::from_iter(fold(&how.words).split_whitespace().map(str::to_owned)));
-        let Some(words) = words.filter(|words| words.len() <= WORDS_MAX) else {
-            return invalid(&format!(
+    fn parse(arrangement: &Arrangement) -> Result<Self, ApiError> {
+        let too_long = || {
+            invalid(&format!(
                 "a filter may have {WORDS_MAX} words and {WORDS_BYTES_MAX} bytes; use fewer words"
-            ));
+            ))
         };
-        if how.rating_min > STARS_MAX {
+        if arrangement.words.len() > WORDS_BYTES_MAX {
+            return too_long();
+        }
+        let words = Vec::from_iter(fold(&arrangement.words).split_whitespace().map(str::to_owned));
+        if words.len() > WORDS_MAX {
+            return too_long();
+        }
+
+        if arrangement.rating_min > STARS_MAX {
             return invalid("`rating_min` must be 0 to 5");
         }
-        let genre = Group::parse(&how.genre).filter(|group| group.kind == GroupKind::Genre);
-        if genre.is_none() && !how.genre.is_empty() {
+
+        let genre = Group::parse(&arrangement.genre).filter(|group| group.kind == GroupKind::Genre);
+        if genre.is_none() && !arrangement.genre.is_empty() {
             return invalid("`genre` must be the id of a genre");
         }
-        let years = match (how.year_min, how.year_max) {
+
+        // A bound of 0 is open. A song without a year has the year 0, which no range includes.
+        let years = match (arrangement.year_min, arrangement.year_max) {
             (0, 0) => None,
             (min, 0) => Some(min..=u32::MAX),
             (min, max) if min <= max => Some(min.max(1)..=max),
             _ => return invalid("the first year must not be after the last"),
         };
-        Ok(Self { words, is_liked: how.liked, rating_min: how.rating_min, years, genre })
+        Ok(Self {
+            words,
+            is_liked: arrangement.liked,
+            rating_min: arrangement.rating_min,
+            years,
+            genre,
+        })
     }
 }
 

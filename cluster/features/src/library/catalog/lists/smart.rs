@@ -28,7 +28,7 @@ use self::selector::Selector;
 use super::personal::{Personal, plays_of};
 use super::query::{Contents, DAY_SECS, Moment};
 use super::visible::Visible;
-use super::{Generation, Lists, lock};
+use super::{Audience, Generation, Lists, lock};
 use crate::library::details::hash;
 use crate::library::rows;
 
@@ -37,8 +37,8 @@ const LISTING_LAG_SECS: i64 = 600;
 const ALL_SONGS: Contents =
     Contents { kind: None, within: Selection::Library, is_main: None, is_ordered: false };
 
-/// Gives playlists the songs that they have now. Its methods may look at every item: call them off
-/// the threads that serve clients. Cheap to clone.
+/// Fills smart playlists with the songs that match their rules now. Its methods may look at every
+/// item: call them off the threads that serve clients. Cheap to clone.
 #[derive(Clone)]
 pub struct SmartLists {
     lists: Arc<Lists>,
@@ -50,8 +50,8 @@ impl SmartLists {
         Self { lists, world }
     }
 
-    /// A smart playlist with the songs that a viewer sees in it; any other playlist as it is. The
-    /// viewer may read it.
+    /// Returns a smart playlist with the songs that a viewer sees in it, and any other playlist
+    /// unchanged. The caller has checked that the viewer may read it.
     pub fn filled(&self, state: &Shard, viewer: &Viewer, list: &Arc<Playlist>) -> Arc<Playlist> {
         self.lists.evaluate(state, viewer, list, Moment::current(self.world.clock.unix_secs()))
     }
@@ -63,7 +63,7 @@ impl SmartLists {
         self.lists.find_or_evaluate(state, viewer, list, Moment::current(now_unix), Some(now_unix))
     }
 
-    /// As [`rows::playlist`], also for a smart playlist, which is [`Self::listed`].
+    /// As [`rows::playlist`], but fills a smart playlist first, with [`Self::listed`].
     pub fn row(&self, state: &Shard, viewer: &Viewer, list: &Arc<Playlist>) -> Row {
         rows::playlist(state, viewer, &self.listed(state, viewer, list))
     }
@@ -86,6 +86,7 @@ impl SmartLists {
         let Some(list) = selected(state, viewer, selection) else {
             return state.members(viewer, selection, is_ordered);
         };
+
         let list = self.filled(state, viewer, list);
         let members = list.entries.iter().filter_map(|entry| {
             Some(Member { key: entry.id.into(), item: state.library().item(entry.item)? })
@@ -121,7 +122,10 @@ impl Lists {
         self.find_or_evaluate(state, viewer, list, moment, None)
     }
 
-    /// `listed_unix` is the time of a listing. Without one, the result is exact.
+    /// Returns the cached result if it is still valid, and evaluates the rules otherwise.
+    ///
+    /// `listed_unix` is the time of a listing, whose result may lag behind plays and tempos by
+    /// [`LISTING_LAG_SECS`]. Without it, the result is exact.
     fn find_or_evaluate(
         &self,
         state: &Shard,
@@ -132,9 +136,11 @@ impl Lists {
     ) -> Arc<Playlist> {
         // A node stores only rules that it can parse, and new kinds of rules wait for a feature
         // level.
-        let Some(criteria) = list.rules.as_deref().and_then(|it| Criteria::parse(it).ok()) else {
+        let Some(criteria) = list.rules.as_deref().and_then(|rules| Criteria::parse(rules).ok())
+        else {
             return list.clone();
         };
+
         let generation = self.generation(state.library());
         let key = Key { playlist: list.id, reader_scope: viewer.scope().clone(), moment };
         let owner = owner_of(state, list);
@@ -174,7 +180,8 @@ impl Lists {
         filled
     }
 
-    /// Applies the rules to every song.
+    /// Applies the rules to every song that the owner sees, and then removes those that `viewer`
+    /// does not see.
     fn select(
         &self,
         generation: &Generation,
@@ -196,11 +203,13 @@ impl Lists {
             today_unix: moment.day * DAY_SECS,
             seed: hash(&[&list.id.0.to_le_bytes(), &moment.day.to_le_bytes()]),
         };
-        let mut songs =
-            selector.select(criteria, &all_songs(generation, state, &owner_viewer).slots);
+
+        let candidates = all_songs(generation, state, &owner_viewer);
+        let mut songs = selector.select(criteria, &candidates.slots);
         if viewer.scope() != owner_viewer.scope() {
             songs.retain(|song| library.item(song.id).is_some_and(|item| viewer.sees(item)));
         }
+
         let songs = songs.iter().map(|song| (library.song_key(song.id), song.id, song.length_ms));
         list.with_songs(&Vec::from_iter(songs))
     }
@@ -210,9 +219,9 @@ fn owner_of(state: &Shard, list: &Playlist) -> Author {
     Author::new(list.owner.id(), state.name_of(&list.owner))
 }
 
-/// Shared with the lists of the whole library.
+/// All songs that a viewer sees. The cache entry is shared with the lists of the whole library.
 fn all_songs(generation: &Generation, state: &Shard, viewer: &Viewer) -> Arc<Visible> {
-    let key = (ALL_SONGS, (viewer.scope().clone(), None));
+    let key = (ALL_SONGS, Audience::shared(viewer));
     generation.visible.find(&key).unwrap_or_else(|| {
         let visible = Arc::new(Visible::new(state, viewer, ALL_SONGS));
         generation.visible.put(key, visible.clone());
@@ -220,7 +229,8 @@ fn all_songs(generation: &Generation, state: &Shard, viewer: &Viewer) -> Arc<Vis
     })
 }
 
-/// Plays have no revision. This changes when one is added, deleted or folded into its month.
+/// Stands in for a revision, which plays do not have. It changes when a play is added, deleted or
+/// folded into its month.
 fn plays_checksum(state: &Shard, owner: &Author, moment: Moment) -> u64 {
     let plays = plays_of(state, owner, moment.plays_before_unix);
     plays.fold(0, |sum: u64, play| {

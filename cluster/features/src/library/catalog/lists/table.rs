@@ -1,7 +1,7 @@
-//! What lists are sorted and filtered by, for every song.
+//! A table with the values that lists are sorted and filtered by, for every song.
 //!
-//! Each distinct text is folded once and has a rank in the alphabet, so a request decodes no tags
-//! and sorts only integers.
+//! Each distinct text is folded once and has a rank in alphabetical order, so a request decodes no
+//! tags and sorts only integers.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -21,6 +21,7 @@ const RECENT_NAMES_MAX: usize = 24;
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct TextId(u32);
 
+/// A folded name, and the text that it is sorted by.
 #[derive(Clone, Copy, Default, PartialEq)]
 pub(super) struct Name {
     pub text: TextId,
@@ -29,37 +30,46 @@ pub(super) struct Name {
     pub is_fallback: bool,
 }
 
+/// An album, an artist or a genre, as one song names it.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) struct NamedGroup {
+    pub group: Group,
+    pub name: Name,
+}
+
 pub(super) struct Song {
     pub id: ItemId,
     pub title: Name,
     pub artist: Name,
     pub album: Name,
-    /// As far as this song tells.
+    /// The artist of its album, judging by this song alone.
     pub album_artist: Name,
     pub album_key: u64,
     pub date: TextId,
-    /// 0: unknown.
+    /// 0 if it is unknown.
     pub year: u32,
-    /// As it is tagged; 0: unknown.
+    /// The tempo in its tags, or 0 if they have none.
     pub bpm: u32,
     pub disc: u32,
     pub number: u32,
     pub length_ms: u32,
     /// Its album, artists and genres, each once.
-    pub groups: Arc<[(Group, Name)]>,
+    pub groups: Arc<[NamedGroup]>,
 }
 
 #[derive(Clone, Default)]
 pub(super) struct Table {
+    /// The version of the library that the table describes.
     library: Library,
-    /// By item id.
+    /// Indexed by item id.
     songs: Vec<Option<Arc<Song>>>,
     ids: BTreeMap<Arc<str>, TextId>,
-    /// These three are by [`TextId`].
+    /// `texts`, `initials` and `ranks` are indexed by [`TextId`].
     texts: Vec<Arc<str>>,
     initials: Vec<char>,
     ranks: Vec<u32>,
-    /// Songs whose old texts are still here.
+    /// The number of songs that were changed or removed. Their old texts stay until the table is
+    /// rebuilt.
     replaced: usize,
     pub various_artists: Name,
 }
@@ -79,21 +89,32 @@ impl Table {
     pub fn updated(self, library: &Library) -> Self {
         let is_stale = self.replaced > library.item_count();
         let table = if is_stale { Self::default() } else { self };
-        let mut writer = Writer { table, names: VecDeque::new(), groups: Vec::new().into() };
+        let mut writer = Writer { table, recent_names: VecDeque::new(), groups: Vec::new().into() };
+        // The empty text must get the default id.
         writer.text("");
         writer.table.various_artists = writer.name(VARIOUS_ARTISTS, "");
+
         let earlier = std::mem::replace(&mut writer.table.library, library.clone());
         for (old, new) in library.changed_since(&earlier) {
-            let is_same = old.zip(new).is_some_and(|(old, new)| old.has_details_of(new));
-            let Some(item) = new.or(old).filter(|_| !is_same) else { continue };
+            if old.zip(new).is_some_and(|(old, new)| old.has_details_of(new)) {
+                continue;
+            }
+            let Some(item) = new.or(old) else { continue };
+
             let song = new.map(|new| Arc::new(writer.song(new.id, &new.details())));
-            let (songs, at) = (&mut writer.table.songs, item.id.0 as usize);
+            let songs = &mut writer.table.songs;
+            let at = item.id.0 as usize;
             if songs.len() <= at {
                 songs.resize(at + 1, None);
             }
             songs[at] = song;
-            writer.table.replaced += usize::from(old.is_some());
+
+            if old.is_some() {
+                writer.table.replaced += 1;
+            }
         }
+
+        // `ids` is sorted by text, so the position in it is the rank.
         let mut table = writer.table;
         table.ranks.resize(table.texts.len(), 0);
         for (rank, id) in (0..).zip(table.ids.values()) {
@@ -106,7 +127,7 @@ impl Table {
         self.songs.get(id.0 as usize)?.as_deref()
     }
 
-    /// By [`TextId::index`].
+    /// All texts, indexed by [`TextId::index`].
     pub fn texts(&self) -> &[Arc<str>] {
         &self.texts
     }
@@ -121,12 +142,20 @@ impl Table {
     }
 }
 
+/// Adds songs and their texts to a table.
 struct Writer {
     table: Table,
-    /// Each with its tag and its sort tag, the newest first.
-    names: VecDeque<(String, String, Name)>,
-    /// Those of the previous song.
-    groups: Arc<[(Group, Name)]>,
+    /// The newest comes first.
+    recent_names: VecDeque<RecentName>,
+    /// The groups of the previous song, which the next one shares if they are equal.
+    groups: Arc<[NamedGroup]>,
+}
+
+/// A name, and the tags that it was made from.
+struct RecentName {
+    tag: String,
+    sort_tag: String,
+    name: Name,
 }
 
 impl Writer {
@@ -136,11 +165,16 @@ impl Writer {
         groups.sort_unstable();
         groups.dedup();
         let groups = Vec::from_iter(groups.into_iter().map(|group| {
-            (group, credit(details, group).map_or(album, |it| self.name(&it.name, &it.sort_name)))
+            let name = match credit(details, group) {
+                Some(credit) => self.name(&credit.name, &credit.sort_name),
+                None => album,
+            };
+            NamedGroup { group, name }
         }));
         if self.groups[..] != groups[..] {
             self.groups = groups.into();
         }
+
         let artist = self.artist(&details.artist, &details.artists);
         Song {
             id,
@@ -163,26 +197,37 @@ impl Writer {
         }
     }
 
-    /// Sorts without the guests, so that an album stays together.
+    /// The name of a credit. It is sorted without its guests, so that an album stays together.
     fn artist(&mut self, credited: &str, all: &[Credit]) -> Name {
         let sort_name = all.first().map_or("", |first| first.sort_name.as_str());
-        let main = self.name(without_guests(credited, all).0, sort_name);
+        let main = self.name(without_guests(credited, all).name, sort_name);
         Name { text: self.name(credited, sort_name).text, ..main }
     }
 
     fn name(&mut self, tag: &str, sort_tag: &str) -> Name {
-        if let Some(known) = self.names.iter().find(|it| it.0 == tag && it.1 == sort_tag) {
-            return known.2;
+        let mut recent_names = self.recent_names.iter();
+        if let Some(recent) =
+            recent_names.find(|recent| recent.tag == tag && recent.sort_tag == sort_tag)
+        {
+            return recent.name;
         }
-        let (folded, key) = (fold(tag), sort_key(tag, sort_tag));
+
+        let folded = fold(tag);
+        let key = sort_key(tag, sort_tag);
         let text = self.text(&folded);
         let sort = if key == folded { text } else { self.text(&key) };
         let name = Name { text, sort, is_fallback: sort_tag.is_empty() };
-        self.names.push_front((tag.to_owned(), sort_tag.to_owned(), name));
-        self.names.truncate(RECENT_NAMES_MAX);
+
+        self.recent_names.push_front(RecentName {
+            tag: tag.to_owned(),
+            sort_tag: sort_tag.to_owned(),
+            name,
+        });
+        self.recent_names.truncate(RECENT_NAMES_MAX);
         name
     }
 
+    /// The id of a text, which is added to the table if it is new.
     fn text(&mut self, text: &str) -> TextId {
         let Table { ids, texts, initials, .. } = &mut self.table;
         *ids.entry(Arc::from(text)).or_insert_with_key(|text| {

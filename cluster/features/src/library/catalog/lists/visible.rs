@@ -1,4 +1,5 @@
-//! The songs behind a list that one viewer sees. All orders and filters of the list share them.
+//! The songs that one viewer sees of a list's contents. All orders and filters of the list share
+//! them.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +21,7 @@ pub(super) struct Visible {
 }
 
 impl Visible {
-    /// For a smart playlist that has the songs of one viewer.
+    /// The songs of a smart playlist that has been evaluated for one viewer.
     pub fn of_entries(list: &Playlist) -> Self {
         let slots = list.entries.iter().map(|entry| Slot::new(entry.id, entry.item)).collect();
         Self { slots, main: BTreeSet::new(), is_likes: false }
@@ -34,18 +35,23 @@ impl Visible {
         };
         // A playlist may have uploads that were never shared.
         members.retain(|member| playlist.is_some() || is_listed(member.item));
+
         let items = members.iter().map(|member| &**member.item);
         let main = match (contents.is_main, contents.kind, contents.within) {
             (None, ..) => BTreeSet::new(),
             (_, Some(GroupKind::Album), Selection::Group(artist)) => {
                 let artist = state.library().resolve(artist);
-                let albums = BTreeSet::from_iter(items.filter_map(|it| it.details().album_group()));
-                let own = albums.into_iter().filter(|it| is_album_of(state, viewer, *it, artist));
+                let albums =
+                    BTreeSet::from_iter(items.filter_map(|item| item.details().album_group()));
+                let own =
+                    albums.into_iter().filter(|album| is_album_of(state, viewer, *album, artist));
                 own.map(|album| album.key).collect()
             }
             _ => main_artists_of(items),
         };
-        let slots = members.iter().map(|it| Slot::new(it.key as u32, it.item.id)).collect();
+
+        let slots =
+            members.iter().map(|member| Slot::new(member.key as u32, member.item.id)).collect();
         Self { slots, main, is_likes: playlist.is_some_and(|list| list.is_likes) }
     }
 }

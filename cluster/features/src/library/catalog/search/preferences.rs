@@ -1,8 +1,8 @@
-//! What decides between equally good matches: a person's own likes and plays, and then what others
-//! play.
+//! Preferences decide between equally good matches: first a person's own likes and plays, and then
+//! the plays of others.
 //!
-//! The order must not tell what somebody plays in private. So the plays of others count only in
-//! rooms that the person can look into, or as a number of listeners that is too large to point at
+//! The order must not reveal what somebody plays in private. So the plays of others count only in
+//! rooms that are shown to the person, or as a number of listeners that is too large to identify
 //! anybody.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,29 +16,42 @@ use jam_proto::plays::{History, Play, Plays};
 use jam_proto::shard::Shard;
 use tokio::time::Instant;
 
-/// Other people who must have played a song before their number counts.
+/// The number of other people who must have played a song before that number counts.
 const LISTENERS_MIN: u32 = 3;
-/// A like counts as so many plays.
+/// A like counts as this many plays.
 const LIKE_PLAYS: u32 = 10;
-/// The counts are always current up to so many plays. Each further one lets them lag, so counting
-/// takes a small share of a core.
+/// With up to this many plays, the counts are always current. Each further play lets them lag by
+/// [`LAG_PER_PLAY`], so that counting takes a small share of a core.
 const ALWAYS_CURRENT_PLAYS: usize = 5_000;
 const LAG_PER_PLAY: Duration = Duration::from_millis(1);
 const PEOPLE_CACHED_MAX: usize = 64;
+/// A preference has the person's own plays above this bit and those of others below it, so their
+/// own decide first.
+const OWN_SHIFT: u32 = 32;
 
 type Counts = BTreeMap<ItemId, u32>;
 
-/// Sums of the plays.
+/// Cached sums of the plays.
 #[derive(Default)]
 pub(super) struct PlayCounts {
+    /// The plays that the sums are from.
     counted: Plays,
     valid_until: Option<Instant>,
+    /// How many people have played each song.
     listeners: Counts,
-    /// A person's own plays, and all plays in the rooms that are shown to them.
-    people: BTreeMap<User, (Counts, Counts)>,
+    people: BTreeMap<User, PersonCounts>,
 }
 
-/// Those of one person.
+/// The sums that differ from person to person.
+#[derive(Default)]
+struct PersonCounts {
+    /// Their own plays.
+    own: Counts,
+    /// All plays in the rooms that are shown to them.
+    in_rooms: Counts,
+}
+
+/// One person's preferences among songs and groups.
 pub(super) struct Preferences<'a> {
     state: &'a Shard,
     user: User,
@@ -48,11 +61,13 @@ pub(super) struct Preferences<'a> {
 }
 
 impl PlayCounts {
+    /// Counts the plays again if they have changed and the sums have expired.
     pub fn follow(&mut self, state: &Shard, now: Instant) {
         let plays = state.plays();
         if self.valid_until.is_some_and(|until| now < until) || self.counted == *plays {
             return;
         }
+
         *self = Self { counted: plays.clone(), ..Self::default() };
         let mut total = 0_usize;
         for person in plays.listeners().collect::<BTreeSet<_>>() {
@@ -62,34 +77,54 @@ impl PlayCounts {
                 *self.listeners.entry(item).or_default() += 1;
             }
         }
-        self.valid_until =
-            Some(now + LAG_PER_PLAY * total.saturating_sub(ALWAYS_CURRENT_PLAYS) as u32);
+
+        let lagging_plays = total.saturating_sub(ALWAYS_CURRENT_PLAYS) as u32;
+        self.valid_until = Some(now + LAG_PER_PLAY * lagging_plays);
     }
 
     pub fn of<'a>(&'a mut self, state: &'a Shard, person: &Author) -> Preferences<'a> {
-        let (user, plays) = (User::of(person), state.plays());
+        let user = User::of(person);
         if self.people.len() >= PEOPLE_CACHED_MAX && !self.people.contains_key(&user) {
             self.people.pop_first();
         }
-        let (own, in_rooms) = self.people.entry(user.clone()).or_insert_with(|| {
-            // The key without a name holds the plays of all deleted accounts.
-            let own = plays.of(person).into_iter().filter(|_| *person != Author::default());
-            // Guests do not see what was played before they came.
-            let is_guest = person
-                .id()
-                .and_then(|id| state.people().get(id))
-                .is_some_and(|it| it.kind == Kind::Guest);
+
+        let counts =
+            self.people.entry(user.clone()).or_insert_with(|| PersonCounts::new(state, person));
+        Preferences {
+            state,
+            user,
+            own: &counts.own,
+            in_rooms: &counts.in_rooms,
+            listeners: &self.listeners,
+        }
+    }
+}
+
+impl PersonCounts {
+    fn new(state: &Shard, person: &Author) -> Self {
+        let plays = state.plays();
+        let mut counts = Self::default();
+
+        // The key without a name holds the plays of all deleted accounts.
+        if *person != Author::default() {
+            let histories = plays.of(person).into_iter().map(|(_, history)| history);
+            counts.own = count(state, histories);
+        }
+
+        // Guests do not see what was played before they came.
+        let account = person.id().and_then(|id| state.people().get(id));
+        let is_guest = account.is_some_and(|account| account.kind == Kind::Guest);
+        if !is_guest {
             let rooms = state.rooms_shown_to(person.id()).filter_map(|(code, _)| plays.room(code));
-            let shared =
-                rooms.filter(|room| !room.is_personal && !is_guest).flat_map(|it| it.histories());
-            (count(state, own.map(|(_, history)| history)), count(state, shared))
-        });
-        Preferences { state, user, own, in_rooms, listeners: &self.listeners }
+            let shared = rooms.filter(|room| !room.is_personal).flat_map(|room| room.histories());
+            counts.in_rooms = count(state, shared);
+        }
+        counts
     }
 }
 
 impl Preferences<'_> {
-    /// That of its most preferred encoding. Higher is better.
+    /// The preference for a song, which is the highest among its encodings. Higher is better.
     pub fn of_song(&self, item: ItemId) -> u64 {
         let best = self.state.library().encodings_of(item).map(|id| self.of_file(id)).max();
         best.unwrap_or_else(|| self.of_file(item))
@@ -98,27 +133,41 @@ impl Preferences<'_> {
     /// As [`Self::of_song`], but the plays of others count as much as the person's own.
     pub fn plays_of(&self, item: ItemId) -> u64 {
         let preference = self.of_song(item);
-        (preference >> 32) + (preference & u64::from(u32::MAX))
+        let own = preference >> OWN_SHIFT;
+        let others = preference & u64::from(u32::MAX);
+        own + others
     }
 
+    /// The preference for one encoding of a song.
     fn of_file(&self, item: ItemId) -> u64 {
-        let of = |counts: &Counts| counts.get(&item).copied().unwrap_or(0);
-        let (lists, plays) = (self.state.playlists(), of(self.own));
-        let own = plays
-            .saturating_add(lists.imported_plays(&self.user, item))
-            .saturating_add(LIKE_PLAYS * u32::from(lists.likes(&self.user, item)));
-        let others = of(self.listeners).saturating_sub(plays.min(1));
-        let others = if others >= LISTENERS_MIN { others } else { 0 };
-        u64::from(own) << 32 | u64::from(others.saturating_add(of(self.in_rooms)))
+        let count_in = |counts: &Counts| counts.get(&item).copied().unwrap_or(0);
+        let playlists = self.state.playlists();
+        let own_plays = count_in(self.own);
+        let mut own = own_plays.saturating_add(playlists.imported_plays(&self.user, item));
+        if playlists.likes(&self.user, item) {
+            own = own.saturating_add(LIKE_PLAYS);
+        }
+
+        let mut other_listeners = count_in(self.listeners);
+        if own_plays > 0 {
+            other_listeners = other_listeners.saturating_sub(1);
+        }
+        if other_listeners < LISTENERS_MIN {
+            other_listeners = 0;
+        }
+        let others = other_listeners.saturating_add(count_in(self.in_rooms));
+
+        (u64::from(own) << OWN_SHIFT) | u64::from(others)
     }
 
     /// A saved album or a followed artist counts as a liked song.
     pub fn of_group(&self, group: Group) -> u64 {
         let is_marked = self.state.playlists().has_mark(&self.user, &Mark::Group(group));
-        u64::from(LIKE_PLAYS * u32::from(is_marked)) << 32
+        if is_marked { u64::from(LIKE_PLAYS) << OWN_SHIFT } else { 0 }
     }
 }
 
+/// Sums the plays of each song in these histories.
 fn count<'a>(state: &Shard, histories: impl Iterator<Item = &'a History>) -> Counts {
     let mut counts = Counts::new();
     for play in histories.flat_map(History::iter).filter(Play::counts) {

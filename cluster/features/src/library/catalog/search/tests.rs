@@ -1,4 +1,5 @@
 use jam_proto::level::{self, FeatureLevel};
+use jam_proto::library::SourceId;
 use jam_proto::shard::Answer;
 use jam_proto::wire::log::v1 as log;
 use log::library_change::Kind as Change;
@@ -36,42 +37,45 @@ fn scan(state: &mut Shard, source: u32, songs: usize, missing: &[u32]) {
     apply(state, operation(None, Change::IndexFiles(batch)));
 }
 
-/// Follows the state. Returns whether that has walked the songs of the genre.
-fn walks_genre(searcher: &mut Searcher, state: &Shard) -> bool {
+/// Updates the index from the state. Returns whether that has indexed the genre again.
+fn reindexes_genre(searcher: &mut Searcher, state: &Shard) -> bool {
     let groups = searcher.index_songs(state.library());
-    groups.iter().for_each(|group| searcher.index_group(state.library(), *group));
+    for group in &groups {
+        searcher.index_group(state.library(), *group);
+    }
     groups.contains(&FOLK)
 }
 
 fn finds_genre(searcher: &mut Searcher, state: &Shard, source: u32) -> bool {
     let viewer = state.viewer(None, false, None).within(Some(SourceId(source)));
-    let asker = Asker { state, viewer: &viewer, name: "", now: Instant::now() };
-    let [genres] = searcher.search_types(asker, "folk", [("genre", 0..10)]);
+    let context = SearchContext { state, viewer: &viewer, name: "", now: Instant::now() };
+    let [genres] = searcher.search_types(context, "folk", [("genre", 0..10)]);
     genres.total == 1
 }
 
 #[test]
-fn a_large_genre_is_walked_again_only_if_other_people_may_see_it() {
+fn a_new_song_reindexes_a_large_genre_only_if_it_changes_who_sees_it() {
     let mut state = Shard::default();
     apply(&mut state, Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::COLLECTION.0 }));
     for name in ["One", "Two"] {
         let source = log::SetSource { name: name.into(), node: 1, online: true, if_node: None };
         apply(&mut state, operation(None, Change::SetSource(source)));
     }
+
     let mut searcher = Searcher::default();
     scan(&mut state, 1, LARGE_GROUP_SONGS, &[]);
-    assert!(walks_genre(&mut searcher, &state));
+    assert!(reindexes_genre(&mut searcher, &state));
 
     scan(&mut state, 1, 1, &[]);
-    assert!(!walks_genre(&mut searcher, &state));
+    assert!(!reindexes_genre(&mut searcher, &state));
     assert!(finds_genre(&mut searcher, &state, 1));
     assert!(!finds_genre(&mut searcher, &state, 2));
 
     scan(&mut state, 2, 1, &[]);
-    assert!(walks_genre(&mut searcher, &state));
+    assert!(reindexes_genre(&mut searcher, &state));
     assert!(finds_genre(&mut searcher, &state, 2));
 
     scan(&mut state, 2, 0, &[LARGE_GROUP_SONGS as u32 + 2]);
-    assert!(walks_genre(&mut searcher, &state));
+    assert!(reindexes_genre(&mut searcher, &state));
     assert!(!finds_genre(&mut searcher, &state, 2));
 }

@@ -1,4 +1,4 @@
-//! What a song is found by, besides its title and artist.
+//! The texts that a song is found by, besides its title and artist.
 
 use jam_files::names::is_audio_extension;
 use jam_proto::wire::log::v1::ItemDetails;
@@ -6,13 +6,15 @@ use jam_proto::wire::log::v1::ItemDetails;
 /// Folders further out usually hold the whole collection.
 const FOLDERS_MAX: usize = 4;
 
-/// Its album, its composer, further artists, and the folders of an untagged file.
+/// A song's album, its composer, its further artists, and the folders of an untagged file.
 pub(super) fn context(details: &ItemDetails) -> String {
     let path = details.file.as_ref().map(|file| String::from_utf8_lossy(&file.path));
     let mut parts = path.as_deref().unwrap_or_default().rsplit('/');
     let is_untagged = seems_untagged(details, parts.next().unwrap_or_default());
     let folders = parts.take(if is_untagged { FOLDERS_MAX } else { 0 });
-    let credits = details.artists.iter().chain(&details.album_artists).map(|it| it.name.as_str());
+
+    let credits =
+        details.artists.iter().chain(&details.album_artists).map(|credit| credit.name.as_str());
     let mut text = details.album.clone();
     for name in credits.chain([details.composer.as_str()]).chain(folders) {
         if !details.artist.contains(name) && details.album != name {
@@ -22,7 +24,7 @@ pub(super) fn context(details: &ItemDetails) -> String {
     text
 }
 
-/// Its year, decade and genres.
+/// A song's year, decade and genres.
 pub(super) fn keywords(details: &ItemDetails) -> String {
     let year: Option<u32> = details.date.get(..4).and_then(|year| year.parse().ok());
     let mut text =
@@ -31,23 +33,31 @@ pub(super) fn keywords(details: &ItemDetails) -> String {
     text
 }
 
-/// If the words are the name of an audio file: that without its extension, and then without its
-/// track number too.
+/// If the words are the name of an audio file, returns that name without its extension, and then
+/// without its track number too.
 pub(super) fn titles_in_file_name(words: &str) -> Vec<&str> {
-    let parts = words.trim().rsplit_once('.').filter(|it| is_audio_extension(it.1.as_ref()));
-    let Some((stem, _)) = parts else { return Vec::new() };
-    let rest = stem.trim_start_matches(|it: char| it.is_ascii_digit() || it == '-');
+    let Some((stem, extension)) = words.trim().rsplit_once('.') else { return Vec::new() };
+    if !is_audio_extension(extension.as_ref()) {
+        return Vec::new();
+    }
+
+    let rest = stem.trim_start_matches(|c: char| c.is_ascii_digit() || c == '-');
     let title = rest.trim_start_matches([' ', '.', '-', '_']);
-    let is_numbered = stem[..stem.len() - title.len()].ends_with(|it: char| !it.is_ascii_digit());
+    let prefix = &stem[..stem.len() - title.len()];
+    // Digits without a separator after them belong to the title, as in `4ever`.
+    let is_numbered = prefix.ends_with(|c: char| !c.is_ascii_digit());
     if is_numbered && !title.is_empty() { vec![stem, title] } else { vec![stem] }
 }
 
-/// The details do not say which of them were taken from the path.
+/// Guesses whether a file lacks tags. The details do not say which of them were taken from the
+/// path.
 fn seems_untagged(details: &ItemDetails, file_name: &str) -> bool {
-    details.artist.is_empty()
-        || details.album.is_empty()
-        || (details.genres.is_empty() || details.date.is_empty())
-            && file_name.replace('_', " ").contains(&details.title)
+    if details.artist.is_empty() || details.album.is_empty() {
+        return true;
+    }
+
+    let lacks_genre_or_date = details.genres.is_empty() || details.date.is_empty();
+    lacks_genre_or_date && file_name.replace('_', " ").contains(&details.title)
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! What other songs say about a song's artists.
+//! Corrects a song's artists from the other songs of the library.
 //!
 //! A file's entry has the key of its own spelling of a name. Only where the library has several
 //! spellings do they take the key of the oldest, so the ids of all other artists never change.
@@ -13,23 +13,25 @@ use crate::library::details::credits::{own_key, plain_name, spellings};
 
 /// The entries to rewrite so that the artists of these names have one key each.
 pub(super) fn merged(library: &Library, names: &BTreeSet<String>) -> Vec<RegroupedItem> {
-    let heirs: BTreeMap<u64, u64> = names.iter().flat_map(|name| heirs(library, name)).collect();
-    let items = heirs.keys().flat_map(|key| library.items_in(artist(*key)));
+    let new_keys: BTreeMap<u64, u64> =
+        names.iter().flat_map(|name| key_replacements(library, name)).collect();
+    let items = new_keys.keys().flat_map(|key| library.items_in(artist(*key)));
     let items: BTreeMap<_, _> = items.map(|item| (item.id, item)).collect();
+
     let mut rewritten = Vec::new();
     for item in items.into_values() {
         let mut song = item.details();
         for credit in song.artists.iter_mut().chain(&mut song.album_artists) {
-            credit.key = heirs.get(&credit.key).copied().unwrap_or(credit.key);
+            credit.key = new_keys.get(&credit.key).copied().unwrap_or(credit.key);
         }
         rewritten.push(rewrite(item, song));
     }
     rewritten
 }
 
-/// The key of each later spelling of a name, with that of the oldest. MusicBrainz ids keep
-/// namesakes apart.
-fn heirs(library: &Library, name: &str) -> Vec<(u64, u64)> {
+/// Maps the key of each later spelling of a name to the key of the oldest. Different MusicBrainz
+/// ids keep artists of the same name apart.
+fn key_replacements(library: &Library, name: &str) -> Vec<(u64, u64)> {
     let group_of = |spelling: String| library.resolve(artist(own_key(&spelling)));
     let mut groups: BTreeSet<Group> = spellings(name).into_iter().map(group_of).collect();
     groups.retain(|group| library.items_in(*group).next().is_some());
@@ -40,25 +42,29 @@ fn heirs(library: &Library, name: &str) -> Vec<(u64, u64)> {
     let plain = plain_name(name);
     let first_use = |group: Group| {
         let item = library.items_in(group).next()?;
-        let credit = credits(item.details()).find(|it| it.key == group.key)?;
+        let credit = credits(item.details()).find(|credit| credit.key == group.key)?;
         (plain_name(&credit.name) == plain).then_some(((item.id, credit.key), credit.mbid))
     };
-    let mut found: BTreeMap<_, _> = groups.into_iter().filter_map(first_use).collect();
-    let Some(((_, heir), mbid)) = found.pop_first() else { return Vec::new() };
-    found.retain(|_, own| own.is_empty() || mbid.is_empty() || own.eq_ignore_ascii_case(&mbid));
-    found.into_keys().map(|(_, key)| (key, heir)).collect()
+    // The MusicBrainz id of each spelling, ordered by the first item that uses the spelling.
+    let mut mbids: BTreeMap<_, _> = groups.into_iter().filter_map(first_use).collect();
+
+    let Some(((_, oldest_key), oldest_mbid)) = mbids.pop_first() else { return Vec::new() };
+    mbids.retain(|_, mbid| {
+        mbid.is_empty() || oldest_mbid.is_empty() || mbid.eq_ignore_ascii_case(&oldest_mbid)
+    });
+    mbids.into_keys().map(|(_, key)| (key, oldest_key)).collect()
 }
 
-/// Those of an album's `owners` whom a song names only within a joint credit, such as Ann in
+/// The artists of an album whom one of its songs names only within a joint credit, such as Ann in
 /// `Ann & Bo`.
-pub(super) fn implied(song: &ItemDetails, owners: &[Credit]) -> Vec<Credit> {
+pub(super) fn implied(song: &ItemDetails, album_artists: &[Credit]) -> Vec<Credit> {
     let padded = |name: &str| format!(" {} ", plain_name(name));
-    let is_implied = |owner: &&Credit| {
+    let is_implied = |album_artist: &&Credit| {
         song.album_artist.is_empty()
-            && song.artists.iter().all(|it| it.key != owner.key)
-            && padded(&song.artist).contains(&padded(&owner.name))
+            && song.artists.iter().all(|credit| credit.key != album_artist.key)
+            && padded(&song.artist).contains(&padded(&album_artist.name))
     };
-    owners.iter().filter(is_implied).cloned().collect()
+    album_artists.iter().filter(is_implied).cloned().collect()
 }
 
 /// Removes the [`implied`] artists from a stored entry. They are its `album_artists` if it has no
@@ -67,7 +73,7 @@ pub(super) fn take_implied(song: &mut ItemDetails) -> Vec<Credit> {
     if song.album_artist.is_empty() { std::mem::take(&mut song.album_artists) } else { Vec::new() }
 }
 
-/// A stored entry with the artists of its own file.
+/// Resets the artists of a stored entry to those of its own file.
 pub(super) fn as_tagged(mut song: ItemDetails) -> ItemDetails {
     take_implied(&mut song);
     for credit in song.artists.iter_mut().chain(&mut song.album_artists) {

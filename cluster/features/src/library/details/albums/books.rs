@@ -1,7 +1,7 @@
-//! Repairs the audiobooks that people added with older releases, which went by the title alone and
-//! numbered each command from 1.
+//! Repairs the audiobooks that people added with older releases. Those identified a book by its
+//! title alone, and numbered the files of each `jam podcast add` command from 1.
 //!
-//! Items keep their ids, and so their positions.
+//! Items keep their ids, and so their listening positions.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,16 +15,23 @@ use jam_proto::library::Item;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::{Grouping, ItemDetails, RegroupedItem};
 
-use super::parts::divided;
+use super::parts::group_by;
 use super::{commit, rewrite};
 use crate::changes::Changes;
 use crate::library::details::{hash, spoken};
 
-/// `jam podcast add` leaves so many numbers for the parts of one file.
+/// `jam podcast add` reserves this many numbers for the parts of one file.
 const NUMBERS_PER_FILE: u32 = 128;
-/// The entry is from before, and has been repaired.
+/// Marks an entry of an older release as repaired.
 const REPAIRED: Grouping = Grouping { title_key: 0, album_key: 1, disc: 0, location: None };
 
+/// An item that an older release has added, with the tags of its file.
+pub(super) struct OldItem {
+    pub item: Arc<Item>,
+    pub tags: ItemDetails,
+}
+
+/// An [`OldItem`] with its stored entry decoded.
 struct File<'a> {
     item: &'a Item,
     entry: ItemDetails,
@@ -33,7 +40,7 @@ struct File<'a> {
 
 /// Whether an entry is part of a person's own book.
 pub(super) fn is_own(details: &ItemDetails) -> bool {
-    details.spoken.as_ref().is_some_and(|it| it.book && it.key != 0)
+    details.spoken.as_ref().is_some_and(|spoken| spoken.book && spoken.key != 0)
 }
 
 /// Prepares the entry of an episode that is being added. If an older release put that file into
@@ -48,115 +55,148 @@ pub(crate) async fn adopt(
     if !is_own(&new) || state.level() < FeatureLevel::HOUSEHOLD {
         return Ok(new);
     }
+
     new.grouping = Some(Grouping::default());
-    let key = |details: &ItemDetails| details.spoken.as_ref().map(|it| it.key);
+    let key = |details: &ItemDetails| details.spoken.as_ref().map(|spoken| spoken.key);
     let old = state.library().items_of(track).find(|item| {
         let old = item.details();
         item.is_episode_of(owner) && old.grouping != new.grouping && key(&old) == key(&new)
     });
+
     let moved = Vec::from_iter(old.map(|item| rewrite(item, new.clone())));
     commit(changes, moved).await?;
     Ok(new)
 }
 
-/// `files` are the old items by id, each with the tags of its file.
-pub(super) fn repair(files: &[(Arc<Item>, ItemDetails)]) -> Vec<RegroupedItem> {
-    let files = files.iter().filter(|(item, _)| item.episode_owner().is_some());
-    let files = files.map(|(item, tags)| File { item, entry: item.details(), tags }).collect();
+/// Sorts each person's old items into books, and returns their new entries. `items` is sorted by
+/// id.
+pub(super) fn repair(items: &[OldItem]) -> Vec<RegroupedItem> {
+    let owned = items.iter().filter(|old| old.item.episode_owner().is_some());
+    let files = owned
+        .map(|old| File { item: &old.item, entry: old.item.details(), tags: &old.tags })
+        .collect();
+
     let mut repaired = Vec::new();
-    for own in divided(files, |file: &File| file.item.episode_owner().cloned()) {
+    for of_one_owner in group_by(files, |file: &File| file.item.episode_owner().cloned()) {
+        // A run has the files that one command added to one book.
         let mut books: Vec<Vec<&File>> = Vec::new();
-        for run in own.chunk_by(|one, next| one.is_followed_by(next)) {
-            let fitting = books.iter_mut().filter(|book| takes(book, run));
+        for run in of_one_owner.chunk_by(|file, next| file.is_followed_by(next)) {
+            let fitting = books.iter_mut().filter(|book| continues_book(book, run));
+            // A book by the same author is preferred.
             match fitting.max_by_key(|book| book[0].entry.artist == run[0].entry.artist) {
                 Some(book) => book.extend(run),
                 None => books.push(run.iter().collect()),
             }
         }
-        let mut taken = BTreeSet::new();
+
+        // Of the books that shared a key, the first keeps it.
+        let mut taken_keys = BTreeSet::new();
         for book in books {
-            let is_first = taken.insert(book[0].entry.album_key);
-            repaired.extend(entries(book, is_first));
+            let keeps_key = taken_keys.insert(book[0].entry.album_key);
+            repaired.extend(entries(book, keeps_key));
         }
     }
     repaired
 }
 
 /// Whether the files of one command belong to an earlier book.
-fn takes(book: &[&File], run: &[File]) -> bool {
-    let (first, new) = (book[0], &run[0]);
-    let same_author = book.iter().any(|it| it.entry.artist == new.entry.artist);
-    let is_new_disc = new.disc() > 0 && book.iter().all(|it| it.disc() != new.disc());
-    if book.iter().all(|it| it.entry.album_key != new.entry.album_key) {
-        return !new.title().is_empty()
-            && first.title() == new.title()
-            && same_author
-            && is_new_disc;
+fn continues_book(book: &[&File], run: &[File]) -> bool {
+    let new = &run[0];
+    if new.title().is_empty() {
+        return false;
     }
-    let repeats =
-        book.iter().any(|it| (it.disc(), it.tags.number) == (new.disc(), new.tags.number));
-    !new.title().is_empty() && (same_author || !repeats)
+
+    let same_author = book.iter().any(|file| file.entry.artist == new.entry.artist);
+    if book.iter().all(|file| file.entry.album_key != new.entry.album_key) {
+        let is_new_disc = new.disc() > 0 && book.iter().all(|file| file.disc() != new.disc());
+        return book[0].title() == new.title() && same_author && is_new_disc;
+    }
+
+    let repeats_number =
+        book.iter().any(|file| file.disc() == new.disc() && file.tags.number == new.tags.number);
+    same_author || !repeats_number
 }
 
-/// The first book of an old key keeps it.
+/// The repaired entries of one book. Unless it `keeps_key`, the book gets a new key.
 fn entries(mut book: Vec<&File>, keeps_key: bool) -> Vec<RegroupedItem> {
     let first = book[0];
-    let old_key = first.entry.spoken.as_ref().map_or(0, |it| it.show_key);
+    let old_key = first.entry.spoken.as_ref().map_or(0, |spoken| spoken.show_key);
     let show_key = if keeps_key {
         old_key
     } else {
         hash(&[&old_key.to_le_bytes(), &first.item.id.0.to_le_bytes()])
     };
     let Some(owner) = first.item.episode_owner() else { return Vec::new() };
-    let is_joined = book.iter().any(|it| it.entry.album != first.entry.album);
+
+    // A book that is joined from several titles needs one without the disc.
+    let is_joined = book.iter().any(|file| file.entry.album != first.entry.album);
     let title = match first.title() {
         // The name of the book's folder was never sent.
-        "" if is_joined => layout::split_number(&first.entry.title).map_or("", |it| it.0),
+        "" if is_joined => layout::split_number(&first.entry.title).map_or("", |(stem, _)| stem),
         title if is_joined => title,
         _ => "",
     };
     let title = if title.is_empty() { first.entry.album.as_str() } else { title };
-    let repeats = BTreeSet::from_iter(book.iter().map(|it| it.entry.number)).len() < book.len();
+
+    let numbers = BTreeSet::from_iter(book.iter().map(|file| file.entry.number));
+    let repeats_numbers = numbers.len() < book.len();
     book.sort_by_key(|file| (file.disc().max(1), file.item.id));
-    let entry = |(index, file): (u32, &File)| {
+
+    let mut entries = Vec::new();
+    for (index, file) in (0_u32..).zip(book) {
         let mut new =
             ItemDetails { album: title.to_owned(), grouping: Some(REPAIRED), ..file.entry.clone() };
-        if repeats {
+        if repeats_numbers {
             new.number = index * NUMBERS_PER_FILE + 1;
         }
         new.album_key = spoken::album_key(owner, show_key);
-        new.spoken.iter_mut().for_each(|spoken| spoken.show_key = show_key);
-        rewrite(file.item, new)
-    };
-    (0..).zip(book).map(entry).collect()
+        if let Some(spoken) = &mut new.spoken {
+            spoken.show_key = show_key;
+        }
+        entries.push(rewrite(file.item, new));
+    }
+    entries
 }
 
 impl File<'_> {
     /// The title of its book without the disc, and that disc. The title is empty for a folder such
     /// as `Part 2`.
-    fn split(&self) -> (&str, u32) {
+    fn title_and_disc(&self) -> (&str, u32) {
         let title = self.entry.album.as_str();
-        let part = layout::split_number(title)
-            .filter(|it| self.tags.album.is_empty() && !it.0.contains(' '));
-        layout::split_disc(title).or(part.map(|it| ("", it.1))).unwrap_or((title, self.tags.disc))
+        if let Some(title_and_disc) = layout::split_disc(title) {
+            return title_and_disc;
+        }
+
+        match layout::split_number(title) {
+            Some((stem, number)) if self.tags.album.is_empty() && !stem.contains(' ') => {
+                ("", number)
+            }
+            _ => (title, self.tags.disc),
+        }
     }
 
     fn title(&self) -> &str {
-        self.split().0
+        self.title_and_disc().0
     }
 
     fn disc(&self) -> u32 {
-        self.split().1
+        self.title_and_disc().1
     }
 
-    /// Whether one command added both to what is one book.
+    /// Whether one command added this file and `next`, and both belong to the same book.
     fn is_followed_by(&self, next: &Self) -> bool {
-        let (one, two) = (&self.entry, &next.entry);
-        let starts_over =
-            one.artist != two.artist && next.tags.number == 1 && next.disc() <= self.disc();
-        let stem = |it: &ItemDetails| layout::split_number(&it.album).map(|it| it.0.to_owned());
-        let is_next_part =
-            stem(one) == stem(two) && self.title() == next.title() && self.disc() < next.disc();
-        one.number < two.number && !starts_over && (one.album_key == two.album_key || is_next_part)
+        let starts_over = self.entry.artist != next.entry.artist
+            && next.tags.number == 1
+            && next.disc() <= self.disc();
+
+        let stem = |entry: &ItemDetails| {
+            layout::split_number(&entry.album).map(|(stem, _)| stem.to_owned())
+        };
+        let is_next_part = stem(&self.entry) == stem(&next.entry)
+            && self.title() == next.title()
+            && self.disc() < next.disc();
+        let is_same_book = self.entry.album_key == next.entry.album_key || is_next_part;
+
+        self.entry.number < next.entry.number && !starts_over && is_same_book
     }
 }

@@ -7,9 +7,9 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::time::leader_jobs::{Job, Leader, Needs};
 use jam_proto::level::FeatureLevel;
-use jam_proto::library::Item;
+use jam_proto::library::{Item, Library};
 use jam_proto::shard::Shard;
-use jam_proto::wire::log::v1::{Grouping, ItemDetails};
+use jam_proto::wire::log::v1::{Grouping, ItemDetails, RegroupedItem};
 use jam_songs::blobs::Blobs;
 
 use super::{Regrouper, books, commit, for_log, rewrite};
@@ -27,9 +27,9 @@ pub struct RegroupAlbums {
     changes: Changes,
     blobs: Arc<Blobs>,
     regrouper: Arc<Regrouper>,
-    /// Of the library, when the job last caught up.
+    /// The revision of the library when the job last caught up.
     done_revision: u64,
-    /// At the last round.
+    /// The revision of the library at the last round.
     revision: u64,
     rounds_waited: u32,
 }
@@ -40,6 +40,7 @@ impl RegroupAlbums {
         Self { changes, blobs, regrouper, done_revision: 0, revision: 0, rounds_waited: 0 }
     }
 
+    /// Upgrades and regroups the entries that have changed since the last regrouping.
     async fn catch_up(&self) -> Result<(), ApiError> {
         let mut progress = self.regrouper.lock().await?;
         let mut survey = self.regrouper.survey(progress.done.clone()).await?;
@@ -54,7 +55,8 @@ impl RegroupAlbums {
         self.regrouper.finish(&mut progress, survey).await
     }
 
-    /// Books are repaired only if `items` are all the old entries that the library has.
+    /// Upgrades the entries of older releases. Books are repaired only with `are_all`, which says
+    /// that `items` has all old entries of the library.
     async fn upgrade_all(&self, items: Vec<Arc<Item>>, are_all: bool) -> Result<(), ApiError> {
         let state = self.changes.group.read(Shard::clone);
         let split = move || -> (Vec<Arc<Item>>, Vec<Arc<Item>>) {
@@ -68,52 +70,71 @@ impl RegroupAlbums {
             return Ok(());
         }
 
-        let mut files = Vec::new();
+        let mut old_items = Vec::new();
         for item in books {
             let tags = self.read_upload(&state, &item).await?;
-            files.push((item, tags.unwrap_or_default()));
+            old_items.push(books::OldItem { item, tags: tags.unwrap_or_default() });
         }
-        commit(&self.changes, self.changes.compute(move || books::repair(&files)).await?).await
+        let repaired = self.changes.compute(move || books::repair(&old_items)).await?;
+        commit(&self.changes, repaired).await
     }
 
+    /// Upgrades the entries of songs. An upload's entry is made from its file again, if this node
+    /// has that.
     async fn upgrade(&self, state: &Shard, items: &[Arc<Item>]) -> Result<(), ApiError> {
-        let (library, mut read) = (state.library().clone(), Vec::new());
-        for item in items {
-            read.push((item.clone(), self.read_upload(state, item).await?));
+        let library = state.library().clone();
+        let items = items.to_vec();
+        let mut from_files = Vec::new();
+        for item in &items {
+            let from_file = self.read_upload(state, item).await?;
+            from_files.push(from_file);
         }
-        let upgrade = move |(item, read): (Arc<Item>, Option<ItemDetails>)| {
-            let Some(mut new) = read else {
-                let source = item.source.and_then(|id| library.source(id));
-                let new =
-                    details::upgraded(item.details(), source.map_or("", |it| it.name.as_str()));
-                return rewrite(&item, new);
-            };
-            // The old key and disc are all that is known of its folder.
-            let ItemDetails { album_key, disc, .. } = item.details();
-            let disc = disc.max(new.disc);
-            (new.disc, new.grouping) =
-                (disc, new.grouping.map(|own| Grouping { disc, location: None, ..own }));
-            if album_key != 0 {
-                details::set_album_key(&mut new, album_key);
-            }
-            rewrite(&item, new)
+
+        let upgrade = move || {
+            let pairs = items.iter().zip(from_files);
+            pairs.map(|(item, from_file)| upgraded_entry(&library, item, from_file)).collect()
         };
-        let upgraded =
-            self.changes.compute(move || read.into_iter().map(upgrade).collect()).await?;
+        let upgraded = self.changes.compute(upgrade).await?;
         commit(&self.changes, upgraded).await
     }
 
-    /// `None`: it is no upload, or this node lacks its file.
+    /// Makes a new entry from an upload's file. `None` if the item is not an upload, or this node
+    /// lacks its file.
     async fn read_upload(
         &self,
         state: &Shard,
         item: &Item,
     ) -> Result<Option<ItemDetails>, ApiError> {
-        let Some(id) = item.track.filter(|_| item.source.is_none()) else { return Ok(None) };
-        let found = self.blobs.file(&id.into()).await.zip(state.track(&id).cloned());
-        let read = move || found.map(|(file, it)| details::of_upload(file, &it, ""));
-        Ok(self.changes.compute(read).await?.map(|new| for_log(state, None, new)))
+        if item.source.is_some() {
+            return Ok(None);
+        }
+        let Some(id) = item.track else { return Ok(None) };
+
+        let file = self.blobs.file(&id.into()).await;
+        let found = file.zip(state.track(&id).cloned());
+        let read = move || found.map(|(file, track)| details::of_upload(file, &track, ""));
+        let entry = self.changes.compute(read).await?;
+        Ok(entry.map(|new| for_log(state, None, new)))
     }
+}
+
+/// The new entry of an old item. It is based on `from_file`, or else on the stored entry.
+fn upgraded_entry(library: &Library, item: &Item, from_file: Option<ItemDetails>) -> RegroupedItem {
+    let Some(mut new) = from_file else {
+        let source = item.source.and_then(|id| library.source(id));
+        let source_name = source.map_or("", |source| source.name.as_str());
+        return rewrite(item, details::upgraded(item.details(), source_name));
+    };
+
+    // The old key and disc are all that is known of an upload's folder.
+    let ItemDetails { album_key, disc, .. } = item.details();
+    let disc = disc.max(new.disc);
+    new.disc = disc;
+    new.grouping = new.grouping.map(|grouping| Grouping { disc, location: None, ..grouping });
+    if album_key != 0 {
+        details::set_album_key(&mut new, album_key);
+    }
+    rewrite(item, new)
 }
 
 impl Job for RegroupAlbums {
@@ -129,11 +150,14 @@ impl Job for RegroupAlbums {
         if level < FeatureLevel::HOUSEHOLD || revision == self.done_revision {
             return;
         }
-        let is_busy = std::mem::replace(&mut self.revision, revision) != revision;
+
+        let is_busy = revision != self.revision;
+        self.revision = revision;
         if is_busy && self.rounds_waited < ROUNDS_WAITED_MAX {
             self.rounds_waited += 1;
             return;
         }
+
         match self.catch_up().await {
             Ok(()) => {
                 self.done_revision = revision;

@@ -7,13 +7,14 @@ use std::mem::take;
 use jam_proto::wire::log::v1::Location;
 
 use super::COMPARED_MAX;
-use super::parts::{Part, divided};
+use super::parts::{Part, group_by};
 use super::song::{Position, Song};
 
-/// Two artists may well have albums of one title and year.
+/// A compilation that is filed by artist needs at least this many artists, because two may well
+/// have albums of one title and year.
 const SCATTERED_ARTISTS_MIN: usize = 3;
 
-/// What two parts share, the closest first.
+/// What two parts have in common, from the closest link to the loosest.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
 enum Link {
     Folder,
@@ -29,69 +30,98 @@ enum Link {
 /// How the songs of two albums relate.
 #[derive(Clone, Copy, PartialEq)]
 enum Overlap {
+    /// They have no disc in common.
     OtherDiscs,
+    /// They have a disc in common, but no position.
     OtherNumbers,
     /// The same songs in the same encoding, which may be another edition.
     Copies,
+    /// The same songs in another encoding.
     Recoded,
     /// Other songs at the same positions.
     Clash,
 }
 
+/// One or more parts that have been joined.
 #[derive(Default)]
 struct Album<'a> {
     songs: Vec<Song<'a>>,
-    /// The index of the first present song at each.
+    /// For each position, the index of the first present song there.
     positions: BTreeMap<Position, usize>,
     years: BTreeSet<u16>,
-    /// Of the part that joined last.
+    /// The location of the part that joined last.
     location: Location,
-    owner: Option<u64>,
-    /// Its owner, or the artist of most of its songs; 0: neither.
+    /// The key of its album artist, if that is certain.
+    album_artist: Option<u64>,
+    /// Its album artist, or else the artist of most of its songs; 0 if it has neither.
     artist: u64,
     is_compilation: bool,
+    /// Its MusicBrainz release id in lower case, or empty.
     release: String,
 }
 
+/// Joins the parts, and returns the songs of each album.
 pub(super) fn albums(mut parts: Vec<Part<'_>>) -> Vec<Vec<Song<'_>>> {
     if parts.len() == 1 {
         return vec![parts.remove(0).songs];
     }
+
     parts.sort_by_key(|part| part.location.number);
     let mut albums: Vec<_> = parts.into_iter().map(Album::new).collect();
     let links: Vec<_> = albums.iter().map(Album::links).collect();
-    // For each part, a part of the album that it has joined, or itself.
+    // A union-find forest: each part points to a part of the album that it has joined, or to
+    // itself.
     let mut joined: Vec<usize> = (0..albums.len()).collect();
+
     for round in [Link::Folder, Link::Home, Link::Parent, Link::Key, Link::Artist] {
+        // For each value of this link, the albums that have it.
         let mut seen = BTreeMap::<u64, Vec<usize>>::new();
         for (part, links) in links.iter().enumerate() {
-            for (_, shared) in links.iter().filter(|it| it.0 == round && it.1 != 0) {
-                let (known, own) = (seen.entry(*shared).or_default(), root(&joined, part));
-                let others = known.iter().rev().take(COMPARED_MAX).map(|it| root(&joined, *it));
-                let fitting = others.filter(|other| *other != own).filter_map(|other| {
-                    Some((other, albums[other].disc_shift(&albums[own], round)?))
-                });
-                match fitting.min_by_key(|(other, _)| albums[*other].differs_in_year(&albums[own]))
-                {
-                    Some((other, shift)) => {
-                        let album = take(&mut albums[own]);
-                        albums[other].absorb(album, shift);
-                        joined[own] = other;
-                    }
-                    None => known.push(own),
+            for &(link, value) in links {
+                if link != round || value == 0 {
+                    continue;
+                }
+
+                let known = seen.entry(value).or_default();
+                let own = root(&joined, part);
+                let candidates =
+                    known.iter().rev().take(COMPARED_MAX).map(|other| root(&joined, *other));
+                let target = album_to_join(&albums, own, candidates, link);
+                if let Some((other, disc_shift)) = target {
+                    let album = take(&mut albums[own]);
+                    albums[other].absorb(album, disc_shift);
+                    joined[own] = other;
+                } else {
+                    known.push(own);
                 }
             }
         }
     }
+
     albums.retain(|album| !album.songs.is_empty());
     join_scattered(albums)
+}
+
+/// Finds the candidate that the album at index `own` belongs to, preferably one of the same year.
+/// Returns its index and the result of [`Album::disc_shift`].
+fn album_to_join(
+    albums: &[Album],
+    own: usize,
+    candidates: impl Iterator<Item = usize>,
+    link: Link,
+) -> Option<(usize, u32)> {
+    let fitting = candidates.filter(|other| *other != own).filter_map(|other| {
+        let disc_shift = albums[other].disc_shift(&albums[own], link)?;
+        Some((other, disc_shift))
+    });
+    fitting.min_by_key(|(other, _)| albums[*other].differs_in_year(&albums[own]))
 }
 
 /// Joins the compilations that are filed as `Artist/Album`, without a tag that says what they are.
 fn join_scattered(albums: Vec<Album<'_>>) -> Vec<Vec<Song<'_>>> {
     let (excerpts, whole): (Vec<_>, Vec<_>) = albums.into_iter().partition(Album::may_be_excerpt);
     let mut joined: Vec<_> = whole.into_iter().map(|album| album.songs).collect();
-    for group in divided(excerpts, |album| album.songs[0].year()) {
+    for group in group_by(excerpts, |album| album.songs[0].year()) {
         if is_one_compilation(&group) {
             joined.push(group.into_iter().flat_map(|album| album.songs).collect());
         } else {
@@ -101,19 +131,30 @@ fn join_scattered(albums: Vec<Album<'_>>) -> Vec<Vec<Song<'_>>> {
     joined
 }
 
-/// For excerpts of one year. No number may repeat, and without a year none may be left out.
+/// Whether excerpts of one year form a single compilation. No track number may repeat, and without
+/// a year none may be missing.
 fn is_one_compilation(excerpts: &[Album]) -> bool {
     let artists: BTreeSet<u64> = excerpts.iter().map(|album| album.artist).collect();
+    if artists.len() < SCATTERED_ARTISTS_MIN {
+        return false;
+    }
+
+    let mut taken = BTreeSet::new();
+    for position in excerpts.iter().flat_map(|album| album.positions.keys()) {
+        if !taken.insert(*position) {
+            return false;
+        }
+    }
+
     let all: BTreeSet<Position> =
         excerpts.iter().flat_map(|album| &album.songs).map(Song::position).collect();
-    let is_complete =
-        all.iter().all(|&(disc, number)| number == 1 || all.contains(&(disc, number - 1)));
-    let mut taken = BTreeSet::new();
-    artists.len() >= SCATTERED_ARTISTS_MIN
-        && excerpts.iter().flat_map(|album| album.positions.keys()).all(|it| taken.insert(*it))
-        && (is_complete || excerpts[0].songs[0].year().is_some())
+    let is_complete = all.iter().all(|&Position { disc, number }| {
+        number == 1 || all.contains(&Position { disc, number: number - 1 })
+    });
+    is_complete || excerpts[0].songs[0].year().is_some()
 }
 
+/// The index of the album that a part now belongs to.
 fn root(joined: &[usize], mut part: usize) -> usize {
     while joined[part] != part {
         part = joined[part];
@@ -122,30 +163,39 @@ fn root(joined: &[usize], mut part: usize) -> usize {
 }
 
 impl<'a> Album<'a> {
-    fn new(Part { songs, location, owner }: Part<'a>) -> Self {
-        let mut leads: Vec<_> = songs.iter().map(Song::lead).collect();
-        leads.sort_unstable();
-        let most =
-            leads.chunk_by(u64::eq).find(|run| run.len() * 2 > leads.len()).map(|run| run[0]);
+    fn new(Part { songs, location, album_artist }: Part<'a>) -> Self {
+        let mut artists: Vec<_> = songs.iter().map(Song::lead_artist).collect();
+        artists.sort_unstable();
+        let majority_artist =
+            artists.chunk_by(u64::eq).find(|run| run.len() * 2 > artists.len()).map(|run| run[0]);
+        let is_compilation = match majority_artist {
+            Some(artist) => artist != 0 && album_artist.is_some_and(|tagged| tagged != artist),
+            None => true,
+        };
+
         let mut album = Self {
-            artist: owner.or(most).unwrap_or(0),
-            is_compilation: most.is_none_or(|most| most != 0 && owner.is_some_and(|it| it != most)),
+            artist: album_artist.or(majority_artist).unwrap_or(0),
+            is_compilation,
             release: songs[0].tags.release_mbid.to_lowercase(),
             location,
-            owner,
+            album_artist,
             ..Self::default()
         };
-        songs.into_iter().for_each(|song| album.push(song));
+        for song in songs {
+            album.push(song);
+        }
         album
     }
 
+    /// Whether it may be one artist's share of a compilation that is filed by artist.
     fn may_be_excerpt(&self) -> bool {
-        self.owner.is_none()
+        self.album_artist.is_none()
             && self.release.is_empty()
             && self.location.named
             && self.songs.iter().all(|song| song.tags.number > 0 && song.tags.spoken.is_none())
     }
 
+    /// Its value for each kind of link. Parts are compared if they share one other than 0.
     fn links(&self) -> [(Link, u64); 6] {
         let Location { folder, parent, home, .. } = self.location;
         [
@@ -153,31 +203,38 @@ impl<'a> Album<'a> {
             (Link::Home, home),
             (Link::Parent, folder),
             (Link::Parent, parent),
-            (Link::Key, self.songs[0].own.album_key),
+            (Link::Key, self.songs[0].grouping.album_key),
+            // Parts without an artist are compared with each other too.
             (Link::Artist, self.artist.max(1)),
         ]
     }
 
-    /// If `other` belongs to this album, what to add to the numbers of its discs.
+    /// If `other` belongs to this album, returns what to add to the numbers of its discs. That is 0
+    /// unless it holds further discs that are not tagged as such.
     fn disc_shift(&self, other: &Self, link: Link) -> Option<u32> {
-        let (overlap, same_year) = (self.overlap(other), !self.differs_in_year(other));
+        let overlap = self.overlap(other);
         let has_releases = !self.release.is_empty() && !other.release.is_empty();
         let same_release = has_releases && self.release == other.release;
-        // Discs were once released under an id each.
+        // The discs of one album may have a release id each.
         let other_release = has_releases
             && !same_release
             && (overlap != Overlap::OtherDiscs || link > Link::Parent);
-        let other_owner = self.owner.zip(other.owner).is_some_and(|(one, two)| one != two);
-        if other_release || other_owner && !same_release {
+        let other_album_artist =
+            self.album_artist.zip(other.album_artist).is_some_and(|(ours, theirs)| ours != theirs);
+        if other_release || (other_album_artist && !same_release) {
             return None;
         }
+
+        let same_year = !self.differs_in_year(other);
         let is_compilation = self.is_compilation || other.is_compilation;
-        let same_artist =
-            self.artist == other.artist || is_compilation || self.artist.min(other.artist) == 0;
+        let lacks_artist = self.artist == 0 || other.artist == 0;
+        let same_artist = self.artist == other.artist || is_compilation || lacks_artist;
         let is_numbered = self.songs[0].tags.number > 0 && other.songs[0].tags.number > 0;
-        let (here, there) = (self.location, other.location);
+        let here = self.location;
+        let there = other.location;
         let is_next = here.number > 0 && there.number == here.number + 1;
-        let last_disc = self.positions.last_key_value().map_or(0, |((disc, _), _)| *disc);
+        let last_disc = self.positions.last_key_value().map_or(0, |(position, _)| position.disc);
+
         let belongs = match (link, overlap) {
             (Link::Folder, Overlap::Clash) => same_artist && same_year,
             (Link::Folder, _) => same_artist || here.named,
@@ -193,7 +250,7 @@ impl<'a> Album<'a> {
             }
             (Link::Home, _) => same_artist || here.named,
             (Link::Parent, _) => overlap == Overlap::OtherDiscs && same_artist,
-            (Link::Key, Overlap::Clash) => same_release || is_compilation && same_year,
+            (Link::Key, Overlap::Clash) => same_release || (is_compilation && same_year),
             (Link::Key, _) => true,
             (Link::Artist, Overlap::Recoded) => same_year,
             (Link::Artist, Overlap::OtherDiscs) => {
@@ -204,22 +261,36 @@ impl<'a> Album<'a> {
             }
             (Link::Artist, _) => false,
         };
-        // A part without songs would tie unrelated albums together.
+
+        // A part without present songs would tie unrelated albums together.
         let is_gone = self.positions.is_empty() || other.positions.is_empty();
-        (belongs && !(is_gone && matches!(link, Link::Parent | Link::Artist))).then_some(0)
+        if is_gone && matches!(link, Link::Parent | Link::Artist) {
+            return None;
+        }
+        belongs.then_some(0)
     }
 
+    /// Compares the songs at the positions that both albums have. The majority decides.
     fn overlap(&self, other: &Self) -> Overlap {
-        let (mut shared, mut same, mut recoded, mut shares_disc) = (0, 0, 0, false);
-        for (position, song) in other.positions.iter().map(|(it, at)| (it, &other.songs[*at])) {
-            shares_disc |=
-                self.positions.range((position.0, 0)..=(position.0, u64::MAX)).next().is_some();
-            if let Some(own) = self.positions.get(position).map(|at| &self.songs[*at]) {
-                shared += 1;
-                same += usize::from(own.is_same(song));
-                recoded += usize::from(own.is_encoded_unlike(song));
+        let mut shares_disc = false;
+        let mut shared = 0_usize;
+        let mut same = 0_usize;
+        let mut recoded = 0_usize;
+        for (position, at) in &other.positions {
+            shares_disc |= self.has_disc(position.disc);
+            let Some(own_at) = self.positions.get(position) else { continue };
+
+            let ours = &self.songs[*own_at];
+            let theirs = &other.songs[*at];
+            shared += 1;
+            if ours.is_same(theirs) {
+                same += 1;
+            }
+            if ours.is_encoded_unlike(theirs) {
+                recoded += 1;
             }
         }
+
         match shared {
             0 if shares_disc => Overlap::OtherNumbers,
             0 => Overlap::OtherDiscs,
@@ -229,18 +300,25 @@ impl<'a> Album<'a> {
         }
     }
 
+    fn has_disc(&self, disc: u32) -> bool {
+        let whole_disc = Position { disc, number: 0 }..=Position { disc, number: u64::MAX };
+        self.positions.range(whole_disc).next().is_some()
+    }
+
     fn differs_in_year(&self, other: &Self) -> bool {
         !self.years.is_empty() && !other.years.is_empty() && self.years.is_disjoint(&other.years)
     }
 
+    /// Adds the songs of `other`, with `disc_shift` added to their discs.
     fn absorb(&mut self, other: Self, disc_shift: u32) {
-        self.owner = self.owner.or(other.owner);
-        self.artist = self.owner.unwrap_or(self.artist);
+        self.album_artist = self.album_artist.or(other.album_artist);
+        self.artist = self.album_artist.unwrap_or(self.artist);
         self.is_compilation |= other.is_compilation;
         self.location = other.location;
         if self.release.is_empty() {
             self.release = other.release;
         }
+
         for mut song in other.songs {
             if disc_shift > 0 {
                 song.disc = song.disc.max(1).saturating_add(disc_shift);

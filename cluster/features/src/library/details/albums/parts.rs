@@ -11,49 +11,59 @@ use jam_proto::wire::log::v1::Location;
 use super::song::{Song, artist_key};
 use crate::library::details::{path_of, paths};
 
-/// With more artists than this who have one song each, repeated numbers are those of a careless
+/// If more artists than this have one song each, repeated track numbers mean a carelessly tagged
 /// compilation.
 const SINGLE_ARTISTS_MAX: usize = 2;
 
 pub(super) struct Part<'a> {
-    /// Not empty.
+    /// Never empty.
     pub songs: Vec<Song<'a>>,
     pub location: Location,
     /// The key of its album artist, if that is certain.
-    pub owner: Option<u64>,
+    pub album_artist: Option<u64>,
 }
 
-/// The parts in the order of their folders.
-pub(super) fn of<'a>(library: &Library, songs: Vec<Song<'a>>) -> Vec<Part<'a>> {
+/// Splits the songs of one album title into parts, in the order of their folders.
+pub(super) fn split<'a>(library: &Library, songs: Vec<Song<'a>>) -> Vec<Part<'a>> {
     let folder =
         |song: &Song| path_of(&song.tags).parent().unwrap_or(Path::new("")).as_os_str().to_owned();
-    let mut groups = divided(songs, |song| {
-        (song.item.source, song.own.album_key, song.own.location.map(|it| it.folder), folder(song))
+    let mut groups = group_by(songs, |song| {
+        let upload_folder = song.grouping.location.map(|location| location.folder);
+        (song.item.source, song.grouping.album_key, upload_folder, folder(song))
     });
     groups.sort_by(|one, other| {
-        let (one, other) = (&one[0], &other[0]);
-        natural_order(&folder(one), &folder(other)).then(one.item.id.cmp(&other.item.id))
+        let by_folder = natural_order(&folder(&one[0]), &folder(&other[0]));
+        by_folder.then(one[0].item.id.cmp(&other[0].item.id))
     });
-    let (mut parts, is_single) = (Vec::new(), groups.len() == 1);
+
+    let is_single = groups.len() == 1;
+    let mut parts = Vec::new();
     for songs in groups {
         let first = &songs[0];
+        // A single folder with an album artist and no repeated numbers is one album, wherever it
+        // is.
+        if is_single && !first.tags.album_artists.is_empty() && !has_clash(songs.iter()) {
+            return vec![Part { songs, location: Location::default(), album_artist: None }];
+        }
+
         let location = match first.item.source.and_then(|id| library.source(id)) {
-            _ if is_single && !first.tags.album_artists.is_empty() && !has_clash(songs.iter()) => {
-                return vec![Part { songs, location: Location::default(), owner: None }];
+            Some(source) => {
+                let path = Path::new(&source.name).join(folder(first));
+                paths::locate(&first.tags, path.components().as_path())
             }
-            Some(source) => paths::locate(
-                &first.tags,
-                Path::new(&source.name).join(folder(first)).components().as_path(),
-            ),
-            None => first.own.location.unwrap_or_default(),
+            None => first.grouping.location.unwrap_or_default(),
         };
-        let owner = first.tags.album_artists.first().map(artist_key);
-        let is_mixed = owner.is_none()
+
+        let tagged_artist = first.tags.album_artists.first().map(artist_key);
+        let is_mixed = tagged_artist.is_none()
             && first.tags.release_mbid.is_empty()
-            && has_several_owners(&songs, location);
-        for songs in if is_mixed { divided(songs, Song::lead) } else { vec![songs] } {
-            let owner = if is_mixed { Some(songs[0].lead()) } else { owner };
-            parts.extend(untangled(songs).into_iter().map(|songs| Part { songs, location, owner }));
+            && are_albums_of_several_artists(&songs, location);
+        let by_artist = if is_mixed { group_by(songs, Song::lead_artist) } else { vec![songs] };
+        for songs in by_artist {
+            let album_artist = if is_mixed { Some(songs[0].lead_artist()) } else { tagged_artist };
+            for songs in resolve_clashes(songs) {
+                parts.push(Part { songs, location, album_artist });
+            }
         }
     }
     parts
@@ -61,42 +71,55 @@ pub(super) fn of<'a>(library: &Library, songs: Vec<Song<'a>>) -> Vec<Part<'a>> {
 
 /// Whether songs without an album artist are the albums of several artists, rather than a
 /// compilation.
-fn has_several_owners(songs: &[Song], location: Location) -> bool {
+fn are_albums_of_several_artists(songs: &[Song], location: Location) -> bool {
     let present = || songs.iter().filter(|song| song.is_present);
-    let artists = divided(present().collect(), |song| song.lead());
+    let artists = group_by(present().collect(), |song| song.lead_artist());
     if artists.len() < 2 {
         return false;
     }
-    let have_several = artists.iter().filter(|own| own.len() > 1).count() * 2 > artists.len();
+    let most_have_several =
+        artists.iter().filter(|songs| songs.len() > 1).count() * 2 > artists.len();
+
+    // Track numbers that repeat in the folder, but not within any artist, suggest several albums.
     if has_clash(present()) {
-        let is_resolved = !artists.iter().any(|own| has_clash(own.iter().copied()));
-        return is_resolved
-            && (have_several || !location.named && artists.len() <= SINGLE_ARTISTS_MAX);
+        let is_resolved = !artists.iter().any(|songs| has_clash(songs.iter().copied()));
+        let are_singles = !location.named && artists.len() <= SINGLE_ARTISTS_MAX;
+        return is_resolved && (most_have_several || are_singles);
     }
-    // A few songs from each album: each artist has a year of their own, and the numbers have gaps.
+
+    // The folder may also have a few songs from each album. Each artist then has a year of their
+    // own, and the numbers have gaps.
     let years: BTreeSet<_> = present().map(Song::year).collect();
-    let is_dated = artists.iter().all(|own| own.iter().all(|it| it.year() == own[0].year()));
-    let is_complete = present().all(|it| (1..=songs.len()).contains(&(it.tags.number as usize)));
-    have_several && !location.named && is_dated && years.len() == artists.len() && !is_complete
+    let have_one_year =
+        artists.iter().all(|songs| songs.iter().all(|song| song.year() == songs[0].year()));
+    let have_own_years = have_one_year && years.len() == artists.len();
+    let is_complete =
+        present().all(|song| (1..=songs.len()).contains(&(song.tags.number as usize)));
+    most_have_several && !location.named && have_own_years && !is_complete
 }
 
-/// Songs that repeat their numbers are albums of different years, or else discs.
-fn untangled(mut songs: Vec<Song<'_>>) -> Vec<Vec<Song<'_>>> {
+/// If track numbers repeat, splits the songs into albums of different years, or else assigns them
+/// to discs.
+fn resolve_clashes(mut songs: Vec<Song<'_>>) -> Vec<Vec<Song<'_>>> {
     if !has_clash(songs.iter()) {
         return vec![songs];
     }
-    let years = divided(songs.iter().collect(), |song| song.year());
-    let is_album = |own: &Vec<&Song>| {
-        own.iter().any(|it| it.tags.number == 1) && !has_clash(own.iter().copied())
+
+    let years = group_by(songs.iter().collect(), |song| song.year());
+    let is_album = |of_year: &Vec<&Song>| {
+        of_year.len() > 1
+            && of_year.iter().any(|song| song.tags.number == 1)
+            && !has_clash(of_year.iter().copied())
     };
-    if years.iter().all(|own| own.len() > 1 && is_album(own)) {
-        return divided(songs, Song::year);
+    if years.iter().all(is_album) {
+        return group_by(songs, Song::year);
     }
+
     if songs.iter().all(|song| song.disc <= 1) {
         let numbered = songs.iter_mut().filter(|song| song.is_present && song.tags.number > 0);
-        divided(numbered.collect(), |song| song.tags.codec.clone())
-            .into_iter()
-            .for_each(number_discs);
+        for of_codec in group_by(numbered.collect(), |song| song.tags.codec.clone()) {
+            number_discs(of_codec);
+        }
     }
     vec![songs]
 }
@@ -109,10 +132,13 @@ fn number_discs(mut songs: Vec<&mut Song>) {
             natural_order(path_of(&one.tags).as_os_str(), path_of(&other.tags).as_os_str());
         by_name.then(start(one).cmp(&start(other)))
     });
+
     let runs: Vec<_> = songs.chunk_by_mut(|one, next| one.tags.number < next.tags.number).collect();
     if runs.len() > 1 && runs[0].len() > 1 && runs.iter().all(|run| run[0].tags.number == 1) {
         for (disc, run) in (1..).zip(runs) {
-            run.iter_mut().for_each(|song| song.disc = disc);
+            for song in run {
+                song.disc = disc;
+            }
         }
     }
 }
@@ -120,15 +146,21 @@ fn number_discs(mut songs: Vec<&mut Song>) {
 /// Whether different songs have the same disc and number.
 fn has_clash<'a, 'b: 'a>(songs: impl Iterator<Item = &'a Song<'b>>) -> bool {
     let mut seen = BTreeMap::new();
-    let mut numbered = songs.filter(|song| song.is_present && song.tags.number > 0);
-    numbered.any(|song| seen.insert(song.position(), song).is_some_and(|it| !it.is_same(song)))
+    for song in songs.filter(|song| song.is_present && song.tags.number > 0) {
+        let earlier = seen.insert(song.position(), song);
+        if earlier.is_some_and(|earlier| !earlier.is_same(song)) {
+            return true;
+        }
+    }
+    false
 }
 
-/// Each group keeps its order.
-pub(super) fn divided<T, K: Ord>(all: Vec<T>, key: impl Fn(&T) -> K) -> Vec<Vec<T>> {
+/// Groups values by a key. The groups are in the order of their keys, and each keeps the order of
+/// its values.
+pub(super) fn group_by<T, K: Ord>(values: Vec<T>, key: impl Fn(&T) -> K) -> Vec<Vec<T>> {
     let mut groups = BTreeMap::<K, Vec<T>>::new();
-    for one in all {
-        groups.entry(key(&one)).or_default().push(one);
+    for value in values {
+        groups.entry(key(&value)).or_default().push(value);
     }
     groups.into_values().collect()
 }

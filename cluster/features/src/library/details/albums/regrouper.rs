@@ -1,9 +1,10 @@
 //! Remembers what is regrouped, so that a node's scans and its job repeat none of each other's
 //! work, and a restart repeats none at all.
 //!
-//! The marker in the data folder names a catalog by its contents, and says that this program's
-//! rules change nothing in it. No restore, crash or other leader can make that false. They can only
-//! leave a catalog that does not match, and the leader then compares all albums.
+//! The marker file in the data folder identifies a catalog by a digest of its contents, and states
+//! that this program's rules change nothing in it. No restore, crash or other leader can make that
+//! statement false. They can only leave a catalog that does not match the marker, and the leader
+//! then compares all albums.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -21,8 +22,8 @@ use crate::changes::Changes;
 use crate::library::details::hash;
 
 const MARKER_FILE: &str = "regrouped";
-/// Raise it with each change of how albums or artists are grouped. Another version of the program
-/// has the same effect.
+/// Raise this with each change of how albums or artists are grouped, to invalidate the markers.
+/// Another version of the program has the same effect.
 const RULES_VERSION: u32 = 1;
 
 pub struct Regrouper {
@@ -33,13 +34,14 @@ pub struct Regrouper {
 
 #[derive(Default)]
 pub(super) struct Progress {
-    /// What has been regrouped. The entries that this has rewritten count as later changes.
+    /// The version of the library that has been regrouped. The entries that regrouping has
+    /// rewritten count as later changes.
     pub done: Library,
-    /// False: `done` is empty only because this node does not know.
+    /// False if `done` is empty only because this node does not know what has been regrouped.
     is_known: bool,
-    /// Of `done`.
+    /// The digest of `done`.
     digest: u64,
-    /// The one in the marker.
+    /// The digest in the marker.
     saved_digest: u64,
 }
 
@@ -64,12 +66,14 @@ impl Regrouper {
             return Ok(());
         }
 
-        // The job may be comparing all albums, and a song that is due to play may await this scan.
+        // Do not wait for the lock: the job may be comparing all albums, and a song that is due to
+        // play may await this scan.
         let Ok(mut progress) = self.progress().await?.try_lock() else {
             return super::regroup(&self.changes, earlier).await;
         };
         let since = if progress.is_known { progress.done.clone() } else { earlier };
         let survey = self.survey(since).await?;
+
         // Only the leader's job upgrades entries.
         if progress.is_known && survey.old_entries.is_empty() {
             self.finish(&mut progress, survey).await
@@ -82,6 +86,7 @@ impl Regrouper {
         Ok(self.progress().await?.lock().await)
     }
 
+    /// Finds what the changes after `since` leave to regroup.
     pub(super) async fn survey(&self, since: Library) -> Result<Survey, ApiError> {
         let state = self.changes.group.read(Shard::clone);
         let survey = self.changes.compute(move || Survey::new(&state, &since)).await?;
@@ -107,7 +112,8 @@ impl Regrouper {
         progress.done = survey.library;
         progress.is_known = true;
 
-        // Otherwise the marker would name the catalog without its corrections.
+        // Only a clean survey is saved, or the marker would name a catalog that lacks its
+        // corrections.
         if is_clean && progress.digest != progress.saved_digest {
             let disk = self.changes.world.disk.clone();
             let path = self.marker.clone();
@@ -120,6 +126,7 @@ impl Regrouper {
         Ok(())
     }
 
+    /// The progress, which is read from the marker on first use.
     async fn progress(&self) -> Result<&Mutex<Progress>, ApiError> {
         let read = || {
             let library = self.changes.group.read(|state| state.library().clone());
@@ -137,6 +144,7 @@ impl Progress {
         if library.item_count() == 0 {
             return Self { is_known: true, ..Self::default() };
         }
+
         let Ok(saved) = disk.read(marker) else { return Self::default() };
         let digest = digest_change(&library, &Library::default());
         if saved != marker_text(digest).as_bytes() {
@@ -146,7 +154,8 @@ impl Progress {
     }
 }
 
-/// The digest of a library is the XOR of those of its items, so it can follow the changes.
+/// The XOR of the digests of two libraries. The digest of a library is the XOR of those of its
+/// items, so only the changed items have to be read.
 fn digest_change(library: &Library, earlier: &Library) -> u64 {
     let items = survey::changes(library, earlier).flat_map(|(old, new)| [old, new]).flatten();
     items.fold(0, |digest, item| digest ^ item_digest(item))
@@ -164,7 +173,7 @@ fn marker_text(digest: u64) -> String {
     format!("version {version} level {level} rules {RULES_VERSION} catalog {digest:016x}\n")
 }
 
-/// It is not synced, since a lost or torn marker costs only time. Blocks.
+/// Writes the marker. It is not synced, since a lost or torn marker costs only time. Blocks.
 fn write(disk: &dyn Disk, path: &Path, text: &str) -> io::Result<()> {
     disk.open(path, Open::Anew)?.write_at(text.as_bytes(), 0)
 }

@@ -11,62 +11,80 @@ use super::artists::take_implied;
 use crate::library::details::credits::plain_name;
 use crate::library::details::hash;
 
-/// Encoders pad, and rips differ in their gaps.
+/// Two files of one song may differ this much in length, because encoders add padding and rips
+/// differ in their gaps.
 const LENGTH_TOLERANCE_MS: u32 = 3000;
 /// ID3v1 has 30 bytes for a title, and a space at the cut is trimmed.
 const CUT_TITLE_LENGTHS: RangeInclusive<usize> = 28..=30;
 const REMARK_STARTS: [&str; 8] = ["(", "[", "（", " - ", " – ", " / ", " feat", " ft."];
 const LOSSLESS: [&str; 8] = ["alac", "ape", "dsd", "dsf", "flac", "pcm", "wavpack", "wv"];
-/// Above any bitrate in kbit/s.
+/// The quality that a lossless codec adds, which is above any bitrate in kbit/s.
 const LOSSLESS_QUALITY: u32 = 1 << 20;
 
-/// The disc and the number. A song without a number has a hash of its title instead.
-pub(super) type Position = (u32, u64);
+/// Where a song is on its album.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Position {
+    pub disc: u32,
+    /// The track number. A song without one has a hash of its title instead.
+    pub number: u64,
+}
 
 pub(super) struct Song<'a> {
     pub item: &'a Item,
-    /// As they are stored, but without `implied_artists`.
+    /// The details as they are stored, but without `implied_artists`.
     pub tags: Box<ItemDetails>,
     /// The album artists that the last regrouping gave it.
     pub implied_artists: Vec<Credit>,
-    pub own: Grouping,
-    /// In the album that it is being grouped into.
+    /// What its own file says about its album.
+    pub grouping: Grouping,
+    /// Its disc in the album that it is being grouped into.
     pub disc: u32,
-    /// Other songs move with their folder, so that old ids lead on, but contradict nothing.
+    /// False for a missing or hidden song. Such a song moves with its folder, so that old ids still
+    /// resolve, but it never conflicts with another song.
     pub is_present: bool,
     kbps: u32,
 }
 
-/// The same for all spellings of an artist's name, on which the rips of one album often disagree.
+/// A key that is the same for all spellings of an artist's name, on which the rips of one album
+/// often disagree.
 pub(super) fn artist_key(artist: &Credit) -> u64 {
     hash(&[plain_name(&artist.name).as_bytes()])
 }
 
-/// Whether `short` is `long` as an old tag cuts it, or without a remark that a shop appends.
+/// Whether `short` is `long` cut off by an ID3v1 tag, or without a remark that a shop appends.
 fn is_shortened(short: &str, long: &str) -> bool {
-    let is_cut =
-        [short.len(), short.chars().count()].iter().any(|it| CUT_TITLE_LENGTHS.contains(it));
-    let (short, long) = (fold(short), long.to_ascii_lowercase());
+    let is_cut = CUT_TITLE_LENGTHS.contains(&short.len())
+        || CUT_TITLE_LENGTHS.contains(&short.chars().count());
+    let short = fold(short);
+    let long = long.to_ascii_lowercase();
+    if is_cut && fold(&long).starts_with(&short) {
+        return true;
+    }
+
     let mut remarks = REMARK_STARTS.iter().flat_map(|start| long.match_indices(start));
-    is_cut && fold(&long).starts_with(&short) || remarks.any(|(at, _)| fold(&long[..at]) == short)
+    remarks.any(|(at, _)| fold(&long[..at]) == short)
 }
 
 impl<'a> Song<'a> {
+    /// Returns `None` for an entry without a `grouping`.
     pub fn new(state: &Shard, item: &'a Item, details: ItemDetails) -> Option<Self> {
         let mut tags = Box::new(details);
         let implied_artists = take_implied(&mut tags);
+        let grouping = tags.grouping?;
+
         let bytes = match &tags.file {
-            // The size of an image says nothing about one of its tracks.
-            Some(file) if (file.cue_start, file.cue_end) != (0, 0) => 0,
+            // The size of a disc image says nothing about one of its cue tracks.
+            Some(file) if file.cue_start != 0 || file.cue_end != 0 => 0,
             Some(file) => file.bytes,
             None => item.track.and_then(|id| state.track(&id)).map_or(0, |track| track.bytes),
         };
         let kbps = bytes.saturating_mul(8) / u64::from(tags.length_ms.max(1));
-        let (own, kbps) = (tags.grouping?, kbps.min(u16::MAX.into()) as u32);
+        let kbps = kbps.min(u16::MAX.into()) as u32;
+
         Some(Self {
             item,
-            own,
-            disc: own.disc,
+            grouping,
+            disc: grouping.disc,
             is_present: !item.is_missing && !item.is_hidden,
             kbps,
             tags,
@@ -79,61 +97,74 @@ impl<'a> Song<'a> {
             0 => hash(&[fold(&self.tags.title).as_bytes()]),
             number => number.into(),
         };
-        (self.disc.max(1), number)
+        Position { disc: self.disc.max(1), number }
     }
 
     pub fn year(&self) -> Option<u16> {
         self.tags.date.get(..4)?.parse().ok()
     }
 
-    /// The key of its first artist; 0: it has none.
-    pub fn lead(&self) -> u64 {
+    /// The key of its first artist, or 0 if it has none.
+    pub fn lead_artist(&self) -> u64 {
         self.tags.artists.first().map_or(0, artist_key)
     }
 
-    /// Whether a song at the same position is the same recording. A wrong yes hides a song, so
+    /// Whether a song at the same position is the same recording. A false positive hides a song, so
     /// title, artist and length must agree.
     pub fn is_same(&self, other: &Song) -> bool {
-        let (one, two) = (&self.tags, &other.tags);
+        let ours = &self.tags;
+        let theirs = &other.tags;
         let is_recoded = self.is_encoded_unlike(other);
-        let overlap = |one: &str, two: &str| {
-            let (one, two) = (fold(one), fold(two));
-            one.starts_with(&two) || two.starts_with(&one)
-        };
-        let has_title = fold(&one.title) == fold(&two.title)
+        let is_numbered = ours.number > 0;
+
+        let same_title = fold(&ours.title) == fold(&theirs.title)
+            || (is_recoded
+                && (is_shortened(&ours.title, &theirs.title)
+                    || is_shortened(&theirs.title, &ours.title)));
+        // The lengths may differ if one file is missing, because an unfinished download is shorter.
+        let same_length = ours.length_ms.abs_diff(theirs.length_ms) <= LENGTH_TOLERANCE_MS
+            || (is_numbered && self.item.is_missing != other.item.is_missing);
+        // Untitled tracks, and the parts of a book, may agree in title and length and still differ.
+        let is_distinctive = (is_numbered && ours.spoken.is_none())
             || is_recoded
-                && (is_shortened(&one.title, &two.title) || is_shortened(&two.title, &one.title));
-        // What is left of an unfinished download is shorter.
-        let has_length = one.length_ms.abs_diff(two.length_ms) <= LENGTH_TOLERANCE_MS
-            || one.number > 0 && self.item.is_missing != other.item.is_missing;
-        // Untitled tracks, and the parts of a book, may agree in all of that.
-        let is_distinctive = one.number > 0 && one.spoken.is_none()
-            || is_recoded
-            || one.fingerprint() != 0 && one.fingerprint() == two.fingerprint();
-        has_title
-            && has_length
-            && is_distinctive
-            && (self.lead() == other.lead() || overlap(&one.artist, &two.artist))
+            || (ours.fingerprint() != 0 && ours.fingerprint() == theirs.fingerprint());
+
+        same_title && same_length && is_distinctive && self.has_artist_of(other)
     }
 
-    /// Another codec, or a bitrate that is a quarter higher.
+    /// Whether both have the same first artist, or one credit begins with the other.
+    fn has_artist_of(&self, other: &Song) -> bool {
+        if self.lead_artist() == other.lead_artist() {
+            return true;
+        }
+
+        let ours = fold(&self.tags.artist);
+        let theirs = fold(&other.tags.artist);
+        ours.starts_with(&theirs) || theirs.starts_with(&ours)
+    }
+
+    /// Whether the codecs differ, or one bitrate is more than a quarter higher than the other.
     pub fn is_encoded_unlike(&self, other: &Song) -> bool {
         self.tags.codec != other.tags.codec
             || self.kbps.max(other.kbps) * 4 > self.kbps.min(other.kbps) * 5
     }
 
-    /// Lossless above lossy, and then the bitrate, weighted by roughly how much a codec makes of
-    /// it.
+    /// Ranks the encodings of a song. Lossless ones are best. Then the bitrate decides, weighted by
+    /// the approximate efficiency of the codec. A missing file has the quality 0.
     pub fn quality(&self) -> u32 {
-        let weighted = match self.tags.codec.as_str() {
-            _ if self.item.is_missing => return 0,
+        if self.item.is_missing {
+            return 0;
+        }
+
+        let codec = self.tags.codec.as_str();
+        let weighted_kbps = match codec {
             "pcm" => self.kbps / 3,
             "opus" | "he-aac" => self.kbps * 3 / 2,
             "aac" | "vorbis" => self.kbps * 5 / 4,
             _ => self.kbps,
         };
-        1 + weighted
-            + if LOSSLESS.contains(&self.tags.codec.as_str()) { LOSSLESS_QUALITY } else { 0 }
+        let lossless_bonus = if LOSSLESS.contains(&codec) { LOSSLESS_QUALITY } else { 0 };
+        1 + weighted_kbps + lossless_bonus
     }
 }
 

@@ -14,16 +14,16 @@ use super::{artists, corrections, songs_titled, title_key};
 
 #[derive(Default)]
 pub(super) struct Survey {
-    /// As it was surveyed.
+    /// The version of the library that was surveyed.
     pub library: Library,
-    /// The changed entries that an older release has made, by id.
+    /// The changed entries that an older release has made, sorted by id.
     pub old_entries: Vec<Arc<Item>>,
     /// The entries whose artists take the key of another spelling.
     pub respelled: Vec<RegroupedItem>,
     /// The keys of the album titles that have entries to rewrite.
     pub wrong_titles: BTreeSet<u64>,
     pub compared_titles: BTreeSet<u64>,
-    /// Of the changed songs.
+    /// The artists of the changed songs.
     artist_names: BTreeSet<String>,
 }
 
@@ -63,6 +63,7 @@ impl Survey {
     }
 
     /// Compares the songs of a title, unless that is done, and takes them out of `pending`.
+    /// `decoded` has the details of one of them, if the caller has decoded those already.
     fn compare(
         &mut self,
         state: &Shard,
@@ -73,6 +74,7 @@ impl Survey {
         if !self.compared_titles.insert(title) {
             return;
         }
+
         let songs = songs_titled(state, title, |item| {
             if let Some((_, details)) = decoded.take_if(|(id, _)| *id == item.id) {
                 return details;
@@ -83,12 +85,13 @@ impl Survey {
             }
             details
         });
+
         if !corrections(state.library(), songs).is_empty() {
             self.wrong_titles.insert(title);
         }
     }
 
-    /// For each changed song.
+    /// Records the artists of a changed song, and its entry if that is old.
     fn note(&mut self, item: &Arc<Item>, details: &ItemDetails) {
         for credit in details.artists.iter().chain(&details.album_artists) {
             if !self.artist_names.contains(&credit.name) {
@@ -115,10 +118,10 @@ pub(super) fn changes<'a>(
     })
 }
 
-/// Episodes of podcasts, and uploads that were never shared, are not grouped.
+/// Whether an entry is from an older release and needs an upgrade. Episodes of podcasts, and
+/// uploads that were never shared, are not grouped and need none.
 fn is_old(item: &Item, details: &ItemDetails) -> bool {
-    let is_episode = details.spoken.as_ref().is_some_and(|it| it.key != 0 && !it.book);
-    details.grouping.is_none()
-        && !is_episode
-        && (!item.is_hidden || details.album_key != 0 || !details.artists.is_empty())
+    let is_episode = details.spoken.as_ref().is_some_and(|spoken| spoken.key != 0 && !spoken.book);
+    let was_shared = !item.is_hidden || details.album_key != 0 || !details.artists.is_empty();
+    details.grouping.is_none() && !is_episode && was_shared
 }

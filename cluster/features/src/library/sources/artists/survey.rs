@@ -81,7 +81,7 @@ impl Survey {
 /// artists too.
 fn is_own(song: &ItemDetails, artist: u64) -> bool {
     let main = match song.album_artists.is_empty() {
-        true => without_guests(&song.artist, &song.artists).1,
+        true => without_guests(&song.artist, &song.artists).artists,
         false => &song.album_artists[..],
     };
     main.iter().any(|credit| credit.key == artist)

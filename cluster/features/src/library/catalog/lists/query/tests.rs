@@ -10,7 +10,7 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
-    fn a_filter_is_kept_exactly_if_it_is_within_the_limits(
+    fn a_filter_is_accepted_exactly_if_it_is_within_the_limits(
         words in prop::collection::vec("[b-d]{1,26}", 0..20),
         rating_min in 0..7u32,
         year_min in 0..4u32,
@@ -18,13 +18,16 @@ proptest! {
     ) {
         let typed = words.join(" ").to_uppercase();
         let fits = words.len() <= 16 && typed.len() <= 200 && rating_min <= 5;
-        let how = Arrangement { words: typed, rating_min, year_min, year_max, ..Arrangement::default() };
-        let parsed = Query::parse("song", "", "", &how);
+        let arrangement =
+            Arrangement { words: typed, rating_min, year_min, year_max, ..Arrangement::default() };
+
+        let parsed = Query::parse("song", "", "", &arrangement);
         prop_assert_eq!(parsed.is_ok(), fits && (year_max == 0 || year_min <= year_max));
+
         if let Ok(Query { filter, .. }) = parsed {
             prop_assert_eq!(&filter.words, &words);
             prop_assert_eq!(filter.rating_min, rating_min);
-            let passes = |year: u32| filter.years.as_ref().is_none_or(|it| it.contains(&year));
+            let passes = |year: u32| filter.years.as_ref().is_none_or(|years| years.contains(&year));
             // 0 is a song without a year.
             prop_assert_eq!(passes(0), year_min == 0 && year_max == 0);
             for year in 1..5u32 {
@@ -42,6 +45,7 @@ proptest! {
     ) {
         let within = scope.map(|kind| Group { kind, key }.to_string()).unwrap_or_default();
         let parsed = Query::parse(&kind, &within, &role, &Arrangement::default());
+
         let has_roles = kind == "artist" || (kind == "album" && scope == Some(GroupKind::Artist));
         prop_assert_eq!(parsed.is_ok(), role.is_empty() || has_roles);
         if let Ok(query) = parsed {
@@ -59,8 +63,10 @@ proptest! {
         let mut fields = ["artist", "", "", "", ""].map(str::to_owned);
         fields[field] = unknown;
         let [kind, within, role, order, genre] = fields;
-        let how = Arrangement { order, genre, words, ..Arrangement::default() };
-        let is_invalid = matches!(Query::parse(&kind, &within, &role, &how), Err(ApiError::Invalid(_)));
+        let arrangement = Arrangement { order, genre, words, ..Arrangement::default() };
+
+        let parsed = Query::parse(&kind, &within, &role, &arrangement);
+        let is_invalid = matches!(parsed, Err(ApiError::Invalid(_)));
         prop_assert!(is_invalid);
     }
 }

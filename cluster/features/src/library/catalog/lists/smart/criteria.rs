@@ -10,11 +10,11 @@ use jam_search::fold;
 
 use crate::library::details::credits::spellings;
 
-/// Each is tested on every song.
+/// The number of rules is limited because each is tested on every song.
 const RULES_MAX: usize = 200;
 const DEPTH_MAX: usize = 8;
 const ORDER_KEYS_MAX: usize = 6;
-/// An error quotes so much of what it refuses.
+/// An error quotes at most this much of the text that it refuses.
 const QUOTED_CHARS_MAX: usize = 60;
 
 const FIELDS: [(&str, Field); 16] = [
@@ -41,7 +41,7 @@ pub(super) struct Criteria {
     /// The first key decides, and each later one breaks ties.
     pub order: Vec<OrderKey>,
     pub limit: usize,
-    /// Those of the rules and of the order.
+    /// The fields that the rules and the order use.
     fields: BTreeSet<Field>,
 }
 
@@ -74,11 +74,11 @@ pub(super) enum Rule {
     Text(Field, Pattern),
     /// The field is known, and in the range. Dates are in Unix time.
     Number(Field, RangeInclusive<i64>),
-    /// The date is today, or at most so many days earlier.
+    /// The date is today, or at most this many days earlier.
     Within(Field, i64),
 }
 
-/// Its texts are folded.
+/// A test on a text. The texts in it are folded.
 pub(super) enum Pattern {
     OneOf(BTreeSet<String>),
     Contains(String),
@@ -106,6 +106,7 @@ impl Criteria {
         let mut parser = Parser::default();
         let rules = parser.list(&wire.rules, 0)?;
         let rule = if wire.any && !rules.is_empty() { Rule::Any(rules) } else { Rule::All(rules) };
+
         let order = parser.order(&wire.order)?;
         let limit = match wire.limit as usize {
             0 => ENTRIES_MAX,
@@ -131,6 +132,7 @@ impl Criteria {
 }
 
 impl Parser {
+    /// Parses the rules of a group that is nested `depth` deep.
     fn list(&mut self, rules: &[SmartRule], depth: usize) -> Result<Vec<Rule>, String> {
         self.rules += rules.len();
         if self.rules > RULES_MAX || depth > DEPTH_MAX {
@@ -141,6 +143,7 @@ impl Parser {
         rules.iter().map(|rule| self.rule(rule, depth)).collect()
     }
 
+    /// Parses a group of rules or a single condition.
     fn rule(&mut self, rule: &SmartRule, depth: usize) -> Result<Rule, String> {
         let has_condition = !rule.operator.is_empty() || !rule.value.is_empty();
         match (rule.field.as_str(), rule.rules.is_empty()) {
@@ -153,9 +156,9 @@ impl Parser {
                 Err("a group has the field `all` or `any`, and no operator or value".to_owned())
             }
             (name, true) => {
-                condition(self.field(name)?, &rule.operator, &rule.value).map_err(|why| {
+                condition(self.field(name)?, &rule.operator, &rule.value).map_err(|reason| {
                     let written = format!("{name} {} {}", rule.operator, rule.value);
-                    format!("in the rule {}, {why}", quoted(&written))
+                    format!("in the rule {}, {reason}", quoted(&written))
                 })
             }
         }
@@ -170,11 +173,13 @@ impl Parser {
         Ok(field)
     }
 
-    /// Ties stay in album order after an artist or an album, and go by title otherwise.
+    /// Parses the fields of an order, where a leading `-` means descending. Ties are in album order
+    /// if the fields include an artist or the album, and in title order otherwise.
     fn order(&mut self, names: &[String]) -> Result<Vec<OrderKey>, String> {
         if names.len() > ORDER_KEYS_MAX {
             return Err(format!("an order may have {ORDER_KEYS_MAX} fields; use fewer"));
         }
+
         let mut keys = Vec::new();
         let mut keeps_albums = false;
         for name in names {
@@ -182,6 +187,7 @@ impl Parser {
                 keys.push(OrderKey::Random);
                 continue;
             }
+
             let descending = name.strip_prefix('-');
             let field = self.field(descending.unwrap_or(name.as_str()))?;
             keeps_albums |= matches!(field, Field::Artist | Field::AlbumArtist | Field::Album);
@@ -190,6 +196,7 @@ impl Parser {
                 None => OrderKey::Ascending(field),
             });
         }
+
         if keeps_albums {
             keys.extend([Field::Album, Field::Disc, Field::Track].map(OrderKey::Ascending));
         } else {
@@ -216,6 +223,7 @@ impl Pattern {
     }
 }
 
+/// Parses one condition, whose operators depend on the type of its field.
 fn condition(field: Field, operator: &str, value: &str) -> Result<Rule, &'static str> {
     match field {
         Field::Title
@@ -223,16 +231,17 @@ fn condition(field: Field, operator: &str, value: &str) -> Result<Rule, &'static
         | Field::Album
         | Field::AlbumArtist
         | Field::Genre
-        | Field::Text => on_text(field, operator, value),
+        | Field::Text => text_condition(field, operator, value),
         Field::Year
         | Field::Rating
         | Field::Plays
         | Field::Tempo
         | Field::Length
         | Field::Track
-        | Field::Disc => on_number(field, operator, value),
-        Field::Played | Field::Added => on_date(field, operator, value),
+        | Field::Disc => number_condition(field, operator, value),
+        Field::Played | Field::Added => date_condition(field, operator, value),
         Field::Liked => {
+            // A song has a value in this field only if it is liked.
             let is_liked = Rule::Number(field, i64::MIN..=i64::MAX);
             match (operator, value) {
                 ("is", "yes") => Ok(is_liked),
@@ -243,13 +252,14 @@ fn condition(field: Field, operator: &str, value: &str) -> Result<Rule, &'static
     }
 }
 
-fn on_text(field: Field, operator: &str, value: &str) -> Result<Rule, &'static str> {
+fn text_condition(field: Field, operator: &str, value: &str) -> Result<Rule, &'static str> {
     let folded = fold(value);
     if folded.is_empty() || value.contains(char::is_control) {
         return Err("the value must be some text, without control characters");
     }
+
     let pattern = match operator {
-        // The library takes "The Owls" and "Owls, The" for one artist.
+        // The library treats "The Owls" and "Owls, The" as one artist.
         "is" | "is-not" if matches!(field, Field::Artist | Field::AlbumArtist) => {
             Pattern::OneOf(spellings(value))
         }
@@ -263,15 +273,17 @@ fn on_text(field: Field, operator: &str, value: &str) -> Result<Rule, &'static s
             );
         }
     };
+
     let rule = Rule::Text(field, pattern);
     Ok(if matches!(operator, "is-not" | "does-not-contain") { rule.negated() } else { rule })
 }
 
-fn on_number(field: Field, operator: &str, value: &str) -> Result<Rule, &'static str> {
+fn number_condition(field: Field, operator: &str, value: &str) -> Result<Rule, &'static str> {
     let number = i64::from(value.parse::<i32>().map_err(|_| "the value must be a whole number")?);
     if field == Field::Rating && number > i64::from(STARS_MAX) && operator != "under" {
         return Err("the value must be 0 to 5");
     }
+
     Ok(match operator {
         "is" => Rule::Number(field, number..=number),
         "is-not" => Rule::Number(field, number..=number).negated(),
@@ -283,10 +295,11 @@ fn on_number(field: Field, operator: &str, value: &str) -> Result<Rule, &'static
     })
 }
 
-fn on_date(field: Field, operator: &str, value: &str) -> Result<Rule, &'static str> {
+fn date_condition(field: Field, operator: &str, value: &str) -> Result<Rule, &'static str> {
     let days =
         || value.parse::<u32>().map(i64::from).map_err(|_| "the value must be a number of days");
     let midnight = || midnight_unix(value).ok_or("the value must be a date, as in 2026-01-31");
+
     Ok(match operator {
         "within" => Rule::Within(field, days()?),
         "not-within" => Rule::Within(field, days()?).negated(),
@@ -296,7 +309,8 @@ fn on_date(field: Field, operator: &str, value: &str) -> Result<Rule, &'static s
     })
 }
 
-/// Takes only `YYYY-MM-DD`, so that a year of two digits is not taken for one of antiquity.
+/// The start of a day in UTC. Accepts only `YYYY-MM-DD`, so that a year of two digits is not read
+/// as one of the first century.
 fn midnight_unix(text: &str) -> Option<i64> {
     let date = NaiveDate::parse_from_str(text, "%Y-%m-%d").ok()?;
     let is_exact = date.year() >= 1000 && date.to_string() == text;

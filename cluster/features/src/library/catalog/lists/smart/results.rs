@@ -10,18 +10,19 @@ use jam_proto::plays::{History, Plays};
 
 use crate::library::catalog::lists::query::Moment;
 
-/// Of all results together. Each takes about 50 bytes.
+/// The limit for all results together. Each song takes about 50 bytes.
 const CACHED_SONGS_MAX: usize = 1_000_000;
 const CACHED_RESULTS_MAX: usize = 4_096;
 
-/// Those of one generation of the library.
+/// The cached results for one generation of the library.
 #[derive(Default)]
 pub struct Results {
     by_key: BTreeMap<Key, Evaluated>,
+    /// The number of songs in all results.
     songs: usize,
-    /// What `checksums` are of.
+    /// The plays that `checksums` were computed from.
     plays: Plays,
-    /// By the owner, and the instant before which plays count.
+    /// Keyed by the owner, and by the instant before which plays count.
     checksums: BTreeMap<(User, i64), u64>,
 }
 
@@ -46,7 +47,7 @@ pub(super) struct Evaluated {
 pub(super) struct Inputs {
     pub revision: u64,
     pub owner_scope: Scope,
-    /// Of the owner's likes and ratings. `None` unless the rules are personal.
+    /// The revision of the owner's likes and ratings. `None` unless the rules are personal.
     pub personal_revision: Option<u64>,
 }
 
@@ -77,7 +78,8 @@ impl Results {
         self.by_key.insert(key, result);
     }
 
-    /// Calls `compute` only if the owner's history may have changed since it last did.
+    /// The checksum of the owner's plays. Calls `compute` only if their history may have changed
+    /// since the last call.
     pub(super) fn plays_checksum(
         &mut self,
         plays: &Plays,
@@ -94,13 +96,15 @@ impl Results {
         *self.checksums.entry((User::of(owner), before_unix)).or_insert_with(compute)
     }
 
-    /// Only a room, which keeps the moment at which it began a list, still asks for those.
+    /// Drops the results of earlier days. Frozen ones stay, because a room keeps asking for the
+    /// moment at which it began a list.
     fn drop_days_before(&mut self, day: i64) {
         self.by_key.retain(|key, _| key.moment.day >= day || key.moment.is_frozen());
         self.songs = self.by_key.values().map(|known| known.list.entries.len()).sum();
     }
 }
 
+/// The memory addresses of the owner's histories, which identify their versions.
 fn addresses(plays: &Plays, owner: &Author) -> impl Iterator<Item = *const History> {
     plays.of(owner).into_iter().map(|(_, history)| std::ptr::from_ref(history))
 }

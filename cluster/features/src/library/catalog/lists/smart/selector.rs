@@ -16,16 +16,17 @@ use crate::library::details::hash;
 pub(super) struct Selector<'a> {
     pub library: &'a Library,
     pub table: &'a Table,
-    /// The owner's; `None` if the criteria need none of it.
+    /// The owner's likes, ratings and plays; `None` if the criteria need none of them.
     pub personal: Option<Personal<'a>>,
     /// The last midnight in UTC.
     pub today_unix: i64,
-    /// Of the random order.
+    /// The seed of the random order.
     pub seed: u64,
 }
 
 impl<'a> Selector<'a> {
-    /// Leaves out episodes and audiobooks, as the library does when it is played.
+    /// The matching songs in their order, up to the limit. Leaves out episodes and audiobooks, as
+    /// playing the whole library does.
     pub fn select(&self, criteria: &Criteria, among: &[Slot]) -> Vec<&'a Song> {
         let table = self.table;
         let songs: Vec<&'a Song> = among
@@ -33,9 +34,12 @@ impl<'a> Selector<'a> {
             .filter_map(|slot| table.song(slot.item))
             .filter(|song| self.matches(&criteria.rule, song) && !self.library.is_spoken(song.id))
             .collect();
+
+        // Each key of the order gets a column with the rank of every song.
         let column =
             |key: &OrderKey| Vec::from_iter(songs.iter().map(|song| self.rank(*key, song)));
         let columns = Vec::from_iter(criteria.order.iter().map(column));
+
         let mut positions = Vec::from_iter(0..songs.len());
         positions.sort_by(|one, other| {
             let mut by_key = columns.iter().map(|ranks| ranks[*one].cmp(&ranks[*other]));
@@ -51,10 +55,11 @@ impl<'a> Selector<'a> {
             Rule::Not(rule) => !self.matches(rule, song),
             Rule::Text(field, pattern) => self.has_text(*field, pattern, song),
             Rule::Number(field, range) => {
-                self.number(*field, song).is_some_and(|it| range.contains(&it))
+                self.number(*field, song).is_some_and(|number| range.contains(&number))
             }
             Rule::Within(field, days) => {
-                self.number(*field, song).is_some_and(|it| it >= self.today_unix - days * DAY_SECS)
+                let since_unix = self.today_unix - days * DAY_SECS;
+                self.number(*field, song).is_some_and(|date_unix| date_unix >= since_unix)
             }
         }
     }
@@ -62,8 +67,9 @@ impl<'a> Selector<'a> {
     fn has_text(&self, field: Field, pattern: &Pattern, song: &Song) -> bool {
         let fits = |name: Name| pattern.matches(&self.table.texts()[name.text.index()]);
         let in_groups = |kind: GroupKind| {
-            song.groups.iter().any(|(group, name)| group.kind == kind && fits(*name))
+            song.groups.iter().any(|named| named.group.kind == kind && fits(named.name))
         };
+
         match field {
             Field::Title => fits(song.title),
             Field::Artist => fits(song.artist) || in_groups(GroupKind::Artist),
@@ -75,28 +81,30 @@ impl<'a> Selector<'a> {
         }
     }
 
-    /// `None`: it is unknown, or has never happened. A text counts as its rank in the alphabet.
+    /// A song's value in a field, or `None` if it is unknown or the event has never happened. The
+    /// value of a text is its rank in alphabetical order.
     fn number(&self, field: Field, song: &Song) -> Option<i64> {
         let known = |number: u32| (number != 0).then_some(i64::from(number));
         match field {
             Field::Title | Field::Text => self.text_rank(song.title.sort),
             Field::Artist => self.text_rank(song.artist.sort),
             Field::AlbumArtist => self.text_rank(song.album_artist.sort),
-            // The key keeps albums of one name apart.
+            // The low bits come from the album's key, which keeps albums of one name apart.
             Field::Album => {
                 Some((self.text_rank(song.album.sort)? << 31) | (song.album_key >> 33) as i64)
             }
             Field::Genre => {
-                let genres = song.groups.iter().filter(|(group, _)| group.kind == GroupKind::Genre);
-                genres.filter_map(|(_, name)| self.text_rank(name.sort)).min()
+                let genres =
+                    song.groups.iter().filter(|named| named.group.kind == GroupKind::Genre);
+                genres.filter_map(|named| self.text_rank(named.name.sort)).min()
             }
             Field::Year => known(song.year),
             Field::Rating => Some(self.record(song).rating.into()),
             Field::Plays => Some(self.record(song).plays.into()),
             Field::Tempo if song.bpm != 0 => Some(song.bpm.into()),
             Field::Tempo => {
-                let sound =
-                    Sound::from_bytes(&self.library.radio().features(song.id)?.to_le_bytes())?;
+                let features = self.library.radio().features(song.id)?;
+                let sound = Sound::from_bytes(&features.to_le_bytes())?;
                 sound.tempo_bpm().map(i64::from)
             }
             Field::Length => Some((song.length_ms / 1000).into()),
@@ -108,15 +116,21 @@ impl<'a> Selector<'a> {
         }
     }
 
-    /// The least comes first. Unknown values come last in both directions.
+    /// A song's rank by one key. The lowest comes first, and unknown values come last in both
+    /// directions.
     fn rank(&self, key: OrderKey, song: &Song) -> i64 {
         match key {
             OrderKey::Ascending(field) => self.sort_value(field, song).unwrap_or(i64::MAX),
-            OrderKey::Descending(field) => self.sort_value(field, song).map_or(i64::MAX, |it| !it),
+            // Inverting the bits reverses the order, and can't overflow.
+            OrderKey::Descending(field) => {
+                self.sort_value(field, song).map_or(i64::MAX, |value| !value)
+            }
             OrderKey::Random => hash(&[&self.seed.to_le_bytes(), &song.id.0.to_le_bytes()]) as i64,
         }
     }
 
+    /// As [`Self::number`], except for the fields that sort by another value than their rules
+    /// compare.
     fn sort_value(&self, field: Field, song: &Song) -> Option<i64> {
         match field {
             // Items are numbered in the order in which they were added, which also orders those of
@@ -135,6 +149,7 @@ impl<'a> Selector<'a> {
     }
 
     fn record(&self, song: &Song) -> Record {
-        self.personal.as_ref().map(|it| it.of(Subject::Song(song.id))).unwrap_or_default()
+        let record = self.personal.as_ref().map(|personal| personal.of(Subject::Song(song.id)));
+        record.unwrap_or_default()
     }
 }

@@ -18,8 +18,8 @@ use crate::changes::operation;
 const LIST: PlaylistId = PlaylistId(7);
 /// Noon of 10 January 2024.
 const NOW_UNIX: i64 = 1_704_888_000;
-/// Title, artist, genre and date. The last two are in a second source, and were added 30 days
-/// before the others.
+/// Each song has a title, an artist, a genre and a date. The last two songs are in a second source,
+/// and were added 30 days before the others.
 const SONGS: [[&str; 4]; 5] = [
     ["A", "The Owls", "Folk", "1990"],
     ["B", "Owls, The", "Folk Rock", "1985-06"],
@@ -29,23 +29,24 @@ const SONGS: [[&str; 4]; 5] = [
 ];
 
 /// A library in which Ann, who has no login, has a smart playlist.
-struct Stage {
+struct Fixture {
     state: Shard,
     lists: Lists,
 }
 
-impl Stage {
+impl Fixture {
     fn new() -> Self {
-        let mut stage = Self { state: Shard::default(), lists: Lists::default() };
-        stage.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::COLLECTION.0 }));
+        let mut fixture = Self { state: Shard::default(), lists: Lists::default() };
+        fixture.apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::COLLECTION.0 }));
         for name in ["One", "Two"] {
             let source = log::SetSource { name: name.into(), node: 1, online: true, if_node: None };
-            stage.apply(operation(None, log::library_change::Kind::SetSource(source)));
+            fixture.apply(operation(None, log::library_change::Kind::SetSource(source)));
         }
-        stage.index(1, 0, &SONGS[..3], NOW_UNIX);
-        stage.index(2, 0, &SONGS[3..], NOW_UNIX - 30 * DAY_SECS);
-        stage.save(true, SmartRules::default());
-        stage
+
+        fixture.index(1, 0, &SONGS[..3], NOW_UNIX);
+        fixture.index(2, 0, &SONGS[3..], NOW_UNIX - 30 * DAY_SECS);
+        fixture.save(true, SmartRules::default());
+        fixture
     }
 
     fn apply(&mut self, op: Op) {
@@ -56,6 +57,7 @@ impl Stage {
         }
     }
 
+    /// Commits one batch of a scan. `batches` is the number of batches that the source has so far.
     fn index(&mut self, source: u32, batches: u64, songs: &[[&str; 4]], now_unix: i64) {
         let credits = |name: &str| {
             let key = super::hash(&[name.as_bytes()]);
@@ -75,6 +77,7 @@ impl Stage {
             };
             log::IndexedFile { item: 0, details: Some(details) }
         });
+
         let batch = log::IndexFiles {
             source,
             batches,
@@ -123,6 +126,7 @@ impl Stage {
         self.state.viewer(None, false, None)
     }
 
+    /// The titles of the playlist's songs, which are one letter each, joined in their order.
     fn titles_for(&self, viewer: &Viewer, moment: Moment) -> String {
         let stored =
             selected(&self.state, viewer, Selection::Playlist(LIST)).expect("the playlist");
@@ -136,7 +140,8 @@ impl Stage {
         self.titles_for(&self.viewer(), Moment::current(NOW_UNIX))
     }
 
-    /// Each evaluation makes a new `Arc`.
+    /// Reads the playlist. Each evaluation makes a new `Arc`, so an equal pointer means a cache
+    /// hit.
     fn read(&self, listed_unix: Option<i64>) -> Arc<Playlist> {
         let viewer = self.viewer();
         let stored = selected(&self.state, &viewer, Selection::Playlist(LIST)).expect("the list");
@@ -149,6 +154,7 @@ fn caller(user: &str) -> log::Caller {
     log::Caller { user: user.into(), ..Default::default() }
 }
 
+/// Parses a rule that is written as `FIELD OPERATOR VALUE`.
 fn rule(text: &str) -> SmartRule {
     let mut parts = text.splitn(3, ' ').map(str::to_owned);
     let [field, operator, value] = std::array::from_fn(|_| parts.next().unwrap_or_default());
@@ -166,15 +172,16 @@ fn rules(texts: &[&str], order: &str, limit: u32) -> SmartRules {
 
 #[test]
 fn each_rule_and_order_selects_its_songs() {
-    let mut stage = Stage::new();
-    stage.rate("ann", 1, 5);
-    stage.rate("ann", 4, 3);
-    stage.rate("bob", 2, 5);
-    stage.like(5);
-    stage.like(2);
-    stage.play(3, NOW_UNIX - 20 * DAY_SECS);
-    stage.play(3, NOW_UNIX - 10 * DAY_SECS);
-    stage.play(1, NOW_UNIX - DAY_SECS);
+    let mut fixture = Fixture::new();
+    fixture.rate("ann", 1, 5);
+    fixture.rate("ann", 4, 3);
+    fixture.rate("bob", 2, 5);
+    fixture.like(5);
+    fixture.like(2);
+    fixture.play(3, NOW_UNIX - 20 * DAY_SECS);
+    fixture.play(3, NOW_UNIX - 10 * DAY_SECS);
+    fixture.play(1, NOW_UNIX - DAY_SECS);
+
     for (text, order, expected) in [
         ("genre is FOLK", "", "AE"),
         ("genre contains rock", "", "B"),
@@ -199,11 +206,12 @@ fn each_rule_and_order_selects_its_songs() {
         ("tempo under 200", "", "D"),
         ("tempo over 120", "", ""),
     ] {
-        stage.save(false, rules(&[text], order, 0));
-        assert_eq!(stage.titles(), expected, "{text}");
+        fixture.save(false, rules(&[text], order, 0));
+        assert_eq!(fixture.titles(), expected, "{text}");
     }
+
     let old_folk = group("all", vec![rule("genre contains folk"), rule("year under 2000")]);
-    stage.save(
+    fixture.save(
         false,
         SmartRules {
             rules: vec![old_folk, rule("title is d")],
@@ -211,96 +219,102 @@ fn each_rule_and_order_selects_its_songs() {
             ..rules(&[], "-title", 2)
         },
     );
-    assert_eq!(stage.titles(), "DB");
+    assert_eq!(fixture.titles(), "DB");
 }
 
 #[test]
-fn it_follows_the_library_the_owner_and_the_date() {
-    let mut stage = Stage::new();
-    stage.save(false, rules(&["genre is jazz", "played not-within 7", "rating is-not 1"], "", 0));
-    assert_eq!(stage.titles(), "CD");
-    stage.index(1, 1, &[["F", "Kit", "Jazz", ""]], NOW_UNIX);
-    assert_eq!(stage.titles(), "CDF");
-    stage.rate("ann", 4, 1);
-    assert_eq!(stage.titles(), "CF");
-    stage.play(3, NOW_UNIX);
-    assert_eq!(stage.titles(), "F");
-    let viewer = stage.viewer();
-    assert_eq!(stage.titles_for(&viewer, Moment::current(NOW_UNIX + 8 * DAY_SECS)), "CF");
+fn a_smart_playlist_follows_the_library_the_owner_and_the_date() {
+    let mut fixture = Fixture::new();
+    fixture.save(false, rules(&["genre is jazz", "played not-within 7", "rating is-not 1"], "", 0));
+    assert_eq!(fixture.titles(), "CD");
+
+    fixture.index(1, 1, &[["F", "Kit", "Jazz", ""]], NOW_UNIX);
+    assert_eq!(fixture.titles(), "CDF");
+
+    fixture.rate("ann", 4, 1);
+    assert_eq!(fixture.titles(), "CF");
+
+    fixture.play(3, NOW_UNIX);
+    assert_eq!(fixture.titles(), "F");
+
+    let viewer = fixture.viewer();
+    assert_eq!(fixture.titles_for(&viewer, Moment::current(NOW_UNIX + 8 * DAY_SECS)), "CF");
     assert_eq!(
-        stage.titles_for(&viewer, Moment::frozen(NOW_UNIX)),
+        fixture.titles_for(&viewer, Moment::frozen(NOW_UNIX)),
         "CF",
         "in a room that began it then"
     );
 }
 
 #[test]
-fn a_listing_lags_behind_plays_for_a_while_and_an_opened_playlist_never() {
-    let mut stage = Stage::new();
-    stage.save(false, rules(&["plays is 0", "liked is no"], "", 0));
-    let first = stage.read(Some(NOW_UNIX));
+fn a_listing_may_lag_behind_plays_but_an_opened_playlist_is_current() {
+    let mut fixture = Fixture::new();
+    fixture.save(false, rules(&["plays is 0", "liked is no"], "", 0));
+    let first = fixture.read(Some(NOW_UNIX));
     assert_eq!(first.entries.len(), 5);
 
-    stage.play(1, NOW_UNIX);
-    assert!(Arc::ptr_eq(&stage.read(Some(NOW_UNIX + LISTING_LAG_SECS - 1)), &first));
+    fixture.play(1, NOW_UNIX);
+    assert!(Arc::ptr_eq(&fixture.read(Some(NOW_UNIX + LISTING_LAG_SECS - 1)), &first));
     let later_unix = NOW_UNIX + LISTING_LAG_SECS;
-    assert_eq!(stage.read(Some(later_unix)).entries.len(), 4);
+    assert_eq!(fixture.read(Some(later_unix)).entries.len(), 4);
 
-    stage.play(2, NOW_UNIX);
-    assert_eq!(stage.titles(), "CDE");
-    assert_eq!(stage.read(Some(later_unix)).entries.len(), 3);
+    fixture.play(2, NOW_UNIX);
+    assert_eq!(fixture.titles(), "CDE");
+    assert_eq!(fixture.read(Some(later_unix)).entries.len(), 3);
 
-    stage.like(3);
-    assert_eq!(stage.read(Some(later_unix)).entries.len(), 2);
+    fixture.like(3);
+    assert_eq!(fixture.read(Some(later_unix)).entries.len(), 2);
 }
 
 #[test]
-fn a_play_leaves_a_playlist_alone_whose_rules_ignore_plays() {
-    let mut stage = Stage::new();
-    stage.save(false, rules(&["liked is no"], "-rating", 0));
-    let before = stage.read(None);
-    stage.play(1, NOW_UNIX);
-    assert!(Arc::ptr_eq(&stage.read(None), &before));
+fn a_play_does_not_reevaluate_rules_that_ignore_plays() {
+    let mut fixture = Fixture::new();
+    fixture.save(false, rules(&["liked is no"], "-rating", 0));
+    let before = fixture.read(None);
+    fixture.play(1, NOW_UNIX);
+    assert!(Arc::ptr_eq(&fixture.read(None), &before));
 }
 
 #[test]
-fn a_history_is_walked_once_for_each_change() {
-    let mut stage = Stage::new();
+fn the_checksum_of_a_history_is_computed_once_for_each_change() {
+    let mut fixture = Fixture::new();
     let mut results = Results::default();
     let ann = Author::new(None, "ann");
-    let mut walks = 0;
+    let mut computations = 0;
     for item in 1..=3 {
-        stage.play(item, NOW_UNIX);
+        fixture.play(item, NOW_UNIX);
         for _ in 0..2 {
-            let walk = || {
-                walks += 1;
-                walks
+            let compute = || {
+                computations += 1;
+                computations
             };
-            let checksum = results.plays_checksum(stage.state.plays(), &ann, i64::MAX, walk);
+            let checksum = results.plays_checksum(fixture.state.plays(), &ann, i64::MAX, compute);
             assert_eq!(checksum, u64::from(item));
         }
     }
 }
 
 #[test]
-fn a_reader_gets_no_song_in_place_of_one_that_is_hidden_from_them() {
-    let mut stage = Stage::new();
+fn hidden_songs_are_not_replaced_by_others_for_a_reader() {
+    let mut fixture = Fixture::new();
     for (item, stars) in [(4, 5), (2, 4), (1, 3)] {
-        stage.rate("ann", item, stars);
+        fixture.rate("ann", item, stars);
     }
-    stage.save(false, rules(&[], "-rating", 2));
-    assert_eq!(stage.titles(), "DB");
-    let reader = stage.viewer().within(Some(SourceId(1)));
-    assert_eq!(stage.titles_for(&reader, Moment::current(NOW_UNIX)), "B");
+    fixture.save(false, rules(&[], "-rating", 2));
+    assert_eq!(fixture.titles(), "DB");
+
+    let reader = fixture.viewer().within(Some(SourceId(1)));
+    assert_eq!(fixture.titles_for(&reader, Moment::current(NOW_UNIX)), "B");
 }
 
 #[test]
 fn a_random_order_lasts_a_day_and_is_the_same_at_every_node() {
-    let mut stage = Stage::new();
-    stage.save(false, rules(&[], "random", 0));
-    let today = stage.titles();
-    stage.lists = Lists::default();
-    let after = |secs: i64| stage.titles_for(&stage.viewer(), Moment::current(NOW_UNIX + secs));
+    let mut fixture = Fixture::new();
+    fixture.save(false, rules(&[], "random", 0));
+    let today = fixture.titles();
+
+    fixture.lists = Lists::default();
+    let after = |secs: i64| fixture.titles_for(&fixture.viewer(), Moment::current(NOW_UNIX + secs));
     assert_eq!(after(3_600), today);
     assert!((1..5).any(|days| after(days * DAY_SECS) != today));
 }
@@ -330,20 +344,20 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), cases: 64, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_rule_and_its_opposite_divide_the_library(
+    fn a_rule_and_its_negation_partition_the_library(
         field in "title|artist|genre|year|rating|plays|tempo|played|added",
         value in "[0-9]{1,10}|-1|folk|zo[eë]|.{0,3}",
     ) {
-        let mut stage = Stage::new();
-        stage.play(1, NOW_UNIX - DAY_SECS);
+        let mut fixture = Fixture::new();
+        fixture.play(1, NOW_UNIX - DAY_SECS);
         for operators in [["is", "is-not"], ["contains", "does-not-contain"], ["within", "not-within"]] {
             let both = operators.map(|operator| rules(&[&format!("{field} {operator} {value}")], "", 0));
             prop_assert_eq!(check_rules(&both[0]).is_ok(), check_rules(&both[1]).is_ok());
             if check_rules(&both[0]).is_ok() {
                 let mut titles = Vec::new();
                 for one in both {
-                    stage.save(false, one);
-                    titles.extend(stage.titles().into_bytes());
+                    fixture.save(false, one);
+                    titles.extend(fixture.titles().into_bytes());
                 }
                 titles.sort_unstable();
                 prop_assert_eq!(titles, b"ABCDE".to_vec());
