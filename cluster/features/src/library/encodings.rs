@@ -15,33 +15,39 @@ pub fn all(state: &Shard, id: ItemId) -> impl Iterator<Item = ItemId> {
 /// Where a song's rating is read and written: at its oldest encoding that has one, or else at `id`.
 pub fn rated(state: &Shard, viewer: &Viewer, ratings: &Ratings, id: ItemId) -> Subject {
     let is_usable = |id: ItemId| state.item_for(viewer, id).is_ok();
-    let has_rating = |it: &ItemId| ratings.rating(Subject::Song(*it)) != 0 && is_usable(*it);
-    let found = state.library().encodings_of(id).find(has_rating);
-    Subject::Song(found.filter(|_| is_usable(id)).unwrap_or(id))
+    let has_rating = |file: &ItemId| ratings.rating(Subject::Song(*file)) != 0 && is_usable(*file);
+    match state.library().encodings_of(id).find(has_rating) {
+        Some(rated) if is_usable(id) => Subject::Song(rated),
+        _ => Subject::Song(id),
+    }
 }
 
 /// The other encodings that everybody who sees an item sees too.
 pub(crate) fn siblings<'a>(state: &'a Shard, item: &Item) -> Vec<&'a Arc<Item>> {
     let others = all(state, item.id).skip(1).filter_map(|id| state.library().item(id));
     others
-        // An upload can be used without access to the library.
-        .filter(|it| item.source.is_some() && (it.source == item.source || is_open(state, it)))
-        .filter(|it| it.regions.is_empty() || it.regions == item.regions)
-        .filter(|it| it.restricted_by().iter().all(|id| item.restricted_by().contains(id)))
-        .filter(|it| !it.is_hidden && !it.is_missing)
+        // An upload can be used without access to the library, so it has no siblings.
+        .filter(|other| {
+            item.source.is_some() && (other.source == item.source || is_open(state, other))
+        })
+        .filter(|other| other.regions.is_empty() || other.regions == item.regions)
+        .filter(|other| other.restricted_by().iter().all(|id| item.restricted_by().contains(id)))
+        .filter(|other| !other.is_hidden && !other.is_missing)
         .collect()
 }
 
 /// Whether an item can be read now, and its source excludes nobody. Equal restrictions are not
 /// enough, since each source is opened to a room's guests separately.
 fn is_open(state: &Shard, item: &Item) -> bool {
-    let is_open = |it: &Source| it.accounts.is_none() && it.regions.is_empty() && !it.is_dropped;
+    let excludes_nobody = |source: &Source| {
+        source.accounts.is_none() && source.regions.is_empty() && !source.is_dropped
+    };
     state.state_of(item).is_playable()
-        && item.source.is_none_or(|id| state.library().source(id).is_some_and(is_open))
+        && item.source.is_none_or(|id| state.library().source(id).is_some_and(excludes_nobody))
 }
 
 /// The id of a sibling that has a cover; empty if there is none.
 pub fn sibling_cover(state: &Shard, item: &Item) -> String {
-    let covered = siblings(state, item).into_iter().find(|it| it.details().has_cover);
-    covered.map(|it| it.id.to_string()).unwrap_or_default()
+    let with_cover = siblings(state, item).into_iter().find(|sibling| sibling.details().has_cover);
+    with_cover.map(|sibling| sibling.id.to_string()).unwrap_or_default()
 }

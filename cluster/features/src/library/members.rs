@@ -14,13 +14,13 @@ use jam_proto::wire::log::v1::ListPlan;
 use super::catalog::{Lists, changes_lists};
 use super::rows::playlist_of;
 
-/// Each takes 8 bytes a song.
+/// A cached list takes 8 bytes for each song.
 const CACHED_LISTS_MAX: usize = 32;
 /// A shorter list is read each time, and evicts no other.
 const CACHED_SONGS_MIN: usize = 200;
 
-/// Except for [`Self::generation`], its methods may look at every item: call them off the threads
-/// that serve clients.
+/// Finds and caches the songs of lists. Except for [`Self::generation`], its methods may look at
+/// every item: call them off the threads that serve clients.
 #[derive(Default)]
 pub struct Members {
     cache: Mutex<Cache>,
@@ -57,12 +57,9 @@ impl Members {
 
     /// A room's list with all of its songs that can be played.
     pub fn whole(&self, state: &Shard, room: &RoomCode, list: &List) -> List {
-        state.orders().whole_list(
-            state.view(),
-            list,
-            &self.of(state, room, list, list.seed == 0),
-            false,
-        )
+        let is_ordered = list.seed == 0;
+        let members = self.of(state, room, list, is_ordered);
+        state.orders().whole_list(state.view(), list, &members, false)
     }
 
     /// All songs of a room's list, in list order if `is_ordered`.
@@ -71,6 +68,7 @@ impl Members {
         if list.is_stopped {
             return state.orders().list_members(state.view(), &viewer, list, is_ordered).into();
         }
+
         let playlist_revision = playlist_revision(state, room, list);
         let key = Key {
             plan: ListPlan { title: String::new(), ..list.plan.clone() },
@@ -78,20 +76,27 @@ impl Members {
             user: filtering_user(list),
             playlist_revision,
         };
+
         let mut cache = self.follow(state.library());
-        let (generation, cached) = (cache.generation, cache.lists.iter().find(|it| it.0 == key));
-        if let Some(songs) = cached.map(|it| it.1.clone()).filter(|it| it.is_ordered >= is_ordered)
+        let generation = cache.generation;
+        // Songs in list order also serve a caller who needs no order.
+        if let Some(songs) = cache.find(&key)
+            && (songs.is_ordered || !is_ordered)
         {
             return cache.put(key, songs);
         }
         drop(cache);
+
         // A shuffle needs no order, but it does need the filters.
         let is_ordered = is_ordered || list.plan.arrangement.is_some();
-        let sorted = is_ordered.then(|| self.lists.songs(state, &key.viewer, list)).flatten();
+        let sorted = if is_ordered { self.lists.songs(state, &key.viewer, list) } else { None };
         let slots = sorted.unwrap_or_else(|| {
             state.orders().list_members(state.view(), &key.viewer, list, is_ordered)
         });
-        let (songs, mut cache) = (Songs { slots: slots.into(), is_ordered }, self.lock());
+        let songs = Songs { slots: slots.into(), is_ordered };
+
+        // The library may have changed while the lock was released.
+        let mut cache = self.lock();
         if cache.generation == generation && songs.slots.len() >= CACHED_SONGS_MIN {
             return cache.put(key, songs);
         }
@@ -103,6 +108,7 @@ impl Members {
         self.follow(library).generation
     }
 
+    /// Locks the cache, and clears it if the library has changed in a way that affects lists.
     fn follow(&self, library: &Library) -> MutexGuard<'_, Cache> {
         let mut cache = self.lock();
         if library.revision() != cache.library.revision() {
@@ -124,6 +130,12 @@ impl Members {
 }
 
 impl Cache {
+    fn find(&self, key: &Key) -> Option<Songs> {
+        let (_, songs) = self.lists.iter().find(|(known, _)| known == key)?;
+        Some(songs.clone())
+    }
+
+    /// Stores a list as the most recently used one, and returns its songs.
     fn put(&mut self, key: Key, songs: Songs) -> Arc<[Slot]> {
         self.lists.retain(|(other, _)| *other != key);
         self.lists.push_front((key, songs.clone()));
@@ -132,7 +144,8 @@ impl Cache {
     }
 }
 
-/// 0 unless the list is a playlist that its author can still read, or is filtered by their likes or
+/// A number that changes with the playlist, likes and ratings that a list depends on. It is 0
+/// unless the list is a playlist that its author can still read, or is filtered by their likes or
 /// ratings.
 pub(crate) fn playlist_revision(state: &Shard, room: &RoomCode, list: &List) -> u64 {
     let own = filtering_user(list).map_or(0, |user| state.playlists().revision_for(&user));
@@ -144,7 +157,8 @@ pub(crate) fn playlist_revision(state: &Shard, room: &RoomCode, list: &List) -> 
     own + playlist_of(state, room, list).map_or(0, revision)
 }
 
+/// The author of a list, if it is filtered by their likes or ratings.
 fn filtering_user(list: &List) -> Option<User> {
-    let how = list.plan.arrangement.as_ref()?;
-    (how.liked || how.rating_min > 0).then(|| User::of(&list.by))
+    let arrangement = list.plan.arrangement.as_ref()?;
+    (arrangement.liked || arrangement.rating_min > 0).then(|| User::of(&list.by))
 }

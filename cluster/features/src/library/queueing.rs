@@ -27,8 +27,8 @@ use jam_proto::wire::log::v1::{CursorPlan, QueueItem};
 use jam_proto::wire::v1::{QueueReply, QueueRequest};
 use tokio::time::Instant;
 
+use self::reply::complete_reply;
 pub(crate) use self::reply::describe;
-use self::reply::describe_rows;
 use self::reservations::Adder;
 pub use self::reservations::Reservations;
 pub use self::waiting::Waits;
@@ -38,11 +38,11 @@ use super::rows;
 use super::sources::Sources;
 use crate::changes::{Changes, operation, viewer};
 
-/// So many damaged files at the start of a selection are passed over before the request is refused.
+/// This many damaged files at the start of a selection are skipped before the request is refused.
 const ATTEMPTS_MAX: usize = 8;
 /// How often one song is proposed, if its copy is gone each time.
 const PROPOSALS_MAX: usize = 3;
-/// For a deferred song that is named by its hash.
+/// How long a request that names a deferred song by its hash waits for the song to be confirmed.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Puts songs of the library into queues. Cheap to clone.
@@ -56,91 +56,118 @@ pub struct Queueing {
     pub choices: Arc<Choices>,
 }
 
+/// The outcome of [`Queueing::begin`].
 pub(crate) enum Begun {
-    Queued(Answer, ItemId),
-    /// Nothing was queued yet, and the copy has reached this percentage.
-    Copying(ItemId, u32),
+    Queued {
+        answer: Answer,
+        item: ItemId,
+    },
+    /// Nothing was queued yet, because the song is still being copied.
+    Copying {
+        item: ItemId,
+        percent: u32,
+    },
 }
 
-/// How a selection can begin.
+/// The ways in which a selection can begin to play.
 #[derive(Default)]
 pub(crate) struct Start {
-    /// Each with the song that it needs copied. The first that works is taken.
-    attempts: Vec<(ItemId, Kind)>,
-    /// For a shuffle whose source does not answer.
-    copied: Option<(ItemId, Kind)>,
-    /// It replaces the room's list or radio.
+    /// They are tried in order, and the first that works is taken.
+    attempts: Vec<Attempt>,
+    /// Begins a shuffle with a song that has a copy already, in case the source does not answer.
+    fallback: Option<Attempt>,
+    /// Whether the selection replaces the room's list or radio.
     is_list: bool,
-    /// What is known of the answer beforehand.
+    /// The parts of the reply that are known beforehand.
     pub reply: QueueReply,
 }
 
+/// One way to begin a selection.
+struct Attempt {
+    /// The song that plays first, which needs a copy.
+    item: ItemId,
+    change: Kind,
+}
+
+impl Attempt {
+    fn of(queue: QueueItem) -> Self {
+        Self { item: ItemId(queue.item), change: Kind::QueueItem(queue) }
+    }
+}
+
 impl Queueing {
+    /// Queues what a request names. If the request asks for progress, the reply may only say how
+    /// far the copy of the first song is.
     pub async fn queue(
         &self,
-        who: &Requester,
+        requester: &Requester,
         mut request: QueueRequest,
     ) -> Result<QueueReply, ApiError> {
-        // This node may itself repeat the proposal.
+        // Every request needs an id, because this node may itself repeat the proposal.
         if request.request.is_empty() {
             request.request = hex::encode(rand::random::<[u8; 16]>());
         }
-        let caller = self.changes.caller(who, &request.user, &request.request)?;
+
+        let caller = self.changes.caller(requester, &request.user, &request.request)?;
         let choice = self.choices.begin(&caller.request, request.when == "now");
-        let (code, state) = (RoomCode::parse(&request.room)?, self.changes.current().await?);
-        let (viewer, earlier) = (viewer(&state, who, &request.room)?, state.answer_to(&caller));
+        let code = RoomCode::parse(&request.room)?;
+        let state = self.changes.current().await?;
+        let viewer = viewer(&state, requester, &request.room)?;
+        let earlier_answer = state.answer_to(&caller);
+
         if request.id == LIKES {
-            let likes = state.playlists().likes_of(&User::new(who.person(), &request.user));
-            request.id =
-                likes.ok_or_else(|| Rejection::item_unknown(&"liked songs"))?.id.to_string();
+            request.id = likes_id(&state, requester, &request.user)?;
         }
         if let Some(Selection::Track(track)) = Selection::parse(&request.id)
-            && who.person().is_none_or(|person| state.may_queue(person, &code, &track))
+            && requester.person().is_none_or(|person| state.may_queue(person, &code, &track))
         {
             self.changes.forwarder.confirm(track, Instant::now() + CONFIRM_TIMEOUT).await?;
         }
-        let (planner, members, now) =
-            (viewer.clone(), self.members.clone(), self.changes.clock.now());
+
+        let planning_viewer = viewer.clone();
+        let members = self.members.clone();
+        let now = self.changes.clock.now();
         let room = code.clone();
-        let adder = Adder::new(who, &request.user, &request.room)?;
+        let adder = Adder::new(requester, &request.user, &request.room)?;
         let wait = self.waits.resume(&self.sources, &caller, request.report_progress);
         let now_unix = self.changes.people.now_unix();
         let plan = move || {
-            let mut start = Start::of(&state, &members, &planner, &request, now_unix)?;
-            if start.is_list && earlier.is_none() {
+            let mut start = Start::of(&state, &members, &planning_viewer, &request, now_unix)?;
+            if start.is_list && earlier_answer.is_none() {
                 start.reply.replaced = playing_from(&state, &room, now).unwrap_or_default();
             }
             Ok::<_, ApiError>(start)
         };
         let start = self.changes.compute(plan).await?;
-        let mut reply = start.as_ref().map(|start| start.reply.clone()).unwrap_or_default();
-        let op = |queue: &Kind| operation(Some(caller.clone()), queue.clone());
-        let (answer, item) = match earlier {
+
+        // A request that was applied before gets its earlier answer, even if planning fails now.
+        let reply = start.as_ref().map(|start| start.reply.clone()).unwrap_or_default();
+        let op = |change: &Kind| operation(Some(caller.clone()), change.clone());
+        let (answer, item) = match earlier_answer {
             Some(answer) => (answer, None),
             None => match self.begin_for(&adder, op, start?, wait).await? {
-                Begun::Queued(answer, item) => (answer, Some(item)),
-                Begun::Copying(item, percent) => return Ok(self.preparing(&viewer, item, percent)),
+                Begun::Queued { answer, item } => (answer, Some(item)),
+                Begun::Copying { item, percent } => {
+                    return Ok(self.preparing(&viewer, item, percent));
+                }
             },
         };
+
         let state = self.changes.group.read(Shard::clone);
         let entry: EntryId = answer.decode();
-        match state.room(&code).filter(|_| item.is_some()) {
-            Some(room) => choice.applied(room, Some(entry), self.changes.clock.now()),
-            None => choice.repeated(),
+        match state.room(&code) {
+            Some(room) if item.is_some() => {
+                choice.applied(room, Some(entry), self.changes.clock.now())
+            }
+            _ => choice.repeated(),
         }
-        describe_rows(&state, &code, entry, &mut reply);
-        let QueueReply { song, frames, sample_rate, .. } =
-            describe(&state, &viewer, &code, entry, item).unwrap_or_default();
-        Ok(QueueReply {
-            entry: entry.0,
-            revision: answer.revision,
-            song,
-            frames,
-            sample_rate,
-            ..reply
-        })
+
+        let reply = QueueReply { entry: entry.0, revision: answer.revision, ..reply };
+        Ok(complete_reply(&state, &viewer, &code, entry, item, reply))
     }
 
+    /// Tries the attempts in order, and proposes the first whose song has a copy or can be copied.
+    /// `op` wraps a change in an operation.
     pub(crate) async fn begin(
         &self,
         op: impl Fn(&Kind) -> Op + Send + Sync,
@@ -148,31 +175,40 @@ impl Queueing {
         mut wait: Wait<'_>,
     ) -> Result<Begun, ApiError> {
         let mut failure = None;
-        wait.has_fallback = start.copied.is_some();
-        for &(item, ref queue) in &start.attempts {
-            // The trial comes first, so that somebody who may not add songs causes no copy.
-            let tried = self.changes.try_out(self.changes.group.read(Shard::clone), op(queue));
-            let copied = match tried {
+        wait.has_fallback = start.fallback.is_some();
+        for attempt in &start.attempts {
+            let item = attempt.item;
+            // The dry run comes first, so that somebody who may not add songs causes no copy.
+            let state = self.changes.group.read(Shard::clone);
+            let dry_run = self.changes.try_out(state, op(&attempt.change));
+            let progress = match dry_run {
+                Ok(_) => Ok(None),
                 Err(error) if error.code() == ErrorCode::NotCopied => wait.copy(item).await,
-                tried => Ok(tried.map(|_| None)?),
+                Err(error) => return Err(error),
             };
-            match copied {
-                Ok(None) => return Ok(Begun::Queued(self.propose(op(queue), item).await?, item)),
-                Ok(Some(percent)) => return Ok(Begun::Copying(item, percent)),
+
+            match progress {
+                Ok(None) => {
+                    let answer = self.propose(op(&attempt.change), item).await?;
+                    return Ok(Begun::Queued { answer, item });
+                }
+                Ok(Some(percent)) => return Ok(Begun::Copying { item, percent }),
                 Err(error) => failure = Some(error),
             }
-            let may_pass = failure.as_ref().is_some_and(is_temporary);
-            if wait.has_given_up() || may_pass && !self.sources.is_passed_over(item) {
+
+            // The next song is tried only if this one's file is to blame, or is marked as
+            // unreachable.
+            let is_temporary_failure = failure.as_ref().is_some_and(is_temporary);
+            if wait.has_given_up() || (is_temporary_failure && !self.sources.is_passed_over(item)) {
                 break;
             }
         }
-        match (start.copied, failure) {
-            (Some((item, queue)), _) => {
-                Ok(Begun::Queued(self.changes.commit(op(&queue)).await?, item))
-            }
-            (None, Some(error)) => Err(not_queued(error)),
-            (None, None) => Err(still_copying()),
+
+        if let Some(fallback) = start.fallback {
+            let answer = self.changes.commit(op(&fallback.change)).await?;
+            return Ok(Begun::Queued { answer, item: fallback.item });
         }
+        Err(failure.map_or_else(still_copying, not_queued))
     }
 
     /// Proposes an operation that queues `item`, which had a copy a moment ago. An entry ahead of
@@ -190,8 +226,17 @@ impl Queueing {
     }
 }
 
-/// The error of a copy, for a request that has queued nothing. Its outcome is known, whatever
-/// became of the copy.
+/// The id of the playlist with the requester's liked songs.
+fn likes_id(state: &Shard, requester: &Requester, name: &str) -> Result<String, Rejection> {
+    let user = User::new(requester.person(), name);
+    match state.playlists().likes_of(&user) {
+        Some(likes) => Ok(likes.id.to_string()),
+        None => Err(Rejection::item_unknown(&"liked songs")),
+    }
+}
+
+/// Converts the error of a copy into that of a request that has queued nothing. The outcome of the
+/// request is known, even if that of the copy is not.
 pub(crate) fn not_queued(error: ApiError) -> ApiError {
     match error {
         ApiError::Unknown => still_copying(),
@@ -204,6 +249,7 @@ fn still_copying() -> ApiError {
 }
 
 impl Start {
+    /// Plans how a request begins, in the form that the cluster's feature level allows.
     pub fn of(
         state: &Shard,
         members: &Members,
@@ -218,17 +264,21 @@ impl Start {
             _ => return Err(ApiError::Invalid("`when` must be end, next, now or list".to_owned())),
         };
         let queue = QueueItem { room: request.room.clone(), next, now, ..QueueItem::default() };
-        let one = |queue| Self { attempts: vec![attempt(queue)], ..Self::default() };
-        let (needed, in_force) = (FeatureLevel::LISTS, state.level());
+
+        let in_force = state.level();
         if request.arrangement.is_some() && in_force < FeatureLevel::DAILY {
-            let (command, needed) = ("a sorted or filtered list", FeatureLevel::DAILY);
-            return Err(ApiError::LevelNeeded { command, needed, in_force });
+            let command = "a sorted or filtered list";
+            return Err(ApiError::LevelNeeded { command, needed: FeatureLevel::DAILY, in_force });
         }
+        if !request.ids.is_empty() && in_force < FeatureLevel::LISTS {
+            let command = "a list of chosen songs";
+            return Err(ApiError::LevelNeeded { command, needed: FeatureLevel::LISTS, in_force });
+        }
+
+        let one = |queue| Self { attempts: vec![Attempt::of(queue)], ..Self::default() };
         let several = || several::start(state, members, viewer, request, &queue, now_unix);
         if !request.ids.is_empty() {
-            let too_low =
-                ApiError::LevelNeeded { command: "a list of chosen songs", needed, in_force };
-            return if in_force < needed { Err(too_low) } else { several() };
+            return several();
         }
         match parse_id(&request.id)? {
             Selection::Track(track) => Ok(one(QueueItem { track: track.to_wire(), ..queue })),
@@ -237,13 +287,13 @@ impl Start {
                 expect_playable(state, item)?;
                 Ok(one(QueueItem { item: item.id.0, ..queue }))
             }
-            _ if in_force >= needed => several(),
-            selection => Self::of_many(state, viewer, request, selection, &queue),
+            _ if in_force >= FeatureLevel::LISTS => several(),
+            selection => Self::with_cursor(state, viewer, request, selection, &queue),
         }
     }
 
-    /// With a cursor, at feature level 11.
-    fn of_many(
+    /// Plans several songs at feature level 11, where a room plays them through a cursor.
+    fn with_cursor(
         state: &Shard,
         viewer: &Viewer,
         request: &QueueRequest,
@@ -251,41 +301,50 @@ impl Start {
         queue: &QueueItem,
     ) -> Result<Self, ApiError> {
         let members = state.members_to_play(viewer, selection, request.shuffle);
-        let nothing = || no_songs(state, viewer, Some(selection));
         let wanted = ItemId::parse(&request.first).and_then(|id| state.library().item(id));
         let first =
             members.iter().find(|member| wanted.is_some_and(|item| item.id == member.item.id));
         if first.is_none() && !request.first.is_empty() {
-            return Err(not_in(state, viewer, wanted.map(|it| it.id), Some(selection)).into());
+            return Err(not_in(state, viewer, wanted.map(|item| item.id), Some(selection)).into());
         }
+
+        let any_member = members.first().ok_or_else(|| no_songs(state, viewer, Some(selection)))?;
         let plan = CursorPlan {
             selection: selection.to_string(),
-            title: title(state, viewer, selection, members.first().ok_or_else(nothing)?.item),
+            title: title(state, viewer, selection, any_member.item),
             seed: if request.shuffle { seed(&request.request) } else { 0 },
             first: first.map_or(0, |member| member.key),
             background: starts_list(request, Some(selection)),
         };
+
         let members = in_play_order(&plan, members);
         let with_state = |wanted: fn(ItemState) -> bool| {
-            members.iter().filter(move |it| wanted(state.state_of(it.item)))
+            members.iter().filter(move |member| wanted(state.state_of(member.item)))
         };
-        let queues = |wanted| {
+        let attempts_with = |wanted| {
             with_state(wanted)
-                .map(|it| QueueItem {
-                    item: it.item.id.0,
-                    member: it.key,
+                .map(|member| QueueItem {
+                    item: member.item.id.0,
+                    member: member.key,
                     plan: Some(plan.clone()),
                     ..queue.clone()
                 })
-                .map(attempt)
+                .map(Attempt::of)
         };
-        let attempts: Vec<_> = queues(ItemState::is_playable).take(ATTEMPTS_MAX).collect();
+
+        let attempts: Vec<_> = attempts_with(ItemState::is_playable).take(ATTEMPTS_MAX).collect();
         if attempts.is_empty() {
             expect_first_playable(state, members[0].item, members.len())?;
         }
+        let fallback = if request.shuffle {
+            attempts_with(|state| state == ItemState::Copied).next()
+        } else {
+            None
+        };
+
         Ok(Self {
             attempts,
-            copied: queues(|state| state == ItemState::Copied).next().filter(|_| request.shuffle),
+            fallback,
             is_list: plan.background,
             reply: QueueReply {
                 following: members.len() as u32 - 1,
@@ -302,62 +361,57 @@ fn starts_list(request: &QueueRequest, selection: Option<Selection>) -> bool {
     matches!(request.when.as_str(), "now" | "list") || selection == Some(Selection::Library)
 }
 
-fn attempt(queue: QueueItem) -> (ItemId, Kind) {
-    (ItemId(queue.item), Kind::QueueItem(queue))
-}
-
-/// `selection` is `None` for songs that the request names.
+/// The reason why a viewer gets no songs from a selection. `selection` is `None` for songs that the
+/// request names.
 fn no_songs(state: &Shard, viewer: &Viewer, selection: Option<Selection>) -> Rejection {
     let Some(selection) = selection else { return Rejection::item_unknown(&"such songs") };
     let reason = state.restriction_in(viewer, selection);
     reason.unwrap_or_else(|| Rejection::item_unknown(&format_args!("songs in `{selection}`")))
 }
 
-/// Why a selection can't begin with this song.
+/// The reason why a selection can't begin with this song.
 fn not_in(
     state: &Shard,
     viewer: &Viewer,
     song: Option<ItemId>,
     selection: Option<Selection>,
 ) -> Rejection {
-    let within = selection.map(|it| format!(" in `{it}`")).unwrap_or_default();
+    let within = selection.map(|selection| format!(" in `{selection}`")).unwrap_or_default();
     let reason = song.and_then(|id| state.restriction_in(viewer, Selection::Song(id)));
     reason.unwrap_or_else(|| Rejection::item_unknown(&format_args!("such song{within}")))
 }
 
 /// The title of a room's list or radio.
 pub(crate) fn playing_from(state: &Shard, room: &RoomCode, now: SharedTime) -> Option<String> {
-    match state.library().radio().room(room).and_then(|radio| radio.station.as_ref()) {
-        Some(station) => Some(format!("{} radio", station.title)),
-        None => Some(rows::list_title(
-            state,
-            room,
-            state.orders().order_at(state.view(), room, now)?.list()?,
-        )),
+    let station = state.library().radio().room(room).and_then(|radio| radio.station.as_ref());
+    if let Some(station) = station {
+        return Some(format!("{} radio", station.title));
     }
+
+    let order = state.orders().order_at(state.view(), room, now)?;
+    Some(rows::list_title(state, room, order.list()?))
 }
 
-/// An id from a request.
+/// Parses an id from a request.
 pub fn parse_id(id: &str) -> Result<Selection, Rejection> {
     Selection::parse(id).ok_or_else(|| Rejection::item_unknown(&"such id"))
 }
 
-/// A retry shuffles the same way, and so finds the copy that the first attempt began.
+/// The seed of a shuffle, which is never 0. It comes from the request's id, so a retry shuffles the
+/// same way and finds the copy that the first attempt began.
 pub(crate) fn seed(request: &str) -> u64 {
     let mut seed = [0; 8];
     blake3::Hasher::new().update(request.as_bytes()).finalize_xof().fill(&mut seed);
     u64::from_le_bytes(seed).max(1)
 }
 
+/// The title of a selection. `member` is any of its songs, whose tags have the name of a group.
 pub(crate) fn title(state: &Shard, viewer: &Viewer, selection: Selection, member: &Item) -> String {
     let group = match selection {
         Selection::Group(group) => state.library().resolve(group),
         Selection::Playlist(id) => {
-            return state
-                .playlists()
-                .playlist_seen_by(state.view(), viewer, id)
-                .map(|it| it.name.clone())
-                .unwrap_or_default();
+            let playlist = state.playlists().playlist_seen_by(state.view(), viewer, id);
+            return playlist.map(|playlist| playlist.name.clone()).unwrap_or_default();
         }
         Selection::Mix(id) => {
             let mix = state.library().radio().mix(viewer, id);
@@ -365,6 +419,7 @@ pub(crate) fn title(state: &Shard, viewer: &Viewer, selection: Selection, member
         }
         _ => return "All songs".to_owned(),
     };
+
     let details = member.details();
     let credits = match group.kind {
         GroupKind::Album => return details.album,
@@ -377,11 +432,12 @@ pub(crate) fn title(state: &Shard, viewer: &Viewer, selection: Selection, member
         .map_or(details.artist, |credit| credit.name)
 }
 
+/// Refuses a song that has no copy and can't be copied now.
 pub(crate) fn expect_playable(state: &Shard, item: &Item) -> Result<(), Rejection> {
     explain_unplayable(state, item, "this song")
 }
 
-/// For the first of `count` songs of which none is playable.
+/// As [`expect_playable`], for the first of `count` songs of which none is playable.
 fn expect_first_playable(state: &Shard, first: &Item, count: usize) -> Result<(), Rejection> {
     match count {
         0 | 1 => expect_playable(state, first),
@@ -399,6 +455,7 @@ fn explain_unplayable(state: &Shard, item: &Item, subject: &str) -> Result<(), R
             "its file is missing or damaged; choose another song, or put the file back"
         }
     };
+
     Err(Rejection::other(
         ErrorCode::NotCopied,
         format!("{subject} has no copy on the nodes, and {why}"),

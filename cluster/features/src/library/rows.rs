@@ -12,13 +12,14 @@ use jam_proto::wire::v1::{Link, Row, Track};
 
 use super::encodings;
 
-/// A playlist shows the first cover among so many of its songs.
+/// A playlist shows the first cover among this many of its songs.
 const COVER_CANDIDATES: usize = 8;
 
 /// A song of the catalog.
 pub fn song(state: &Shard, item: &Item) -> Row {
     let details = item.details();
     let source = item.source.and_then(|id| state.library().source(id));
+
     Row {
         r#type: "song".to_owned(),
         id: item.id.to_string(),
@@ -56,7 +57,11 @@ pub fn song(state: &Shard, item: &Item) -> Row {
 /// Where a song's file is within its source. Empty for an upload, and for a guest.
 pub fn path(state: &Shard, viewer: &Viewer, item: &Item) -> String {
     let person = viewer.person().and_then(|id| state.people().get(id));
-    let file = item.details().file.filter(|_| person.is_none_or(|it| it.kind != Kind::Guest));
+    if person.is_some_and(|person| person.kind == Kind::Guest) {
+        return String::new();
+    }
+
+    let file = item.details().file;
     file.map(|file| String::from_utf8_lossy(&file.path).into_owned()).unwrap_or_default()
 }
 
@@ -64,7 +69,9 @@ pub fn path(state: &Shard, viewer: &Viewer, item: &Item) -> String {
 /// caller does not see.
 pub fn track(id: TrackId, track: &Track) -> Row {
     let name = Selection::Track(id).to_string();
-    let has_cover = track.derived.iter().any(|made| made.name == "cover");
+    let has_cover = track.derived.iter().any(|derived| derived.name == "cover");
+    let length = Flicks::from_frames(track.frames, track.sample_rate);
+
     Row {
         r#type: "song".to_owned(),
         cover: if has_cover { name.clone() } else { String::new() },
@@ -73,8 +80,7 @@ pub fn track(id: TrackId, track: &Track) -> Row {
         artist: track.artist.clone(),
         album: track.album.clone(),
         album_artist: track.album_artist.clone(),
-        length_ms: (Flicks::from_frames(track.frames, track.sample_rate).as_nanos() / 1_000_000)
-            as u64,
+        length_ms: (length.as_nanos() / 1_000_000) as u64,
         state: ItemState::Copied.as_str().to_owned(),
         track: id.to_string(),
         explicit: track.explicit,
@@ -84,12 +90,11 @@ pub fn track(id: TrackId, track: &Track) -> Row {
 
 /// A playlist that the viewer may read.
 pub fn playlist(state: &Shard, viewer: &Viewer, list: &Playlist) -> Row {
-    let mut first = list
-        .entries
-        .iter()
-        .take(COVER_CANDIDATES)
-        .filter_map(|entry| state.library().item(entry.item));
-    let covered = first.find(|item| state.may_use(viewer, item) && item.details().has_cover);
+    let entries = list.entries.iter().take(COVER_CANDIDATES);
+    let mut candidates = entries.filter_map(|entry| state.library().item(entry.item));
+    let with_cover =
+        candidates.find(|item| state.may_use(viewer, item) && item.details().has_cover);
+
     Row {
         r#type: "playlist".to_owned(),
         id: if list.is_likes { LIKES.to_owned() } else { list.id.to_string() },
@@ -97,32 +102,31 @@ pub fn playlist(state: &Shard, viewer: &Viewer, list: &Playlist) -> Row {
         artist: state.name_of(&list.owner).to_owned(),
         songs: list.entries.len() as u32,
         length_ms: list.entries.length_ms(),
-        cover: covered.map(|item| item.id.to_string()).unwrap_or_default(),
+        cover: with_cover.map(|item| item.id.to_string()).unwrap_or_default(),
         added_unix: list.created_unix,
         ..Row::default()
     }
 }
 
-/// A playlist may have been renamed since a room began to play it.
+/// The title of a room's list. A playlist's current name is used, since it may have been renamed
+/// after the room began to play it.
 pub fn list_title(state: &Shard, room: &RoomCode, list: &List) -> String {
     playlist_of(state, room, list).map_or(&list.plan.title, |playlist| &playlist.name).clone()
 }
 
-/// `None` unless a room's list is a playlist that its author can still read.
+/// The playlist that a room's list plays, if it is one and its author can still read it.
 pub(super) fn playlist_of<'a>(
     state: &'a Shard,
     room: &RoomCode,
     list: &List,
 ) -> Option<&'a Playlist> {
     let Selection::Playlist(id) = Selection::parse(&list.plan.selection)? else { return None };
-    state
-        .playlists()
-        .playlist_seen_by(state.view(), &state.orders().list_viewer(state.view(), room, list), id)
-        .map(AsRef::as_ref)
+    let viewer = state.orders().list_viewer(state.view(), room, list);
+    state.playlists().playlist_seen_by(state.view(), &viewer, id).map(AsRef::as_ref)
 }
 
-/// The id of what a room plays, for everybody in it. That of a playlist is also its link, so it is
-/// left out.
+/// The id of a room's selection as everybody in the room may see it. The id of a playlist is also
+/// its link, so it is left out.
 pub fn shown_id(selection: &str) -> String {
     match Selection::parse(selection) {
         Some(Selection::Playlist(_)) => String::new(),

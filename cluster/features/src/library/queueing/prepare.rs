@@ -1,4 +1,5 @@
-//! Copies a song for a caller who queues it by its track, among uploads.
+//! Copies a song of the library without queueing it, for a caller who then queues it by its track,
+//! together with uploads.
 
 use jam_engine::error::api_error::ApiError;
 use jam_people::Requester;
@@ -15,26 +16,32 @@ use super::reservations::Adder;
 use crate::changes::{operation, viewer};
 
 impl Queueing {
+    /// Returns the song's track once it is copied, and the progress of the copy until then.
     pub async fn prepare(
         &self,
-        who: &Requester,
-        asked: PrepareRequest,
+        requester: &Requester,
+        request: PrepareRequest,
     ) -> Result<PrepareReply, ApiError> {
-        let caller = self.changes.caller(who, &asked.user, &asked.request)?;
+        let caller = self.changes.caller(requester, &request.user, &request.request)?;
         let state = self.changes.current().await?;
-        let viewer = viewer(&state, who, &asked.room)?;
-        let id = ItemId::parse(&asked.id).ok_or_else(|| Rejection::item_unknown(&"such song"))?;
+        let viewer = viewer(&state, requester, &request.room)?;
+        let id = ItemId::parse(&request.id).ok_or_else(|| Rejection::item_unknown(&"such song"))?;
         let id = state.item_for(&viewer, id)?.id;
-        let adder = Adder::new(who, &asked.user, &asked.room)?;
-        let mut wait = self.waits.resume(&self.sources, &caller, !asked.request.is_empty());
-        // The trial comes first, so that somebody who may not add songs causes no copy.
+        let adder = Adder::new(requester, &request.user, &request.room)?;
+        let mut wait = self.waits.resume(&self.sources, &caller, !request.request.is_empty());
+
+        // The dry run comes first, so that somebody who may not add songs causes no copy.
         let queue =
-            Kind::QueueItem(QueueItem { room: asked.room, item: id.0, ..Default::default() });
+            Kind::QueueItem(QueueItem { room: request.room, item: id.0, ..Default::default() });
         let percent = match self.changes.try_out(state, operation(Some(caller), queue)) {
             Ok(_) => None,
             Err(error) if error.code() == ErrorCode::NotCopied => {
                 self.reserve(&adder, id)?;
-                wait.copy(id).await.inspect_err(|_| self.reservations.release(&adder, id))?
+                let progress = wait.copy(id).await;
+                if progress.is_err() {
+                    self.reservations.release(&adder, id);
+                }
+                progress?
             }
             Err(error) => return Err(error),
         };
@@ -42,15 +49,20 @@ impl Queueing {
             let preparing = self.preparing(&viewer, id, percent).preparing;
             return Ok(PrepareReply { track: Vec::new(), preparing });
         }
-        let track = self.changes.current().await?.item_for(&viewer, id)?.current_track();
+
+        let state = self.changes.current().await?;
+        let track = state.item_for(&viewer, id)?.current_track();
         let gone =
             || ApiError::Unavailable("the song's file is being changed; try again".to_owned());
         Ok(PrepareReply { track: track.ok_or_else(gone)?.to_wire(), preparing: None })
     }
 
+    /// The reply for a song whose copy has reached `percent`.
     pub(super) fn preparing(&self, viewer: &Viewer, item: ItemId, percent: u32) -> QueueReply {
         let state = self.changes.group.read(Shard::clone);
-        let title = state.item_for(viewer, item).map(|it| it.details().title).unwrap_or_default();
+        // The title stays empty if the viewer may no longer see the song.
+        let title =
+            state.item_for(viewer, item).map(|item| item.details().title).unwrap_or_default();
         QueueReply { preparing: Some(Preparation { title, percent }), ..QueueReply::default() }
     }
 }

@@ -1,4 +1,4 @@
-//! What the reply to a request says about its new entry.
+//! Describes a new queue entry in the reply to its request.
 
 use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::library::{ItemId, Viewer};
@@ -8,20 +8,32 @@ use jam_proto::wire::v1::QueueReply;
 
 use crate::library::rows;
 
-/// Adds the row of a new entry, and how many of the songs requested with it were accepted.
-pub(super) fn describe_rows(
+/// Adds the row and the song of a new entry to a reply.
+pub(super) fn complete_reply(
     state: &Shard,
+    viewer: &Viewer,
     room: &RoomCode,
     entry: EntryId,
-    reply: &mut QueueReply,
-) {
+    item: Option<ItemId>,
+    mut reply: QueueReply,
+) -> QueueReply {
+    describe_rows(state, room, entry, &mut reply);
+    let QueueReply { song, frames, sample_rate, .. } =
+        describe(state, viewer, room, entry, item).unwrap_or_default();
+    QueueReply { song, frames, sample_rate, ..reply }
+}
+
+/// Adds the row of a new entry, and how many of the songs requested with it were accepted.
+fn describe_rows(state: &Shard, room: &RoomCode, entry: EntryId, reply: &mut QueueReply) {
     let order = state.orders().stored_order(room);
     let id = order.and_then(|order| order.row_of(entry)).unwrap_or(RowId::Request(entry.0));
     reply.row = id.to_string();
+
     let rows = || order.into_iter().flat_map(|order| order.current.iter().chain(&order.requests));
     if let Some(first) = rows().find(|row| row.id == id && row.group != 0) {
         let accepted = rows().filter(|row| row.group == first.group).count() as u32 - 1;
-        (reply.following, reply.left_out) = (accepted, reply.following.saturating_sub(accepted));
+        reply.left_out = reply.following.saturating_sub(accepted);
+        reply.following = accepted;
     }
 }
 
@@ -34,11 +46,14 @@ pub(crate) fn describe(
     item: Option<ItemId>,
 ) -> Option<QueueReply> {
     let entry = state.room(room)?.entry(entry)?;
-    let items = state.library().items_of(entry.track).filter(|it| state.may_use(viewer, it));
-    let song = match items.max_by_key(|it| Some(it.id) == item) {
+    let items =
+        state.library().items_of(entry.track).filter(|candidate| state.may_use(viewer, candidate));
+    // Several items may share the track, so the one that was queued is preferred.
+    let song = match items.max_by_key(|candidate| Some(candidate.id) == item) {
         Some(item) => rows::song(state, item),
         None => rows::track(entry.track, state.track(&entry.track)?),
     };
+
     Some(QueueReply {
         song: Some(song),
         frames: entry.frames,

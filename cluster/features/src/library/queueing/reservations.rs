@@ -1,5 +1,6 @@
-//! Counts the songs that are copied for a guest as waiting songs, until they are queued. The trial
-//! of a request sees only the queue, so any number of copies would otherwise pass the room's limit.
+//! Counts the songs that are copied for a guest as waiting songs, until they are queued. The dry
+//! run of a request sees only the queue, so any number of copies would otherwise pass the room's
+//! limit.
 //!
 //! Each node counts by itself.
 
@@ -21,7 +22,7 @@ use tokio::time::Instant;
 use super::{Begun, Queueing, Start, Wait};
 
 /// A song that is never queued stops counting after about the time that it would have played.
-const KEPT: Duration = Duration::from_secs(300);
+const RESERVATION_LIFETIME: Duration = Duration::from_secs(300);
 
 /// The songs that are copied for people with a limit, and are not queued yet.
 #[derive(Default)]
@@ -33,7 +34,7 @@ struct Reservation {
     asked_at: Instant,
 }
 
-/// Who adds a song, and where.
+/// The person who adds a song, and the room that they add it to.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) struct Adder {
     user: Author,
@@ -49,7 +50,7 @@ impl Queueing {
         start: Start,
         wait: Wait<'_>,
     ) -> Result<Begun, ApiError> {
-        let Some(item) = start.attempts.first().map(|(item, _)| *item) else {
+        let Some(item) = start.attempts.first().map(|attempt| attempt.item) else {
             return self.begin(op, start, wait).await;
         };
         if self.changes.group.read(|state| needs_copy(state, item)) {
@@ -57,7 +58,7 @@ impl Queueing {
         }
 
         let begun = self.begin(op, start, wait).await;
-        if !matches!(begun, Ok(Begun::Copying(..))) {
+        if !matches!(begun, Ok(Begun::Copying { .. })) {
             self.reservations.release(adder, item);
         }
         begun
@@ -66,14 +67,19 @@ impl Queueing {
     /// Counts a song that is about to be copied, or refuses it if earlier copies fill the limit.
     pub(super) fn reserve(&self, adder: &Adder, item: ItemId) -> Result<(), ApiError> {
         let state = self.changes.group.read(Shard::clone);
-        let is_settled = |it: &Reservation| {
-            it.adder == *adder && (it.item == item || adder.has_queued(&state, it.item))
+        // The adder's reservations end when their song is queued, or is reserved again.
+        let is_settled = |earlier: &Reservation| {
+            earlier.adder == *adder
+                && (earlier.item == item || adder.has_queued(&state, earlier.item))
         };
         let mut all = self.reservations.lock();
-        all.retain(|it| it.asked_at.elapsed() < KEPT && !is_settled(it));
+        all.retain(|earlier| {
+            earlier.asked_at.elapsed() < RESERVATION_LIFETIME && !is_settled(earlier)
+        });
 
-        let reserved = all.iter().filter(|it| it.adder == *adder).count();
+        let reserved = all.iter().filter(|earlier| earlier.adder == *adder).count();
         match state.check_waiting(&adder.user, &adder.room, reserved, self.changes.clock.now()) {
+            // The room's limit applies to the adder, and is not reached.
             Ok(true) => {
                 all.push(Reservation { adder: adder.clone(), item, asked_at: Instant::now() });
                 Ok(())
@@ -85,7 +91,7 @@ impl Queueing {
                 );
                 Err(Rejection::other(denial.code(), message).into())
             }
-            // The request's own trial gives every other refusal.
+            // No limit applies, or the request's own dry run reports the refusal.
             Ok(false) | Err(_) => Ok(()),
         }
     }
@@ -93,7 +99,7 @@ impl Queueing {
 
 impl Reservations {
     pub(super) fn release(&self, adder: &Adder, item: ItemId) {
-        self.lock().retain(|it| it.item != item || it.adder != *adder);
+        self.lock().retain(|reservation| reservation.item != item || reservation.adder != *adder);
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<Reservation>> {
@@ -103,23 +109,24 @@ impl Reservations {
 
 impl Adder {
     /// `user` is the name of somebody without a login.
-    pub(super) fn new(who: &Requester, user: &str, room: &str) -> Result<Self, ApiError> {
-        let user = who.author()?.unwrap_or_else(|| Author::from(user));
+    pub(super) fn new(requester: &Requester, user: &str, room: &str) -> Result<Self, ApiError> {
+        let user = requester.author()?.unwrap_or_else(|| Author::from(user));
         Ok(Self { user, room: RoomCode::parse(room)? })
     }
 
-    /// Whether the room has the song from them, as a request or as an entry that may have played.
+    /// Whether they have added the song to the room, as a request or as an entry that may have
+    /// played.
     fn has_queued(&self, state: &Shard, item: ItemId) -> bool {
-        let Some(track) = state.library().item(item).and_then(|it| it.current_track()) else {
+        let Some(track) = state.library().item(item).and_then(|item| item.current_track()) else {
             return false;
         };
         let Some(room) = state.room(&self.room) else { return false };
 
-        let mut requests =
-            state.orders().stored_order(&self.room).into_iter().flat_map(|it| &it.requests);
-        requests
-            .any(|row| row.by == self.user && (row.item == Some(item) || row.track == Some(track)))
-            || room.added_by(&self.user).any(|entry| entry.track == track)
+        let order = state.orders().stored_order(&self.room);
+        let mut requests = order.into_iter().flat_map(|order| &order.requests);
+        let is_requested = requests
+            .any(|row| row.by == self.user && (row.item == Some(item) || row.track == Some(track)));
+        is_requested || room.added_by(&self.user).any(|entry| entry.track == track)
     }
 }
 

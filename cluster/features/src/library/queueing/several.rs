@@ -1,4 +1,4 @@
-//! How several songs begin from feature level 12 on: as the room's list, or as requests.
+//! Plans how several songs begin from feature level 12 on: as the room's list, or as requests.
 
 mod filtered;
 
@@ -17,11 +17,13 @@ use jam_proto::wire::log::v1::{
 };
 use jam_proto::wire::v1::{QueueReply, QueueRequest};
 
-use super::{ATTEMPTS_MAX, Start, expect_first_playable, no_songs, not_in, parse_id, seed, title};
+use super::{
+    ATTEMPTS_MAX, Attempt, Start, expect_first_playable, no_songs, not_in, parse_id, seed, title,
+};
 use crate::library::catalog::Query;
 use crate::library::members::Members;
 
-/// `queue` has the room, and when the songs are to play.
+/// Plans a request for several songs. `queue` names the room, and says when the songs are to play.
 pub(super) fn start(
     state: &Shard,
     members: &Members,
@@ -30,64 +32,101 @@ pub(super) fn start(
     queue: &QueueItem,
     now_unix: i64,
 ) -> Result<Start, ApiError> {
-    let (code, by) = (RoomCode::parse(&request.room)?, Author::new(viewer.person(), &request.user));
+    let code = RoomCode::parse(&request.room)?;
+    let by = Author::new(viewer.person(), &request.user);
     state.may_enter(by.id(), &code)?;
+
     let seed = if request.shuffle { seed(&request.request) } else { 0 };
     let mut list = List::new(plan(request)?, by, seed, 0);
     let selection = Selection::parse(&list.plan.selection);
     if let Some(Selection::Playlist(id)) = selection
-        && state
-            .playlists()
-            .playlist_seen_by(state.view(), viewer, id)
-            .is_some_and(|it| it.rules.is_some())
+        && let Some(playlist) = state.playlists().playlist_seen_by(state.view(), viewer, id)
+        && playlist.rules.is_some()
     {
-        // Only nodes know the songs of a smart playlist, as of any list with an arrangement.
+        // The log can't evaluate a smart playlist. An arrangement marks it as a list whose songs
+        // only the nodes know.
         list.plan.arrangement.get_or_insert_default();
         list.plan.started_unix = u32::try_from(now_unix).unwrap_or(u32::MAX);
     }
+
     let all = members.of(state, &code, &list, seed == 0);
-    expect_offered(
-        state,
-        viewer,
-        &state.orders().list_viewer(state.view(), &code, &list),
-        request,
-        &all,
-    )?;
+    let list_viewer = state.orders().list_viewer(state.view(), &code, &list);
+    expect_offered(state, viewer, &list_viewer, request, &all)?;
     let first = first_key(state, viewer, request, &all)?;
-    let item = |slot: &Slot| state.library().item(slot.item);
-    let some = all.first().and_then(item).ok_or_else(|| no_songs(state, viewer, selection))?;
+    let any_song = all.first().and_then(|slot| state.library().item(slot.item));
+    let any_song = any_song.ok_or_else(|| no_songs(state, viewer, selection))?;
+
     if let Some(selection) = selection {
-        list.plan.title = title(state, viewer, selection, some);
-        if let Some(how) = request.arrangement.as_deref() {
-            let genre = Selection::parse(&how.genre).map(|it| title(state, viewer, it, some));
-            let is_library = selection == Selection::Library;
-            list.plan.title = filtered::title(&list.plan.title, is_library, genre.as_deref(), how);
-        }
+        list.plan.title = list_title(state, viewer, request, selection, any_song);
     }
     let list = List::new(list.plan, list.by, seed, first);
+    start_of_list(state, request, queue, &list, &all, first, any_song)
+}
+
+/// The title of a selection, with the filters of the request.
+fn list_title(
+    state: &Shard,
+    viewer: &Viewer,
+    request: &QueueRequest,
+    selection: Selection,
+    any_song: &Item,
+) -> String {
+    let unfiltered = title(state, viewer, selection, any_song);
+    let Some(arrangement) = request.arrangement.as_deref() else { return unfiltered };
+
+    let genre =
+        Selection::parse(&arrangement.genre).map(|genre| title(state, viewer, genre, any_song));
+    let is_library = selection == Selection::Library;
+    filtered::title(&unfiltered, is_library, genre.as_deref(), arrangement)
+}
+
+/// Makes an attempt for each of the first playable songs of a list. `all` has the list's songs, and
+/// `first` is the key of the one to begin with, or 0.
+fn start_of_list(
+    state: &Shard,
+    request: &QueueRequest,
+    queue: &QueueItem,
+    list: &List,
+    all: &[Slot],
+    first: u32,
+    any_song: &Item,
+) -> Result<Start, ApiError> {
     let songs = list.play_order(all.to_vec());
-    let songs = &songs[songs.iter().position(|slot| slot.key == first).unwrap_or(0)..];
-    let whole = state.orders().whole_list(state.view(), &list, &all, false);
-    let is_list = super::starts_list(request, selection);
+    let first_at = songs.iter().position(|slot| slot.key == first).unwrap_or(0);
+    let songs = &songs[first_at..];
+
+    let whole = state.orders().whole_list(state.view(), list, all, false);
+    let is_list = super::starts_list(request, Selection::parse(&list.plan.selection));
     let attempt = |slot: &Slot| {
-        let change = match is_list {
-            true => as_list(&whole, *slot, queue),
-            false => as_requests(&list, songs, *slot, queue),
+        let change = if is_list {
+            as_list(&whole, *slot, queue)
+        } else {
+            as_requests(list, songs, *slot, queue)
         };
-        (slot.item, Kind::ChangeOrder(change))
+        Attempt { item: slot.item, change: Kind::ChangeOrder(change) }
     };
-    let is_playable = |slot: &&Slot| item(slot).is_some_and(|it| state.state_of(it).is_playable());
+
+    let item_of = |slot: &Slot| state.library().item(slot.item);
+    let is_playable =
+        |slot: &&Slot| item_of(slot).is_some_and(|item| state.state_of(item).is_playable());
     let playable: Vec<&Slot> = songs.iter().filter(is_playable).collect();
     if playable.is_empty() {
-        expect_first_playable(state, songs.first().and_then(item).unwrap_or(some), songs.len())?;
+        let first_song = songs.first().and_then(item_of).map_or(any_song, |item| &**item);
+        expect_first_playable(state, first_song, songs.len())?;
     }
+
     // An unshuffled list does not return to the offline songs before its first one.
-    let passed = songs.iter().take_while(|it| is_list && seed == 0 && !is_playable(it)).count();
-    let songs = &songs[passed..];
-    let is_copied = |slot: &&Slot| item(slot).is_some_and(|it| state.copy_of(it).is_some());
+    let skipped = if is_list && !request.shuffle {
+        songs.iter().take_while(|slot| !is_playable(slot)).count()
+    } else {
+        0
+    };
+    let songs = &songs[skipped..];
+
+    let is_copied = |slot: &&Slot| item_of(slot).is_some_and(|item| state.copy_of(item).is_some());
     Ok(Start {
         attempts: playable.iter().copied().take(ATTEMPTS_MAX).map(attempt).collect(),
-        copied: songs.iter().take_while(|_| request.shuffle).find(is_copied).map(attempt),
+        fallback: if request.shuffle { songs.iter().find(is_copied).map(attempt) } else { None },
         is_list,
         reply: QueueReply {
             following: songs.len().saturating_sub(1) as u32,
@@ -101,16 +140,19 @@ pub(super) fn start(
 /// Explains why a list lacks the chosen song, or all songs, if the room's guests are the reason.
 fn expect_offered(
     state: &Shard,
-    own: &Viewer,
-    of_list: &Viewer,
+    viewer: &Viewer,
+    list_viewer: &Viewer,
     request: &QueueRequest,
     all: &[Slot],
 ) -> Result<(), ApiError> {
-    let is_withheld = |item: &Item| own.sees(item) && !of_list.sees(item);
+    if viewer.person().is_none() {
+        return Ok(());
+    }
+
+    let is_withheld = |item: &Item| viewer.sees(item) && !list_viewer.sees(item);
     let first = ItemId::parse(&request.first).and_then(|id| state.library().item(id));
-    if own.person().is_some()
-        && (first.is_some_and(|it| is_withheld(it))
-            || all.is_empty() && state.library().items().any(|it| is_withheld(it)))
+    if first.is_some_and(|item| is_withheld(item))
+        || (all.is_empty() && state.library().items().any(|item| is_withheld(item)))
     {
         let why = "this room has guests, so this list leaves out restricted and dropped sources; add the song or its album, or have the owner run `jam room open-sources NAME`";
         return Err(Rejection::other(ErrorCode::Restricted, why).into());
@@ -118,19 +160,21 @@ fn expect_offered(
     Ok(())
 }
 
+/// Validates what a request names: a selection in `id`, or chosen songs in `ids`.
 fn plan(request: &QueueRequest) -> Result<ListPlan, ApiError> {
     if request.ids.is_empty() {
-        let (selection, sort) = (parse_id(&request.id)?.to_string(), request.order.clone());
-        let arrangement = request.arrangement.clone();
         let plan = ListPlan {
-            selection,
-            sort,
+            selection: parse_id(&request.id)?.to_string(),
+            sort: request.order.clone(),
             sort_seed: request.order_seed,
-            arrangement,
+            arrangement: request.arrangement.clone(),
             ..ListPlan::default()
         };
-        return Query::of_plan(&plan).map(|_| plan);
+        // Parsing the query validates the order and the filters.
+        Query::of_plan(&plan)?;
+        return Ok(plan);
     }
+
     if request.arrangement.is_some() {
         return Err(ApiError::Invalid("`arrangement` can't be used with `ids`".to_owned()));
     }
@@ -140,19 +184,23 @@ fn plan(request: &QueueRequest) -> Result<ListPlan, ApiError> {
             "name {limit} songs at most, or put them into a playlist"
         )));
     }
-    let items = request.ids.iter().map(|id| ItemId::parse(id).map(|item| item.0));
-    let items =
-        items.collect::<Option<_>>().filter(|_| request.id.is_empty()).ok_or_else(|| {
-            ApiError::Invalid(
-                "`ids` takes songs of the library, and can't be used with `id`".to_owned(),
-            )
-        })?;
+
+    let items: Option<Vec<u32>> =
+        request.ids.iter().map(|id| ItemId::parse(id).map(|item| item.0)).collect();
+    let items = match items {
+        Some(items) if request.id.is_empty() => items,
+        _ => {
+            let message = "`ids` takes songs of the library, and can't be used with `id`";
+            return Err(ApiError::Invalid(message.to_owned()));
+        }
+    };
+
     let title = if request.title.is_empty() { "Chosen songs" } else { &request.title };
     check_text("the title of a list", TAG_BYTES_MAX, title)?;
     Ok(ListPlan { items, title: title.to_owned(), ..ListPlan::default() })
 }
 
-/// 0: the caller has chosen none.
+/// The key of the song that the request wants to begin with, or 0 if it has chosen none.
 fn first_key(
     state: &Shard,
     viewer: &Viewer,
@@ -160,9 +208,10 @@ fn first_key(
     all: &[Slot],
 ) -> Result<u32, Rejection> {
     let wanted =
-        ItemId::parse(&request.first).and_then(|id| state.library().item(id)).map(|it| it.id);
+        ItemId::parse(&request.first).and_then(|id| state.library().item(id)).map(|item| item.id);
     let song = |id| state.library().song_key(id);
     let other_encoding = || all.iter().find(|slot| Some(song(slot.item)) == wanted.map(song));
+
     let found = match request.first_entry {
         0 if request.first.is_empty() => return Ok(0),
         0 => all.iter().find(|slot| Some(slot.item) == wanted).or_else(other_encoding),
@@ -173,6 +222,7 @@ fn first_key(
         .ok_or_else(|| not_in(state, viewer, wanted, Selection::parse(&request.id)))
 }
 
+/// The change that makes `whole` the room's list, beginning with `first`.
 fn as_list(whole: &List, first: Slot, queue: &QueueItem) -> ChangeOrder {
     let excerpt = Some(Order::default().excerpt(whole, &[RowId::List(first.key)]));
     let plan = Some(whole.plan.clone());
@@ -185,10 +235,12 @@ fn as_list(whole: &List, first: Slot, queue: &QueueItem) -> ChangeOrder {
     }
 }
 
-/// Songs ahead of `first` can't be copied now, and follow it.
+/// The change that adds the songs as requests, beginning with `first`. The songs ahead of `first`
+/// can't be copied now, so they follow it.
 fn as_requests(list: &List, songs: &[Slot], first: Slot, queue: &QueueItem) -> ChangeOrder {
     let songs = [first].into_iter().chain(songs.iter().copied().filter(|slot| *slot != first));
     let items = songs.take(QUEUE_ENTRIES_MAX).map(|slot| slot.item.0).collect();
+
     let ListPlan { selection, title, .. } = list.plan.clone();
     let group = Some(RequestGroup { id: 0, selection, title, shuffle: list.seed != 0 });
     let kind = change_order::Kind::RequestSongs(RequestSongs { group, items, next: queue.next });

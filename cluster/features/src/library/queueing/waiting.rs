@@ -1,5 +1,6 @@
-//! Waits for the copy of a song on behalf of a request. One that asks for progress is answered
-//! every second and sent again, so a copy may take longer than any deadline of a client or a proxy.
+//! Waits for the copy of a song on behalf of a request. A request that asks for progress gets a
+//! reply every second and is then sent again, so a copy may take longer than any deadline of a
+//! client or a proxy.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -17,40 +18,53 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::library::sources::Sources;
 
 const REPORT_AFTER: Duration = Duration::from_secs(1);
-/// A request that is not sent again within this time was given up.
-const KEPT: Duration = Duration::from_secs(60);
+/// A request that is not sent again within this time counts as abandoned.
+const ABANDONED_AFTER: Duration = Duration::from_secs(60);
 /// Progress renews a client's deadline, so only the node can end the retries of a slow copy that
 /// keeps failing.
 const FAILURES_MAX: u32 = 3;
 
-/// The requests that were answered with progress, by their ids, and when.
+/// The requests that were answered with progress, by their ids.
 #[derive(Default)]
-pub struct Waits(Mutex<BTreeMap<Vec<u8>, (Instant, History)>>);
+pub struct Waits(Mutex<BTreeMap<Vec<u8>, Suspended>>);
 
-/// What a request has met so far.
+/// A request that was answered with progress, and has not been sent again yet.
+struct Suspended {
+    answered_at: Instant,
+    history: History,
+}
+
+/// What has happened to a request in all of its sendings.
 #[derive(Default)]
 struct History {
-    running: Option<(ItemId, JoinHandle<Result<TrackId, ApiError>>)>,
-    /// A repeat passes over these at once. Finding their damage again may take minutes.
+    running: Option<RunningCopy>,
+    /// The items whose copies were refused. A repeat skips them at once, because finding their
+    /// damage again may take minutes.
     refused: BTreeMap<ItemId, ApiError>,
     failures: u32,
     percent: u32,
+}
+
+struct RunningCopy {
+    item: ItemId,
+    task: JoinHandle<Result<TrackId, ApiError>>,
 }
 
 /// One sending of a request.
 pub(crate) struct Wait<'a> {
     waits: &'a Waits,
     sources: &'a Arc<Sources>,
-    /// `None`: it does not ask for progress.
+    /// The id of the request, or `None` if it does not ask for progress.
     request: Option<Vec<u8>>,
     is_repeat: bool,
     history: History,
-    /// The request can do without this source, so it waits no longer than one that does not ask for
-    /// progress.
+    /// Whether the request can do without this source. It then waits no longer than one that does
+    /// not ask for progress.
     pub has_fallback: bool,
 }
 
 impl Waits {
+    /// Begins one sending of a request, with the history of its earlier ones.
     pub(crate) fn resume<'a>(
         &'a self,
         sources: &'a Arc<Sources>,
@@ -59,21 +73,22 @@ impl Waits {
     ) -> Wait<'a> {
         let request = reports_progress.then(|| caller.request.clone());
         let mut waits = self.lock();
-        waits.retain(|_, (answered_at, _)| answered_at.elapsed() < KEPT);
+        waits.retain(|_, suspended| suspended.answered_at.elapsed() < ABANDONED_AFTER);
+
         let earlier = request.as_ref().and_then(|request| waits.remove(request));
         let is_repeat = earlier.is_some();
-        let history = earlier.map(|(_, history)| history).unwrap_or_default();
+        let history = earlier.map(|suspended| suspended.history).unwrap_or_default();
         Wait { waits: self, sources, request, is_repeat, history, has_fallback: false }
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Vec<u8>, (Instant, History)>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<Vec<u8>, Suspended>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Wait<'_> {
-    /// As [`Sources::copy`]. A percentage means that the copy goes on, and is the answer to the
-    /// request.
+    /// As [`Sources::copy`]. Returns `None` once the song is copied. A percentage means that the
+    /// copy continues, and is the answer to the request.
     pub async fn copy(&mut self, item: ItemId) -> Result<Option<u32>, ApiError> {
         let Some(request) = self.request.clone() else {
             return self.sources.copy(item).await.map(|_| None);
@@ -81,7 +96,9 @@ impl Wait<'_> {
         if let Some(refusal) = self.history.refused.get(&item) {
             return Err(refusal.clone());
         }
-        let mut task = self.join(item);
+
+        let mut task = self.copy_task(item);
+        // From the outside in, the results are those of the timeout, the task and the copy.
         let failure = match timeout(REPORT_AFTER, &mut task).await {
             Ok(Ok(Ok(_))) => return Ok(None),
             Ok(Ok(Err(error))) if !is_temporary(&error) => {
@@ -91,19 +108,24 @@ impl Wait<'_> {
             Ok(Ok(Err(error))) if self.has_fallback || !self.is_repeat => return Err(error),
             Ok(Ok(Err(error))) => Some(error),
             Ok(Err(error)) => return Err(ApiError::Unavailable(error.to_string())),
-            Err(_) => {
-                self.history.running = Some((item, task));
+            Err(_elapsed) => {
+                self.history.running = Some(RunningCopy { item, task });
                 None
             }
         };
-        // `Sources::copy` also fails when it has waited long enough for a copy that goes on.
-        match (self.sources.copied_percent(item).await, failure) {
+
+        // `Sources::copy` also fails when it has waited long enough for a copy that continues, so
+        // an error counts as a failure only if there is no progress.
+        let copied_percent = self.sources.copied_percent(item).await;
+        match (copied_percent, failure) {
             (Some(percent), _) => self.history.percent = percent,
             (None, Some(error)) => self.count_failure(&error).await?,
             (None, None) => {}
         }
+
         let percent = self.history.percent;
-        self.waits.lock().insert(request, (Instant::now(), std::mem::take(&mut self.history)));
+        let history = std::mem::take(&mut self.history);
+        self.waits.lock().insert(request, Suspended { answered_at: Instant::now(), history });
         Ok(Some(percent))
     }
 
@@ -112,15 +134,17 @@ impl Wait<'_> {
         self.history.failures >= FAILURES_MAX
     }
 
-    /// The call has a task of its own, so that it goes on between two sendings.
-    fn join(&mut self, item: ItemId) -> JoinHandle<Result<TrackId, ApiError>> {
+    /// The task that copies an item, which is started unless an earlier sending has done so. As a
+    /// task, the copy continues between two sendings.
+    fn copy_task(&mut self, item: ItemId) -> JoinHandle<Result<TrackId, ApiError>> {
         let sources = Arc::clone(self.sources);
         match self.history.running.take() {
-            Some((running, task)) if running == item => task,
+            Some(running) if running.item == item => running.task,
             _ => tokio::spawn(async move { sources.copy(item).await }),
         }
     }
 
+    /// Fails after [`FAILURES_MAX`] failures. Until then it pauses, to space out the retries.
     async fn count_failure(&mut self, error: &ApiError) -> Result<(), ApiError> {
         self.history.failures += 1;
         if self.has_given_up() {

@@ -3,34 +3,38 @@
 use jam_proto::limits::TAG_BYTES_MAX;
 use jam_proto::wire::v1::Arrangement;
 
-/// `whole` is the title of the list without filters, and `genre` the name of `how.genre`. In the
-/// whole library, a genre replaces that title.
+/// `whole` is the title of the list without filters, and `genre` the name of `arrangement.genre`.
+/// In the whole library, a genre replaces that title.
 pub(super) fn title(
     whole: &str,
     is_library: bool,
     genre: Option<&str>,
-    how: &Arrangement,
+    arrangement: &Arrangement,
 ) -> String {
-    let leading_genre = genre.filter(|_| is_library);
-    let base = leading_genre.unwrap_or(whole);
+    let (base, genre_filter) = match genre {
+        Some(genre) if is_library => (genre, None),
+        _ => (whole, genre),
+    };
+
     let filters = [
-        genre.filter(|_| !is_library).map(str::to_owned),
-        years(how),
-        how.liked.then(|| "liked".to_owned()),
+        genre_filter.map(str::to_owned),
+        years(arrangement),
+        arrangement.liked.then(|| "liked".to_owned()),
         // The whole room reads the title, and ratings are private.
-        (how.rating_min > 0).then(|| "rated".to_owned()),
-        words(&how.words),
+        (arrangement.rating_min > 0).then(|| "rated".to_owned()),
+        words(&arrangement.words),
     ];
     let filters = Vec::from_iter(filters.into_iter().flatten());
     if filters.is_empty() {
         return base.to_owned();
     }
+
     let named = format!("{base} ({})", filters.join(", "));
     if named.len() <= TAG_BYTES_MAX { named } else { format!("{base} (filtered)") }
 }
 
-fn years(how: &Arrangement) -> Option<String> {
-    match (how.year_min, how.year_max) {
+fn years(arrangement: &Arrangement) -> Option<String> {
+    match (arrangement.year_min, arrangement.year_max) {
         (0, 0) => None,
         (from, 0) => Some(format!("from {from}")),
         (0, to) => Some(format!("until {to}")),
@@ -39,7 +43,7 @@ fn years(how: &Arrangement) -> Option<String> {
     }
 }
 
-/// Terminals show the title, so it has no control characters.
+/// Quotes the words of a filter. Control characters are removed, because terminals show the title.
 fn words(typed: &str) -> Option<String> {
     let printable = typed.replace(char::is_control, " ");
     let words = Vec::from_iter(printable.split_whitespace());
@@ -58,7 +62,7 @@ mod tests {
     fn a_list_is_named_after_its_filters() {
         let sorted = Arrangement { order: "year".to_owned(), reverse: true, ..between(0, 0) };
         let personal = Arrangement { liked: true, rating_min: 4, ..between(1984, 1984) };
-        for (genre, how, expected) in [
+        for (genre, arrangement, expected) in [
             (None, sorted, "All songs"),
             (Some("Funk"), between(0, 0), "Funk"),
             (Some("Funk"), between(1980, 1999), "Funk (1980–1999)"),
@@ -66,7 +70,7 @@ mod tests {
             (None, between(0, 1999), "All songs (until 1999)"),
             (None, personal, "All songs (1984, liked, rated)"),
         ] {
-            assert_eq!(title("All songs", true, genre, &how), expected);
+            assert_eq!(title("All songs", true, genre, &arrangement), expected);
         }
         assert_eq!(title("Prince", false, Some("Funk"), &between(0, 0)), "Prince (Funk)");
     }
