@@ -42,33 +42,36 @@ use crate::wire::log::v1::ItemDetails;
 pub const ITEMS_MAX: usize = 2_000_000;
 /// Music folders of all nodes.
 pub const SOURCES_MAX: usize = 64;
-/// The name of a source.
+/// Bytes of the name of a source.
 pub const SOURCE_NAME_BYTES_MAX: usize = 100;
-/// The encoded details of one item.
+/// Bytes of the encoded details of one item.
 pub const DETAILS_BYTES_MAX: usize = 16 << 10;
 /// The name of the lyrics that an uploader stored with a track.
 pub const ATTACHED_LYRICS: &str = "lyrics";
 /// The name of the lyrics that were copied from a track's source.
 pub const SOURCE_LYRICS: &str = "source-lyrics";
 const COPY_BUDGET_BYTES_DEFAULT: u64 = 10 << 30;
-/// Renames of an album or an artist that its old id survives. This also ends a cycle of renames.
+/// The number of renames after which the old id of an album or an artist still resolves. The limit
+/// also ends a cycle of renames.
 const RENAMES_MAX: usize = 16;
 
-/// Sources, items, and what rooms take from them. A clone shares all of it.
+/// The sources, the items, and each room's use of them. Clones share all data.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Library {
     pub(crate) sources: OrdMap<SourceId, Source>,
     items: OrdMap<ItemId, Arc<Item>>,
     pub(crate) last_item: u32,
     pub(crate) last_source: u32,
+    /// Maps the id of an item that was merged away to the item that replaced it.
     pub(crate) item_aliases: OrdMap<ItemId, ItemId>,
+    /// Maps the old key of a renamed group to its new key.
     group_aliases: OrdMap<u64, u64>,
     pub(crate) copy_budget_bytes: Option<u64>,
     pub(crate) rooms: RoomLibraries,
     pub(crate) radio: radio::Radio,
     pub(crate) account_regions: AccountRegions,
     pub(crate) revision: u64,
-    /// One set for each [`GroupKind`].
+    /// One set of group keys and their items for each [`GroupKind`].
     groups: [OrdSet<(u64, ItemId)>; 3],
     by_track: OrdSet<(TrackId, ItemId)>,
     by_uploader: OrdSet<(Author, ItemId)>,
@@ -76,8 +79,8 @@ pub struct Library {
     unreachable: OrdSet<ItemId>,
     pub(crate) albums: albums::Albums,
     pub(crate) positions: Positions,
-    /// How often a person's playlists and likes name an item. Those rebuild it when a snapshot is
-    /// read.
+    /// How often each person's playlists and likes refer to an item. It is not stored in snapshots:
+    /// the playlists rebuild it when one is read.
     pub(crate) holds: OrdMap<(ItemId, Option<PersonId>), usize>,
 }
 
@@ -85,7 +88,7 @@ pub struct Library {
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct Source {
-    /// Unique in the cluster.
+    /// Its name, which is unique in the cluster.
     pub name: String,
     /// The `--id` of the node that reads it.
     pub node: u64,
@@ -93,19 +96,20 @@ pub struct Source {
     pub is_online: bool,
     /// Whether its songs are copied before anybody asks for them.
     pub copies_all: bool,
-    /// The accounts that see it besides operators; `None`: all.
+    /// The accounts that see it besides operators, or `None` if all do.
     pub accounts: Option<BTreeSet<PersonId>>,
     /// How many batches of its scans were applied.
     pub batches: u64,
-    /// Its node runs without it, which is a choice and no outage.
+    /// Whether its node was deliberately started without it. That does not count as an outage.
     pub is_dropped: bool,
-    /// Only its restriction remains, and the entries of songs that may return.
+    /// Whether it was forgotten. Only its access restriction remains, and the entries of songs that
+    /// may return.
     pub is_forgotten: bool,
-    /// It comes from a backup, and no node has claimed it since.
+    /// Whether it comes from a backup, and no node has claimed it since.
     pub is_restored: bool,
-    /// A hash of the folder's path on its node; 0: unknown.
+    /// A hash of the folder's path on its node, or 0 if that is unknown.
     pub location: u64,
-    /// The source that its folder was before it was renamed or split.
+    /// The source that had its folder before the folder was renamed or split.
     pub predecessor: Option<SourceId>,
     /// Where its songs are available.
     pub regions: Regions,
@@ -122,7 +126,7 @@ impl Library {
         self.all_sources().filter(|(_, source)| !source.is_forgotten)
     }
 
-    /// One source.
+    /// Looks up a source, which may be forgotten.
     pub fn source(&self, id: SourceId) -> Option<&Source> {
         self.sources.get(&id)
     }
@@ -132,7 +136,7 @@ impl Library {
         self.all_sources().find(|(_, source)| source.name == name)
     }
 
-    /// An item, also by an id that it had before a merge.
+    /// Looks up an item. An id that it had before a merge also finds it.
     pub fn item(&self, id: ItemId) -> Option<&Arc<Item>> {
         let mut ids = std::iter::successors(Some(id), |id| self.item_aliases.get(id).copied());
         ids.find_map(|id| self.items.get(&id))
@@ -148,20 +152,20 @@ impl Library {
         self.items.len()
     }
 
-    /// The items that differ from those of an earlier clone, each as it was and as it is. What the
-    /// two share is not visited.
+    /// The items that differ from those of an earlier clone, as pairs of the old and the new
+    /// version. The data that the two clones share is not visited.
     pub fn changed_since<'a>(
         &'a self,
         earlier: &'a Self,
     ) -> impl Iterator<Item = (Option<&'a Arc<Item>>, Option<&'a Arc<Item>>)> {
         earlier.items.diff(&self.items).map(|change| match change {
             DiffItem::Add(_, new) => (None, Some(new)),
-            DiffItem::Update { old, new } => (Some(old.1), Some(new.1)),
+            DiffItem::Update { old: (_, old), new: (_, new) } => (Some(old), Some(new)),
             DiffItem::Remove(_, old) => (Some(old), None),
         })
     }
 
-    /// The group as it is called now, after any renames.
+    /// The group's current id, after any renames.
     pub fn resolve(&self, group: Group) -> Group {
         let keys =
             std::iter::successors(Some(group.key), |key| self.group_aliases.get(key).copied());
@@ -189,17 +193,17 @@ impl Library {
         self.by_track.iter().filter_map(|(track, id)| Some((*track, self.items.get(id)?)))
     }
 
-    /// The items that playlists and likes name. Some come twice.
+    /// The items that playlists and likes refer to. An item may be listed more than once.
     pub fn held(&self) -> impl Iterator<Item = &Arc<Item>> {
         self.holds.keys().filter_map(|(id, _)| self.item(*id))
     }
 
-    /// Whether a playlist or somebody's likes name an item.
+    /// Whether a playlist or somebody's likes refer to an item.
     pub fn is_held(&self, id: ItemId) -> bool {
         self.holds.range((id, None)..).next().is_some_and(|((held, _), _)| *held == id)
     }
 
-    /// What the copies of songs from sources may take on each node.
+    /// The disk space that copies of songs from sources may take on each node.
     pub fn copy_budget_bytes(&self) -> u64 {
         self.copy_budget_bytes.unwrap_or(COPY_BUDGET_BYTES_DEFAULT)
     }
@@ -210,7 +214,7 @@ impl Library {
         self.copy_budget_bytes.is_some()
     }
 
-    /// What a room takes from the library.
+    /// A room's library settings and cursors, or `None` if it has the defaults.
     pub fn room(&self, code: &RoomCode) -> Option<&RoomLibrary> {
         self.rooms.get(code)
     }
@@ -235,15 +239,15 @@ impl Library {
         self.by_uploader.range(all).map(|(_, id)| *id).collect()
     }
 
-    /// The track that an item keeps from being collected.
+    /// The track that an item protects from garbage collection.
     pub(crate) fn pinned_by(&self, id: ItemId) -> Option<TrackId> {
-        self.items
-            .get(&id)
-            .filter(|it| !it.is_hidden || it.is_set_aside() || it.is_episode() || self.is_held(id))?
-            .track
+        let item = self.items.get(&id)?;
+        let is_needed =
+            !item.is_hidden || item.is_set_aside() || item.is_episode() || self.is_held(id);
+        if is_needed { item.track } else { None }
     }
 
-    /// Adds, replaces or deletes an item, and keeps the indexes true.
+    /// Adds, replaces or deletes an item, and updates the indexes.
     pub(crate) fn put(&mut self, id: ItemId, new: Option<Item>) {
         self.revision += 1;
         let new = new.map(Arc::new);
@@ -251,45 +255,74 @@ impl Library {
             Some(new) => self.items.insert(id, new.clone()),
             None => self.items.remove(&id),
         };
+
         if let Some(old) = &old {
-            old.track.map(|track| self.by_track.remove(&(track, id)));
-            old.uploader.clone().map(|uploader| self.by_uploader.remove(&(uploader, id)));
+            if let Some(track) = old.track {
+                self.by_track.remove(&(track, id));
+            }
+            if let Some(uploader) = &old.uploader {
+                self.by_uploader.remove(&(uploader.clone(), id));
+            }
         }
         if let Some(new) = &new {
-            self.by_track.extend(new.track.map(|track| (track, id)));
-            self.by_uploader.extend(new.uploader.clone().map(|uploader| (uploader, id)));
-        }
-        if old.as_ref().map(|it| &it.details) != new.as_ref().map(|it| &it.details) {
-            let sound = |item: &Option<Arc<Item>>| item.as_ref().map(|it| it.details().sound());
-            if self.radio.is_analyzed(id) && sound(&old) != sound(&new) {
-                self.radio.features.remove(&id);
+            if let Some(track) = new.track {
+                self.by_track.insert((track, id));
             }
-            let [was, is] = [old, new].map(|item| item.map(|it| it.details()).unwrap_or_default());
-            match is.spoken {
-                Some(_) => self.spoken.insert(id),
-                None => self.spoken.remove(&id),
-            };
-            self.albums.update(id, &was, &is);
-            self.regroup(id, &was, &is);
+            if let Some(uploader) = &new.uploader {
+                self.by_uploader.insert((uploader.clone(), id));
+            }
+        }
+
+        if old.as_ref().map(|item| &item.details) != new.as_ref().map(|item| &item.details) {
+            self.reindex_details(id, old.as_deref(), new.as_deref());
         }
     }
 
-    /// An album or an artist that loses its last item to another one was renamed, and its id leads
-    /// there.
+    /// Updates everything that is derived from an item's details, after they have changed.
+    fn reindex_details(&mut self, id: ItemId, old: Option<&Item>, new: Option<&Item>) {
+        // Audio features describe the sound, so they survive a change of the tags.
+        let sound_of = |item: &Item| item.details().sound();
+        if self.radio.is_analyzed(id) && old.map(sound_of) != new.map(sound_of) {
+            self.radio.features.remove(&id);
+        }
+
+        let old_details = old.map(Item::details).unwrap_or_default();
+        let new_details = new.map(Item::details).unwrap_or_default();
+        if new_details.spoken.is_some() {
+            self.spoken.insert(id);
+        } else {
+            self.spoken.remove(&id);
+        }
+
+        self.albums.update(id, &old_details, &new_details);
+        self.regroup(id, &old_details, &new_details);
+    }
+
+    /// Moves an item from its old groups to its new ones. If an album or an artist loses its last
+    /// item to another one, it counts as renamed, and its id becomes an alias of the other.
     fn regroup(&mut self, id: ItemId, old: &ItemDetails, new: &ItemDetails) {
-        let (was, is) = (old.groups(), new.groups());
-        let joined = || is.iter().filter(|group| !was.contains(group));
+        let old_groups = old.groups();
+        let new_groups = new.groups();
+
+        let joined = || new_groups.iter().filter(|group| !old_groups.contains(group));
         for group in joined() {
             self.groups[group.kind as usize].insert((group.key, id));
         }
-        for left in was.iter().filter(|group| !is.contains(group)) {
+
+        for left in old_groups.iter().filter(|group| !new_groups.contains(group)) {
             self.groups[left.kind as usize].remove(&(left.key, id));
-            let renamed =
-                || joined().copied().find(|it| it.kind == left.kind && it.kind != GroupKind::Genre);
-            if self.ids_in(*left).next().is_none()
-                && let Some(heir) = albums::first_part(*left, old, new).or_else(renamed)
-            {
-                self.group_aliases.insert(left.key, heir.key);
+            let has_other_items = self.ids_in(*left).next().is_some();
+            if has_other_items {
+                continue;
+            }
+
+            let renamed = || {
+                joined()
+                    .copied()
+                    .find(|group| group.kind == left.kind && group.kind != GroupKind::Genre)
+            };
+            if let Some(successor) = albums::first_part(*left, old, new).or_else(renamed) {
+                self.group_aliases.insert(left.key, successor.key);
             }
         }
     }

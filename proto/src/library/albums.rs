@@ -6,32 +6,36 @@ use super::{Group, GroupKind, Item, ItemId, Library};
 use crate::author::Author;
 use crate::wire::log::v1::{Credit, Encoding, ItemDetails};
 
-/// Derived from the details of all items.
+/// Indexes that are derived from the details of all items.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Albums {
-    /// How many items have this title key and this album key.
+    /// The number of items for each pair of a title key and an album key.
     by_title: OrdMap<(u64, u64), usize>,
-    /// Only of songs that have several.
+    /// Only songs that have several encodings are listed.
     pub encodings: OrdMap<ItemId, Encoding>,
+    /// Pairs of a song key and one of the song's encodings.
     by_song: OrdSet<(u32, ItemId)>,
 }
 
 impl Albums {
-    pub(super) fn update(&mut self, id: ItemId, was: &ItemDetails, is: &ItemDetails) {
-        let keys = |it: &ItemDetails| Some((it.grouping.as_ref()?.title_key, it.album_key));
-        if let Some(keys) = keys(is) {
-            *self.by_title.entry(keys).or_default() += 1;
+    /// Updates the indexes after an item's details have changed.
+    pub(super) fn update(&mut self, id: ItemId, old: &ItemDetails, new: &ItemDetails) {
+        if let Some(grouping) = &new.grouping {
+            *self.by_title.entry((grouping.title_key, new.album_key)).or_default() += 1;
         }
-        if let Some(keys) = keys(was)
-            && let Some(count @ 2..) = self.by_title.remove(&keys)
-        {
-            self.by_title.insert(keys, count - 1);
+        if let Some(grouping) = &old.grouping {
+            let keys = (grouping.title_key, old.album_key);
+            let count = self.by_title.remove(&keys).unwrap_or(0);
+            if count > 1 {
+                self.by_title.insert(keys, count - 1);
+            }
         }
-        if let Some(encoding) = was.encoding {
+
+        if let Some(encoding) = old.encoding {
             self.encodings.remove(&id);
             self.by_song.remove(&(encoding.song, id));
         }
-        if let Some(encoding) = is.encoding {
+        if let Some(encoding) = new.encoding {
             self.encodings.insert(id, encoding);
             self.by_song.insert((encoding.song, id));
         }
@@ -45,8 +49,8 @@ impl Library {
         found.map(|((_, key), _)| Group { kind: GroupKind::Album, key: *key })
     }
 
-    /// What all encodings of a song share. A list that is keyed by it keeps its position when
-    /// another encoding takes over.
+    /// The key that all encodings of a song share. A list that uses this key keeps its position
+    /// when another encoding takes over.
     pub fn song_key(&self, id: ItemId) -> u32 {
         self.albums.encodings.get(&id).map_or(id.0, |encoding| encoding.song)
     }
@@ -59,8 +63,9 @@ impl Library {
     }
 }
 
-/// If the artist or genre `left` was split into several names, the first of them.
-pub(super) fn first_part(left: Group, was: &ItemDetails, is: &ItemDetails) -> Option<Group> {
+/// If the new details split the artist or genre `left` into several names, returns the first of
+/// them.
+pub(super) fn first_part(left: Group, old: &ItemDetails, new: &ItemDetails) -> Option<Group> {
     fn credits(details: &ItemDetails, kind: GroupKind) -> Vec<&Credit> {
         match kind {
             GroupKind::Album => Vec::new(),
@@ -68,17 +73,21 @@ pub(super) fn first_part(left: Group, was: &ItemDetails, is: &ItemDetails) -> Op
             GroupKind::Genre => details.genres.iter().collect(),
         }
     }
-    // Details have this from feature level 12 on, which the rule waits for.
-    is.grouping.as_ref()?;
-    let whole = credits(was, left.kind).into_iter().find(|it| it.key == left.key)?;
-    let parts = credits(is, left.kind).into_iter().filter(|it| whole.name.starts_with(&it.name));
-    parts.max_by_key(|it| it.name.len()).map(|it| Group { key: it.key, ..left })
+
+    // This rule applies from feature level 12 on, when details begin to have a grouping.
+    new.grouping.as_ref()?;
+
+    let whole = credits(old, left.kind).into_iter().find(|credit| credit.key == left.key)?;
+    let prefixes =
+        credits(new, left.kind).into_iter().filter(|credit| whole.name.starts_with(&credit.name));
+    let longest = prefixes.max_by_key(|credit| credit.name.len())?;
+    Some(Group { key: longest.key, ..left })
 }
 
 impl Item {
-    /// Who keeps it as one of their episodes.
+    /// The person who keeps this item as one of their episodes, if it is an episode.
     pub fn episode_owner(&self) -> Option<&Author> {
-        self.uploader.as_ref().filter(|_| self.is_episode())
+        if self.is_episode() { self.uploader.as_ref() } else { None }
     }
 
     /// Identifies this version of its details.

@@ -1,5 +1,5 @@
-//! How a room plays more songs than it has queued at feature level 11. From level 12 on, cursors
-//! become an [order](crate::order).
+//! Cursors, with which a room at feature level 11 plays more songs than it has queued. From level
+//! 12 on, cursors become an [order](crate::order).
 //!
 //! A cursor remembers which members it has taken, not a position. So songs may be added, reordered
 //! or offline for a while, and each is still queued once.
@@ -16,21 +16,21 @@ use crate::room::Room;
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1::{self as log, CursorPlan};
 
-/// What each room takes from the library. A room with the defaults has no entry.
+/// The library settings and cursors of all rooms. A room with the defaults has no entry.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct RoomLibraries(OrdMap<RoomCode, RoomLibrary>);
 
-/// What a room takes from the library.
+/// A room's library settings and cursors.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct RoomLibrary {
-    /// Whether its guests search what its owner sees.
+    /// Whether its guests can search everything that its owner sees.
     pub guests_search: bool,
     /// Whether it refuses songs that are tagged explicit.
     pub excludes_explicit: bool,
-    /// One at most.
+    /// The room's region. The set has at most one.
     pub region: Regions,
-    /// Oldest first. One at most is the background.
+    /// Its cursors, oldest first. At most one of them is the background.
     pub cursors: Vec<Cursor>,
 }
 
@@ -38,7 +38,7 @@ pub struct RoomLibrary {
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Cursor {
-    /// That of its first entry.
+    /// The id of its first entry.
     pub id: EntryId,
     /// What it plays, and in which order.
     pub plan: CursorPlan,
@@ -48,8 +48,8 @@ pub struct Cursor {
     pub(crate) taken: OrdSet<u64>,
     /// Its entries that were in the queue at the last refill, oldest first.
     pub(crate) entries: Vec<EntryId>,
-    /// Nothing is left to queue. A background stays, since other songs still go ahead of its
-    /// entries.
+    /// Whether nothing is left to queue. A background cursor is kept after its end, since other
+    /// songs still go ahead of its entries.
     pub has_ended: bool,
 }
 
@@ -68,7 +68,7 @@ impl RoomLibraries {
     }
 
     pub fn cursors(&self) -> impl Iterator<Item = (&RoomCode, &Cursor)> {
-        self.0.iter().flat_map(|(code, room)| room.cursors.iter().map(move |it| (code, it)))
+        self.0.iter().flat_map(|(code, room)| room.cursors.iter().map(move |cursor| (code, cursor)))
     }
 
     pub fn edit(&mut self, code: &RoomCode, edit: impl FnOnce(&mut RoomLibrary)) {
@@ -97,13 +97,18 @@ impl RoomLibraries {
     /// Gives a person's cursors their new name, or drops them if the person is forgotten.
     pub fn rename(&mut self, was: &Author, now: &Author) {
         let own = self.cursors().filter(|(_, cursor)| cursor.by == *was);
-        for code in own.map(|(code, _)| code.clone()).collect::<Vec<RoomCode>>() {
+        let codes: Vec<RoomCode> = own.map(|(code, _)| code.clone()).collect();
+
+        for code in codes {
             self.edit(&code, |room| {
-                room.cursors.retain(|cursor| cursor.by != *was || !now.is_forgotten());
-                room.cursors
-                    .iter_mut()
-                    .filter(|it| it.by == *was)
-                    .for_each(|it| it.by = now.clone());
+                if now.is_forgotten() {
+                    room.cursors.retain(|cursor| cursor.by != *was);
+                }
+                for cursor in &mut room.cursors {
+                    if cursor.by == *was {
+                        cursor.by = now.clone();
+                    }
+                }
             });
         }
     }
@@ -123,29 +128,30 @@ impl RoomLibraries {
         let mut rooms = Self::default();
         for room in stored {
             let cursors = room.cursors.iter().map(Cursor::from_wire).collect::<Result<_, _>>()?;
-            let read = RoomLibrary {
+            let library = RoomLibrary {
                 guests_search: room.guests_search,
                 excludes_explicit: room.exclude_explicit,
                 region: Regions::from_wire(&room.region),
                 cursors,
             };
-            rooms.0.insert(RoomCode::parse(&room.room)?, read);
+            rooms.0.insert(RoomCode::parse(&room.room)?, library);
         }
         Ok(rooms)
     }
 }
 
 impl Cursor {
-    /// In one room.
+    /// The most cursors in one room.
     pub(crate) const COUNT_MAX: usize = 32;
-    /// A cursor ends after so many songs, a month of music.
+    /// A cursor ends after this many songs, which is about a month of music.
     pub(crate) const TAKEN_MAX: usize = 10_000;
-    /// The music that is kept in the queue, so that it does not depend on a source or a leader.
+    /// How much music is kept in the queue, so that playback does not depend on a source or a
+    /// leader.
     pub(crate) const READY: Flicks = Flicks::from_secs(30 * 60);
     /// Bounds the work for very short songs.
     pub(crate) const READY_ENTRIES_MAX: usize = 100;
 
-    /// How many members it has taken. A refill names this number.
+    /// How many members it has taken. A refill must state this number.
     pub fn taken(&self) -> u32 {
         self.taken.len() as u32
     }
@@ -161,31 +167,34 @@ impl Cursor {
         self.entries.iter().filter_map(move |id| Some((*id, room.position_at(*id, time)?)))
     }
 
-    /// Whether too little of it is waiting in the queue.
+    /// Whether too little of its music is waiting in the queue.
     pub fn needs_refill(&self, room: &Room, time: SharedTime) -> bool {
         let waiting = self.queued(room, time).filter(|(_, position)| *position > 0);
         let lengths: Vec<i64> =
             waiting.filter_map(|(id, _)| Some(room.entry(id)?.length().0)).collect();
+
         !self.has_ended
             && lengths.len() < Self::READY_ENTRIES_MAX
             && Flicks(lengths.iter().sum()) < Self::READY
     }
 }
 
-/// Puts the members of a selection into the order of a plan.
+/// Puts the members of a selection into the order of a plan. Without a shuffle, the members before
+/// the plan's first one are left out.
 pub fn in_play_order<'a>(plan: &CursorPlan, mut members: Vec<Member<'a>>) -> Vec<Member<'a>> {
     if plan.seed == 0 {
         let first = members.iter().position(|member| member.key == plan.first);
         return members.split_off(first.unwrap_or(0));
     }
+
     members.sort_by_cached_key(|member| {
         (member.key != plan.first, shuffle_rank(plan.seed, member.key))
     });
     members
 }
 
-/// SplitMix64 (Steele, Lea and Flood, 2014) at a position of its sequence. A member's rank does not
-/// depend on the others.
+/// The sort key of a member in a shuffle. It is the output of SplitMix64 (Steele, Lea and
+/// Flood, 2014) at position `key` of its sequence, so it does not depend on the other members.
 pub(crate) fn shuffle_rank(seed: u64, key: u64) -> u64 {
     let state = seed.wrapping_add(key.wrapping_mul(0x9e37_79b9_7f4a_7c15));
     let state = (state ^ (state >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -8,7 +8,7 @@ use crate::ids::TrackId;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ItemId(pub u32);
 
-/// A music folder, counted up from 1.
+/// A music folder. The ids are counted up from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SourceId(pub u32);
 
@@ -19,9 +19,9 @@ pub struct PlaylistId(pub u64);
 /// An album, an artist or a genre.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Group {
-    /// Which of the three.
+    /// Whether it is an album, an artist or a genre.
     pub kind: GroupKind,
-    /// What the details of its items share.
+    /// The key that the details of all its items have.
     pub key: u64,
 }
 
@@ -30,13 +30,13 @@ pub struct Group {
 pub enum GroupKind {
     /// An item is on one album at most.
     Album,
-    /// Of the song, or of its album.
+    /// An artist of the song or of its album.
     Artist,
     /// An item may have several.
     Genre,
 }
 
-/// What an id names.
+/// The songs that an id refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Selection {
@@ -46,7 +46,7 @@ pub enum Selection {
     Song(ItemId),
     /// The songs of a group.
     Group(Group),
-    /// A song by its bytes, which need not be in the catalog.
+    /// A song that is identified by its bytes, and need not be in the catalog.
     Track(TrackId),
     /// The entries of a playlist.
     Playlist(PlaylistId),
@@ -58,7 +58,7 @@ impl ItemId {
     pub(super) const MIN: Self = Self(0);
     pub(super) const MAX: Self = Self(u32::MAX);
 
-    /// From its text form.
+    /// Parses the text form, such as `song-12`.
     pub fn parse(text: &str) -> Option<Self> {
         text.strip_prefix("song-")?.parse().ok().map(Self)
     }
@@ -74,14 +74,14 @@ impl GroupKind {
         }
     }
 
-    /// From that name.
+    /// Parses the stable name.
     pub fn parse(name: &str) -> Option<Self> {
         [Self::Album, Self::Artist, Self::Genre].into_iter().find(|kind| kind.as_str() == name)
     }
 }
 
 impl Group {
-    /// From its text form.
+    /// Parses the text form: the kind, a dash, and the key in hex.
     pub fn parse(text: &str) -> Option<Self> {
         let (kind, key) = text.split_once('-')?;
         Some(Self { kind: GroupKind::parse(kind)?, key: u64::from_be_bytes(from_hex(key)?) })
@@ -89,7 +89,7 @@ impl Group {
 }
 
 impl Selection {
-    /// From an id; `None` for any other text.
+    /// Parses an id. Returns `None` for any other text.
     pub fn parse(text: &str) -> Option<Self> {
         match text.split_once('-') {
             None => (text == "library").then_some(Self::Library),
@@ -106,7 +106,8 @@ impl Selection {
 
 fn from_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     let mut bytes = [0; N];
-    hex::decode_to_slice(text, &mut bytes).ok().map(|()| bytes)
+    hex::decode_to_slice(text, &mut bytes).ok()?;
+    Some(bytes)
 }
 
 impl fmt::Display for ItemId {

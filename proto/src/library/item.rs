@@ -13,20 +13,20 @@ use crate::error_code::ErrorCode;
 use crate::event::Song;
 use crate::ids::TrackId;
 use crate::time::SharedTime;
-use crate::wire::log::v1::{CopyState, Credit, ItemDetails};
+use crate::wire::log::v1::{CopyState, ItemDetails};
 
 /// A song in the catalog.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Item {
-    /// Stays through retags and moves.
+    /// Its id, which survives retags and moves.
     pub id: ItemId,
-    /// `None`: an upload.
+    /// Its source, or `None` for an upload.
     pub source: Option<SourceId>,
     /// When it was first seen.
     pub added_unix: i64,
-    /// The last scan did not find its file.
+    /// Whether the last scan did not find its file.
     pub is_missing: bool,
-    /// It was removed from the library, or is an upload that was never shared.
+    /// Whether it was removed from the library, or is an upload that was never shared.
     pub is_hidden: bool,
     /// Its copy. [`Shard::copy_of`](crate::shard::Shard::copy_of) leaves out one that is lost.
     pub track: Option<TrackId>,
@@ -37,12 +37,20 @@ pub struct Item {
     pub(crate) restricted_by: Box<[SourceId]>,
     pub(crate) copy_state: CopyState,
     pub(crate) edition: u64,
-    /// As in its details, which the access check does not decode.
+    /// Copied from its details, so that the access check need not decode them.
     pub(crate) is_explicit: bool,
     /// Who shared an upload: an id without a name, or the name of somebody without a login.
     pub(crate) uploader: Option<Author>,
     /// Kept encoded, which takes a quarter of the memory, and snapshots share the bytes.
     pub(crate) details: Bytes,
+}
+
+/// Identifies the sound of an item's file, regardless of its tags.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct SoundKey {
+    fingerprint: u64,
+    cue_start: u32,
+    cue_end: u32,
 }
 
 /// Whether an item can be played.
@@ -60,22 +68,21 @@ pub enum ItemState {
 
 impl Item {
     pub(crate) fn new(id: ItemId, details: Bytes, added_unix: i64) -> Self {
-        let (source, is_missing, is_hidden, track, used, uploader) = Default::default();
-        let is_explicit = ItemDetails::decode(&details[..]).is_ok_and(|it| it.explicit);
+        let is_explicit = ItemDetails::decode(&details[..]).is_ok_and(|details| details.explicit);
         Self {
             id,
+            source: None,
+            added_unix,
+            is_missing: false,
+            is_hidden: false,
+            track: None,
+            used: SharedTime::default(),
             regions: Regions::default(),
             restricted_by: Box::default(),
             copy_state: CopyState::Unchecked,
             edition: 0,
             is_explicit,
-            source,
-            added_unix,
-            is_missing,
-            is_hidden,
-            track,
-            used,
-            uploader,
+            uploader: None,
             details,
         }
     }
@@ -85,12 +92,17 @@ impl Item {
         ItemDetails::decode(&self.details[..]).expect("details are validated when they are stored")
     }
 
-    /// The catalog's tags are newer than those in the copy, which survives a retag.
+    /// Returns `song` with this item's tags. A copy survives a retag, so the catalog's tags may be
+    /// newer than those of the copy.
     pub(crate) fn retagged(&self, song: Arc<Song>) -> Arc<Song> {
         let details = self.details();
-        let [title, artist, album, album_artist] =
-            [details.title, details.artist, details.album, details.album_artist].map(cut_tag);
-        let tagged = Song { title, artist, album, album_artist, ..Song::clone(&song) };
+        let tagged = Song {
+            title: cut_tag(details.title),
+            artist: cut_tag(details.artist),
+            album: cut_tag(details.album),
+            album_artist: cut_tag(details.album_artist),
+            ..Song::clone(&song)
+        };
         if tagged == *song { song } else { Arc::new(Song { titled: true, ..tagged }) }
     }
 
@@ -106,11 +118,12 @@ impl Item {
 }
 
 impl ItemDetails {
-    /// Its album, artists and genres. An artist may come twice.
+    /// Its album, artists and genres. An artist may be listed twice.
     pub fn groups(&self) -> Vec<Group> {
-        let of = |kind| move |credit: &Credit| Group { kind, key: credit.key };
-        let artists = self.artists.iter().chain(&self.album_artists).map(of(GroupKind::Artist));
-        let genres = self.genres.iter().map(of(GroupKind::Genre));
+        let artists = self.artists.iter().chain(&self.album_artists);
+        let artists = artists.map(|artist| Group { kind: GroupKind::Artist, key: artist.key });
+        let genres =
+            self.genres.iter().map(|genre| Group { kind: GroupKind::Genre, key: genre.key });
         self.album_group().into_iter().chain(artists).chain(genres).collect()
     }
 
@@ -119,16 +132,22 @@ impl ItemDetails {
         (self.album_key != 0).then_some(Group { kind: GroupKind::Album, key: self.album_key })
     }
 
-    /// The fingerprint of its file's sound; 0 for an upload.
+    /// The fingerprint of its file's sound, or 0 for an upload.
     pub fn fingerprint(&self) -> u64 {
         self.file.as_ref().map_or(0, |file| file.fingerprint)
     }
 
-    /// What must stay the same for a copy to stay valid.
-    pub(crate) fn sound(&self) -> Option<(u64, u32, u32)> {
-        self.file.as_ref().map(|file| (file.fingerprint, file.cue_start, file.cue_end))
+    /// Identifies the sound of its file. A copy is valid only as long as this stays the same.
+    pub(crate) fn sound(&self) -> Option<SoundKey> {
+        let file = self.file.as_ref()?;
+        Some(SoundKey {
+            fingerprint: file.fingerprint,
+            cue_start: file.cue_start,
+            cue_end: file.cue_end,
+        })
     }
 
+    /// Encodes the details for an [`Item`], unless they are too large.
     pub(crate) fn to_stored(&self) -> Result<Bytes, Rejection> {
         if self.encoded_len() > DETAILS_BYTES_MAX {
             let message =

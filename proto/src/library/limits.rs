@@ -6,15 +6,18 @@ use super::{Item, Regions, SourceId};
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
 
-/// What keeps a viewer from songs of the sources that they have access to. The default keeps them
-/// from none.
+/// The rules that keep a viewer from some songs of the sources that they have access to. The
+/// default restricts nothing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Limits {
     /// The sources that are limited to regions.
     pub sources: BTreeMap<SourceId, Regions>,
+    /// The region of the viewer's account.
     pub account: Regions,
+    /// The region of the room.
     pub room: Regions,
-    /// If neither the account nor the room has a region, limited songs are refused.
+    /// Whether songs that are limited to regions are refused if neither the account nor the room
+    /// has a region.
     pub needs_region: bool,
     pub excludes_explicit: bool,
 }
@@ -27,6 +30,7 @@ pub(crate) enum Restriction<'a> {
     NoRegion { allowed: &'a Regions },
 }
 
+/// Each method returns the restriction that applies, or `None` if the viewer may hear the song.
 impl Limits {
     pub fn on_item<'a>(&'a self, item: &'a Item) -> Option<Restriction<'a>> {
         self.on_source(item.source)
@@ -58,6 +62,7 @@ impl Limits {
 }
 
 impl Restriction<'_> {
+    /// The rejection that explains why the song with this title is not available.
     pub fn refuse(&self, title: &str) -> Rejection {
         let reason = match self {
             Self::Explicit => "is tagged explicit, and this room excludes explicit songs; \
@@ -74,6 +79,7 @@ impl Restriction<'_> {
                  an operator can give your account or the room one with `jam region`"
             ),
         };
+
         Rejection::other(ErrorCode::Restricted, format!("'{title}' {reason}"))
     }
 }

@@ -11,14 +11,15 @@ impl Item {
         &self.restricted_by
     }
 
-    /// Its copy, unless the file has changed since the two were compared. Without a file, the copy
-    /// is all that there is.
+    /// Its copy, unless the file has changed since the two were compared. If the file is missing,
+    /// the copy is used in any case.
     pub fn current_track(&self) -> Option<TrackId> {
-        self.track.filter(|_| !self.copy_state.is_suspect() || self.is_missing)
+        let may_be_outdated = self.copy_state.is_suspect() && !self.is_missing;
+        if may_be_outdated { None } else { self.track }
     }
 
-    /// Changes with its file, unless a comparison with its copy shows that the sound is the same. 0
-    /// until then.
+    /// A number that changes when its file does, unless a comparison with its copy shows that the
+    /// sound is the same. It is 0 before the first change.
     pub fn edition(&self) -> u64 {
         if self.copy_state.is_suspect() { self.details().file_version() } else { self.edition }
     }
@@ -43,12 +44,12 @@ impl Source {
 }
 
 impl Library {
-    /// As [`Library::sources`], with the forgotten ones.
+    /// Like [`Library::sources`], but includes the forgotten ones.
     pub fn all_sources(&self) -> impl Iterator<Item = (SourceId, &Source)> {
         self.sources.iter().map(|(id, source)| (*id, source))
     }
 
-    /// The source of an item; `None` for an upload.
+    /// The source of an item, or `None` for an upload.
     pub fn source_of(&self, item: &Item) -> Option<&Source> {
         self.source(item.source?)
     }
@@ -74,14 +75,14 @@ impl Library {
 }
 
 impl CopyState {
-    /// Whether the file may have another sound than it had.
+    /// Whether the file's sound may have changed.
     pub(crate) fn is_suspect(self) -> bool {
         matches!(self, Self::Changed | Self::Moved)
     }
 }
 
 impl ItemDetails {
-    /// Changes whenever its file is written, but not with the cover beside it.
+    /// A number that changes whenever its file is written, but not when the cover beside it is.
     pub fn file_version(&self) -> u64 {
         self.file.as_ref().map_or(0, |file| file.bytes << 32 | u64::from(file.stamp as u32))
     }

@@ -8,7 +8,9 @@ use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::wire::log::v1::StoredPosition;
 
+/// Positions of one person.
 const OWN_POSITIONS_MAX: usize = 5_000;
+/// Positions in the cluster.
 const POSITIONS_MAX: usize = 500_000;
 
 /// All positions. A person's key is an id without the name, or the name of somebody without a
@@ -16,6 +18,7 @@ const POSITIONS_MAX: usize = 500_000;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Positions {
     all: OrdMap<(Author, ItemId), StoredPosition>,
+    /// The keys of the positions at which a waiting queue entry is to start.
     waiting: OrdSet<(Author, ItemId)>,
 }
 
@@ -23,7 +26,8 @@ impl Positions {
     /// A person's positions, by item.
     pub fn of<'a>(&'a self, person: &Author) -> impl Iterator<Item = &'a StoredPosition> + use<'a> {
         let key = key_of(person);
-        self.all.range((key.clone(), ItemId::MIN)..=(key, ItemId::MAX)).map(|(_, it)| it)
+        let own = self.all.range((key.clone(), ItemId::MIN)..=(key, ItemId::MAX));
+        own.map(|(_, position)| position)
     }
 
     pub(crate) fn get(&self, person: &Author, item: ItemId) -> Option<&StoredPosition> {
@@ -35,18 +39,22 @@ impl Positions {
         self.waiting.iter().filter_map(|key| self.all.get(key))
     }
 
-    /// At a person's limit, their oldest position that is no bookmark is dropped, a finished one
-    /// first.
+    /// Stores a position. At a person's limit, this drops their oldest position that is not a
+    /// bookmark, preferring finished ones.
     pub(crate) fn put(&mut self, person: &Author, position: StoredPosition) -> Result<(), Denial> {
         let is_new = self.get(person, ItemId(position.item)).is_none();
         if is_new && self.of(person).count() >= OWN_POSITIONS_MAX {
-            let automatic = self.of(person).filter(|it| !it.bookmark);
-            let oldest = automatic.min_by_key(|it| (!it.finished, it.changed)).map(|it| it.item);
-            let oldest = oldest.ok_or(Denial::Full("bookmarks", OWN_POSITIONS_MAX))?;
-            self.remove(person, ItemId(oldest));
+            let oldest_item = self
+                .of(person)
+                .filter(|stored| !stored.bookmark)
+                .min_by_key(|stored| (!stored.finished, stored.changed))
+                .map(|stored| ItemId(stored.item))
+                .ok_or(Denial::Full("bookmarks", OWN_POSITIONS_MAX))?;
+            self.remove(person, oldest_item);
         } else if is_new && self.all.len() >= POSITIONS_MAX {
             return Err(Denial::Full("positions and bookmarks in a cluster", POSITIONS_MAX));
         }
+
         self.insert(key_of(person), position);
         Ok(())
     }
@@ -58,16 +66,19 @@ impl Positions {
     }
 
     pub(crate) fn forget(&mut self, person: &Author) {
-        let items: Vec<_> = self.of(person).map(|it| ItemId(it.item)).collect();
-        items.into_iter().for_each(|item| self.remove(person, item));
+        let items: Vec<_> = self.of(person).map(|position| ItemId(position.item)).collect();
+        for item in items {
+            self.remove(person, item);
+        }
     }
 
-    /// The items that have a position. Some come twice.
+    /// The items that have a position. An item may be listed more than once.
     pub(crate) fn items(&self) -> impl Iterator<Item = ItemId> {
         self.all.keys().map(|(_, item)| *item)
     }
 
-    /// Two items have become one. Of a person's two positions, the later one stays.
+    /// Moves all positions from the item `drop` to the item `keep`. If a person has one in both,
+    /// the later one stays.
     pub(crate) fn merge(&mut self, keep: ItemId, drop: ItemId) {
         let mut next = self.all.get_min().map(|((person, _), _)| person.clone());
         while let Some(person) = next {
@@ -77,9 +88,14 @@ impl Positions {
                     self.insert(person.clone(), StoredPosition { item: keep.0, ..moved });
                 }
             }
-            let mut people = self.all.range((person.clone(), ItemId::MAX)..).map(|(key, _)| &key.0);
-            next = people.find(|other| **other != person).cloned();
+            next = self.person_after(&person);
         }
+    }
+
+    /// The next person in the map, found without visiting the positions of this one.
+    fn person_after(&self, person: &Author) -> Option<Author> {
+        let rest = self.all.range((person.clone(), ItemId::MAX)..);
+        rest.map(|((other, _), _)| other).find(|other| *other != person).cloned()
     }
 
     pub(crate) fn to_wire(&self) -> Vec<StoredPosition> {
@@ -88,19 +104,23 @@ impl Positions {
 
     pub(crate) fn from_wire(stored: &[StoredPosition]) -> Result<Self, Malformed> {
         let mut positions = Self::default();
-        for it in stored {
-            positions.insert(Author::from_wire(&it.person_id, &it.person)?, it.clone());
+        for position in stored {
+            let person = Author::from_wire(&position.person_id, &position.person)?;
+            positions.insert(person, position.clone());
         }
         Ok(positions)
     }
 
     fn insert(&mut self, person: Author, mut position: StoredPosition) {
-        (position.person_id, position.person) = (person.id_to_wire(), person.to_string());
+        position.person_id = person.id_to_wire();
+        position.person = person.to_string();
+
         let key = (person, ItemId(position.item));
-        match position.entry {
-            0 => self.waiting.remove(&key),
-            _ => self.waiting.insert(key.clone()),
-        };
+        if position.entry == 0 {
+            self.waiting.remove(&key);
+        } else {
+            self.waiting.insert(key.clone());
+        }
         self.all.insert(key, position);
     }
 }

@@ -24,16 +24,19 @@ const SKIPS_MAX: usize = 200;
 const PROFILES_MAX: usize = 100_000;
 /// Songs that autoplay keeps waiting. They are few, so that the picks follow who is present.
 const AUTOPLAY_AHEAD: usize = 2;
+/// Songs that a radio keeps waiting.
 const STATION_AHEAD: usize = 5;
-/// With very short songs, more of them wait, enough to cover a failover and a copy.
+/// If the waiting songs last less than this, more are picked, to cover a failover and a copy.
 const READY: Flicks = Flicks::from_secs(30);
+/// Bounds the number of waiting songs when they are very short.
 const AHEAD_MAX: usize = 10;
 
-/// The state of recommendations. A clone shares all of it.
+/// The state of recommendations. Clones share all data.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Radio {
     pub(crate) rooms: OrdMap<RoomCode, RoomRadio>,
     pub(crate) profiles: OrdMap<User, Arc<Profile>>,
+    /// The audio features of each analyzed item, or `None` if the analysis had no result.
     pub(crate) features: OrdMap<ItemId, Option<u64>>,
 }
 
@@ -44,11 +47,11 @@ pub struct RoomRadio {
     pub autoplay: bool,
     /// The running radio, which overrides autoplay.
     pub station: Option<Station>,
-    /// How many songs were picked. The next pick names this number.
+    /// How many songs were picked. The next pick must state this number.
     pub picks: u64,
-    /// Oldest first.
+    /// The songs that were skipped recently, oldest first.
     pub skipped: Vec<ItemId>,
-    /// The picks that were in the queue at the last one.
+    /// The picks that were in the queue at the time of the last pick.
     pub(crate) entries: Vec<EntryId>,
 }
 
@@ -56,21 +59,21 @@ pub struct RoomRadio {
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Station {
-    /// That of its first entry.
+    /// The id of its first entry.
     pub id: EntryId,
-    /// The id of what its songs resemble.
+    /// The id of the selection that its songs resemble.
     pub seed: String,
-    /// The name of that.
+    /// The name of that selection.
     pub title: String,
-    /// It plays what this person may see.
+    /// The person who started it. It plays only songs that they may see.
     pub by: Author,
 }
 
-/// What is stored for one person.
+/// One person's skips and mixes.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct Profile {
-    /// Oldest first.
+    /// The songs that they skipped recently, oldest first.
     pub skipped: Vec<ItemId>,
     /// The latest mixes of each kind.
     pub sets: Vec<MixSet>,
@@ -82,7 +85,7 @@ impl Radio {
         self.rooms.iter()
     }
 
-    /// One of them.
+    /// The automatic songs and skips of one room.
     pub fn room(&self, code: &RoomCode) -> Option<&RoomRadio> {
         self.rooms.get(code)
     }
@@ -97,12 +100,13 @@ impl Radio {
         self.profile(user)?.sets.iter().find(|set| set.kind == kind)
     }
 
-    /// One of a viewer's own mixes. A viewer without a login could claim any name, and so finds
-    /// those of all such people.
+    /// Looks up one of a viewer's own mixes. A viewer without a login could claim any name, so they
+    /// find the mixes of all people without a login.
     pub fn mix(&self, viewer: &Viewer, id: u64) -> Option<&StoredMix> {
         let profiles = self.profiles.range(User::new(viewer.person(), "")..);
         let own = profiles.take_while(|(user, _)| user.id() == viewer.person());
-        own.flat_map(|(_, it)| &it.sets).flat_map(|set| &set.mixes).find(|mix| mix.id == id)
+        let sets = own.flat_map(|(_, profile)| &profile.sets);
+        sets.flat_map(|set| &set.mixes).find(|mix| mix.id == id)
     }
 
     /// An item's packed tempo and timbre.
@@ -115,7 +119,7 @@ impl Radio {
         self.features.contains_key(&item)
     }
 
-    /// How many items were.
+    /// How many items were analyzed.
     pub fn analyzed_count(&self) -> usize {
         self.features.len()
     }
@@ -131,6 +135,7 @@ impl Radio {
         Ok(Arc::make_mut(self.profiles.entry(user).or_default()))
     }
 
+    /// Records a skip for the room, and for the person if there is one.
     pub(crate) fn add_skip(&mut self, code: &RoomCode, user: Option<User>, item: ItemId) {
         let add = |skipped: &mut Vec<ItemId>| {
             if skipped.len() >= SKIPS_MAX {
@@ -138,7 +143,10 @@ impl Radio {
             }
             skipped.push(item);
         };
+
         add(&mut self.room_mut(code).skipped);
+
+        // If no more profiles fit, the skip counts only for the room.
         if let Some(user) = user
             && let Ok(profile) = self.profile_mut(user)
         {
@@ -146,14 +154,20 @@ impl Radio {
         }
     }
 
-    /// A person has another name, or is forgotten.
+    /// Gives a person's radios their new name. If the person is forgotten, their radios and their
+    /// profile are dropped.
     pub(crate) fn rename(&mut self, was: &Author, now: &Author) {
         for (code, room) in self.rooms.clone() {
             if let Some(station) = room.station.filter(|station| station.by == *was) {
-                self.room_mut(&code).station =
-                    (!now.is_forgotten()).then(|| Station { by: now.clone(), ..station });
+                let renamed = if now.is_forgotten() {
+                    None
+                } else {
+                    Some(Station { by: now.clone(), ..station })
+                };
+                self.room_mut(&code).station = renamed;
             }
         }
+
         if now.is_forgotten() {
             self.profiles.remove(&User::of(was));
         }
@@ -170,16 +184,21 @@ impl RoomRadio {
         queued
     }
 
+    /// Like [`Self::queued`], but without the current song.
     pub(crate) fn waiting(&self, room: &Room, time: SharedTime) -> Vec<(usize, EntryId)> {
         self.queued(room, time).into_iter().filter(|(position, _)| *position > 0).collect()
     }
 
-    /// Whether picks belong in the queue. Behind many songs, those of autoplay would be for people
-    /// who may have left.
+    /// Whether picks belong in the queue. Autoplay adds none behind many other songs, because its
+    /// picks would then be for people who may have left.
     pub(crate) fn is_active(&self, room: &Room, time: SharedTime) -> bool {
-        let others = || room.queue_len_at(time).saturating_sub(1 + self.waiting(room, time).len());
-        room.repeat() != Repeat::All
-            && (self.station.is_some() || self.autoplay && others() <= AUTOPLAY_AHEAD)
+        if room.repeat() == Repeat::All {
+            return false;
+        }
+
+        let other_waiting_songs =
+            || room.queue_len_at(time).saturating_sub(1 + self.waiting(room, time).len());
+        self.station.is_some() || (self.autoplay && other_waiting_songs() <= AUTOPLAY_AHEAD)
     }
 
     /// Whether too little is waiting. A room that is empty and paused stays empty, so that a
@@ -189,10 +208,12 @@ impl RoomRadio {
         if !self.is_active(room, time) {
             return false;
         }
+
         let queue = room.queue_head_at(time, 1 + AHEAD_MAX);
         let Some((_, waiting)) = queue.split_first() else { return room.is_playing() };
+
         let ahead = if self.station.is_some() { STATION_AHEAD } else { AUTOPLAY_AHEAD };
         let length = Flicks(waiting.iter().map(|entry| entry.length().0).sum());
-        waiting.len() < ahead || waiting.len() < AHEAD_MAX && length < READY
+        waiting.len() < ahead || (waiting.len() < AHEAD_MAX && length < READY)
     }
 }

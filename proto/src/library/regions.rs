@@ -14,10 +14,11 @@ use crate::ids::PersonId;
 use crate::wire::log::v1 as log;
 
 const NAME_BYTES_MAX: usize = 16;
-/// Every country fits.
+/// Long enough to list every country.
 const LIST_BYTES_MAX: usize = 1000;
 
-/// A set of regions. The empty set limits nothing. Cheap to clone.
+/// A set of regions, stored as a sorted list with commas. The empty set limits nothing. It is cheap
+/// to clone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Regions(Arc<str>);
 
@@ -28,6 +29,7 @@ impl Regions {
             let message = format!("a list of regions may have {LIST_BYTES_MAX} bytes; name fewer");
             return Err(Rejection::other(ErrorCode::Limit, message));
         }
+
         let list = list.to_ascii_uppercase();
         let names: BTreeSet<_> = list.split_terminator(',').map(str::trim).collect();
         let is_valid = |name: &&str| {
@@ -40,10 +42,11 @@ impl Regions {
             );
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
+
         Ok(Self::from_wire(&Vec::from_iter(names).join(",")))
     }
 
-    /// In alphabetical order.
+    /// The names of the regions, in alphabetical order.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.0.split_terminator(',')
     }
@@ -53,6 +56,7 @@ impl Regions {
         self.0.is_empty()
     }
 
+    /// Whether every region of `other` is in this set. That is true if `other` is empty.
     pub(crate) fn includes(&self, other: &Self) -> bool {
         other.names().all(|name| self.names().any(|own| own == name))
     }
@@ -78,7 +82,7 @@ impl fmt::Display for Regions {
 pub(crate) struct AccountRegions(OrdMap<PersonId, Regions>);
 
 impl AccountRegions {
-    /// Empty for an account without a region, and without a login.
+    /// An account's region. It is empty if the account has none, and for somebody without a login.
     pub fn of(&self, account: Option<PersonId>) -> Regions {
         account.and_then(|id| self.0.get(&id)).cloned().unwrap_or_default()
     }

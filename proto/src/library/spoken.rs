@@ -15,7 +15,7 @@ impl Library {
         self.spoken.contains(&id)
     }
 
-    /// All such items, by id.
+    /// All spoken items, by id.
     pub fn spoken(&self) -> impl Iterator<Item = &Arc<Item>> {
         self.spoken.iter().filter_map(|id| self.items.get(id))
     }
@@ -36,6 +36,8 @@ impl Item {
         self.is_hidden && self.uploader.is_some()
     }
 
+    /// Whether the person with this id may play it as an episode.
+    ///
     /// Names without a login are not verified, so all such people may play each other's episodes.
     pub(crate) fn is_episode_for(&self, person: Option<PersonId>) -> bool {
         self.is_hidden && self.uploader.as_ref().is_some_and(|owner| owner.id() == person)

@@ -1,5 +1,5 @@
-//! The songs whose files can't be read now, and are expected back. Orders pass over them and keep
-//! their places.
+//! The songs whose files can't be read now, but are expected back. Play orders skip them, but keep
+//! them at their positions.
 
 use super::{ItemId, Library};
 
@@ -11,7 +11,7 @@ impl Library {
         self.unreachable.contains(&id)
     }
 
-    /// All such items, by id.
+    /// All unreachable items, by id.
     #[doc(hidden)]
     pub fn unreachable_items(&self) -> impl Iterator<Item = ItemId> {
         self.unreachable.iter().copied()
@@ -21,6 +21,7 @@ impl Library {
         if self.is_unreachable(id) == is_unreachable {
             return;
         }
+
         self.revision += 1;
         if is_unreachable {
             self.unreachable.insert(id);

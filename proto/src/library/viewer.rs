@@ -1,4 +1,4 @@
-//! The library's access check. Search, counts, covers, queueing and bytes all ask here.
+//! The library's access check. Search, counts, covers, queueing and downloads all use it.
 
 use std::collections::BTreeSet;
 
@@ -12,19 +12,20 @@ pub struct Viewer {
     pub(crate) scope: Scope,
 }
 
-/// All that decides which items a viewer sees.
+/// Everything that decides which items a viewer sees.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Scope {
-    /// `None` stands for the shared uploads.
+    /// The sources that the viewer has access to. `None` stands for the shared uploads.
     pub(crate) sources: BTreeSet<Option<SourceId>>,
-    /// The sources whose restriction to accounts excludes the viewer. It stays with a song that has
-    /// moved to another source.
+    /// The sources that are restricted to accounts other than the viewer's. The restriction stays
+    /// with a song that has moved to another source.
     pub(crate) barred: BTreeSet<SourceId>,
     pub(crate) limits: Limits,
 }
 
 impl Scope {
-    /// By sources alone, without regions and a room's rules.
+    /// Whether the viewer has access to an item's sources. Regions and a room's rules are not
+    /// checked.
     pub(crate) fn includes(&self, item: &Item) -> bool {
         self.sources.contains(&item.source)
             && !item.restricted_by().iter().any(|id| self.barred.contains(id))
@@ -32,7 +33,7 @@ impl Scope {
 }
 
 impl Viewer {
-    /// `None`: somebody without a login.
+    /// The viewer's id, or `None` for somebody without a login.
     pub fn person(&self) -> Option<PersonId> {
         self.person
     }
@@ -42,7 +43,7 @@ impl Viewer {
         !item.is_hidden && self.scope.includes(item) && self.scope.limits.on_item(item).is_none()
     }
 
-    /// Whether they see the items of a source; `None`: the shared uploads.
+    /// Whether they see the items of a source. `None` stands for the shared uploads.
     pub fn sees_source(&self, source: Option<SourceId>) -> bool {
         self.has_access_to(source) && self.scope.limits.on_source(source).is_none()
     }
@@ -72,7 +73,7 @@ impl Viewer {
     /// The same viewer, who sees at most this one source.
     #[must_use]
     pub fn within(mut self, source: Option<SourceId>) -> Self {
-        self.scope.sources.retain(|it| *it == source);
+        self.scope.sources.retain(|other| *other == source);
         self
     }
 

@@ -42,14 +42,19 @@ impl Library {
             unreachable: wire.unreachable.iter().copied().map(ItemId).collect(),
             ..Self::default()
         };
+
         for source in &wire.sources {
             library.sources.insert(SourceId(source.id), Source::from_wire(source)?);
         }
         for item in &wire.items {
             library.put(ItemId(item.id), Some(Item::from_wire(item)?));
         }
+
         for alias in &wire.item_aliases {
-            let [from, to] = [alias.from, alias.to].map(|id| ItemId(id as u32));
+            let from = ItemId(alias.from as u32);
+            let to = ItemId(alias.to as u32);
+
+            // `Library::item` would follow a cycle for ever.
             let mut chain =
                 std::iter::successors(Some(to), |id| library.item_aliases.get(id).copied());
             if chain.any(|id| id == from) {
@@ -57,6 +62,8 @@ impl Library {
             }
             library.item_aliases.insert(from, to);
         }
+
+        // `put` has raised the revision, so it is restored last.
         Ok(Self { revision: wire.revision, ..library })
     }
 }
@@ -125,6 +132,7 @@ impl Item {
         let details = log::ItemDetails::decode(&wire.details[..])
             .map_err(|source| Malformed::Undecodable { what: "the details of an item", source })?;
         let has_uploader = !wire.uploader_id.is_empty() || !wire.uploader.is_empty();
+
         Ok(Self {
             id: ItemId(wire.id),
             source: (wire.source != 0).then_some(SourceId(wire.source)),

@@ -10,8 +10,12 @@ use crate::library::ItemId;
 use crate::wire::log::v1 as log;
 
 impl Radio {
-    /// `None` if it is empty.
+    /// Returns `None` if the state is empty.
     pub(crate) fn to_wire(&self) -> Option<log::RadioSnapshot> {
+        if *self == Self::default() {
+            return None;
+        }
+
         let rooms = self.rooms.iter().map(|(code, room)| log::StoredRoomRadio {
             room: code.to_string(),
             autoplay: room.autoplay,
@@ -29,7 +33,8 @@ impl Radio {
             .features
             .iter()
             .map(|(id, &features)| log::StoredFeatures { item: id.0, features });
-        (*self != Self::default()).then(|| log::RadioSnapshot {
+
+        Some(log::RadioSnapshot {
             rooms: rooms.collect(),
             profiles: profiles.collect(),
             features: features.collect(),
@@ -39,22 +44,25 @@ impl Radio {
     pub(crate) fn from_wire(wire: Option<&log::RadioSnapshot>) -> Result<Self, Malformed> {
         let mut radio = Self::default();
         let Some(wire) = wire else { return Ok(radio) };
+
         for room in &wire.rooms {
-            let read = RoomRadio {
+            let room_radio = RoomRadio {
                 autoplay: room.autoplay,
                 station: room.station.as_ref().map(Station::from_wire).transpose()?,
                 picks: room.picks,
                 skipped: room.skipped.iter().copied().map(ItemId).collect(),
                 entries: room.entries.iter().copied().map(EntryId).collect(),
             };
-            radio.rooms.insert(RoomCode::parse(&room.room)?, read);
+            radio.rooms.insert(RoomCode::parse(&room.room)?, room_radio);
         }
+
         for profile in &wire.profiles {
             let user =
                 User::parse(&profile.user).ok_or(Malformed::Missing("the owner of a mix"))?;
             let skipped = profile.skipped.iter().copied().map(ItemId).collect();
             radio.profiles.insert(user, Arc::new(Profile { skipped, sets: profile.sets.clone() }));
         }
+
         for stored in &wire.features {
             radio.features.insert(ItemId(stored.item), stored.features);
         }
