@@ -1,5 +1,5 @@
-//! What an order keeps from before its list: the songs that *Previous* reaches, and what undoes the
-//! list's start.
+//! What an order keeps from before its list: the songs that *Previous* reaches, and the state that
+//! is needed to undo the list's start.
 
 use std::collections::BTreeSet;
 
@@ -8,32 +8,38 @@ use crate::limits::HISTORY_ENTRIES_MAX;
 use crate::wire::log::v1::Placement;
 
 impl Order {
-    /// Whether a jump cuts off a song that somebody asked for. *Previous* then returns to it before
-    /// it follows the list.
+    /// Whether the current song is one that somebody asked for. If a jump cuts it off, *Previous*
+    /// returns to it before it follows the list.
     pub(crate) fn plays_request(&self) -> bool {
         self.has_controls && self.current.iter().any(|row| row.is_request() && !row.is_from_list)
     }
 
-    /// Has *Previous* follow the list's order, and go on with the history where the list begins.
+    /// Moves the history to `earlier`. *Previous* then follows the list's order, and continues with
+    /// those songs once it reaches the start of the list. With `keeps_last`, the newest song stays
+    /// in the history.
     pub(crate) fn set_history_aside(&mut self, keeps_last: bool) {
-        let count = self.history.len().saturating_sub(usize::from(keeps_last));
+        let count =
+            if keeps_last { self.history.len().saturating_sub(1) } else { self.history.len() };
         for mut row in self.history.drain(..count) {
-            // The list's order leads to its own songs.
-            if !self.has_controls || row.id.key().is_some() {
+            // *Previous* reaches the list's own songs through the list.
+            if !self.has_controls || row.id.is_list_song() {
                 continue;
             }
-            // Its radio has ended, so it could not wait among the picks.
+
+            // The radio of a pick has ended, so the song can no longer wait among the picks.
             if row.placement == Placement::Pick {
                 row.placement = Placement::InTurn;
                 row.is_from_list = true;
             }
             self.earlier.push_back(row);
         }
+
         let excess = self.earlier.len().saturating_sub(HISTORY_ENTRIES_MAX);
         self.earlier.drain(..excess);
     }
 
-    /// The keys of a list mean nothing in the next one.
+    /// Gives the list's songs in the history request ids, because the keys of one list mean nothing
+    /// in the next one.
     pub(super) fn detach_history(&mut self) {
         if self.has_controls {
             let history = std::mem::take(&mut self.history);
@@ -55,8 +61,8 @@ impl Order {
         }
     }
 
-    /// What [`Self::start`] is about to replace. Its `switch` is set if the current song is cut
-    /// off.
+    /// A clone of the parts that [`Self::start`] is about to replace. Its `switch` is set if the
+    /// start cuts off the current song.
     pub(crate) fn before_start(&self, interrupts: bool) -> Self {
         Self {
             current: self.current.clone(),
@@ -71,35 +77,45 @@ impl Order {
         }
     }
 
-    /// Brings back what [`Self::before_start`] has kept. A song of the new list ends, and gives way
-    /// to the song that was cut off, if there is one. Any other song plays on.
+    /// Restores what [`Self::before_start`] has kept. If a song of the new list is playing, it
+    /// ends, and gives way to the song that was cut off, if there is one. Any other song keeps
+    /// playing.
     pub(crate) fn undo_start(&mut self, replaced: &Self) {
-        // `end_list` gave the list's current song the next id.
-        let id = replaced.current.as_ref().map(|row| match row.id {
+        // Find the song that was current before the start. If it was from the old list, `end_list`
+        // gave it the next request id.
+        let previous_id = replaced.current.as_ref().map(|row| match row.id {
             RowId::List(_) => RowId::Request(replaced.next_row),
             id => id,
         });
-        let is_played = self.history.iter().chain(&self.earlier).any(|row| Some(row.id) == id);
-        let ends_song = self.current.take_if(|row| row.id.key().is_some()).is_some();
+        let previous_has_ended =
+            self.history.iter().chain(&self.earlier).any(|row| Some(row.id) == previous_id);
+
+        // End the new list, together with its current song.
+        let ends_song = self.current.take_if(|row| row.id.is_list_song()).is_some();
         if ends_song {
             self.switch = None;
         }
         self.end_list();
+
         self.list.clone_from(&replaced.list);
         self.history.clone_from(&replaced.history);
         self.earlier.clone_from(&replaced.earlier);
+
         let present: BTreeSet<RowId> =
             self.requests.iter().chain(&self.current).map(|row| row.id).collect();
         let dropped = replaced.requests.iter().filter(|row| !present.contains(&row.id));
         self.requests.splice(0..0, dropped.cloned());
-        let Some((row, id)) = replaced.current.clone().zip(id) else { return };
-        if self.is_current(id) {
-            self.current = Some(row);
-        } else if is_played && ends_song && replaced.is_switching() {
-            self.current = Some(row);
-            self.switch = Some(Switch::default());
-        } else if is_played {
-            self.add_to_history(row);
+
+        let Some((previous, previous_id)) = replaced.current.clone().zip(previous_id) else {
+            return;
+        };
+        let was_cut_off = replaced.is_switching();
+        if self.is_current(previous_id) {
+            self.current = Some(previous);
+        } else if previous_has_ended && ends_song && was_cut_off {
+            self.switch_to(previous);
+        } else if previous_has_ended {
+            self.add_to_history(previous);
         }
     }
 }

@@ -15,13 +15,14 @@ use crate::error_code::ErrorCode;
 use crate::library::{ItemId, Selection, shuffle_rank};
 use crate::wire::log::v1::{Excerpt, ListMove, ListPlan};
 
-/// Songs after the position in an excerpt: more than are ever queued, with a margin for skips until
-/// the next excerpt.
+/// Songs after the position in an excerpt. It is more than are ever queued, with a margin for skips
+/// until the next excerpt.
 const AHEAD: usize = 160;
-/// Songs before it, for *Previous*.
+/// Songs before the position in an excerpt, for *Previous*.
 const BEHIND: usize = 32;
-/// Each is replayed on the whole list.
+/// Moves in one list. Each is replayed on the whole list.
 const MOVES_MAX: usize = 1_000;
+/// Songs that may be removed from one list.
 const REMOVED_MAX: usize = 10_000;
 /// The item of a song that has left the list, and only marks the position.
 const GONE: ItemId = ItemId(0);
@@ -44,38 +45,41 @@ pub struct List {
     pub id: u64,
     /// Which songs it has.
     pub plan: ListPlan,
-    /// It has the songs that this person may play.
+    /// The person who started it. It has only songs that they may play.
     pub by: Author,
-    /// Of its shuffle; 0: it plays in order.
+    /// The seed of its shuffle, or 0 if it plays in order.
     pub seed: u64,
     /// Songs of this pass that wait for their source.
     pub unavailable: u32,
-    /// It takes no more songs than it has.
+    /// Whether it was stopped, so that it gains no songs beyond those that it has.
     pub is_stopped: bool,
     pub(crate) is_finished: bool,
     /// The key that a shuffle begins with.
     pub(crate) first: u32,
-    /// The key of the song that began last; 0: none has.
+    /// The key of the song that began last, or 0 if none has.
     pub(crate) position: u32,
-    /// What this pass leaves out: the songs that became requests and, in a shuffle, those played.
-    /// Unlike a position, this gives a song that joins a running shuffle its turn.
+    /// The keys that this pass leaves out: the songs that became requests and, in a shuffle, those
+    /// that were played. Unlike a position, this set lets a song that joins a running shuffle be
+    /// played.
     pub(crate) taken: OrdSet<u32>,
+    /// The keys of the songs that people have removed.
     pub(crate) removed: OrdSet<u32>,
     pub(crate) moves: Vec<ListMove>,
-    /// In play order.
+    /// The excerpt, or all songs after [`Self::with_songs`], in play order.
     pub(crate) songs: Vec<Slot>,
+    /// The number of playable songs in the whole list.
     pub(crate) total: u32,
 }
 
 impl Slot {
-    /// From its parts.
+    /// Creates a slot.
     pub fn new(key: u32, item: ItemId) -> Self {
         Self { key, item }
     }
 }
 
 impl List {
-    /// Songs in a list that names each of them.
+    /// The most songs in a list whose plan names each song.
     pub const CHOSEN_MAX: usize = 1_000;
 
     /// A list without songs yet. `first` is the key to begin a shuffle with, or 0.
@@ -83,7 +87,12 @@ impl List {
         Self { plan, by, seed, first, ..Self::default() }
     }
 
-    /// The songs that this pass still has.
+    /// Whether it plays in a shuffled order.
+    pub(super) fn is_shuffled(&self) -> bool {
+        self.seed != 0
+    }
+
+    /// The songs that are left in this pass.
     pub fn remaining(&self) -> impl Iterator<Item = Slot> {
         let ahead = self.songs[self.next_index()..].iter().copied();
         ahead.filter(|slot| slot.item != GONE && !self.taken.contains(&slot.key))
@@ -109,42 +118,49 @@ impl List {
 
     /// Shuffles songs if this list is shuffled. A song's rank depends only on the seed and its key.
     pub fn play_order(&self, mut songs: Vec<Slot>) -> Vec<Slot> {
-        if self.seed != 0 {
+        if self.is_shuffled() {
             let rank = |slot: &Slot| shuffle_rank(self.seed, slot.key.into());
             songs.sort_by_cached_key(|slot| if slot.key == self.first { 0 } else { rank(slot) });
         }
         songs
     }
 
-    /// This list with all of `members`, which are in list order unless it is shuffled.
+    /// A clone of this list with all its songs. `members` must be in list order, unless the list is
+    /// shuffled.
     pub(crate) fn with_songs(
         &self,
         members: Vec<Slot>,
         is_available: impl Fn(ItemId) -> bool,
     ) -> Self {
         let mut whole = Self { songs: self.play_order(members), ..self.clone() };
-        self.moves.iter().for_each(|moved| whole.replay(*moved));
-        if self.seed == 0 && self.position != 0 {
+        for moved in &self.moves {
+            whole.replay(*moved);
+        }
+        if !self.is_shuffled() && self.position != 0 {
             whole.hold_position(self.remaining());
         }
         whole.keep(|slot| !self.removed.contains(&slot.key));
-        whole.unavailable = whole.remaining().filter(|it| !is_available(it.item)).count() as u32;
+
+        whole.unavailable =
+            whole.remaining().filter(|slot| !is_available(slot.item)).count() as u32;
         whole.keep(|slot| is_available(slot.item));
         whole.total = whole.playable().count() as u32;
         whole
     }
 
-    /// The song at the position may have been deleted, or moved further down its playlist. The list
-    /// then goes on with the songs that `followed` it.
+    /// Repairs the position if its song was deleted, or was moved further down its playlist. The
+    /// list then continues with the songs that `followed` that song before.
     fn hold_position(&mut self, followed: impl Iterator<Item = Slot>) {
         let next: Vec<usize> =
             followed.filter_map(|slot| self.index_of(slot.key)).take(2).collect();
+
         match (self.index_of(self.position), &next[..]) {
             (None, _) => {
                 let at = next.first().copied().unwrap_or(self.songs.len());
                 self.songs.insert(at, Slot::new(self.position, GONE));
             }
-            // If only the next song is earlier now, that is the one that was moved.
+            // Both followers are now before the song, so the song itself was moved. If only the
+            // first one is, that follower was moved instead.
             (Some(at), &[first, second]) if first.max(second) < at => {
                 self.songs[first..=at].rotate_right(1)
             }
@@ -152,27 +168,41 @@ impl List {
         }
     }
 
-    /// `recent` has the keys that were played last, newest first.
+    /// Cuts an excerpt from the whole list. It has the songs that are needed to continue from the
+    /// position or from a key in `focus`. `recent` has the keys that were played last, newest
+    /// first.
     pub(super) fn excerpt(&self, focus: &[u32], recent: impl Iterator<Item = u32>) -> Excerpt {
-        let (count, mut keys) = (self.songs.len(), BTreeSet::from([self.position]));
+        let mut keys = BTreeSet::from([self.position]);
         keys.extend(self.remaining().take(AHEAD).map(|slot| slot.key));
-        if self.seed == 0 {
-            let focus = focus.iter().copied().chain(recent.take(1));
-            for at in focus.filter_map(|key| self.index_of(key)).chain([self.next_index()]) {
-                let around = (0..count.min(BEHIND + AHEAD)).map(|step| at + step);
-                keys.extend(around.map(|at| self.songs[(at + BEHIND * (count - 1)) % count].key));
-            }
-        } else {
+
+        if self.is_shuffled() {
             // The next pass may begin soon.
             if keys.len() <= AHEAD || !focus.is_empty() {
                 keys.extend(self.playable().take(AHEAD).map(|slot| slot.key));
             }
             keys.extend(recent.take(BEHIND).chain(focus.iter().copied()));
+        } else {
+            let focus = focus.iter().copied().chain(recent.take(1));
+            for index in focus.filter_map(|key| self.index_of(key)).chain([self.next_index()]) {
+                keys.extend(self.keys_around(index));
+            }
         }
+
         self.write_songs(self.songs.iter().filter(|slot| keys.contains(&slot.key)))
     }
 
-    /// The songs that it holds, without a version.
+    /// The keys of the [`BEHIND`] songs before an index, and of the [`AHEAD`] songs from it on. The
+    /// range wraps around at both ends of the list.
+    fn keys_around(&self, index: usize) -> impl Iterator<Item = u32> {
+        let count = self.songs.len();
+        (0..count.min(BEHIND + AHEAD)).map(move |step| {
+            // Modulo `count`, this subtracts `BEHIND` without going below 0.
+            let wrapped = (index + step + BEHIND * (count - 1)) % count;
+            self.songs[wrapped].key
+        })
+    }
+
+    /// All songs that it holds, as an excerpt without a version.
     pub fn to_excerpt(&self) -> Excerpt {
         self.write_songs(self.songs.iter())
     }
@@ -182,15 +212,17 @@ impl List {
         Excerpt { version: 0, keys, items, total: self.total, unavailable: self.unavailable }
     }
 
-    /// False if the position has left the excerpt since that was made.
+    /// Whether an excerpt is still usable. It is not if the position has moved beyond it since it
+    /// was made.
     pub(crate) fn fits(&self, excerpt: &Excerpt) -> bool {
-        self.seed != 0 || self.position == 0 || excerpt.keys.contains(&self.position)
+        self.is_shuffled() || self.position == 0 || excerpt.keys.contains(&self.position)
     }
 
     pub(crate) fn set_excerpt(&mut self, excerpt: &Excerpt) {
         let songs = excerpt.keys.iter().zip(&excerpt.items);
         self.songs = songs.map(|(key, item)| Slot::new(*key, ItemId(*item))).collect();
-        (self.total, self.unavailable) = (excerpt.total, excerpt.unavailable);
+        self.total = excerpt.total;
+        self.unavailable = excerpt.unavailable;
     }
 
     /// The songs of a whole pass.
@@ -198,29 +230,30 @@ impl List {
         self.songs.iter().copied().filter(|slot| slot.item != GONE)
     }
 
-    /// The songs that this pass has behind it.
+    /// The songs that this pass has already played or passed over.
     pub(super) fn played(&self) -> impl Iterator<Item = Slot> {
-        let end = if self.seed == 0 { self.next_index() } else { self.songs.len() };
-        let is_past = |slot: &Slot| self.seed == 0 || self.taken.contains(&slot.key);
+        let end = if self.is_shuffled() { self.songs.len() } else { self.next_index() };
+        let is_past = |slot: &Slot| !self.is_shuffled() || self.taken.contains(&slot.key);
         self.songs[..end].iter().copied().filter(move |slot| slot.item != GONE && is_past(slot))
     }
 
-    /// The whole library has no end: a scan may still find songs.
+    /// Whether this pass has no more songs to come. A list of the whole library has no end unless
+    /// it is stopped, because a scan may still find songs.
     pub(super) fn is_at_end(&self) -> bool {
         let is_library = Selection::parse(&self.plan.selection) == Some(Selection::Library);
-        self.remaining().next().is_none()
-            && (self.is_stopped || self.unavailable == 0 && !is_library)
+        let may_gain_songs = !self.is_stopped && (self.unavailable > 0 || is_library);
+        self.remaining().next().is_none() && !may_gain_songs
     }
 
     /// Makes a song of a new list its next one.
     pub(crate) fn cue(&mut self, key: u32) {
-        if self.seed == 0 {
+        if !self.is_shuffled() {
             self.position = self.before(key).map_or(0, |slot| slot.key);
         }
         self.songs = self.play_order(self.songs.clone());
     }
 
-    /// A song that this pass no longer has begins the next pass.
+    /// Plays the song with this key. If this pass no longer has it, it begins the next pass.
     pub(super) fn begin(&mut self, key: u32) -> Option<Row> {
         let slot = self.slot(key)?;
         if !self.remaining().any(|next| next == slot) {
@@ -229,45 +262,68 @@ impl List {
         Some(self.enter(self.row(slot)))
     }
 
-    /// The song at the position is next again. `earlier` is the key that was played before it.
+    /// Makes the song at the position the next one again. `earlier` is the key that was played
+    /// before it.
     pub(super) fn step_back(&mut self, earlier: Option<u32>) {
         self.taken.remove(&self.position);
-        let before = self.before(self.position).map(|slot| slot.key);
-        self.position = if self.seed == 0 { before } else { earlier }.unwrap_or(0);
+
+        let previous = if self.is_shuffled() {
+            earlier
+        } else {
+            self.before(self.position).map(|slot| slot.key)
+        };
+        self.position = previous.unwrap_or(0);
     }
 
-    /// Plays `last`, from the history, again. Without it, a list in order plays the song at its
-    /// position.
+    /// Plays `last`, the newest song of the history, again. Without it, an unshuffled list plays
+    /// the song at its position.
     pub(super) fn resume(&mut self, last: Option<Row>, repeats: bool) -> Option<Row> {
-        let row = if self.seed == 0 {
-            let last = last.and_then(|row| self.slot(row.id.key()?));
-            let slot =
-                last.or_else(|| self.slot(self.position)).or_else(|| self.before(self.position));
-            self.row(slot.or_else(|| self.playable().last().filter(|_| repeats))?)
-        } else {
+        let row = if self.is_shuffled() {
             last?
+        } else {
+            let mut slot = last
+                .and_then(|row| self.slot(row.id.key()?))
+                .or_else(|| self.slot(self.position))
+                .or_else(|| self.before(self.position));
+            // On repeat, the list's last song comes before its first.
+            if slot.is_none() && repeats {
+                slot = self.playable().last();
+            }
+            self.row(slot?)
         };
+
         self.is_finished = false;
         Some(self.enter(row))
     }
 
+    /// Moves the position to a row, and returns that row.
     fn enter(&mut self, row: Row) -> Row {
         self.position = row.id.key().unwrap_or(0);
-        self.taken.extend((self.seed != 0).then_some(self.position));
+        if self.is_shuffled() {
+            self.taken.insert(self.position);
+        }
         row
     }
 
-    /// A new seed mixes what a shuffle has left. Turning it on or off begins a pass at the
-    /// position.
+    /// Sets the seed of the shuffle, where 0 turns it off. A new seed reorders the songs that a
+    /// shuffle has left. Turning the shuffle on or off begins a new pass at the position.
     pub(super) fn set_seed(&mut self, seed: u64) {
-        if seed == 0 && !self.is_stopped {
-            // The shuffled excerpt must not pass for an earlier order of the playlist.
+        let will_shuffle = seed != 0;
+        if !will_shuffle && !self.is_stopped {
+            // `hold_position` must not mistake the shuffled excerpt for an earlier order of the
+            // playlist.
             self.songs = self.remaining().take(1).collect();
         }
-        if self.seed == 0 || seed == 0 {
+
+        let is_reshuffle = self.is_shuffled() && will_shuffle;
+        if !is_reshuffle {
             self.first = self.position;
-            self.taken = (seed != 0).then_some(self.position).into_iter().collect();
+            self.taken = OrdSet::new();
+            if will_shuffle {
+                self.taken.insert(self.position);
+            }
         }
+
         self.seed = seed;
         self.moves.clear();
     }
@@ -280,17 +336,21 @@ impl List {
         Ok(())
     }
 
-    /// `before` 0: to the end.
+    /// Moves a song ahead of the one with the key `before`, or to the end if that is 0.
     pub(crate) fn move_before(&mut self, key: u32, before: u32) -> Result<(), Rejection> {
         expect_fewer(self.moves.len(), MOVES_MAX, "moved in")?;
         if key == self.position {
             let message = "the list goes on from this song, so it stays; move the others";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
+
         // A song that goes ahead of one in the next pass belongs to that pass.
         self.taken.remove(&key);
-        let is_next_pass = self.seed != 0 && before != 0 && self.taken.contains(&before);
-        self.taken.extend(is_next_pass.then_some(key));
+        let is_next_pass = self.is_shuffled() && before != 0 && self.taken.contains(&before);
+        if is_next_pass {
+            self.taken.insert(key);
+        }
+
         self.moves.push(ListMove { key, before });
         self.replay(ListMove { key, before });
         Ok(())
@@ -303,6 +363,7 @@ impl List {
         self.is_stopped = true;
     }
 
+    /// Applies a move to `songs`. It does nothing if one of the two songs is not there.
     fn replay(&mut self, ListMove { key, before }: ListMove) {
         let to = if before == 0 { Some(self.songs.len()) } else { self.index_of(before) };
         match self.index_of(key).zip(to) {
@@ -312,6 +373,8 @@ impl List {
         }
     }
 
+    /// Drops the songs that `stays` does not select. If the song at the position is one of them,
+    /// its slot remains to mark the position.
     pub(crate) fn keep(&mut self, stays: impl Fn(Slot) -> bool) {
         self.songs.retain_mut(|slot| {
             if !stays(*slot) {
@@ -321,12 +384,15 @@ impl List {
         });
     }
 
+    /// The last playable song before the one with this key.
     fn before(&self, key: u32) -> Option<Slot> {
         self.songs[..self.index_of(key)?].iter().copied().rfind(|slot| slot.item != GONE)
     }
 
+    /// The index at which the remaining songs begin. A shuffle has no such index, and relies on
+    /// `taken` instead.
     fn next_index(&self) -> usize {
-        if self.seed == 0 { self.index_of(self.position).map_or(0, |at| at + 1) } else { 0 }
+        if self.is_shuffled() { 0 } else { self.index_of(self.position).map_or(0, |at| at + 1) }
     }
 
     fn index_of(&self, key: u32) -> Option<usize> {
@@ -334,6 +400,7 @@ impl List {
     }
 }
 
+/// Checks that one more edit fits within a limit. `done` names the edit in the message.
 fn expect_fewer(count: usize, limit: usize, done: &str) -> Result<(), Rejection> {
     if count < limit {
         return Ok(());

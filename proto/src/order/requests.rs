@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::{List, Order, Row, RowId};
+use super::{Order, Row, RowId};
 use crate::author::Author;
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
@@ -15,17 +15,20 @@ use crate::limits::COUNTED_ENTRIES_MAX;
 use crate::wire::log::v1::Placement;
 
 impl Order {
-    /// The round of each request that takes a turn; 0 is the running one. A person's songs come by
-    /// their upvotes, and then in the order that they asked.
+    /// The round of each request that takes a turn, where 0 is the current round. A person's songs
+    /// are ordered by their upvotes, and then by when the person asked for them.
     pub fn rounds(&self) -> BTreeMap<RowId, usize> {
         let takes_turn = |row: &&Row| self.is_fair && row.placement == Placement::InTurn;
         let mut rows: Vec<&Row> = self.requests.iter().filter(takes_turn).collect();
         let upvotes = |row: &Row| if self.has_controls { row.upvotes.len() } else { 0 };
         rows.sort_by_key(|row| (Reverse(upvotes(row)), row.rank));
-        let (mut next, mut rounds) = (BTreeMap::new(), BTreeMap::new());
+
+        let mut next_round_of = BTreeMap::new();
+        let mut rounds = BTreeMap::new();
         for row in rows {
             let person = row.turn_of();
-            let round = next.entry(person).or_insert(usize::from(self.had_turn.contains(person)));
+            let first_round: usize = if self.had_turn.contains(person) { 1 } else { 0 };
+            let round = next_round_of.entry(person).or_insert(first_round);
             rounds.insert(row.id, *round);
             *round += 1;
         }
@@ -35,21 +38,23 @@ impl Order {
     /// Adds requests, and returns the id of the first. With `next` they go ahead of all others.
     pub(crate) fn request(&mut self, rows: Vec<Row>, next: bool) -> RowId {
         let first = RowId::Request(self.next_row);
-        let (at, placement) =
-            if next { (0, Placement::Pinned) } else { (self.requests.len(), Placement::InTurn) };
+        let at = if next { 0 } else { self.requests.len() };
+        let placement = if next { Placement::Pinned } else { Placement::InTurn };
+
         let rows: Vec<Row> =
             rows.into_iter().map(|row| self.numbered(Row { placement, ..row })).collect();
         self.requests.splice(at..at, rows);
         first
     }
 
-    /// Songs that wait to be repeated count, as they do in the queue.
+    /// The number of a person's requests. Songs that wait to be repeated count, as they do in the
+    /// queue.
     pub(crate) fn waiting_of(&self, person: &Author) -> usize {
         self.requests.iter().filter(|row| row.by == *person).count()
     }
 
-    /// Moves a row ahead of another one, or to the end of its section. Whatever is moved among the
-    /// requests becomes one.
+    /// Moves a row ahead of another one, or to the end of its section. A row that is moved among
+    /// the requests becomes a pinned request.
     pub(crate) fn move_row(
         &mut self,
         id: RowId,
@@ -57,31 +62,40 @@ impl Order {
         by: &Author,
     ) -> Result<(), Rejection> {
         let mut row = self.expect_row(id)?;
-        before.map(|before| self.expect_row(before)).transpose()?;
+        if let Some(before) = before {
+            self.expect_row(before)?;
+        }
         if before == Some(id) {
             return Ok(());
         }
-        let among = |requests: &[Row]| requests.iter().position(|row| Some(row.id) == before);
-        if let (RowId::List(key), Some(list)) = (id, &mut self.list) {
+
+        let target_index =
+            |requests: &[Row]| requests.iter().position(|row| Some(row.id) == before);
+        if let RowId::List(key) = id
+            && let Some(list) = &mut self.list
+        {
             self.version += 1;
-            if among(&self.requests).is_none() {
+            let stays_in_list = target_index(&self.requests).is_none();
+            if stays_in_list {
                 // *Previous* would take the list to the song's new position.
                 self.history.retain(|row| row.id != id);
                 return list.move_before(key, before.and_then(RowId::key).unwrap_or(0));
             }
+
             list.taken.insert(key);
             // An entry can't change its author, so somebody else's move makes a new one.
             row = self.numbered(Row { by: by.clone(), ..row });
         }
+
         self.take_request(id);
-        let at = among(&self.requests).unwrap_or(self.requests.len());
-        let placement = Placement::Pinned;
-        self.requests
-            .insert(at, Row { placement, is_automatic: false, is_from_list: false, ..row });
+        let at = target_index(&self.requests).unwrap_or(self.requests.len());
+        let pinned =
+            Row { placement: Placement::Pinned, is_automatic: false, is_from_list: false, ..row };
+        self.requests.insert(at, pinned);
         Ok(())
     }
 
-    /// Has turns and upvotes place a request again.
+    /// Lets turns and upvotes decide the position of a request again.
     pub(crate) fn unpin(&mut self, id: RowId) {
         let request = self.requests.iter_mut().find(|row| row.id == id);
         if let Some(row) = request.filter(|row| !row.by.is_announcement()) {
@@ -89,12 +103,12 @@ impl Order {
         }
     }
 
-    /// Whether the list's pass leaves out a song that was not removed, as it does one that was
-    /// moved to the requests.
+    /// Whether the list's pass leaves out a song although it was not removed. That is the case for
+    /// a song that was moved to the requests.
     pub(crate) fn is_taken_from_list(&self, id: RowId) -> bool {
-        let is_taken =
-            |(list, key): (&List, u32)| list.taken.contains(&key) && !list.removed.contains(&key);
-        self.list().zip(id.key()).is_some_and(is_taken)
+        let Some(list) = self.list() else { return false };
+        let Some(key) = id.key() else { return false };
+        list.taken.contains(&key) && !list.removed.contains(&key)
     }
 
     /// Undoes a person's move of a song from the list to the requests.
@@ -106,36 +120,46 @@ impl Order {
             let message = "that song is no longer among your requests";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         };
+
         self.take_request(request);
-        if let Some((list, key)) = self.list.as_mut().zip(id.key()) {
+        if let Some(list) = &mut self.list
+            && let RowId::List(key) = id
+        {
             list.taken.remove(&key);
         }
         self.version += 1;
         Ok(())
     }
 
-    /// Returns how many upvotes the request has afterwards.
+    /// Adds or withdraws a person's upvote. Returns how many upvotes the request has afterwards.
     pub(crate) fn set_upvote(
         &mut self,
         id: RowId,
         by: &Author,
         is_on: bool,
     ) -> Result<usize, Rejection> {
-        let refusal = match self.requests.iter_mut().find(|row| row.id == id) {
-            Some(row) if row.by == *by => "this is your own request; only others can upvote it",
-            Some(row) if row.by.is_announcement() => "an announcement plays next without upvotes",
-            Some(row) => {
-                row.upvotes.remove(by);
-                row.upvotes.extend(is_on.then(|| by.clone()));
-                return Ok(row.upvotes.len());
-            }
-            None => "only a waiting request can be upvoted; add the song to request it",
+        let refuse = |message: &str| Rejection::other(ErrorCode::Invalid, message);
+        let Some(row) = self.requests.iter_mut().find(|row| row.id == id) else {
+            return Err(refuse(
+                "only a waiting request can be upvoted; add the song to request it",
+            ));
         };
-        Err(Rejection::other(ErrorCode::Invalid, refusal))
+        if row.by == *by {
+            return Err(refuse("this is your own request; only others can upvote it"));
+        }
+        if row.by.is_announcement() {
+            return Err(refuse("an announcement plays next without upvotes"));
+        }
+
+        row.upvotes.remove(by);
+        if is_on {
+            row.upvotes.insert(by.clone());
+        }
+        Ok(row.upvotes.len())
     }
 
-    /// Mixes the requests once, except those that `stays` selects. Turns and upvotes still come
-    /// first.
+    /// Shuffles the requests once, except those that `stays` selects. Turns and upvotes still take
+    /// precedence.
     pub(crate) fn shuffle_requests(&mut self, seed: u64, stays: impl Fn(&Row) -> bool) {
         let mut mixed: Vec<_> =
             (1..).zip(self.requests.iter().filter(|row| !stays(row)).cloned()).collect();
@@ -143,17 +167,20 @@ impl Order {
         for (slot, (_, row)) in self.requests.iter_mut().filter(|row| !stays(row)).zip(mixed) {
             *slot = row;
         }
+
+        // New ranks make the shuffled order survive the next sort.
         for at in 0..self.requests.len() {
-            self.requests[at].rank = self.number();
+            self.requests[at].rank = self.allocate_rank();
         }
     }
 
-    /// Announcements come first, so that no edit holds one back. Pinned requests keep their
-    /// positions, and the others fill the rest.
+    /// Sorts the requests. Announcements come first, so that no edit holds one back. Pinned
+    /// requests keep their positions, and the others fill the rest.
     pub(crate) fn sort_requests(&mut self) {
         if self.requests.iter().any(|row| row.by.is_announcement()) {
             self.requests.sort_by_key(|row| !row.by.is_announcement());
         }
+
         let rounds = self.rounds();
         let key = |row: &Row| {
             let round = rounds.get(&row.id).copied().unwrap_or(usize::MAX);
@@ -164,6 +191,7 @@ impl Order {
         if free().is_sorted_by_key(key) {
             return;
         }
+
         let mut sorted: Vec<Row> = free().cloned().collect();
         sorted.sort_by_cached_key(key);
         for (slot, row) in self.requests.iter_mut().filter(|row| is_free(row)).zip(sorted) {
@@ -171,25 +199,30 @@ impl Order {
         }
     }
 
-    /// Turns were switched on. The request that is playing is the first of their first round.
+    /// Starts fair turns. The request that is playing counts as the first turn of the first round.
     pub(crate) fn begin_turns(&mut self) {
-        let is_turn = |row: &&Row| row.id.key().is_none() && row.placement == Placement::InTurn;
+        let is_turn = |row: &&Row| !row.id.is_list_song() && row.placement == Placement::InTurn;
         self.had_turn = self.current.iter().filter(is_turn).map(Row::turn_of).cloned().collect();
     }
 
-    /// A round ends when somebody has a second song in it, or when a song plays that nobody is
-    /// waiting for.
+    /// Records the turn of a row that begins to play. A round ends when somebody has a second song
+    /// in it, or when another song plays while no request is waiting for its turn.
     pub(super) fn count_turn(&mut self, row: &Row) {
         if row.placement == Placement::Pinned {
             return;
         }
-        let is_turn = self.is_fair && row.id.key().is_none() && row.placement == Placement::InTurn;
-        let is_over =
-            self.had_turn.contains(row.turn_of()) || self.had_turn.len() >= COUNTED_ENTRIES_MAX;
-        if is_turn && is_over || !is_turn && self.rounds().is_empty() {
+
+        let is_turn = self.is_fair && !row.id.is_list_song() && row.placement == Placement::InTurn;
+        if is_turn {
+            let is_round_over =
+                self.had_turn.contains(row.turn_of()) || self.had_turn.len() >= COUNTED_ENTRIES_MAX;
+            if is_round_over {
+                self.had_turn.clear();
+            }
+            self.had_turn.insert(row.turn_of().clone());
+        } else if self.rounds().is_empty() {
             self.had_turn.clear();
         }
-        self.had_turn.extend(is_turn.then(|| row.turn_of().clone()));
     }
 
     /// Keeps the turns of a person who is about to be forgotten, so that no request changes its
@@ -197,6 +230,7 @@ impl Order {
     pub(super) fn appoint_stand_in(&mut self, person: &Author) {
         let Some(first) = self.requests.iter().find(|row| row.by == *person) else { return };
         let stand_in = Author::stand_in(first.id);
+
         for row in self.requests.iter_mut().chain(&mut self.current).filter(|row| row.by == *person)
         {
             row.stand_in = Some(stand_in.clone());
@@ -206,24 +240,31 @@ impl Order {
         }
     }
 
+    /// Removes and returns a request or a pick.
     pub(crate) fn take_request(&mut self, id: RowId) -> Option<Row> {
-        let take = |rows: &mut Vec<Row>| Some(rows.remove(rows.iter().position(|it| it.id == id)?));
+        let take = |rows: &mut Vec<Row>| {
+            let index = rows.iter().position(|row| row.id == id)?;
+            Some(rows.remove(index))
+        };
         take(&mut self.requests).or_else(|| take(&mut self.picks))
     }
 
-    /// A song that outlasts its list.
+    /// Gives a song of the list a request id, so that it can outlast its list. Any other row is
+    /// returned unchanged.
     pub(super) fn detached(&mut self, row: Row) -> Row {
         let is_from_list = self.has_controls;
-        if row.id.key().is_some() { self.numbered(Row { is_from_list, ..row }) } else { row }
+        if row.id.is_list_song() { self.numbered(Row { is_from_list, ..row }) } else { row }
     }
 
+    /// Gives a row the next request id and rank.
     pub(crate) fn numbered(&mut self, row: Row) -> Row {
-        let rank = self.number();
+        let rank = self.allocate_rank();
         Row { id: RowId::Request(rank), rank, ..row }
     }
 
-    pub(super) fn number(&mut self) -> u64 {
+    pub(super) fn allocate_rank(&mut self) -> u64 {
+        let rank = self.next_row;
         self.next_row += 1;
-        self.next_row - 1
+        rank
     }
 }

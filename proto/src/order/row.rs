@@ -24,23 +24,24 @@ pub enum RowId {
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Row {
-    /// Stays while it waits.
+    /// Its id, which stays the same while it waits.
     pub id: RowId,
-    /// `None`: it was queued by its track.
+    /// Its item, or `None` if it was queued by its track.
     pub item: Option<ItemId>,
-    /// Set if it had a copy when it was requested. Such a row has a queue entry wherever it stands.
+    /// Set if the song had a copy when it was requested. Such a row has a queue entry, however far
+    /// down the order it is.
     pub track: Option<TrackId>,
     /// Who asked for it, or started its list.
     pub by: Author,
-    /// Shared by the songs of one request; 0: a single song.
+    /// The group that the songs of one request share, or 0 for a single song.
     pub group: u64,
-    /// Who wants to hear it sooner.
+    /// The people who want to hear it sooner.
     pub upvotes: BTreeSet<Author>,
     /// How it gets its position.
     pub placement: Placement,
     /// Orders requests that are otherwise equal.
     pub(crate) rank: u64,
-    /// Empty: as its track.
+    /// Overrides the track's title, unless it is empty.
     pub(crate) title: String,
     /// The gain that it was requested at, as one of the files of an album.
     pub(crate) album_gain: Option<Gain>,
@@ -51,50 +52,45 @@ pub struct Row {
     /// Takes the turns of an author who was forgotten. All such authors are "someone", and would
     /// share one turn.
     pub(crate) stand_in: Option<Author>,
-    /// No person chose this song. It says so once the row has outlasted its list or its place among
-    /// the picks.
+    /// Whether no person chose this song. It is set once the row has outlasted its list, or has
+    /// left the picks.
     pub(crate) is_automatic: bool,
-    /// It has outlasted its list or its radio, and nobody has asked for it since.
+    /// Whether it has outlasted its list or its radio, and nobody has asked for it since.
     pub(crate) is_from_list: bool,
 }
 
 /// How a request left its room.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Removal {
-    /// The default if the song could no longer be played.
+    /// Who removed it. This is the default author if the song could no longer be played.
     pub by: Author,
     /// The request that followed it.
     pub before: Option<RowId>,
 }
 
 impl Row {
-    /// A request gets its id and rank when it is added.
+    /// Creates a row with a placeholder id and rank. A request gets its real ones when it is added.
     pub(crate) fn of_item(item: Option<ItemId>, by: &Author) -> Self {
-        let (track, group, upvotes, placement, rank, title, note) = Default::default();
-        let id = RowId::Request(0);
-        let by = by.clone();
-        let removal = None;
-        let stand_in = None;
         Self {
-            id,
+            id: RowId::Request(0),
             item,
-            track,
-            by,
-            group,
-            upvotes,
-            placement,
-            rank,
-            title,
+            track: None,
+            by: by.clone(),
+            group: 0,
+            upvotes: BTreeSet::new(),
+            placement: Placement::InTurn,
+            rank: 0,
+            title: String::new(),
             album_gain: None,
-            note,
-            removal,
-            stand_in,
+            note: String::new(),
+            removal: None,
+            stand_in: None,
             is_automatic: false,
             is_from_list: false,
         }
     }
 
-    /// Whose turn it takes.
+    /// The person whose turn it takes.
     pub(crate) fn turn_of(&self) -> &Author {
         self.stand_in.as_ref().unwrap_or(&self.by)
     }
@@ -106,7 +102,7 @@ impl Row {
 
     /// Whether somebody asked for this very song.
     pub(crate) fn is_request(&self) -> bool {
-        self.id.key().is_none() && self.placement != Placement::Pick && !self.by.is_announcement()
+        !self.id.is_list_song() && self.placement != Placement::Pick && !self.by.is_announcement()
     }
 
     /// Whether it waits only because of repeat or *Previous*, so that a new list replaces it.
@@ -125,7 +121,7 @@ impl Row {
 }
 
 impl RowId {
-    /// From its text form.
+    /// Parses the text form, such as `r12` for a request or `l7` for a song of the list.
     pub fn parse(text: &str) -> Option<Self> {
         match text.split_at_checked(1)? {
             ("r", number) => number.parse().ok().map(Self::Request),
@@ -140,6 +136,10 @@ impl RowId {
             Self::List(key) => Some(key),
             Self::Request(_) => None,
         }
+    }
+
+    pub(super) fn is_list_song(self) -> bool {
+        matches!(self, Self::List(_))
     }
 }
 

@@ -1,5 +1,6 @@
 //! The orders of all rooms, and the limit on what they hold together.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::OrdMap;
@@ -11,13 +12,14 @@ use crate::ids::RoomCode;
 
 /// Rows in all orders; about 200 MB.
 const ROWS_MAX: usize = 1_000_000;
-/// So many keys or upvotes take as much memory as a row.
+/// This many keys or upvotes take as much memory as a row.
 const KEYS_PER_ROW: usize = 8;
 
-/// A clone shares all of it.
+/// The order of each room. Clones share all data.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Orders {
     rooms: OrdMap<RoomCode, Arc<Order>>,
+    /// The sum of the orders' sizes.
     rows: usize,
 }
 
@@ -40,7 +42,8 @@ impl Orders {
         self.rows -= self.rooms.remove(code).map_or(0, |order| order.size());
     }
 
-    /// Whether a room's order may grow to this one.
+    /// Checks that a room's order may be replaced by this one. An order that does not grow is
+    /// always accepted.
     pub fn expect_space(&self, code: &RoomCode, order: &Order) -> Result<(), Denial> {
         let rows = self.rows - self.get(code).map_or(0, Order::size) + order.size();
         if rows > ROWS_MAX.max(self.rows) {
@@ -49,8 +52,8 @@ impl Orders {
         Ok(())
     }
 
-    /// A person has another name, or is forgotten. Without `keeps_songs`, only the queued songs of
-    /// a forgotten person stay.
+    /// Gives a person their new name in all orders. If the person is forgotten and `keeps_songs` is
+    /// false, only their songs that have a queue entry stay.
     pub fn rename(&mut self, was: &Author, now: &Author, keeps_songs: bool) {
         for (code, order) in self.clone().iter().filter(|(_, order)| order.mentions(was)) {
             let mut order = order.clone();
@@ -59,6 +62,7 @@ impl Orders {
             } else if now.is_forgotten() {
                 order.stop(|row| row.by == *was);
             }
+
             order.rename(was, now);
             self.insert(code, order);
         }
@@ -71,11 +75,13 @@ impl Order {
         self.current.iter().chain(&self.requests).chain(&self.picks).chain(played)
     }
 
-    /// Without the history, which no person can shorten and which is bounded for each room.
+    /// Its approximate memory use, in rows. The history is not counted, because no person can
+    /// shorten it and it is bounded for each room.
     fn size(&self) -> usize {
-        let keys = |it: &List| it.plan.items.len() + it.removed.len() + it.moves.len();
+        let keys_of = |list: &List| list.plan.items.len() + list.removed.len() + list.moves.len();
+        let keys = self.list.as_ref().map_or(0, keys_of);
         let upvotes: usize = self.requests.iter().map(|row| row.upvotes.len()).sum();
-        self.requests.len() + (upvotes + self.list.as_ref().map_or(0, keys)) / KEYS_PER_ROW
+        self.requests.len() + (upvotes + keys) / KEYS_PER_ROW
     }
 
     fn mentions(&self, person: &Author) -> bool {
@@ -87,29 +93,47 @@ impl Order {
             || self.station.iter().any(|station| station.by == *person)
     }
 
+    /// Replaces a person's name everywhere. A forgotten person also loses their radio, their notes,
+    /// their upvotes and their turn.
     fn rename(&mut self, was: &Author, now: &Author) {
-        let kept = Some(now).filter(|now| !now.is_forgotten());
-        if kept.is_none() {
-            self.station.take_if(|station| station.by == *was);
-        }
-        let (mut authors, mut sets) = (Vec::new(), vec![&mut self.had_turn]);
+        let is_forgotten = now.is_forgotten();
+        let rename_author = |author: &mut Author| {
+            if *author == *was {
+                author.clone_from(now);
+            }
+        };
+        let rename_in_set = |people: &mut BTreeSet<Author>| {
+            if people.remove(was) && !is_forgotten {
+                people.insert(now.clone());
+            }
+        };
+
         let waiting = self.requests.iter_mut().chain(&mut self.picks);
         let played = self.history.iter_mut().chain(&mut self.earlier);
         for row in waiting.chain(&mut self.current).chain(played) {
-            if kept.is_none() && row.by == *was {
+            if is_forgotten && row.by == *was {
                 row.note.clear();
             }
-            authors.push(&mut row.by);
-            authors.extend(row.removal.iter_mut().map(|removal| &mut removal.by));
-            sets.push(&mut row.upvotes);
+            rename_author(&mut row.by);
+            if let Some(removal) = &mut row.removal {
+                rename_author(&mut removal.by);
+            }
+            rename_in_set(&mut row.upvotes);
         }
-        authors.extend(self.list.iter_mut().map(|list| &mut list.by));
-        authors.extend(self.switch.iter_mut().map(|switch| &mut switch.by));
-        authors.extend(self.station.iter_mut().map(|station| &mut station.by));
-        authors.into_iter().filter(|by| *by == was).for_each(|by| by.clone_from(now));
-        for people in sets {
-            let renamed = people.take(was).and(kept.cloned());
-            people.extend(renamed);
+
+        rename_in_set(&mut self.had_turn);
+        if let Some(list) = &mut self.list {
+            rename_author(&mut list.by);
+        }
+        if let Some(switch) = &mut self.switch {
+            rename_author(&mut switch.by);
+        }
+
+        if is_forgotten {
+            self.station.take_if(|station| station.by == *was);
+        }
+        if let Some(station) = &mut self.station {
+            rename_author(&mut station.by);
         }
     }
 }

@@ -28,15 +28,15 @@ impl Orders {
 
 impl Order {
     fn to_wire(&self, code: &RoomCode) -> log::StoredOrder {
-        let switch = |it: &Switch| log::StoredSwitch { by: Some(it.by.to_ref()), plays: it.plays };
         let entry =
             |(id, row): (&EntryId, &RowId)| log::EntryRow { entry: id.0, row: row.to_string() };
+
         log::StoredOrder {
             room: code.to_string(),
             version: self.version,
             next_row: self.next_row,
             current: self.current.as_ref().map(Row::to_wire),
-            switch: self.switch.as_ref().map(switch),
+            switch: self.switch.as_ref().map(Switch::to_wire),
             requests: self.requests.iter().map(Row::to_wire).collect(),
             picks: self.picks.iter().map(Row::to_wire).collect(),
             history: self.history.iter().map(Row::to_wire).collect(),
@@ -58,15 +58,14 @@ impl Order {
         let rows = |rows: &[log::StoredRow]| -> Result<Vec<Row>, Malformed> {
             rows.iter().map(Row::from_wire).collect()
         };
-        let switch = |it: &log::StoredSwitch| {
-            person(it.by.as_ref()).map(|by| Switch { by, plays: it.plays })
-        };
-        let entry = |it: &log::EntryRow| row_id(&it.row).map(|row| (EntryId(it.entry), row));
+        let entry =
+            |stored: &log::EntryRow| row_id(&stored.row).map(|row| (EntryId(stored.entry), row));
+
         Ok(Self {
             version: wire.version,
             next_row: wire.next_row,
             current: wire.current.as_ref().map(Row::from_wire).transpose()?,
-            switch: wire.switch.as_ref().map(switch).transpose()?,
+            switch: wire.switch.as_ref().map(Switch::from_wire).transpose()?,
             requests: rows(&wire.requests)?,
             picks: rows(&wire.picks)?,
             history: rows(&wire.history)?.into(),
@@ -82,6 +81,16 @@ impl Order {
             is_replaced: wire.replaced,
             kept_at: wire.kept_at,
         })
+    }
+}
+
+impl Switch {
+    fn to_wire(&self) -> log::StoredSwitch {
+        log::StoredSwitch { by: Some(self.by.to_ref()), plays: self.plays }
+    }
+
+    fn from_wire(wire: &log::StoredSwitch) -> Result<Self, Malformed> {
+        Ok(Self { by: person(wire.by.as_ref())?, plays: wire.plays })
     }
 }
 
@@ -119,7 +128,7 @@ impl Row {
             placement: wire.placement(),
             note: wire.note.clone(),
             removal: wire.removal.as_ref().map(Removal::from_wire).transpose()?.map(Box::new),
-            stand_in: wire.stand_in.as_ref().map(|it| person(Some(it))).transpose()?,
+            stand_in: wire.stand_in.as_ref().map(|stored| person(Some(stored))).transpose()?,
             is_automatic: wire.automatic,
             is_from_list: wire.from_list,
             album_gain: wire.album_gain.map(Gain),
@@ -168,6 +177,7 @@ impl List {
             is_finished: wire.finished,
             ..Self::new(plan, person(wire.by.as_ref())?, wire.seed, wire.first)
         };
+
         list.set_excerpt(wire.excerpt.as_ref().ok_or(Malformed::Missing("the songs of a list"))?);
         Ok(list)
     }
@@ -177,12 +187,12 @@ fn row_id(text: &str) -> Result<RowId, Malformed> {
     RowId::parse(text).ok_or(Malformed::Missing("the id of a row"))
 }
 
-/// Also the cluster itself, which has neither an id nor a name.
+/// Parses an author. That may be the cluster itself, which has neither an id nor a name.
 fn person(wire: Option<&PersonRef>) -> Result<Author, Malformed> {
     let wire = wire.ok_or(Malformed::Missing("a person"))?;
     Ok(Author::from_wire(&wire.id, &wire.name)?)
 }
 
 fn people(wire: &[PersonRef]) -> Result<BTreeSet<Author>, Malformed> {
-    wire.iter().map(|it| person(Some(it))).collect()
+    wire.iter().map(|stored| person(Some(stored))).collect()
 }
