@@ -1,8 +1,8 @@
 //! People: accounts and guests, their devices, and the invites that let them in.
 //!
-//! This is part of the replicated state, so it compares bytes and stamps and nothing else. The node
-//! that takes a request hashes passwords and secrets, and folds names. Every [`Change`] may come
-//! twice, and has the same effect then.
+//! This is part of the replicated state, so it only compares bytes and stamps. The node that
+//! receives a request hashes passwords and secrets, and case-folds names. Every [`Change`] is
+//! idempotent: applying it twice has the same effect as applying it once.
 
 mod accounts;
 mod app_passwords;
@@ -40,13 +40,14 @@ pub use invite_table::Invite;
 pub(crate) use joining::may_invite;
 pub use person::{Device, Kind, Membership, Name, Person};
 
-/// All people of a cluster. A clone shares all that it holds.
+/// All people of a cluster. Clones share all data.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct People {
     people: OrdMap<PersonId, Arc<Person>>,
     invites: invite_table::InviteTable,
     /// Only for invites whose terms differ from the default.
     terms: OrdMap<InviteId, invites::Terms>,
+    /// The key that each node signs tokens with.
     keys: OrdMap<u64, PublicKey>,
     forgotten: u64,
     pub(crate) app_passwords: AppPasswords,
@@ -54,10 +55,10 @@ pub struct People {
     guest_dates: OrdMap<PersonId, i64>,
     joined_hosts: OrdMap<PersonId, joined_hosts::JoinedHost>,
     identities: identities::Identities,
-    // The rest are indexes of `people`.
+    // The remaining fields are indexes of `people`.
     /// The folded form and the skeletons of the name of each account.
     names: OrdMap<String, PersonId>,
-    /// Each command looks up its sender here.
+    /// The owner of each device. Each command looks up its sender here.
     devices: OrdMap<DeviceId, Arc<Person>>,
     by_last_seen: OrdSet<(SharedTime, DeviceId)>,
     uploads: OrdSet<(TrackId, PersonId)>,
@@ -65,29 +66,35 @@ pub struct People {
     operators: usize,
 }
 
-/// Rooms are to name somebody differently.
+/// An author that rooms must replace, because the person was renamed or forgotten.
 pub(crate) struct NameChange {
     pub was: Author,
     pub now: Author,
-    /// The only rooms that may name them; `None`: any.
+    /// The only rooms that may mention the person, or `None` if any room may.
     pub rooms: Option<Vec<RoomCode>>,
 }
 
-/// What a request means for rooms.
+/// A person who has followed an invite into a room, and the role that they get there.
+pub(crate) struct NewMember {
+    pub code: RoomCode,
+    pub person: Author,
+    pub role: Role,
+}
+
+/// The effects of a request that the shard must apply to rooms and features.
 #[derive(Default)]
 pub(crate) struct Effects {
     pub names: Vec<NameChange>,
-    /// Somebody has followed an invite, and gets a role.
-    pub joined: Option<(RoomCode, Author, Role)>,
-    /// An operator has reset this account.
+    pub joined: Option<NewMember>,
+    /// The account that an operator has reset.
     pub reset: Option<PersonId>,
 }
 
-/// The rooms, whose rules judge invites. `None`: below
+/// The rooms, whose rules decide about invites. It is `None` below
 /// [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES).
 pub(crate) type RuledRooms<'a> = Option<&'a OrdMap<RoomCode, Arc<Room>>>;
 
-/// What a request is applied under.
+/// The circumstances under which a request is applied.
 #[derive(Clone, Copy)]
 pub(crate) struct Context<'a> {
     /// The instant by which things expire.
@@ -95,7 +102,7 @@ pub(crate) struct Context<'a> {
     pub level: FeatureLevel,
     pub settings: &'a Settings,
     pub rooms: &'a OrdMap<RoomCode, Arc<Room>>,
-    /// The wall-clock end of an invite that the request makes; 0 if it is not known.
+    /// The wall-clock end of an invite that the request makes, or 0 if it is not known.
     pub expires_unix: i64,
 }
 
@@ -112,7 +119,7 @@ struct Applying<'a> {
 }
 
 impl People {
-    /// A person.
+    /// Looks up a person.
     pub fn get(&self, id: PersonId) -> Option<&Person> {
         self.people.get(&id).map(Arc::as_ref)
     }
@@ -127,7 +134,7 @@ impl People {
         self.get(*self.names.get(folded)?).filter(|person| person.name.folded == folded)
     }
 
-    /// Whose a device is, while it is logged in. An app password counts as a device.
+    /// The owner of a device, while it is logged in. An app password counts as a device.
     pub fn of_device(&self, device: DeviceId) -> Option<&Person> {
         let person = self.devices.get(&device).map(Arc::as_ref);
         person.or_else(|| self.get(self.app_passwords.owner(device)?))
@@ -144,7 +151,7 @@ impl People {
             || self.person_of(actor).is_some_and(|person| person.kind == Kind::Operator)
     }
 
-    /// How many people were forgotten. When it rises, the log has a name that it should not keep.
+    /// How many people were forgotten. When it rises, the log contains a name that must be purged.
     pub fn forgotten(&self) -> u64 {
         self.forgotten
     }
@@ -171,31 +178,43 @@ impl People {
         self.keys.get(&node).copied()
     }
 
-    /// Applies a request. Names may change also where it is denied.
+    /// Applies a request. Even a denied request can have effects, because logging out idle devices
+    /// may forget guests.
     pub(crate) fn apply(
         &mut self,
         request: Request,
         Context { now, level, settings, rooms, expires_unix }: Context<'_>,
     ) -> (Result<(), Denial>, Effects) {
-        let rooms = (level >= FeatureLevel::RULES).then_some(rooms);
-        let (actor, effects) = (request.actor, Effects::default());
-        let mut applying =
-            Applying { state: self, actor, now, rooms, level, settings, expires_unix, effects };
+        let mut applying = Applying {
+            state: self,
+            actor: request.actor,
+            now,
+            rooms: (level >= FeatureLevel::RULES).then_some(rooms),
+            level,
+            settings,
+            expires_unix,
+            effects: Effects::default(),
+        };
+
         applying.end_idle_devices();
-        (applying.change(request.change), applying.effects)
+        let outcome = applying.change(request.change);
+        (outcome, applying.effects)
     }
 
     /// Whether somebody with a login has uploaded a track.
     pub fn is_uploaded(&self, track: TrackId) -> bool {
-        self.uploads.get_next(&(track, PersonId([0; 16]))).is_some_and(|upload| upload.0 == track)
+        let first = self.uploads.get_next(&(track, PersonId([0; 16])));
+        first.is_some_and(|(uploaded, _)| *uploaded == track)
     }
 
-    /// The cluster does not have a track any more.
+    /// Drops the uploads of a track that the cluster no longer has.
     pub(crate) fn forget_track(&mut self, track: TrackId) {
         let all = (track, PersonId([0; 16]))..=(track, PersonId([u8::MAX; 16]));
-        for upload in self.uploads.range(all).copied().collect::<Vec<_>>() {
-            self.uploads.remove(&upload);
-            self.edit(upload.1, |person| person.uploads.remove(&track));
+        let uploaders: Vec<PersonId> =
+            self.uploads.range(all).map(|(_, uploader)| *uploader).collect();
+        for uploader in uploaders {
+            self.uploads.remove(&(track, uploader));
+            self.edit(uploader, |person| person.uploads.remove(&track));
         }
     }
 
@@ -206,7 +225,7 @@ impl People {
         }
     }
 
-    /// Changes a person, and keeps all indexes true but that of uploads.
+    /// Changes a person, and updates all indexes except that of uploads.
     fn edit<T>(&mut self, id: PersonId, edit: impl FnOnce(&mut Person) -> T) {
         if let Some(mut person) = self.take(id) {
             edit(&mut person);
@@ -221,8 +240,12 @@ impl People {
             self.devices.insert(*id, person.clone());
             self.by_last_seen.insert((device.seen, *id));
         }
-        self.guests += usize::from(person.kind == Kind::Guest);
-        self.operators += usize::from(person.kind == Kind::Operator);
+
+        match person.kind {
+            Kind::Guest => self.guests += 1,
+            Kind::Operator => self.operators += 1,
+            Kind::Account => {}
+        }
         self.people.insert(person.id, person);
     }
 
@@ -235,8 +258,12 @@ impl People {
             self.devices.remove(id);
             self.by_last_seen.remove(&(device.seen, *id));
         }
-        self.guests -= usize::from(person.kind == Kind::Guest);
-        self.operators -= usize::from(person.kind == Kind::Operator);
+
+        match person.kind {
+            Kind::Guest => self.guests -= 1,
+            Kind::Operator => self.operators -= 1,
+            Kind::Account => {}
+        }
         Some(Arc::unwrap_or_clone(person))
     }
 }
@@ -246,9 +273,10 @@ impl Applying<'_> {
         if let Actor::Device(device) = self.actor {
             self.state.of_device(device).ok_or(Denial::LoggedOut)?;
         }
-        if let Some(repeated) = self.repeated(&change) {
-            return repeated;
+        if let Some(outcome) = self.outcome_of_retry(&change) {
+            return outcome;
         }
+
         match change {
             Change::Register { person, name, password, invite, device } => {
                 self.register(person, name, password, invite, device)
@@ -275,7 +303,7 @@ impl Applying<'_> {
         }
     }
 
-    /// The person who asks.
+    /// The person who made the request.
     fn caller(&self) -> Result<&Person, Denial> {
         self.state.person_of(self.actor).ok_or(Denial::NeedsLogin)
     }
@@ -286,7 +314,7 @@ impl Applying<'_> {
     }
 
     fn expect_operator(&self) -> Result<(), Denial> {
-        self.state.is_operator(self.actor).then_some(()).ok_or(Denial::NeedsOperator)
+        if self.state.is_operator(self.actor) { Ok(()) } else { Err(Denial::NeedsOperator) }
     }
 
     fn set_key(&mut self, node: u64, key: PublicKey) -> Result<(), Denial> {
@@ -302,6 +330,7 @@ impl Applying<'_> {
         if self.state.uploads.len() >= limits::UPLOADS_MAX {
             return Err(Denial::Full("uploads in a cluster", limits::UPLOADS_MAX));
         }
+
         self.state.uploads.insert((track, id));
         self.state.edit(id, |person| person.uploads.insert(track));
         Ok(())

@@ -1,4 +1,4 @@
-//! How people come, change their name or password, and go.
+//! Registering, logging in, changing a name or a password, and being forgotten.
 
 use super::change::{Actor, NewDevice, Purpose};
 use super::person::{Kind, Membership, Name, Person};
@@ -10,6 +10,7 @@ use crate::level::FeatureLevel;
 use crate::settings::Cap;
 
 impl Applying<'_> {
+    /// Creates an account. If the device belongs to a guest, that guest becomes the account.
     pub(super) fn register(
         &mut self,
         id: PersonId,
@@ -18,7 +19,8 @@ impl Applying<'_> {
         invite: Option<InviteId>,
         device: NewDevice,
     ) -> Result<(), Denial> {
-        // The invite first: a stranger learns nothing of names.
+        // The invite is checked first, so that a client without one cannot find out which names are
+        // taken.
         let kind = match invite.map(|invite| self.purpose_of(invite)).transpose()? {
             None | Some(Purpose::Account) => Kind::Account,
             Some(Purpose::Claim) if self.state.has_operator() => return Err(Denial::Claimed),
@@ -28,20 +30,27 @@ impl Applying<'_> {
         if kind == Kind::Account {
             self.expect_within(Cap::Accounts, self.state.account_count() + 1)?;
         }
+
         let Some(guest) = self.state.of_device(device.id).map(|guest| guest.id) else {
             return self.add(Person::new(id, name, kind, password), invite, device);
         };
+
         // The id stays, and with it the guest's rooms, songs, invites and bans.
         self.set_name(guest, name)?;
         self.state.guest_dates.remove(&guest);
         self.state.edit(guest, |person| {
-            (person.kind, person.password) = (kind, password);
+            person.kind = kind;
+            person.password = password;
             person.devices.entry(device.id).and_modify(|own| own.name = device.name);
         });
-        invite.into_iter().for_each(|invite| self.use_invite(invite));
+
+        if let Some(invite) = invite {
+            self.use_invite(invite);
+        }
         Ok(())
     }
 
+    /// Creates a guest, who enters a room by an invite.
     pub(super) fn enter(
         &mut self,
         id: PersonId,
@@ -53,14 +62,17 @@ impl Applying<'_> {
             return Err(Denial::InviteVoid);
         };
         self.expect_within(Cap::Guests, self.state.guests + 1)?;
+
         let mut guest = Person::new(id, name, Kind::Guest, String::new());
-        let joined = self.judge_joining(&guest, invite, &room, role)?;
+        let joined = self.validate_joining(&guest, invite, &room, role)?;
         guest.rooms.insert(room, Membership { role, invite });
+
         self.add(guest, Some(invite), device)?;
         self.effects.joined = joined;
         Ok(())
     }
 
+    /// Adds a new person with their first device, and spends one use of the invite.
     fn add(
         &mut self,
         person: Person,
@@ -69,17 +81,21 @@ impl Applying<'_> {
     ) -> Result<(), Denial> {
         let id = person.id;
         if self.state.get(id).is_some() {
-            // The same request again, after its device has logged out.
+            // This is a retry of the request, after its device has logged out.
             return Err(Denial::LoggedOut);
         }
-        self.expect_free(&person.name, id)?;
+        self.expect_name_free(&person.name, id)?;
+
         self.state.insert(person);
         self.add_device(id, device);
-        invite.into_iter().for_each(|invite| self.use_invite(invite));
+        if let Some(invite) = invite {
+            self.use_invite(invite);
+        }
         Ok(())
     }
 
-    fn expect_free(&self, name: &Name, person: PersonId) -> Result<(), Denial> {
+    /// Checks that no other person has this name, or one that looks like it.
+    fn expect_name_free(&self, name: &Name, person: PersonId) -> Result<(), Denial> {
         let mut holders = name.forms().filter_map(|form| self.state.names.get(form));
         if holders.any(|holder| *holder != person) { Err(Denial::NameTaken) } else { Ok(()) }
     }
@@ -90,16 +106,19 @@ impl Applying<'_> {
         password: &str,
         device: NewDevice,
     ) -> Result<(), Denial> {
-        let fits = |person: &Person| person.kind != Kind::Guest && person.password == password;
-        if !self.state.get(id).is_some_and(fits)
-            || password.is_empty() && self.level < FeatureLevel::HOUSEHOLD
+        let has_password =
+            |person: &Person| person.kind != Kind::Guest && person.password == password;
+        if !self.state.get(id).is_some_and(has_password)
+            || (password.is_empty() && self.level < FeatureLevel::HOUSEHOLD)
         {
             return Err(Denial::WrongPassword);
         }
+
         self.add_device(id, device);
         Ok(())
     }
 
+    /// Gives an account that was reset a new password and a device.
     pub(super) fn recover(
         &mut self,
         invite: InviteId,
@@ -107,19 +126,23 @@ impl Applying<'_> {
         device: NewDevice,
     ) -> Result<(), Denial> {
         let Purpose::Reset(id) = self.purpose_of(invite)? else { return Err(Denial::InviteVoid) };
+
         self.use_invite(invite);
         self.state.edit(id, |person| person.password = password);
         self.add_device(id, device);
         Ok(())
     }
 
+    /// Sets the caller's password, and logs out their other devices.
     pub(super) fn set_password(&mut self, password: String) -> Result<(), Denial> {
-        let (caller, actor) = (self.caller()?, self.actor);
+        let caller = self.caller()?;
         if caller.kind == Kind::Guest {
             return Err(Denial::NeedsAccount);
         }
+
         let id = caller.id;
-        self.distrust(id);
+        let actor = self.actor;
+        self.revoke_indirect_access(id);
         self.state.edit(id, |person| {
             person.password = password;
             person.devices.retain(|device, _| Actor::Device(*device) == actor);
@@ -134,31 +157,41 @@ impl Applying<'_> {
     fn set_name(&mut self, id: PersonId, name: Name) -> Result<(), Denial> {
         let caller = self.state.get(id).ok_or(Denial::LoggedOut)?;
         let author = Author::new(Some(id), &name.shown);
-        self.expect_free(&name, id)?;
+        self.expect_name_free(&name, id)?;
+
         if caller.author != author {
             self.effects.names.push(name_change(caller, author.clone()));
-            self.state.edit(id, |person| (person.name, person.author) = (name, author));
+            self.state.edit(id, |person| {
+                person.name = name;
+                person.author = author;
+            });
         }
         Ok(())
     }
 
+    /// Removes a person. People may remove themselves, and operators may remove anybody.
     pub(super) fn forget(&mut self, id: PersonId) -> Result<(), Denial> {
-        if self.caller().map(|caller| caller.id) != Ok(id) {
+        let is_own_account = self.caller().is_ok_and(|caller| caller.id == id);
+        if !is_own_account {
             self.expect_operator()?;
         }
+
         let Some(person) = self.state.get(id) else { return Ok(()) };
         if person.kind == Kind::Operator && self.state.operators == 1 {
             return Err(Denial::LastOperator);
         }
+
         self.remove(id);
         Ok(())
     }
 
-    /// Whoever may use any name without a login may also have it forgotten.
+    /// Forgets a name that was used without a login. An anonymous caller may use any such name, and
+    /// so may also have any of them forgotten.
     pub(super) fn forget_unverified(&mut self, was: Author) -> Result<(), Denial> {
         if self.actor != Actor::Anonymous {
             self.expect_operator()?;
         }
+
         self.effects.names.push(NameChange { was, now: FORGOTTEN_NAME.into(), rooms: None });
         self.state.forgotten = self.state.forgotten.saturating_add(1);
         Ok(())
@@ -166,6 +199,7 @@ impl Applying<'_> {
 
     pub(super) fn remove(&mut self, id: PersonId) {
         let Some(person) = self.state.take(id) else { return };
+
         self.state.guest_dates.remove(&id);
         self.state.joined_hosts.remove(&id);
         self.state.identities.remove(id);
@@ -173,6 +207,7 @@ impl Applying<'_> {
         for track in &person.uploads {
             self.state.uploads.remove(&(*track, id));
         }
+
         if person.kind != Kind::Guest {
             self.void_invites_of(id);
         }
@@ -180,6 +215,7 @@ impl Applying<'_> {
     }
 }
 
+/// A guest can appear only in the rooms of their invites, so the change is limited to those.
 fn name_change(person: &Person, now: Author) -> NameChange {
     let rooms = (person.kind == Kind::Guest).then(|| person.rooms.keys().cloned().collect());
     NameChange { was: person.author.clone(), now, rooms }

@@ -12,16 +12,16 @@ use crate::ids::{DeviceId, PersonId, check_text};
 use crate::limits::USER_NAME_BYTES_MAX;
 use crate::wire::log::v1::StoredAppPassword;
 
-/// Of one account. A login by token is compared with each of them.
+/// App passwords of one account. A login by token is compared with each of them.
 const APP_PASSWORDS_MAX: usize = 20;
 
-/// What the state holds of an app password.
+/// The stored data of an app password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct AppPassword {
     /// A hash of the password.
     pub id: DeviceId,
-    /// What its owner calls it.
+    /// The name that its owner gave it.
     pub name: String,
     /// The password is a keyed hash of this.
     pub salt: [u8; 16],
@@ -39,7 +39,7 @@ pub(crate) struct AppPasswords {
 }
 
 impl AppPassword {
-    /// The id that people see, and what the change that creates it answers.
+    /// The id that people see. The change that creates the password returns it.
     pub fn short_id(&self) -> u64 {
         self.id.0[..6].iter().fold(0, |id, byte| (id << 8) | u64::from(*byte))
     }
@@ -109,7 +109,7 @@ impl People {
         self.app_passwords.by_person.values().flatten()
     }
 
-    /// Returns the short id.
+    /// Creates an app password for an account, and returns its short id.
     pub(crate) fn create_app_password(
         &mut self,
         person: Option<PersonId>,
@@ -119,7 +119,9 @@ impl People {
         if person.kind == Kind::Guest {
             return Err(Denial::NeedsAccount.into());
         }
-        let (person, new) = (person.id, AppPassword::from_wire(new)?);
+
+        let person = person.id;
+        let new = AppPassword::from_wire(new)?;
         let own = self.app_passwords_of(person);
         if own.iter().any(|old| old.name == new.name) || self.of_device(new.id).is_some() {
             let message =
@@ -129,12 +131,14 @@ impl People {
         if own.len() >= APP_PASSWORDS_MAX {
             return Err(Denial::Full("app passwords", APP_PASSWORDS_MAX).into());
         }
+
         let short_id = new.short_id();
         self.app_passwords.insert(person, new);
         Ok(short_id)
     }
 
-    /// Does nothing if the person has none with this short id, which it returns.
+    /// Revokes the person's app password with this short id, if there is one. Returns the short id
+    /// in either case.
     pub(crate) fn revoke_app_password(
         &mut self,
         person: Option<PersonId>,

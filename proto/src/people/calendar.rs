@@ -1,4 +1,4 @@
-//! Guests lose access by the calendar, which also runs while every node is off.
+//! Guests lose access after a span of calendar time, which also passes while every node is off.
 //!
 //! `apply` only stores dates. A node compares them with its own clock before it proposes a refresh,
 //! so a wrong date changes nothing.
@@ -17,27 +17,33 @@ impl People {
             Change::Enter { device, .. } => device.id,
             _ => return false,
         };
+
         let seen = self.of_device(device).and_then(|person| self.guest_dates.get(&person.id));
         seen.is_some_and(|seen| now_unix.saturating_sub(*seen) > DEVICE_IDLE_SECS_MAX)
     }
 
-    /// Dates a change that was applied. A date never falls, so a clock that is behind locks nobody
-    /// out.
+    /// Records the date on which a guest got a token, after the change was applied. A stored date
+    /// never moves back, so a clock that is behind locks nobody out.
     pub(crate) fn record_date(&mut self, change: &Change, now: SharedTime, now_unix: i64) {
         let device = match change {
             Change::Refresh { device, .. } => Some(*device),
             other => other.new_device().map(|device| device.id),
         };
-        let guest = device.and_then(|id| self.of_device(id)).filter(|it| it.kind == Kind::Guest);
+        let owner = device.and_then(|id| self.of_device(id));
+        let guest = owner.filter(|person| person.kind == Kind::Guest);
         if let Some(id) = guest.map(|guest| guest.id) {
             let seen = self.guest_dates.entry(id).or_default();
             *seen = now_unix.max(*seen);
         }
-        if self.guest_dates.len() >= self.guests {
-            return;
+
+        if self.guest_dates.len() < self.guests {
+            self.estimate_missing_dates(now, now_unix);
         }
-        // Guests from before the upgrade have been idle for at least the time that the cluster has
-        // counted.
+    }
+
+    /// Guests from before the upgrade have no date. They have been idle for at least the time that
+    /// the cluster has counted.
+    fn estimate_missing_dates(&mut self, now: SharedTime, now_unix: i64) {
         for guest in self.people.values().filter(|person| person.kind == Kind::Guest) {
             let seen = guest.devices.values().map(|device| device.seen).max().unwrap_or(now);
             let idle_secs = (now.as_millis() - seen.as_millis()) / 1000;

@@ -1,4 +1,4 @@
-//! What may be asked of the people of a cluster, and how it is read from the log.
+//! The requests that change the people of a cluster, and how they are parsed from the log.
 
 use super::person::Name;
 use crate::author::Author;
@@ -15,24 +15,24 @@ use crate::wire::log::v1 as log;
 use crate::wire::log::v1::people_change::Kind;
 use crate::wire::v1::{self as wire, purpose};
 
-/// One of a name as it is written, and one of its folded form.
+/// A name has one skeleton as it is written, and one for its case-folded form.
 const SKELETONS_MAX: usize = 2;
 
 /// A change, and who asks for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
-    /// Who asks.
+    /// Who makes the request.
     pub actor: Actor,
-    /// What is asked.
+    /// The requested change.
     pub change: Change,
 }
 
-/// Who asks, as the node that took the request has found.
+/// Who makes a request, as authenticated by the node that received it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Actor {
-    /// Somebody without a login: a stranger who is about to get one, or an unverified person.
+    /// Somebody without a login: a client that is about to get one, or an unverified person.
     Anonymous,
-    /// A person, by this device.
+    /// A person who is logged in with this device.
     Device(DeviceId),
     /// A node itself, or somebody with its admin token.
     Admin,
@@ -42,7 +42,8 @@ pub enum Actor {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[allow(missing_docs, reason = "the types of the fields say what they are")]
 pub enum Change {
-    /// Makes an account. Without an invite, the node that took the request has open registration.
+    /// Creates an account. There is no invite if the node that received the request has open
+    /// registration.
     Register {
         person: PersonId,
         name: Name,
@@ -50,7 +51,7 @@ pub enum Change {
         invite: Option<InviteId>,
         device: NewDevice,
     },
-    /// Makes a guest.
+    /// Creates a guest.
     Enter { person: PersonId, name: Name, invite: InviteId, device: NewDevice },
     /// Adds a device, if the account still has the password that the node has checked.
     LogIn { person: PersonId, password: String, device: NewDevice },
@@ -78,16 +79,16 @@ pub enum Change {
     Withdraw(InviteId),
     /// Publishes the key of a node.
     SetKey(u64, PublicKey),
-    /// Notes that the person who asks has sent all bytes of a track.
+    /// Records that the person who asks has sent all bytes of a track.
     Uploaded(TrackId),
 }
 
-/// A login that begins.
+/// The device of a new login.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewDevice {
-    /// It follows from the refresh token, so a repeated request names the same device.
+    /// Its id. It is derived from the refresh token, so a retried request names the same device.
     pub id: DeviceId,
-    /// What its owner calls it.
+    /// The name that its owner gave it.
     pub name: String,
     /// Its first refresh token.
     pub refresh: TokenHash,
@@ -109,20 +110,21 @@ pub enum Purpose {
 }
 
 impl Request {
-    /// From the log.
+    /// Parses a request from the log.
     pub fn from_wire(request: &log::PeopleChange) -> Result<Self, Malformed> {
         let actor = match (DeviceId::optional(&request.device)?, request.admin) {
             (Some(device), _) => Actor::Device(device),
             (None, true) => Actor::Admin,
             (None, false) => Actor::Anonymous,
         };
+
         let kind = request.kind.as_ref().ok_or(Malformed::Missing("what is changed"))?;
         Ok(Self { actor, change: Change::from_wire(kind)? })
     }
 }
 
 impl Actor {
-    /// A change that this actor asks for, as the log holds it.
+    /// Builds the log's message for a change that this actor requests.
     pub fn asks(self, kind: Kind) -> log::PeopleChange {
         let device = if let Self::Device(device) = self { device.to_wire() } else { Vec::new() };
         log::PeopleChange {
@@ -212,27 +214,32 @@ impl Change {
     }
 
     fn invite(invite: &log::NewInvite) -> Result<Self, Malformed> {
-        let within = |what, got: u32, max: u32| match (1..=max).contains(&got) {
-            true => Ok(got),
-            false => {
-                Err(Malformed::OutOfRange { what, range: format!("1 to {max}"), got: got.into() })
-            }
-        };
-        let secs = within("an invite's seconds", invite.lifetime_secs, limits::INVITE_SECS_MAX)?;
+        let secs =
+            check_range("an invite's seconds", invite.lifetime_secs, limits::INVITE_SECS_MAX)?;
         let purpose = Purpose::from_wire(invite.purpose.as_ref())?;
         let uses_max = match purpose {
             Purpose::Room(..) | Purpose::Account => Cap::InviteUses.ceiling() as u32,
             Purpose::Operator | Purpose::Reset(_) | Purpose::Claim => 1,
         };
+
         Ok(Self::Invite {
             id: InviteId::from_wire(&invite.id)?,
             purpose,
             lifetime: Flicks::from_secs(secs.into()),
-            uses: within("this invite's uses", invite.uses, uses_max)?,
+            uses: check_range("this invite's uses", invite.uses, uses_max)?,
         })
     }
 }
 
+/// Checks that a number is from 1 to `max`, and returns it.
+fn check_range(what: &'static str, got: u32, max: u32) -> Result<u32, Malformed> {
+    if (1..=max).contains(&got) {
+        return Ok(got);
+    }
+    Err(Malformed::OutOfRange { what, range: format!("1 to {max}"), got: got.into() })
+}
+
+/// Validates the hash of a password.
 fn password(hash: &str) -> Result<String, Malformed> {
     check_text("a password's hash", limits::DERIVED_TEXT_BYTES_MAX, hash)?;
     Ok(hash.to_owned())
@@ -255,6 +262,7 @@ impl Name {
             name.ok_or(Malformed::Missing("the name"))?.clone();
         check_user_name(&shown)?;
         check_count("the number of skeletons", skeletons.len(), SKELETONS_MAX)?;
+
         let name = Self { shown, folded, skeletons };
         for form in name.forms() {
             check_count("the length of a folded name", form.len(), limits::DERIVED_TEXT_BYTES_MAX)?;
@@ -264,7 +272,7 @@ impl Name {
 }
 
 impl Purpose {
-    /// From the wire.
+    /// Parses the wire message, which must be present.
     pub fn from_wire(purpose: Option<&wire::Purpose>) -> Result<Self, Malformed> {
         let kind = purpose.and_then(|purpose| purpose.kind.as_ref());
         Ok(match kind.ok_or(Malformed::Missing("what the invite is for"))? {
@@ -279,7 +287,7 @@ impl Purpose {
         })
     }
 
-    /// For the wire.
+    /// Converts it to the wire message.
     pub fn to_wire(&self) -> wire::Purpose {
         let kind = match self {
             Self::Room(room, role) => purpose::Kind::Room(role.to_wire(room)),
@@ -310,7 +318,7 @@ impl Role {
         Ok((RoomCode::parse(&wire.room)?, role))
     }
 
-    /// This role in a room, for the wire.
+    /// The wire message for this role in a room.
     pub fn to_wire(self, room: &RoomCode) -> wire::RoomRole {
         wire::RoomRole { room: room.to_string(), role: self.as_str().to_owned() }
     }

@@ -1,8 +1,8 @@
 //! Devices, and the rotation of their refresh tokens.
 //!
-//! A client draws its next token and writes it down before it sends it. So each token of an honest
-//! device has one successor, however often the request is sent. A token that comes with another
-//! successor was copied. Nobody knows which copy is the owner's, so the device is logged out.
+//! A client generates its next token and stores it before it sends it. So each token of an honest
+//! device has one successor, however often the request is sent. If a token arrives with a different
+//! successor, it was copied. Nobody knows which copy is the owner's, so the device is logged out.
 
 use super::Applying;
 use super::change::{Change, NewDevice};
@@ -13,36 +13,42 @@ use crate::level::FeatureLevel;
 use crate::limits;
 use crate::time::{Flicks, SharedTime};
 
-/// So many tokens of a device are remembered: a request that was held up on its way is no theft.
+/// The number of a device's tokens that are remembered, so that a delayed request is not mistaken
+/// for theft.
 const TOKENS_KEPT: usize = 8;
-/// So many idle devices are logged out with one request, which adds one at most.
+/// The most idle devices that are logged out with each request. A request adds at most one device.
 const SWEPT_MAX: usize = 2;
 
 impl Applying<'_> {
-    /// The answer to a request for a device that is there already. A first token alone is not
-    /// enough for a yes.
-    pub(super) fn repeated(&self, change: &Change) -> Option<Result<(), Denial>> {
+    /// The outcome of a request that would create a device which already exists, or `None` if the
+    /// request is to be applied. Knowing the device's first token is not enough to succeed.
+    pub(super) fn outcome_of_retry(&self, change: &Change) -> Option<Result<(), Denial>> {
         let new = change.new_device()?;
         let owner = self.state.of_device(new.id)?;
-        // A guest registers with the current token of their device, and repeats the request with
-        // it.
+
+        // A guest registers with the current token of their device, and retries with the same
+        // token. If they are still a guest, this is the first attempt.
         if self.level >= FeatureLevel::GUESTS
             && let Change::Register { name, .. } = change
             && owner.devices.get(&new.id)?.refresh.last() == Some(&new.refresh)
             && (owner.kind == Kind::Guest || owner.name == *name)
         {
-            return (owner.kind != Kind::Guest).then_some(Ok(()));
+            return if owner.kind == Kind::Guest { None } else { Some(Ok(())) };
         }
-        let is_same = match change {
-            Change::Enter { invite, .. } => owner.rooms.values().any(|has| has.invite == *invite),
+
+        let is_same_request = match change {
+            Change::Enter { invite, .. } => {
+                owner.rooms.values().any(|membership| membership.invite == *invite)
+            }
             Change::LogIn { person, .. } => *person == owner.id,
             // The node has checked the password against the owner's.
             _ => owner.kind != Kind::Guest,
         };
         let is_unused = owner.devices.get(&new.id)?.refresh == [new.refresh];
-        Some(if is_same && is_unused { Ok(()) } else { Err(Denial::Superseded) })
+        Some(if is_same_request && is_unused { Ok(()) } else { Err(Denial::Superseded) })
     }
 
+    /// Adds a device. At the limit, the person's least recently seen device is logged out.
     pub(super) fn add_device(&mut self, person: PersonId, new: NewDevice) {
         let device = Device { name: new.name, seen: self.now, refresh: vec![new.refresh] };
         self.state.edit(person, |person| {
@@ -56,6 +62,7 @@ impl Applying<'_> {
         });
     }
 
+    /// Replaces a device's refresh token `old` with `next`.
     pub(super) fn refresh(
         &mut self,
         id: DeviceId,
@@ -68,27 +75,34 @@ impl Applying<'_> {
             self.end_device(id);
             return Err(Denial::LoggedOut);
         }
+
         match device.refresh.as_slice() {
+            // A retry of the latest rotation.
             tokens if tokens.ends_with(&[old, next]) => {}
+            // A new rotation.
             tokens if tokens.ends_with(&[old]) && !tokens.contains(&next) => {
                 device.refresh.push(next)
             }
+            // A delayed request for an earlier rotation.
             tokens if tokens.windows(2).any(|pair| pair == [old, next]) => {
                 return Err(Denial::Superseded);
             }
+            // Anything else means that the token was copied.
             _ => {
-                self.distrust(person.id);
+                self.revoke_indirect_access(person.id);
                 self.end_device(id);
                 return Err(Denial::Stolen);
             }
         }
-        device.refresh.drain(..device.refresh.len().saturating_sub(TOKENS_KEPT));
+
+        let excess = device.refresh.len().saturating_sub(TOKENS_KEPT);
+        device.refresh.drain(..excess);
         device.seen = self.now;
         self.state.edit(person.id, |person| person.devices.insert(id, device));
         Ok(())
     }
 
-    /// Logs out one device of the caller, or all.
+    /// Logs out one of the caller's devices, or all of them if `device` is `None`.
     pub(super) fn log_out(&mut self, device: Option<DeviceId>) -> Result<(), Denial> {
         let caller = self.caller()?;
         match device {
@@ -101,7 +115,7 @@ impl Applying<'_> {
     }
 
     pub(super) fn end_all_devices(&mut self, id: PersonId) {
-        self.distrust(id);
+        self.revoke_indirect_access(id);
         self.state.edit(id, |person| {
             person.devices.clear();
             person.generation = person.generation.wrapping_add(1);
@@ -121,7 +135,7 @@ impl Applying<'_> {
         seen < self.now - Flicks::from_secs(limits::DEVICE_IDLE_SECS_MAX)
     }
 
-    /// A guest has no way back without the device, and is forgotten with it.
+    /// Logs out a device. A guest cannot log in again without it, and so is forgotten with it.
     fn end_device(&mut self, device: DeviceId) {
         match self.state.of_device(device).map(|person| (person.id, person.kind)) {
             Some((id, Kind::Guest)) => self.remove(id),

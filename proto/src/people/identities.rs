@@ -12,8 +12,8 @@ use crate::ids::{DeviceId, PersonId, check_text};
 use crate::limits::DERIVED_TEXT_BYTES_MAX;
 use crate::wire::log::v1 as log;
 
-/// Somebody at a provider. Only this pair is stable and unique (OpenID Connect Core 1.0, section
-/// 5.7).
+/// A person's identity at a provider. Only the pair of issuer and subject is stable and unique
+/// (OpenID Connect Core 1.0, section 5.7).
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct Identity {
@@ -29,12 +29,19 @@ pub struct IdentityRequest(Action);
 
 #[derive(Clone, Debug)]
 enum Action {
-    LogIn { identity: Identity, device: NewDevice, new_account: Option<(PersonId, Name)> },
+    LogIn { identity: Identity, device: NewDevice, new_account: Option<NewAccount> },
     Link(DeviceId, Identity),
     Unlink(DeviceId),
 }
 
-/// One identity for each account at most, so the cap on accounts bounds them.
+/// The account to register if no account is linked to the identity yet.
+#[derive(Clone, Debug)]
+struct NewAccount {
+    person: PersonId,
+    name: Name,
+}
+
+/// An account has at most one identity, so the cap on accounts bounds their number.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Identities {
     by_person: OrdMap<PersonId, Identity>,
@@ -52,16 +59,20 @@ impl Identity {
 }
 
 impl IdentityRequest {
-    /// From the log. `None`: the change is a [`Request`].
+    /// Parses a change from the log. Returns `None` if the change is a [`Request`] instead.
     pub fn from_wire(change: &log::PeopleChange) -> Result<Option<Self>, Malformed> {
         use log::people_change::Kind;
+
         let caller = || DeviceId::from_wire(&change.device);
-        Ok(Some(Self(match &change.kind {
+        let action = match &change.kind {
             Some(Kind::IdentityLogIn(login)) => {
                 let admit = login.admit.as_ref().ok_or(Malformed::Missing("the device"))?;
                 let new_account = match admit.name.as_ref() {
                     None => None,
-                    name => Some((PersonId::from_wire(&admit.person)?, Name::from_wire(name)?)),
+                    name => Some(NewAccount {
+                        person: PersonId::from_wire(&admit.person)?,
+                        name: Name::from_wire(name)?,
+                    }),
                 };
                 let identity = Identity::from_wire(login.identity.as_ref())?;
                 Action::LogIn { identity, device: NewDevice::from_wire(admit)?, new_account }
@@ -71,7 +82,8 @@ impl IdentityRequest {
             }
             Some(Kind::Unlink(_)) => Action::Unlink(caller()?),
             _ => return Ok(None),
-        })))
+        };
+        Ok(Some(Self(action)))
     }
 }
 
@@ -144,31 +156,36 @@ impl People {
         &self,
         identity: &Identity,
         device: NewDevice,
-        new_account: Option<(PersonId, Name)>,
+        new_account: Option<NewAccount>,
     ) -> Result<Change, Denial> {
         let Some(owner) = self.identities.owners.get(identity).and_then(|id| self.get(*id)) else {
-            let (person, name) = new_account.ok_or(Denial::NeedsInvite)?;
+            let NewAccount { person, name } = new_account.ok_or(Denial::NeedsInvite)?;
             // Otherwise the identity would be linked to the owner of that device.
             if self.of_device(device.id).is_some() {
                 return Err(Denial::Superseded);
             }
+
             let password = String::new();
             return Ok(Change::Register { person, name, password, invite: None, device });
         };
+
         // The removal of its machine has locked the account, and no operator has reset it since.
-        let was_removed = self.joined_hosts.get(&owner.id).is_some_and(|host| host.node == 0);
+        let was_removed = self.joined_hosts.get(&owner.id).is_some_and(|host| host.is_removed());
         if was_removed && owner.password.is_empty() {
             return Err(Denial::WrongPassword);
         }
+
         Ok(Change::LogIn { person: owner.id, password: owner.password.clone(), device })
     }
 
+    /// Links or unlinks the identity, once [`Self::plan_identity`] and its request have succeeded.
     pub(crate) fn record_identity(&mut self, request: IdentityRequest) {
         let (device, identity) = match request.0 {
             Action::LogIn { identity, device, .. } => (device.id, Some(identity)),
             Action::Link(device, identity) => (device, Some(identity)),
             Action::Unlink(device) => (device, None),
         };
+
         let Some(person) = self.of_device(device).map(|person| person.id) else { return };
         match identity {
             Some(identity) => self.identities.insert(person, identity),

@@ -6,16 +6,16 @@ use super::change::Purpose;
 use crate::ids::{InviteId, PersonId, RoomCode};
 use crate::time::SharedTime;
 
-/// What the state knows of an invite. Its secret is not here.
+/// The stored data of an invite. Its secret is not stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Invite {
     /// What it is for.
     pub purpose: Purpose,
-    /// 0: it is used up or withdrawn.
+    /// How often it can still be used. It is 0 once the invite is used up or withdrawn.
     pub uses_left: u32,
-    /// From then on it is void.
+    /// The instant from which it is no longer valid.
     pub expires: SharedTime,
-    /// Who made it; `None`: somebody without a login.
+    /// Who made it, or `None` for somebody without a login.
     pub by: Option<PersonId>,
 }
 
@@ -26,7 +26,7 @@ pub(super) struct InviteTable {
     by_key: OrdSet<(Key, InviteId)>,
 }
 
-/// What invites are looked up by.
+/// A key by which invites are looked up.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Key {
     /// The invites to rooms and accounts that somebody made.
@@ -66,6 +66,7 @@ impl InviteTable {
         Some(invite)
     }
 
+    /// Makes an invite unusable. It stays in the table until it is pruned.
     pub fn end(&mut self, id: InviteId, now: SharedTime) {
         if let Some(invite) = self.remove(id) {
             self.insert(id, Invite { uses_left: 0, expires: invite.expires.min(now), ..invite });

@@ -11,22 +11,23 @@ use crate::limits;
 use crate::settings::Cap;
 use crate::time::{Flicks, SharedTime};
 
-/// An invite that has ended is remembered for so long, so that a repeated request does not make it
-/// again.
+/// How long an invite is remembered after it has ended, so that a retried request does not create
+/// it again.
 const ENDED_KEPT_SECS: i64 = 3600;
-/// One that a ban has ended lets its wall show the new link for the rest of the wall's day.
+/// An invite that a ban has ended is kept longer, so that a wall display which showed it can show
+/// the new link for the rest of its day.
 const BANNED_KEPT_SECS: i64 = 24 * 3600;
 
-/// What is also known of an invite that was made from [`FeatureLevel::GUESTS`] on.
+/// Additional data about an invite that was made from [`FeatureLevel::GUESTS`] on.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Terms {
-    /// Its end by the wall clock; 0 if it is not known. `apply` only stores it.
+    /// Its end by the wall clock, or 0 if that is not known. `apply` only stores it.
     pub expires_unix: i64,
-    /// Its maker had neither a login nor an admin token.
+    /// Whether its maker had neither a login nor an admin token.
     pub by_unverified: bool,
-    /// The `--id` of the joined machine that made it; 0: none did.
+    /// The `--id` of the joined machine that made it, or 0 if none did.
     pub node: u64,
-    /// The uses that were left when a ban ended it; 0: no ban did.
+    /// The uses that were left when a ban ended it, or 0 if no ban did.
     pub uses_at_ban: u32,
 }
 
@@ -38,7 +39,7 @@ impl Invite {
 }
 
 impl People {
-    /// An invite, also one that has ended of late.
+    /// Looks up an invite, which may have ended recently.
     pub fn invite(&self, id: InviteId) -> Option<&Invite> {
         self.invites.all().get(&id)
     }
@@ -58,18 +59,20 @@ impl People {
         }
     }
 
-    /// The invites that somebody may see and withdraw, also those that have ended of late.
+    /// The invites that somebody may see and withdraw, including those that have ended recently.
     pub fn invites_of(&self, actor: Actor) -> impl Iterator<Item = (&InviteId, &Invite)> {
         let person = self.person_of(actor).map(|person| person.id);
-        let (sees_all, is_in) =
-            (self.is_operator(actor), person.is_some() || actor == Actor::Anonymous);
+        let sees_all = self.is_operator(actor);
+        // A device that is logged out must not see the invites of people without a login.
+        let sees_own = person.is_some() || actor == Actor::Anonymous;
+
         self.invites.all().iter().filter(move |(_, invite)| {
             let is_ordinary = matches!(invite.purpose, Purpose::Room(..) | Purpose::Account);
-            sees_all || is_in && is_ordinary && invite.by == person
+            sees_all || (sees_own && is_ordinary && invite.by == person)
         })
     }
 
-    /// The invites to a room, also those that have ended of late.
+    /// The invites to a room, including those that have ended recently.
     pub(crate) fn invites_to(&self, room: &RoomCode) -> Vec<InviteId> {
         self.invites.find(Key::Room(room.clone()))
     }
@@ -78,7 +81,7 @@ impl People {
         self.invites.end(id, now);
     }
 
-    /// Notes that a ban is about to end an invite, if that is open.
+    /// Records that a ban is about to end an invite, if the invite is open.
     pub(crate) fn note_ban(&mut self, id: InviteId, now: SharedTime) {
         if let Some(invite) = self.invite(id).filter(|invite| invite.is_open(now)) {
             let terms = Terms { uses_at_ban: invite.uses_left, ..self.terms(id) };
@@ -101,39 +104,47 @@ impl Applying<'_> {
         lifetime: Flicks,
         uses: u32,
     ) -> Result<(), Denial> {
-        let by = self.caller().ok().map(|caller| caller.id);
+        let by = self.state.person_of(self.actor).map(|caller| caller.id);
         self.expect_may_invite(&purpose)?;
         if let Some(known) = self.state.invites.all().get(&id) {
             let is_repeat = known.by == by && known.purpose == purpose;
             return if is_repeat { Ok(()) } else { Err(Denial::InviteVoid) };
         }
+
         self.expect_within(Cap::InviteUses, uses as usize)?;
-        self.make_room(by)?;
+        self.prune_ended_invites();
+        self.expect_space_for_invite(by)?;
+
         match purpose {
             Purpose::Claim => self.void_invites(|invite| invite.purpose == Purpose::Claim),
-            Purpose::Reset(person) => {
-                // Whoever had taken the account over keeps no way in.
-                self.void_invites_of(person);
-                self.effects.reset = Some(person);
-                self.end_all_devices(person);
-                self.state.identities.remove(person);
-                self.state.edit(person, |person| person.password.clear());
-                if let Some(host) = self.state.joined_hosts.get_mut(&person) {
-                    host.password.clear();
-                }
-            }
+            Purpose::Reset(person) => self.reset_account(person),
             Purpose::Room(..) | Purpose::Account | Purpose::Operator => {}
         }
+
         let invite = Invite { purpose, uses_left: uses, expires: self.now + lifetime, by };
         self.state.invites.insert(id, invite);
         if self.level >= FeatureLevel::GUESTS {
-            let by_unverified = self.actor == Actor::Anonymous;
-            self.state.set_terms(
-                id,
-                Terms { expires_unix: self.expires_unix, by_unverified, ..Terms::default() },
-            );
+            let terms = Terms {
+                expires_unix: self.expires_unix,
+                by_unverified: self.actor == Actor::Anonymous,
+                ..Terms::default()
+            };
+            self.state.set_terms(id, terms);
         }
         Ok(())
+    }
+
+    /// Removes every way into an account, so that anybody who had taken it over is locked out.
+    fn reset_account(&mut self, id: PersonId) {
+        self.void_invites_of(id);
+        self.effects.reset = Some(id);
+        self.end_all_devices(id);
+        self.state.identities.remove(id);
+
+        self.state.edit(id, |person| person.password.clear());
+        if let Some(host) = self.state.joined_hosts.get_mut(&id) {
+            host.password.clear();
+        }
     }
 
     fn expect_may_invite(&self, purpose: &Purpose) -> Result<(), Denial> {
@@ -146,14 +157,17 @@ impl Applying<'_> {
             }
             Purpose::Room(..) | Purpose::Account => Ok(()),
             Purpose::Operator => self.expect_operator(),
-            // It would let a stolen token set a password without the old one.
+            // Resetting one's own account would let a stolen token set a password without the old
+            // one.
             Purpose::Reset(person) if self.caller().is_ok_and(|caller| caller.id == *person) => {
                 Err(Denial::OwnAccount)
             }
             Purpose::Reset(person) => {
                 self.expect_operator()?;
-                let account = self.state.get(*person).filter(|person| person.kind != Kind::Guest);
-                account.map(drop).ok_or(Denial::PersonUnknown)
+                match self.state.get(*person) {
+                    Some(person) if person.kind != Kind::Guest => Ok(()),
+                    _ => Err(Denial::PersonUnknown),
+                }
             }
             Purpose::Claim if self.actor != Actor::Admin => Err(Denial::NeedsNode),
             Purpose::Claim if self.state.has_operator() => Err(Denial::Claimed),
@@ -161,10 +175,11 @@ impl Applying<'_> {
         }
     }
 
-    /// Drops the invites that ended long ago, and checks the limits.
-    fn make_room(&mut self, maker: Option<PersonId>) -> Result<(), Denial> {
+    /// Drops the invites that ended long ago.
+    fn prune_ended_invites(&mut self) {
         let kept_from = self.now - Flicks::from_secs(ENDED_KEPT_SECS);
         let banned_kept_from = self.now - Flicks::from_secs(BANNED_KEPT_SECS);
+
         for id in self.state.invites.ended_before(kept_from) {
             if self.state.terms(id).uses_at_ban > 0
                 && self.state.invite(id).is_some_and(|invite| invite.expires >= banned_kept_from)
@@ -174,13 +189,19 @@ impl Applying<'_> {
             self.state.invites.remove(id);
             self.state.terms.remove(&id);
         }
+    }
+
+    /// Checks the limits on invites, in the cluster and for one maker.
+    fn expect_space_for_invite(&self, maker: Option<PersonId>) -> Result<(), Denial> {
+        // Half of the invites are reserved for operators.
         let is_operator = self.state.is_operator(self.actor);
         let cap = self.settings.cap(Cap::Invites);
         let limit = if is_operator { cap } else { cap / 2 };
         if self.state.invite_count() >= limit {
             return Err(Denial::at_cap(Cap::Invites, limit));
         }
-        // Those that ended of late count too, or one person could fill the table with them.
+
+        // Invites that ended recently count too, or one person could fill the table with them.
         if !is_operator
             && self.state.invites.find(Key::Maker(maker)).len() >= limits::OWN_INVITES_MAX
         {
@@ -215,9 +236,9 @@ impl Applying<'_> {
         });
     }
 
-    /// Somebody else may have acted as this person. Ends the invites by which they could come back
-    /// with an account.
-    pub(super) fn distrust(&mut self, person: PersonId) {
+    /// Ends a person's app passwords, and all their invites except those to rooms. Somebody else
+    /// may have acted as this person, and could use those to get back in with an account.
+    pub(super) fn revoke_indirect_access(&mut self, person: PersonId) {
         self.state.app_passwords.remove_all(person);
         self.void_invites(|invite| {
             invite.by == Some(person) && !matches!(invite.purpose, Purpose::Room(..))
@@ -230,13 +251,8 @@ impl Applying<'_> {
         }
     }
 
-    fn invites_where(&self, fits: impl Fn(&Invite) -> bool) -> Vec<InviteId> {
-        self.state
-            .invites
-            .all()
-            .iter()
-            .filter(|(_, invite)| fits(invite))
-            .map(|(id, _)| *id)
-            .collect()
+    fn invites_where(&self, is_selected: impl Fn(&Invite) -> bool) -> Vec<InviteId> {
+        let all = self.state.invites.all();
+        all.iter().filter(|(_, invite)| is_selected(invite)).map(|(id, _)| *id).collect()
     }
 }

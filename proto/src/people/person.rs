@@ -1,4 +1,4 @@
-//! One person, as the replicated state has them.
+//! One person, as the replicated state stores them.
 
 use std::collections::BTreeMap;
 
@@ -13,9 +13,9 @@ use crate::time::SharedTime;
 /// An account or a guest.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Person {
-    /// Never changes.
+    /// The person's id, which never changes.
     pub id: PersonId,
-    /// What the person is called now.
+    /// The person's current name.
     pub name: Name,
     /// The id and the name, as rooms refer to them.
     pub author: Author,
@@ -27,7 +27,7 @@ pub struct Person {
     pub generation: u64,
     /// The logins.
     pub devices: BTreeMap<DeviceId, Device>,
-    /// The last invite that the person followed into each room. No other room names a guest.
+    /// The last invite that the person followed into each room. No other room mentions a guest.
     pub rooms: BTreeMap<RoomCode, Membership>,
     /// The committed tracks whose bytes the person has sent.
     pub uploads: OrdSet<TrackId>,
@@ -36,9 +36,9 @@ pub struct Person {
 /// A name, with the forms by which it is compared.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Name {
-    /// As others see it.
+    /// The name as others see it.
     pub shown: String,
-    /// NFKC and case-folded: what a login finds the account by.
+    /// The name in NFKC and case-folded. A login finds the account by this form.
     pub folded: String,
     /// Names that look alike share one of these (UTS #39).
     pub skeletons: Vec<String>,
@@ -47,7 +47,7 @@ pub struct Name {
 /// What a person may do in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Came by a link, has no password, and may enter the rooms of their invites only.
+    /// Joined by a link, has no password, and may enter only the rooms of their invites.
     Guest,
     /// May make rooms, enter open ones, and invite others.
     Account,
@@ -58,7 +58,7 @@ pub enum Kind {
 /// One login.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Device {
-    /// What its owner calls it.
+    /// The name that its owner gave it.
     pub name: String,
     /// When it last got a token.
     pub seen: SharedTime,
@@ -69,24 +69,35 @@ pub struct Device {
 /// How a person came into a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Membership {
-    /// What the invite gave. From [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES) on,
-    /// the room has the role that counts.
+    /// The role that the invite gave. From
+    /// [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES) on, the role that the room stores
+    /// overrides it.
     pub role: Role,
-    /// What the person came by.
+    /// The invite that the person followed.
     pub invite: InviteId,
 }
 
 impl Person {
-    /// Without a device yet.
+    /// Creates a person who has no device yet.
     pub(super) fn new(id: PersonId, name: Name, kind: Kind, password: String) -> Self {
         let author = Author::new(Some(id), &name.shown);
-        let (devices, rooms, uploads) = Default::default();
-        Self { id, name, author, kind, password, generation: 0, devices, rooms, uploads }
+        Self {
+            id,
+            name,
+            author,
+            kind,
+            password,
+            generation: 0,
+            devices: BTreeMap::new(),
+            rooms: BTreeMap::new(),
+            uploads: OrdSet::new(),
+        }
     }
 
     /// The forms of a name that nobody else may take. Two guests may have the same name.
     pub(super) fn reserved_names(&self) -> impl Iterator<Item = &String> {
-        self.name.forms().filter(|_| self.kind != Kind::Guest)
+        let reserved = if self.kind == Kind::Guest { None } else { Some(&self.name) };
+        reserved.into_iter().flat_map(|name| name.forms())
     }
 }
 
@@ -97,7 +108,7 @@ impl Name {
 }
 
 impl Kind {
-    /// What such a person may make the cluster hold; `None`: only the cluster's limits count.
+    /// The quota of such a person, or `None` if only the cluster's limits apply.
     pub fn quota(self) -> Option<Quota> {
         match self {
             Self::Guest => Some(GUEST_QUOTA),

@@ -1,5 +1,5 @@
-//! Who may do what in a cluster. Nodes ask here for each request. [`crate::room::may`] judges
-//! commands.
+//! Authorization in a cluster. Nodes check each request here. [`crate::room::may`] authorizes the
+//! commands of a room.
 
 use super::People;
 use super::person::{Kind, Person};
@@ -9,15 +9,15 @@ use crate::ids::{DeviceId, PersonId};
 use crate::room::Room;
 use crate::rules::Role;
 
-/// By so many seconds the wall clocks of two nodes may differ.
+/// The seconds by which the wall clocks of two nodes may differ.
 pub const LEEWAY_SECS: i64 = 60;
-/// For so many seconds a node without a quorum lets an expired token listen and read.
+/// The seconds for which a node without a quorum lets an expired token listen and read.
 pub const GRACE_SECS: i64 = 24 * 3600;
 
-/// What an access token says.
+/// The claims of an access token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Claims {
-    /// Whose it is.
+    /// The person whom it belongs to.
     pub person: PersonId,
     /// The login that it was given to.
     pub device: DeviceId,
@@ -30,15 +30,15 @@ pub struct Claims {
 /// Who makes a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Principal {
-    /// Has the cluster's token, or needs none. Goes by any name.
+    /// Has the cluster's token, or needs none, and may use any name.
     Unverified,
-    /// Has the node's admin token, at a port where that counts.
+    /// Has the node's admin token, on a port that accepts it.
     Admin,
-    /// Has an access token with a good signature.
+    /// Has an access token with a valid signature.
     Person(Claims),
 }
 
-/// What a request needs.
+/// The permission that a request needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Need {
     /// To listen or to look.
@@ -51,24 +51,25 @@ pub enum Need {
     Operate,
 }
 
-/// What a node knows of itself when it judges a request.
+/// The state of a node that matters when it authorizes a request.
 #[derive(Clone, Copy, Debug)]
 pub struct Circumstances {
     /// Its wall clock, in seconds since 1970.
     pub now_unix: i64,
-    /// Whether it hears a leader. Without one, nobody can get a new token from it.
+    /// Whether it is in contact with a leader. Without one, nobody can get a new token from it.
     pub has_quorum: bool,
 }
 
 impl People {
-    /// Whose a token is, as long as its login lasts. Open streams are judged by this alone.
+    /// The owner of a token, as long as its login lasts. Open streams are checked by this alone,
+    /// regardless of the token's expiry.
     pub fn holder(&self, claims: &Claims) -> Result<&Person, Denial> {
         self.of_device(claims.device)
             .filter(|person| person.id == claims.person && person.generation == claims.generation)
             .ok_or(Denial::LoggedOut)
     }
 
-    /// Judges a request.
+    /// Authorizes a request.
     pub fn allows(
         &self,
         principal: &Principal,
@@ -77,15 +78,17 @@ impl People {
     ) -> Result<(), Denial> {
         let is_allowed = match principal {
             Principal::Admin => true,
-            // Until somebody claims a cluster, whoever may listen runs it.
+            // Until somebody claims a cluster, anybody who may listen may also operate it.
             Principal::Unverified => need != Need::Operate || !self.has_operator(),
             Principal::Person(claims) => {
                 let person = self.holder(claims)?;
+
                 let has_grace = !node.has_quorum && matches!(need, Need::Read | Need::Monitor);
                 let late_max = if has_grace { GRACE_SECS } else { LEEWAY_SECS };
                 if node.now_unix.saturating_sub(claims.expires_unix) > late_max {
                     return Err(Denial::TokenExpired);
                 }
+
                 matches!(need, Need::Read | Need::Write) || person.kind == Kind::Operator
             }
         };
@@ -106,13 +109,15 @@ impl Person {
         }
     }
 
-    /// The rule below [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES): whether the
-    /// person may send a command to a room; `None`: to one that is not there.
+    /// Whether the person may send a command to a room, by the rule below
+    /// [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES). `room` is `None` if the room
+    /// does not exist.
     pub(crate) fn invite_allows(&self, command: &Command, room: Option<&Room>) -> bool {
         if self.kind != Kind::Guest {
             return true;
         }
         let Some(room) = room else { return false };
+
         let is_own = |entry| room.entry(entry).is_some_and(|entry| entry.added_by == self.author);
         let needed = match *command {
             Command::Create { .. } | Command::Rename { .. } => return false,

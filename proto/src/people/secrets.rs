@@ -1,24 +1,24 @@
-//! The secrets that clients draw, and what the replicated state keeps of them. None of them can be
-//! printed by accident.
+//! The secrets that clients generate, and the hashes of them that the replicated state stores. The
+//! secrets do not implement `Debug`, so they cannot be printed by accident.
 
 use crate::ids::{DeviceId, InvalidName, InviteId, TokenHash};
 
-/// How a node's admin token begins.
+/// The prefix of a node's admin token.
 pub const ADMIN_TOKEN_PREFIX: &str = "jam-admin-";
 /// The bytes at the start of a refresh token that all tokens of its device share.
 const FAMILY_BYTES: usize = 16;
 
-/// What a device gets access tokens with. Its first bytes name the device, so a token is known for
-/// that device's however old it is.
+/// The token with which a device gets access tokens. Its first bytes identify the device, so even a
+/// very old token can be attributed to its device.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct RefreshToken(pub [u8; 48]);
 
-/// What lets somebody in, once or several times.
+/// The secret of an invite, which admits somebody once or several times.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct InviteSecret(pub [u8; 16]);
 
 impl RefreshToken {
-    /// From the wire.
+    /// Parses the bytes from the wire.
     pub fn from_wire(bytes: &[u8]) -> Result<Self, InvalidName> {
         exactly("a refresh token", bytes).map(Self)
     }
@@ -30,34 +30,34 @@ impl RefreshToken {
         self
     }
 
-    /// Whose it is.
+    /// The device that it belongs to.
     pub fn device(&self) -> DeviceId {
         DeviceId(digest("jam 2026-12-25 device", &self.0[..FAMILY_BYTES]))
     }
 
-    /// What the state keeps.
+    /// The hash that the state stores instead of the token.
     pub fn hash(&self) -> TokenHash {
         TokenHash(digest("jam 2026-12-25 refresh token", &self.0))
     }
 }
 
 impl InviteSecret {
-    /// From the wire.
+    /// Parses the bytes from the wire.
     pub fn from_wire(bytes: &[u8]) -> Result<Self, InvalidName> {
         exactly("an invite's secret", bytes).map(Self)
     }
 
-    /// From 32 hex digits, as in a link or in a node's file `claim`.
+    /// Parses 32 hex digits, as in a link or in a node's file `claim`.
     pub fn parse(text: &str) -> Option<Self> {
         Self::from_wire(&hex::decode(text.trim()).ok()?).ok()
     }
 
-    /// What [`Self::parse`] reads.
+    /// The secret in hex, as [`Self::parse`] reads it.
     pub fn reveal(&self) -> String {
         hex::encode(self.0)
     }
 
-    /// What the state keeps.
+    /// The hash that the state stores instead of the secret.
     pub fn id(&self) -> InviteId {
         InviteId(digest("jam 2026-12-25 invite", &self.0))
     }

@@ -37,6 +37,7 @@ impl People {
             node: host.node,
             password: host.password.clone(),
         });
+
         log::People {
             guest_dates: dates.collect(),
             joined_hosts: hosts.collect(),
@@ -51,6 +52,7 @@ impl People {
 
     pub(crate) fn from_wire(wire: &log::People) -> Result<Self, Malformed> {
         let mut people = Self { forgotten: wire.forgotten, ..Self::default() };
+
         for person in &wire.people {
             let person = Person::from_wire(person)?;
             if people.get(person.id).is_some()
@@ -59,11 +61,13 @@ impl People {
             {
                 return Err(Malformed::Contradiction("a person, a name or a device stands twice"));
             }
+
             people.uploads.extend(person.uploads.iter().map(|track| (*track, person.id)));
             people.insert(person);
         }
+
         for invite in &wire.invites {
-            let read = Invite {
+            let parsed = Invite {
                 purpose: Purpose::from_wire(invite.purpose.as_ref())?,
                 uses_left: invite.uses_left,
                 expires: instant("an invite's end", invite.expires)?,
@@ -71,9 +75,10 @@ impl People {
             };
             let id = InviteId::from_wire(&invite.id)?;
             let log::Invite { expires_unix, by_unverified, node, uses_at_ban, .. } = *invite;
-            people.invites.insert(id, read);
+            people.invites.insert(id, parsed);
             people.set_terms(id, Terms { expires_unix, by_unverified, node, uses_at_ban });
         }
+
         for log::NodeKey { node, key } in &wire.keys {
             people.keys.insert(*node, PublicKey::from_wire(key)?);
         }
@@ -81,20 +86,23 @@ impl People {
             people.guest_dates.insert(PersonId::from_wire(guest)?, *seen_unix);
         }
         for log::JoinedHost { person, node, password } in wire.joined_hosts.iter().cloned() {
-            people
-                .joined_hosts
-                .insert(PersonId::from_wire(&person)?, JoinedHost { node, password });
+            let person = PersonId::from_wire(&person)?;
+            people.joined_hosts.insert(person, JoinedHost { node, password });
         }
+
         people.identities = Identities::from_wire(&wire.identities)?;
         Ok(people)
     }
 }
 
 impl Person {
-    /// What clients are told of a person.
+    /// The part of a person that is sent to clients.
     pub fn summary(&self) -> v1::Person {
-        let (name, kind) = (self.name.shown.clone(), self.kind.as_str().to_owned());
-        v1::Person { id: self.id.to_wire(), name, kind }
+        v1::Person {
+            id: self.id.to_wire(),
+            name: self.name.shown.clone(),
+            kind: self.kind.as_str().to_owned(),
+        }
     }
 
     fn to_wire(&self) -> log::Person {
@@ -109,6 +117,7 @@ impl Person {
             role: Some(role.to_wire(room)),
             invite: invite.to_wire(),
         });
+
         log::Person {
             id: self.id.to_wire(),
             name: Some(log::Name { shown, folded, skeletons }),
@@ -123,22 +132,26 @@ impl Person {
 
     fn from_wire(wire: &log::Person) -> Result<Self, Malformed> {
         let kind = Kind::parse(&wire.kind).ok_or(Malformed::Missing("the kind of a person"))?;
-        let (id, name) = (PersonId::from_wire(&wire.id)?, Name::from_wire(wire.name.as_ref())?);
+        let id = PersonId::from_wire(&wire.id)?;
+        let name = Name::from_wire(wire.name.as_ref())?;
         let mut person = Self::new(id, name, kind, wire.password.clone());
         person.generation = wire.generation;
+
         for device in &wire.devices {
             let refresh = device.refresh.iter().map(|hash| TokenHash::from_wire(hash));
-            let read = Device {
+            let parsed = Device {
                 name: device.name.clone(),
                 seen: instant("when a device was seen", device.seen)?,
                 refresh: refresh.collect::<Result<_, _>>()?,
             };
-            person.devices.insert(DeviceId::from_wire(&device.id)?, read);
+            person.devices.insert(DeviceId::from_wire(&device.id)?, parsed);
         }
+
         for log::Membership { role, invite } in &wire.rooms {
             let (room, role) = Role::from_wire(role.as_ref().ok_or(Malformed::Missing("a role"))?)?;
             person.rooms.insert(room, Membership { role, invite: InviteId::from_wire(invite)? });
         }
+
         for track in &wire.uploads {
             person.uploads.insert(TrackId::from_wire(track)?);
         }

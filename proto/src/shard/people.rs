@@ -10,7 +10,7 @@ use crate::event::{Event, EventKind};
 use crate::ids::{DeviceId, InviteId, PersonId, PublicKey, RoomCode};
 use crate::level::FeatureLevel;
 use crate::people::{
-    Change, Context, IdentityRequest, Kind, NameChange, People, Person, Purpose, Request,
+    Change, Context, IdentityRequest, Kind, NameChange, NewMember, People, Person, Purpose, Request,
 };
 use crate::rules::{Access, MemberChange, Role};
 use crate::settings::Cap;
@@ -197,7 +197,7 @@ impl Shard {
         let times = times.without_lead();
         let mut events: Vec<_> =
             effects.names.into_iter().flat_map(|name| self.change_name(name, times)).collect();
-        if let Some((code, person, role)) = effects.joined {
+        if let Some(NewMember { code, person, role }) = effects.joined {
             if self.core.level >= FeatureLevel::GUESTS {
                 self.core.mark_used(&code, times);
             }
