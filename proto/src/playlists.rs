@@ -1,8 +1,8 @@
 //! Playlists, likes and follows.
 //!
-//! A person's liked songs are a private playlist, so they are paged, played and kept like any
-//! other. Everything else that a person saves or follows is a [`Mark`]. One counter gives all
-//! revisions, so the highest revision of several things tells whether any changed.
+//! A person's liked songs are a private playlist, so they are paged, played and stored like any
+//! other. Everything else that a person saves or follows is a [`Mark`]. All revisions come from one
+//! counter, so the highest revision of several things shows whether any of them changed.
 
 mod entries;
 mod ids;
@@ -20,6 +20,7 @@ use imbl::{OrdMap, OrdSet};
 pub use self::entries::{Entries, Entry};
 pub use self::ids::{Mark, Visibility};
 pub use self::inbox::INBOX_SECS;
+pub(crate) use self::playlist::NewEntry;
 pub use self::playlist::Playlist;
 pub use self::ratings::{IMPORT_BATCH_MAX, Imported, RATINGS_MAX, Ratings, STARS_MAX, Subject};
 use self::trash::Trash;
@@ -29,7 +30,7 @@ use crate::library::{Group, ItemId, Library, PlaylistId};
 use crate::wire::log::v1::{EditRun, StoredInbox};
 use crate::wire::v1::SavedPlayQueue;
 
-/// What a caller may say instead of the id of their list of liked songs.
+/// The alias that a caller may use instead of the id of their list of liked songs.
 pub const LIKES: &str = "likes";
 /// Entries of one playlist, and so also a person's liked songs.
 pub const ENTRIES_MAX: usize = 100_000;
@@ -43,9 +44,9 @@ pub const MARKS_MAX: usize = 50_000;
 pub const EDITORS_MAX: usize = 1_000;
 /// Songs or entries that one change names. A room's whole queue fits.
 pub const BATCH_MAX: usize = 10_000;
-/// The name of a playlist.
+/// Bytes of the name of a playlist.
 pub const NAME_BYTES_MAX: usize = 400;
-/// The description of a playlist.
+/// Bytes of the description of a playlist.
 pub const DESCRIPTION_BYTES_MAX: usize = 2_000;
 /// Playlists in the cluster, and also people who have a collection.
 pub const PLAYLISTS_MAX: usize = 100_000;
@@ -53,18 +54,18 @@ pub const PLAYLISTS_MAX: usize = 100_000;
 /// queues in the cluster.
 pub const RECORDS_MAX: usize = 5_000_000;
 
-/// Everybody's playlists, likes and follows. A clone shares all of it.
+/// Everybody's playlists, likes and follows. Clones share all data.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Playlists {
     pub(crate) lists: OrdMap<PlaylistId, Arc<Playlist>>,
     pub(crate) collections: OrdMap<User, Collection>,
     pub(crate) play_queues: OrdMap<User, Arc<SavedPlayQueue>>,
     pub(crate) revision: u64,
-    /// What counts towards [`RECORDS_MAX`].
+    /// The number of records that count towards [`RECORDS_MAX`].
     pub(crate) records: usize,
-    /// How many entries of a playlist name an upload.
+    /// How many entries of a playlist refer to an upload.
     pub(crate) uploads: OrdMap<(ItemId, PlaylistId), usize>,
-    /// The marks of playlists and people, which must go when those do.
+    /// The marks of playlists and people, indexed so that they can be deleted with their target.
     followers: OrdSet<(Mark, User)>,
     inboxes: OrdMap<User, Arc<StoredInbox>>,
     edit_runs: OrdMap<PlaylistId, Arc<[EditRun]>>,
@@ -76,12 +77,12 @@ pub struct Playlists {
 pub(crate) struct Collection {
     revision: u64,
     pub likes: Option<PlaylistId>,
-    /// Without the likes.
+    /// The playlists that they own, without the likes.
     pub owned: OrdSet<PlaylistId>,
     pub edited: OrdSet<PlaylistId>,
     pub marks: OrdMap<Mark, Marked>,
     pub ratings: Ratings,
-    /// What counts towards [`OWN_ENTRIES_MAX`].
+    /// The number of entries that count towards [`OWN_ENTRIES_MAX`].
     pub entries: usize,
 }
 
@@ -89,9 +90,9 @@ pub(crate) struct Collection {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Marked {
-    /// Orders marks, also within a second.
+    /// Orders the marks, even those that were added in the same second.
     pub revision: u64,
-    /// By the clock of the node that proposed it.
+    /// The time by the clock of the node that proposed it.
     pub added_unix: i64,
 }
 
@@ -112,7 +113,7 @@ impl Playlists {
         &self.trash
     }
 
-    /// The songs that a person likes, newest first; `None` before their first like.
+    /// The songs that a person likes, newest first, or `None` before their first like.
     pub fn likes_of(&self, user: &User) -> Option<&Arc<Playlist>> {
         self.lists.get(&self.collections.get(user)?.likes?)
     }
@@ -129,8 +130,8 @@ impl Playlists {
 
     /// How often a person's import says that they played a song.
     pub fn imported_plays(&self, user: &User, item: ItemId) -> u32 {
-        let own = self.collections.get(user);
-        own.and_then(|own| own.ratings.imported(Subject::Song(item))).map_or(0, |it| it.plays)
+        let Some(own) = self.collections.get(user) else { return 0 };
+        own.ratings.imported(Subject::Song(item)).map_or(0, |record| record.plays)
     }
 
     /// What a person has saved or follows. An album or an artist may have been renamed since.
@@ -159,35 +160,43 @@ impl Playlists {
     #[doc(hidden)]
     pub fn group_followers(&self, library: &Library, group: Group) -> usize {
         let group = library.resolve(group);
-        let is_it = |mark: &Mark| matches!(mark, Mark::Group(it) if it.kind == group.kind && library.resolve(*it) == group);
-        self.collections.values().filter(|own| own.marks.keys().any(is_it)).count()
+        let marks_group = |mark: &Mark| {
+            mark.group()
+                .is_some_and(|marked| marked.kind == group.kind && library.resolve(marked) == group)
+        };
+        self.collections.values().filter(|own| own.marks.keys().any(marks_group)).count()
     }
 
     /// The playlists that a person owns, edits or follows.
     pub fn of(&self, user: &User) -> Vec<&Arc<Playlist>> {
         let Some(own) = self.collections.get(user) else { return Vec::new() };
+
+        // Playlists sort first among the marks.
         let followed = own.marks.keys().map_while(Mark::playlist);
         let mut ids: Vec<_> =
             own.owned.iter().chain(&own.edited).copied().chain(followed).collect();
         ids.sort_unstable();
         ids.dedup();
+
         ids.iter().filter_map(|id| self.lists.get(id)).collect()
     }
 
-    /// Rises with each change of those playlists, and of the person's likes and follows.
+    /// A revision that rises with each change of the playlists in [`Self::of`], and of the person's
+    /// likes and follows.
     pub fn revision_for(&self, user: &User) -> u64 {
         let lists = self.of(user).into_iter().chain(self.likes_of(user)).map(|list| list.revision);
         lists.chain(self.collections.get(user).map(|own| own.revision)).max().unwrap_or(0)
     }
 
-    /// A person's collection, for a change under the current revision.
+    /// A person's collection, for editing. It is stamped with the current revision.
     pub(crate) fn collection_mut(&mut self, user: &User) -> &mut Collection {
         let own = self.collections.entry(user.clone()).or_default();
         own.revision = self.revision;
         own
     }
 
-    /// A playlist that the caller has found, for a change under the current revision.
+    /// A playlist that the caller knows to exist, for editing. It is stamped with the current
+    /// revision.
     pub(crate) fn list_mut(&mut self, id: PlaylistId) -> &mut Playlist {
         let list =
             Arc::make_mut(self.lists.get_mut(&id).expect("the caller has found the playlist"));
@@ -197,24 +206,28 @@ impl Playlists {
 
     /// Adds a playlist. The caller counts its entries.
     pub(crate) fn insert(&mut self, list: Playlist) {
+        // Nobody owns or edits a playlist that mirrors a source.
         if list.source.is_some() {
             self.lists.insert(list.id, Arc::new(list));
             return;
         }
+
         let own = self.collections.entry(list.owner.clone()).or_default();
         if list.is_likes {
             own.likes = Some(list.id);
         } else {
             own.owned.insert(list.id);
         }
+
         for editor in list.editors.iter() {
             self.collections.entry(editor.clone()).or_default().edited.insert(list.id);
             self.records += 1;
         }
+
         self.lists.insert(list.id, Arc::new(list));
     }
 
-    /// Albums and artists may have been renamed since.
+    /// A person's ratings as they are stored. Albums and artists may have been renamed since.
     pub(crate) fn stored_ratings(&self, user: &User) -> Ratings {
         self.collections.get(user).map(|own| own.ratings.clone()).unwrap_or_default()
     }
@@ -225,7 +238,7 @@ impl Playlists {
         self.records -= old.records();
     }
 
-    /// An empty queue deletes the saved one.
+    /// Saves a person's play queue. An empty queue deletes the saved one.
     pub(crate) fn put_play_queue(&mut self, user: &User, queue: Arc<SavedPlayQueue>) {
         self.records -= self.play_queues.remove(user).map_or(0, |old| old.items.len());
         if !queue.items.is_empty() {
@@ -248,11 +261,12 @@ impl Playlists {
         }
     }
 
-    /// Returns whether the mark is new.
+    /// Saves or follows something. Returns whether the mark is new.
     pub(crate) fn mark(&mut self, user: &User, mark: &Mark, marked: Marked) -> bool {
         if self.has_mark(user, mark) {
             return false;
         }
+
         self.collection_mut(user).marks.insert(mark.clone(), marked);
         self.records += 1;
         if !matches!(mark, Mark::Group(_)) {
@@ -261,11 +275,12 @@ impl Playlists {
         true
     }
 
-    /// Returns whether the mark was there.
+    /// Removes a mark. Returns whether it was there.
     pub(crate) fn unmark(&mut self, user: &User, mark: &Mark) -> bool {
         if !self.has_mark(user, mark) {
             return false;
         }
+
         self.collection_mut(user).marks.remove(mark);
         self.records -= 1;
         self.followers.remove(&(mark.clone(), user.clone()));
@@ -273,7 +288,8 @@ impl Playlists {
     }
 
     pub(crate) fn drop_followers(&mut self, mark: &Mark) {
-        for user in self.followers(mark.clone()).cloned().collect::<Vec<_>>() {
+        let followers: Vec<User> = self.followers(mark.clone()).cloned().collect();
+        for user in followers {
             self.unmark(&user, mark);
         }
     }

@@ -16,13 +16,13 @@ const CHUNK_MAX: usize = 256;
 /// One song in a playlist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Entry {
-    /// Counted up from 1 in each playlist. In a list of likes it is the item's number.
+    /// Its id, counted up from 1 in each playlist. In a list of likes it is the item's number.
     pub id: u32,
     /// The song.
     pub item: ItemId,
     /// When it was added.
     pub added_unix: i64,
-    /// As it was then, so that the total needs no look at the catalog.
+    /// The song's length when it was added, so that the total can be computed without the catalog.
     pub(crate) length_ms: u32,
     /// An index into the playlist's contributors.
     pub(crate) contributor: u32,
@@ -32,12 +32,14 @@ pub struct Entry {
 #[derive(Clone, Debug, Default)]
 pub struct Entries {
     chunks: Vec<Chunk>,
+    /// The key of the chunk that holds each entry.
     chunk_of: OrdMap<u32, u64>,
+    /// The last key that was given to a chunk.
     last_chunk: u64,
     length_ms: u64,
 }
 
-/// Never empty.
+/// A run of consecutive entries. It is never empty.
 #[derive(Clone, Debug)]
 struct Chunk {
     key: u64,
@@ -45,7 +47,8 @@ struct Chunk {
 }
 
 impl Entries {
-    /// Much faster than inserting each. No id may come twice.
+    /// Builds the sequence, which is much faster than inserting each entry. The ids must be
+    /// distinct.
     pub(crate) fn from_distinct(entries: &[Entry]) -> Self {
         let mut all = Self::default();
         let mut chunk_of = Vec::with_capacity(entries.len());
@@ -54,19 +57,21 @@ impl Entries {
             all.chunks.push(Chunk { key, entries: Arc::new(part.to_vec()) });
             all.last_chunk = key;
         }
+
         // The map is built fastest in the order of its keys.
         chunk_of.sort_unstable();
         all.chunk_of.extend(chunk_of);
+
         all.length_ms = entries.iter().map(|entry| u64::from(entry.length_ms)).sum();
         all
     }
 
-    /// How many there are.
+    /// The number of entries.
     pub fn len(&self) -> usize {
         self.chunk_of.len()
     }
 
-    /// Whether there are none.
+    /// Whether there are no entries.
     pub fn is_empty(&self) -> bool {
         self.chunks.is_empty()
     }
@@ -76,7 +81,7 @@ impl Entries {
         self.length_ms
     }
 
-    /// Whether an entry is here.
+    /// Whether it has an entry with this id.
     pub fn contains(&self, id: u32) -> bool {
         self.chunk_of.contains_key(&id)
     }
@@ -95,23 +100,26 @@ impl Entries {
         })
     }
 
-    /// An entry and those behind it; nothing if it is not here.
+    /// The entry with this id and all that follow it, or nothing if there is no such entry.
     pub(crate) fn starting_with(&self, id: u32) -> impl Iterator<Item = &Entry> {
         let (chunk, index) = self.find(id).unwrap_or((self.chunks.len(), 0));
         self.chunks[chunk..].iter().flat_map(|chunk| chunk.entries.iter()).skip(index)
     }
 
-    /// Inserts an entry with a new id ahead of `before`, or at the end if that is not here.
+    /// Inserts an entry with a new id ahead of `before`, or at the end if there is no such entry.
     pub(crate) fn insert(&mut self, entry: Entry, before: u32) {
         if self.chunks.is_empty() {
             self.add_chunk(0, Vec::new());
         }
+
         let last = self.chunks.len() - 1;
         let (at, index) = self.find(before).unwrap_or((last, self.chunks[last].entries.len()));
         self.chunk_of.insert(entry.id, self.chunks[at].key);
         self.length_ms += u64::from(entry.length_ms);
+
         let entries = Arc::make_mut(&mut self.chunks[at].entries);
         entries.insert(index, entry);
+
         if entries.len() > CHUNK_MAX {
             let second = entries.split_off(CHUNK_MAX / 2);
             entries.shrink_to_fit();
@@ -124,6 +132,7 @@ impl Entries {
         let entry = Arc::make_mut(&mut self.chunks[at].entries).remove(index);
         self.chunk_of.remove(&id);
         self.length_ms -= u64::from(entry.length_ms);
+
         if self.chunks[at].entries.is_empty() {
             self.chunks.remove(at);
         }
@@ -132,6 +141,7 @@ impl Entries {
         Some(entry)
     }
 
+    /// The index of an entry's chunk, and its index within that chunk.
     fn find(&self, id: u32) -> Option<(usize, usize)> {
         let key = *self.chunk_of.get(&id)?;
         let at = self.chunks.iter().position(|chunk| chunk.key == key)?;
@@ -145,6 +155,7 @@ impl Entries {
         self.chunks.insert(at, Chunk { key, entries: Arc::new(entries) });
     }
 
+    /// Joins the chunk at this index with the next one, if both together are small.
     fn join_if_small(&mut self, at: usize) {
         if let Some([first, second]) = self.chunks.get(at..at + 2)
             && first.entries.len() + second.entries.len() <= CHUNK_MAX / 2

@@ -9,7 +9,7 @@ use crate::library::{Group, GroupKind, PlaylistId, Selection};
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Mark {
-    /// These sort first, so they are found without a look at the others.
+    /// A playlist. These sort first, so they can be found without visiting the other marks.
     Playlist(PlaylistId),
     /// An album or an artist.
     Group(Group),
@@ -24,12 +24,12 @@ pub enum Visibility {
     Private,
     /// Everybody who has its id.
     Link,
-    /// The same, and it is listed for everybody but guests.
+    /// Like `Link`, and it is also listed for everybody except guests.
     Public,
 }
 
 impl Mark {
-    /// From its text form.
+    /// Parses the id of a playlist, an album, an artist or a person.
     pub fn parse(text: &str) -> Option<Self> {
         match Selection::parse(text) {
             Some(Selection::Playlist(id)) => Some(Self::Playlist(id)),
@@ -68,9 +68,11 @@ impl Visibility {
         }
     }
 
-    /// From that name.
+    /// Parses the stable name.
     pub fn parse(name: &str) -> Option<Self> {
-        [Self::Private, Self::Link, Self::Public].into_iter().find(|it| it.as_str() == name)
+        [Self::Private, Self::Link, Self::Public]
+            .into_iter()
+            .find(|visibility| visibility.as_str() == name)
     }
 }
 

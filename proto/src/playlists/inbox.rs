@@ -20,7 +20,8 @@ impl StoredInvitation {
 impl StoredInbox {
     /// The serial up to which an item was dismissed, or 0.
     pub fn dismissed_up_to(&self, id: &str) -> u64 {
-        self.dismissed.iter().find(|it| it.id == id).map_or(0, |it| it.serial)
+        let dismissal = self.dismissed.iter().find(|dismissal| dismissal.id == id);
+        dismissal.map_or(0, |dismissal| dismissal.serial)
     }
 
     fn records(&self) -> usize {
@@ -34,7 +35,7 @@ impl Playlists {
         self.inboxes.get(user).cloned().unwrap_or_default()
     }
 
-    /// Everybody's, without an access check.
+    /// All inboxes, without an access check.
     pub fn inboxes(&self) -> impl Iterator<Item = &Arc<StoredInbox>> {
         self.inboxes.values()
     }
@@ -57,7 +58,8 @@ impl Playlists {
         self.records += inbox.records();
     }
 
-    /// Whoever is named in an inbox has one, so that forgetting a guest need not read them all.
+    /// Creates an empty inbox if the person has none. Everybody who is mentioned in an inbox has
+    /// one, so that forgetting a guest without one need not read them all.
     pub(crate) fn ensure_inbox(&mut self, user: &User) {
         self.edit_inbox(user, |_| {});
     }
@@ -70,20 +72,22 @@ impl Playlists {
         }
     }
 
-    /// Deletes a person's inbox, and all that names them in those of others.
+    /// Deletes a person's inbox, and every mention of them in other inboxes and in edit runs.
     pub(crate) fn forget_inbox(&mut self, user: &User) {
         let Some(own) = self.inboxes.remove(user) else { return };
         self.records -= own.records();
         self.revision += 1;
-        let is_theirs = |it: &StoredInvitation| it.sender == own.person;
+
+        let is_theirs = |invitation: &StoredInvitation| invitation.sender == own.person;
         for (other, inbox) in &self.inboxes.clone() {
             if inbox.blocked.contains(&own.person) || inbox.invitations.iter().any(is_theirs) {
                 self.edit_inbox(other, |inbox| {
-                    inbox.blocked.retain(|it| *it != own.person);
-                    inbox.invitations.retain(|it| !is_theirs(it));
+                    inbox.blocked.retain(|blocked| *blocked != own.person);
+                    inbox.invitations.retain(|invitation| !is_theirs(invitation));
                 });
             }
         }
+
         for (id, runs) in &self.edit_runs.clone() {
             if runs.iter().any(|run| run.person == own.person) {
                 let others = runs.iter().filter(|run| run.person != own.person);

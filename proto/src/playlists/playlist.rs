@@ -7,6 +7,7 @@ use super::entries::{Entries, Entry};
 use super::ids::Visibility;
 use crate::author::User;
 use crate::library::{ItemId, PlaylistId, SourceId};
+use crate::wire::log::v1::RemovedEntry;
 use crate::wire::v1::SmartRules;
 
 /// How many removed entries can still serve as a position.
@@ -15,21 +16,21 @@ const REMOVED_MAX: usize = 128;
 /// A playlist, or a person's liked songs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Playlist {
-    /// Never changes.
+    /// Its id, which never changes.
     pub id: PlaylistId,
     /// Who created it.
     pub owner: User,
     /// The source whose playlist it mirrors. Then nobody owns or edits it.
     pub source: Option<SourceId>,
-    /// Need not be unique.
+    /// Its name, which need not be unique.
     pub name: String,
-    /// May be empty, and may have several lines.
+    /// Its description, which may be empty or have several lines.
     pub description: String,
     /// Who else may read it.
     pub visibility: Visibility,
     /// Who else may add, remove and move entries.
     pub editors: Arc<BTreeSet<User>>,
-    /// It holds its owner's liked songs, each once and the newest first.
+    /// Whether it holds its owner's liked songs, each once and the newest first.
     pub is_likes: bool,
     /// Rises with each change.
     pub revision: u64,
@@ -44,10 +45,17 @@ pub struct Playlist {
     #[doc(hidden)]
     pub rules: Option<Arc<SmartRules>>,
     pub(crate) last_entry: u32,
-    /// Everybody who has added an entry; `None`: forgotten.
+    /// Everybody who has added an entry. `None` is a person who was forgotten.
     pub(crate) contributors: Arc<Vec<Option<User>>>,
     /// The last removed entries, oldest first, each with the one that followed it then, or 0.
-    pub(crate) removed: VecDeque<(u32, u32)>,
+    pub(crate) removed: VecDeque<RemovedEntry>,
+}
+
+/// A song that is to be added to a playlist.
+#[derive(Clone, Copy)]
+pub(crate) struct NewEntry {
+    pub item: ItemId,
+    pub length_ms: u32,
 }
 
 impl Playlist {
@@ -82,13 +90,13 @@ impl Playlist {
         self.source.is_none() && (self.owner == *user || self.editors.contains(user))
     }
 
-    /// Who added an entry; `None`: somebody who was forgotten.
+    /// Who added an entry, or `None` if that person was forgotten.
     pub fn added_by(&self, entry: &Entry) -> Option<&User> {
         self.contributors.get(entry.contributor as usize)?.as_ref()
     }
 
-    /// A smart playlist with the songs that a node has found for it, each with a distinct entry id
-    /// and its length.
+    /// This smart playlist, filled with the songs that a node has found for it. Each song is given
+    /// as a distinct entry id, its item, and its length in ms.
     #[doc(hidden)]
     #[must_use]
     pub fn with_songs(&self, songs: &[(u32, ItemId, u32)]) -> Self {
@@ -100,6 +108,7 @@ impl Playlist {
             length_ms,
             contributor: 0,
         };
+
         Self {
             entries: Entries::from_distinct(&Vec::from_iter(songs.iter().map(entry))),
             contributors: Arc::new(vec![Some(self.owner.clone())]),
@@ -107,17 +116,23 @@ impl Playlist {
         }
     }
 
-    /// Adds songs, given with their lengths, under the date of the last change.
-    pub(crate) fn add(&mut self, songs: &[(ItemId, u32)], by: &User, before: u32) {
+    /// Adds songs ahead of the entry `before`. They get the date of the playlist's last change.
+    pub(crate) fn add(&mut self, songs: &[NewEntry], by: &User, before: u32) {
         let known = self.contributors.iter().position(|user| user.as_ref() == Some(by));
         let contributor = known.unwrap_or(self.contributors.len()) as u32;
         if known.is_none() {
             Arc::make_mut(&mut self.contributors).push(Some(by.clone()));
         }
-        let (before, added_unix) = (self.position(before), self.changed_unix);
-        for &(item, length_ms) in songs {
-            self.last_entry += u32::from(!self.is_likes);
-            let id = if self.is_likes { item.0 } else { self.last_entry };
+
+        let before = self.position(before);
+        let added_unix = self.changed_unix;
+        for &NewEntry { item, length_ms } in songs {
+            let id = if self.is_likes {
+                item.0
+            } else {
+                self.last_entry += 1;
+                self.last_entry
+            };
             self.entries.insert(Entry { id, item, added_unix, length_ms, contributor }, before);
         }
     }
@@ -125,29 +140,46 @@ impl Playlist {
     pub(crate) fn remove(&mut self, id: u32) -> Option<Entry> {
         let next = self.entries.starting_with(id).nth(1).map_or(0, |next| next.id);
         let entry = self.entries.remove(id)?;
+
         if !self.is_likes {
             if self.removed.len() >= REMOVED_MAX {
                 self.removed.pop_front();
             }
-            self.removed.push_back((id, next));
+            self.removed.push_back(RemovedEntry { id, next });
         }
         Some(entry)
     }
 
-    /// Returns how many of the entries were here.
+    /// Moves entries ahead of the entry `before`. Returns how many of them were in the playlist.
     pub(crate) fn reorder(&mut self, ids: &[u32], before: u32) -> usize {
+        // The target may itself be moved, so use the first entry from there on that stays.
         let moving: BTreeSet<_> = ids.iter().collect();
-        let staying =
-            self.entries.starting_with(self.position(before)).find(|it| !moving.contains(&it.id));
+        let staying = self
+            .entries
+            .starting_with(self.position(before))
+            .find(|entry| !moving.contains(&entry.id));
         let before = staying.map_or(0, |entry| entry.id);
-        let moved: Vec<_> = ids.iter().filter_map(|id| self.entries.remove(*id)).collect();
-        moved.iter().for_each(|entry| self.entries.insert(*entry, before));
+
+        let mut moved = Vec::new();
+        for id in ids {
+            if let Some(entry) = self.entries.remove(*id) {
+                moved.push(entry);
+            }
+        }
+        for entry in &moved {
+            self.entries.insert(*entry, before);
+        }
         moved.len()
     }
 
     /// The entry that stands where `id` is or was. An entry's successor can only have been removed
     /// after it, so one pass is enough.
-    fn position(&self, id: u32) -> u32 {
-        self.removed.iter().fold(id, |id, &(removed, next)| if removed == id { next } else { id })
+    fn position(&self, mut id: u32) -> u32 {
+        for removed in &self.removed {
+            if removed.id == id {
+                id = removed.next;
+            }
+        }
+        id
     }
 }

@@ -23,46 +23,47 @@ pub const IMPORT_BATCH_MAX: usize = 500;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Subject {
-    /// These sort first, so the groups are found without a look at them.
+    /// A song. These sort first, so the groups can be found without visiting them.
     Song(ItemId),
     /// An album or an artist.
     Group(Group),
 }
 
-/// One person's ratings and their import. A clone shares all of it.
+/// One person's ratings and their import. Clones share all data.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Ratings {
-    /// 0 hides an imported rating.
+    /// The ratings given in Jam. A 0 hides an imported rating.
     pub(crate) own: OrdMap<Subject, u32>,
     pub(crate) imported: OrdMap<Subject, Imported>,
     pub(crate) run: log::ImportRun,
 }
 
-/// What an import says of one subject.
+/// The imported data about one subject.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Imported {
-    /// 0: none.
+    /// The rating, or 0 if there is none.
     pub rating: u32,
-    /// How often the song was played there.
+    /// How often the song was played in the other player.
     pub plays: u32,
-    /// When it was last played there; 0: unknown.
+    /// When it was last played there, or 0 if that is unknown.
     pub played_unix: u32,
-    /// The number of the run that wrote these three.
+    /// The number of the import run that wrote the three fields above.
     pub(crate) run: u32,
     /// The number of the last run that starred it, or 0.
     pub(crate) starred_in: u32,
-    /// An import made the like and the person has not touched it, so an import may remove it.
+    /// Whether an import made the like and the person has not touched it since, so that an import
+    /// may remove it.
     pub(crate) owns_like: bool,
 }
 
 impl Subject {
-    /// From its id.
+    /// Parses the id of a song, an album or an artist.
     pub fn parse(text: &str) -> Option<Self> {
         let group = || Group::parse(text).filter(|group| group.kind != GroupKind::Genre);
         ItemId::parse(text).map(Self::Song).or_else(|| group().map(Self::Group))
     }
 
-    /// After any merges and renames.
+    /// Its current id, after any merges and renames.
     pub fn current(self, library: &Library) -> Self {
         match self {
             Self::Song(id) => Self::Song(library.item(id).map_or(id, |item| item.id)),
@@ -72,15 +73,19 @@ impl Subject {
 }
 
 impl Imported {
-    /// Whether it has a star there.
+    /// Whether it is starred in the other player.
     pub fn is_starred(&self) -> bool {
         self.starred_in != 0
     }
 
-    /// Records of one run add up, and a later run replaces an earlier one.
+    /// Combines two records. Those of one run add up, and a later run replaces an earlier one.
     pub(crate) fn with(self, other: Self) -> Self {
         let run = self.run.max(other.run);
-        let [one, two] = [self, other].map(|it| if it.run == run { it } else { Self::default() });
+        let unless_outdated =
+            |record: Self| if record.run == run { record } else { Self::default() };
+        let one = unless_outdated(self);
+        let two = unless_outdated(other);
+
         Self {
             rating: one.rating.max(two.rating),
             plays: one.plays.saturating_add(two.plays),
@@ -93,18 +98,18 @@ impl Imported {
 }
 
 impl Ratings {
-    /// The rating given in Jam, or else the imported one; 0: none.
+    /// The rating given in Jam, or else the imported one, or else 0.
     pub fn rating(&self, subject: Subject) -> u32 {
-        let imported = || self.imported(subject).map_or(0, |it| it.rating);
+        let imported = || self.imported(subject).map_or(0, |record| record.rating);
         self.own.get(&subject).copied().unwrap_or_else(imported)
     }
 
-    /// What the import says of it.
+    /// The imported data about a subject.
     pub fn imported(&self, subject: Subject) -> Option<&Imported> {
         self.imported.get(&subject)
     }
 
-    /// All that has a rating or an imported record.
+    /// All subjects that have a rating or an imported record.
     pub fn subjects(&self) -> BTreeSet<Subject> {
         let rated = self.own.iter().filter(|(_, stars)| **stars != 0).map(|(subject, _)| subject);
         rated.chain(self.imported.keys()).copied().collect()
@@ -119,16 +124,17 @@ impl Ratings {
     }
 
     pub(crate) fn owns_like(&self, subject: Subject) -> bool {
-        self.imported(subject).is_some_and(|it| it.owns_like)
+        self.imported(subject).is_some_and(|record| record.owns_like)
     }
 
+    /// Makes an imported like the person's own, so that no import removes it.
     pub(crate) fn release_like(&mut self, subject: Subject) {
         if self.owns_like(subject) {
             self.imported.entry(subject).or_default().owns_like = false;
         }
     }
 
-    /// Of two ratings, the higher one stays.
+    /// Moves the data of `drop` to `keep`. Of two ratings, the higher one stays.
     pub(crate) fn merge(&mut self, keep: Subject, drop: Subject) {
         if let Some(stars) = self.own.remove(&drop) {
             let kept = self.own.entry(keep).or_default();
@@ -144,7 +150,9 @@ impl Ratings {
     pub(crate) fn follow_renames(&mut self, library: &Library) {
         let first = Subject::Group(Group { kind: GroupKind::Album, key: 0 });
         let own = self.own.range(first..).map(|(subject, _)| *subject);
-        let groups: Vec<_> = own.chain(self.imported.range(first..).map(|it| *it.0)).collect();
+        let imported = self.imported.range(first..).map(|(subject, _)| *subject);
+        let groups: Vec<_> = own.chain(imported).collect();
+
         for old in groups {
             let current = old.current(library);
             if current != old {
@@ -153,8 +161,12 @@ impl Ratings {
         }
     }
 
-    /// `None` if there is nothing, as in all snapshots below feature level 12.
+    /// Returns `None` if it is empty, as in all snapshots below feature level 12.
     pub(super) fn to_wire(&self) -> Option<log::StoredRatings> {
+        if *self == Self::default() {
+            return None;
+        }
+
         let own = self.own.iter();
         let own = own.map(|(id, rating)| log::SetRating { id: id.to_string(), rating: *rating });
         let imported = self.imported.iter().map(|(id, record)| {
@@ -162,7 +174,8 @@ impl Ratings {
             let id = id.to_string();
             log::StoredImported { id, rating, plays, played_unix, run, starred_in, owns_like }
         });
-        (*self != Self::default()).then(|| log::StoredRatings {
+
+        Some(log::StoredRatings {
             own: own.collect(),
             imported: imported.collect(),
             run: Some(self.run),
@@ -172,9 +185,11 @@ impl Ratings {
     pub(super) fn from_wire(wire: &log::StoredRatings) -> Result<Self, Malformed> {
         let subject = |id: &str| Subject::parse(id).ok_or(Malformed::Missing("what is rated"));
         let mut all = Self { run: wire.run.unwrap_or_default(), ..Self::default() };
+
         for stored in &wire.own {
             all.own.insert(subject(&stored.id)?, stored.rating);
         }
+
         for stored in &wire.imported {
             let log::StoredImported {
                 rating, plays, played_unix, run, starred_in, owns_like, ..

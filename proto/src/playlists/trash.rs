@@ -18,7 +18,7 @@ const KEEP: Flicks = Flicks::from_secs(KEEP_DAYS as i64 * 24 * 3600);
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Trash {
     pub(crate) all: Bin,
-    /// No bin in it is empty.
+    /// No bin in this map is empty.
     pub(crate) by_owner: OrdMap<User, Bin>,
     pub(crate) erasures: u64,
 }
@@ -26,13 +26,14 @@ pub struct Trash {
 /// A playlist in the trash.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Deleted {
-    /// It is private and has no editors. Its revision and `changed_unix` are those of its deletion.
+    /// The playlist, which is now private and has no editors. Its revision and `changed_unix` are
+    /// those of its deletion.
     pub list: Arc<Playlist>,
-    /// When it was deleted, in the time by which things expire.
+    /// When it was deleted, on the clock of [`Shard::aged`](crate::shard::Shard::aged).
     pub(crate) since: SharedTime,
 }
 
-/// Some deleted playlists, and their sum.
+/// A set of deleted playlists, and their total usage.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Bin {
     /// By the revision of their deletion, so the oldest comes first.
@@ -78,9 +79,12 @@ impl Trash {
         let all = self.all.clone();
         for deleted in all.lists.values() {
             let contributors = &deleted.list.contributors;
-            let Some(at) = contributors.iter().position(|it| it.as_ref() == Some(user)) else {
+            let Some(at) =
+                contributors.iter().position(|contributor| contributor.as_ref() == Some(user))
+            else {
                 continue;
             };
+
             let mut list = Playlist::clone(&deleted.list);
             Arc::make_mut(&mut list.contributors)[at] = None;
             self.remove(&list);
@@ -90,15 +94,15 @@ impl Trash {
 }
 
 impl Deleted {
-    /// When it is erased, in the time by which things expire.
+    /// When it is erased, on the clock of [`Shard::aged`](crate::shard::Shard::aged).
     pub fn expires_at(&self) -> SharedTime {
         self.since + KEEP
     }
 }
 
 impl Bin {
-    /// The playlists that must go so that the rest fits into `free`. They are the oldest of those
-    /// whose erasure helps: an empty playlist stays if only entries are short.
+    /// The playlists that must be erased so that the rest fits into `free`. They are the oldest of
+    /// those whose erasure helps: an empty playlist stays if only the limit on entries is exceeded.
     pub fn overflow(&self, free: Usage) -> Vec<Arc<Playlist>> {
         let mut excess = self.usage.minus(free);
         let mut overflow = Vec::new();
@@ -106,6 +110,7 @@ impl Bin {
             if excess == Usage::default() {
                 break;
             }
+
             let rest = excess.minus(Usage::of(&deleted.list));
             if rest != excess {
                 overflow.push(deleted.list.clone());
@@ -128,7 +133,7 @@ impl Bin {
 }
 
 impl Usage {
-    /// Each amount stops at 0.
+    /// Subtracts each amount, saturating at 0.
     pub fn minus(self, other: Self) -> Self {
         Self {
             playlists: self.playlists.saturating_sub(other.playlists),
@@ -146,6 +151,7 @@ impl Usage {
     }
 
     fn of(list: &Playlist) -> Self {
-        Self { playlists: 1, smart: usize::from(list.rules.is_some()), entries: list.entries.len() }
+        let smart = if list.rules.is_some() { 1 } else { 0 };
+        Self { playlists: 1, smart, entries: list.entries.len() }
     }
 }

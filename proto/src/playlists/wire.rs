@@ -12,10 +12,10 @@ use crate::wire::log::v1 as log;
 
 impl Playlists {
     pub(crate) fn to_wire(&self) -> log::PlaylistsSnapshot {
-        let mark = |(mark, at): (&Mark, &Marked)| log::StoredMark {
+        let mark = |(mark, marked): (&Mark, &Marked)| log::StoredMark {
             mark: mark.to_string(),
-            revision: at.revision,
-            added_unix: at.added_unix,
+            revision: marked.revision,
+            added_unix: marked.added_unix,
         };
         let collection = |(user, own): (&User, &Collection)| log::StoredCollection {
             person: user.to_string(),
@@ -23,6 +23,7 @@ impl Playlists {
             marks: own.marks.iter().map(mark).collect(),
             ratings: own.ratings.to_wire(),
         };
+
         let play_queues = self.play_queues.iter().map(|(user, queue)| log::StoredPlayQueue {
             person: user.to_string(),
             queue: Some((**queue).clone()),
@@ -35,6 +36,7 @@ impl Playlists {
             playlist: Some(deleted.list.to_wire()),
             since: deleted.since.0,
         });
+
         log::PlaylistsSnapshot {
             deleted: deleted.collect(),
             erasures: self.trash.erasures,
@@ -47,32 +49,40 @@ impl Playlists {
         }
     }
 
-    /// The caller counts the entries.
+    /// Reads a snapshot. The caller must count the entries afterwards.
     pub(crate) fn from_wire(wire: &log::PlaylistsSnapshot) -> Result<Self, Malformed> {
         if i64::try_from(wire.revision).is_err() {
             return Err(Malformed::Contradiction("the revision of the playlists"));
         }
+
         let mut all = Self { revision: wire.revision, ..Self::default() };
         for stored in &wire.playlists {
             let list = Playlist::from_wire(stored)?;
             if all.lists.contains_key(&list.id)
-                || list.is_likes && all.likes_of(&list.owner).is_some()
+                || (list.is_likes && all.likes_of(&list.owner).is_some())
             {
                 return Err(Malformed::Contradiction("a duplicate playlist"));
             }
             all.insert(list);
         }
+
         for own in &wire.collections {
             let user = user(&own.person)?;
-            for it in &own.marks {
-                let mark = Mark::parse(&it.mark).ok_or(Malformed::Missing("what is followed"))?;
-                all.mark(&user, &mark, Marked { revision: it.revision, added_unix: it.added_unix });
+            for stored in &own.marks {
+                let mark =
+                    Mark::parse(&stored.mark).ok_or(Malformed::Missing("what is followed"))?;
+                all.mark(
+                    &user,
+                    &mark,
+                    Marked { revision: stored.revision, added_unix: stored.added_unix },
+                );
             }
             if let Some(ratings) = &own.ratings {
                 all.put_ratings(&user, Ratings::from_wire(ratings)?);
             }
             all.collection_mut(&user).revision = own.revision;
         }
+
         for stored in &wire.play_queues {
             let queue = stored.queue.clone().unwrap_or_default();
             all.put_play_queue(&user(&stored.person)?, Arc::new(queue));
@@ -83,6 +93,7 @@ impl Playlists {
         for stored in &wire.edits {
             all.put_edit_runs(PlaylistId(stored.playlist), stored.runs.clone());
         }
+
         for stored in &wire.deleted {
             let list = stored.playlist.as_ref().ok_or(Malformed::Missing("the playlist"))?;
             if all.trash.all.lists.contains_key(&list.revision) {
@@ -104,6 +115,7 @@ impl Playlist {
         };
         let contributor =
             |user: &Option<User>| user.as_ref().map(User::to_string).unwrap_or_default();
+
         log::StoredPlaylist {
             id: self.id.0,
             owner: self.owner.to_string(),
@@ -120,11 +132,7 @@ impl Playlist {
             last_entry: self.last_entry,
             contributors: self.contributors.iter().map(contributor).collect(),
             entries: self.entries.iter().map(entry).collect(),
-            removed: self
-                .removed
-                .iter()
-                .map(|&(id, next)| log::RemovedEntry { id, next })
-                .collect(),
+            removed: self.removed.iter().copied().collect(),
         }
     }
 
@@ -139,6 +147,7 @@ impl Playlist {
             }
             entries.insert(Entry { id, item: ItemId(item), added_unix, length_ms, contributor }, 0);
         }
+
         Ok(Self {
             id: PlaylistId(wire.id),
             owner: user(&wire.owner)?,
@@ -147,7 +156,9 @@ impl Playlist {
             description: wire.description.clone(),
             visibility: Visibility::parse(&wire.visibility)
                 .ok_or(Malformed::Missing("the visibility"))?,
-            editors: Arc::new(wire.editors.iter().map(|it| user(it)).collect::<Result<_, _>>()?),
+            editors: Arc::new(
+                wire.editors.iter().map(|text| user(text)).collect::<Result<_, _>>()?,
+            ),
             is_likes: wire.is_likes,
             revision: wire.revision,
             created_unix: wire.created_unix,
@@ -155,8 +166,11 @@ impl Playlist {
             entries,
             rules: wire.rules.clone().map(Arc::new),
             last_entry: wire.last_entry,
-            contributors: Arc::new(wire.contributors.iter().map(|it| User::parse(it)).collect()),
-            removed: wire.removed.iter().map(|it| (it.id, it.next)).collect(),
+            // A forgotten contributor is stored as an empty text, which parses as `None`.
+            contributors: Arc::new(
+                wire.contributors.iter().map(|text| User::parse(text)).collect(),
+            ),
+            removed: wire.removed.iter().copied().collect(),
         })
     }
 }

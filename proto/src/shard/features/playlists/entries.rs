@@ -9,7 +9,9 @@ use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::ids::{EntryId, RoomCode, TrackId};
 use crate::library::{ITEMS_MAX, ItemId, PlaylistId};
-use crate::playlists::{BATCH_MAX, ENTRIES_MAX, Entry, OWN_ENTRIES_MAX, Playlist, Playlists};
+use crate::playlists::{
+    BATCH_MAX, ENTRIES_MAX, Entry, NewEntry, OWN_ENTRIES_MAX, Playlist, Playlists,
+};
 use crate::shard::Edited;
 use crate::shard::features::View;
 use crate::shard::uses::count_down;
@@ -92,13 +94,16 @@ impl Playlists {
                 Song::Item(item) => item,
                 Song::Track(track) => cx.item_for_track(track, edit.now_unix)?,
             };
-            items.push((item, cx.library.item(item).map_or(0, |it| it.details().length_ms)));
+            let length_ms = cx.library.item(item).map_or(0, |item| item.details().length_ms);
+            items.push(NewEntry { item, length_ms });
         }
         let list = self.list_mut(id);
         list.changed_unix = edit.now_unix;
         list.add(&items, &edit.user, before);
         let owner = list.owner.clone();
-        items.iter().for_each(|(item, _)| self.count_entry(cx, id, &owner, *item));
+        for entry in &items {
+            self.count_entry(cx, id, &owner, entry.item);
+        }
         Ok(())
     }
 
