@@ -17,6 +17,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
+pub(crate) use self::history::BatchId;
 pub use self::history::{History, Play};
 pub use self::month::Month;
 pub use self::pool::split;
@@ -38,29 +39,30 @@ const DEFAULT_PRIVACY: PrivacySettings = PrivacySettings { history: true, listen
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Plays {
     rooms: OrdMap<RoomCode, RoomPlays>,
-    /// No key has `None`, which sorts before all rooms.
+    /// The rooms in which each person has plays. The room is never `None`: that only serves as the
+    /// start of a range, since it sorts before all rooms.
     by_person: OrdSet<(Author, Option<RoomCode>)>,
-    /// Only those that differ from the default.
+    /// Only the settings that differ from the default.
     privacy: OrdMap<Author, PrivacySettings>,
     /// The last entry number of a play outside any room.
     last_outside: u64,
-    /// Of downloads; `None`: the default.
+    /// How long downloads play without contact, or `None` for the default.
     lease_secs: Option<u32>,
 }
 
 /// The plays of one room. They outlive it.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct RoomPlays {
-    /// As of the last play, like the owner.
+    /// The room's name as of the last play. The owner is from that time too.
     pub name: String,
     pub(crate) owner: Author,
-    /// It is a person's own room, "My music".
+    /// Whether it is a person's own room, "My music".
     pub is_personal: bool,
     histories: OrdMap<Author, Arc<History>>,
 }
 
 impl RoomPlays {
-    /// One for each listener.
+    /// The history of each listener.
     pub fn histories(&self) -> impl Iterator<Item = &History> {
         self.histories.values().map(AsRef::as_ref)
     }
@@ -72,7 +74,7 @@ impl Plays {
         self.rooms.iter()
     }
 
-    /// One of them.
+    /// The plays of one room.
     pub fn room(&self, code: &RoomCode) -> Option<&RoomPlays> {
         self.rooms.get(code)
     }
@@ -80,7 +82,10 @@ impl Plays {
     /// What a person has heard, room by room.
     pub fn of(&self, person: &Author) -> Vec<(&RoomCode, &History)> {
         let key = key_of(person);
-        let own = self.by_person.range((key.clone(), None)..).take_while(|it| it.0 == key);
+        let own = self
+            .by_person
+            .range((key.clone(), None)..)
+            .take_while(|(listener, _)| *listener == key);
         let codes = own.filter_map(|(_, code)| code.as_ref());
         codes.filter_map(|code| Some((code, self.history(code, &key)?))).collect()
     }
@@ -90,16 +95,17 @@ impl Plays {
         self.by_person.iter().map(|(key, _)| key)
     }
 
-    /// A person's settings.
+    /// A person's privacy settings.
     pub fn privacy(&self, person: &Author) -> PrivacySettings {
         self.privacy.get(&key_of(person)).copied().unwrap_or(DEFAULT_PRIVACY)
     }
 
     pub(crate) fn set_privacy(&mut self, key: Author, settings: PrivacySettings) {
-        match settings == DEFAULT_PRIVACY {
-            true => self.privacy.remove(&key),
-            false => self.privacy.insert(key, settings),
-        };
+        if settings == DEFAULT_PRIVACY {
+            self.privacy.remove(&key);
+        } else {
+            self.privacy.insert(key, settings);
+        }
     }
 
     pub(crate) fn privacy_count(&self) -> usize {
@@ -115,11 +121,13 @@ impl Plays {
         let room = self.rooms.entry(code.clone()).or_default();
         let history = Arc::make_mut(room.histories.entry(key.clone()).or_default());
         edit(history);
+
         let indexed = (key.clone(), Some(code.clone()));
         if !history.is_empty() {
             self.by_person.insert(indexed);
             return;
         }
+
         self.by_person.remove(&indexed);
         room.histories.remove(key);
         if room.histories.is_empty() {
@@ -127,19 +135,25 @@ impl Plays {
         }
     }
 
-    /// Notes what a report needs of a room once that is closed.
+    /// Stores a room's name and owner, which reports still need after the room is closed.
     pub(crate) fn describe(&mut self, code: &RoomCode, name: &str, owner: Author, personal: bool) {
         if let Some(room) = self.rooms.get_mut(code) {
-            (room.name, room.owner, room.is_personal) = (name.to_owned(), owner, personal);
+            room.name = name.to_owned();
+            room.owner = owner;
+            room.is_personal = personal;
         }
     }
 
-    /// Deletes all that names a person. Shared rooms keep their plays as anonymous counts.
+    /// Deletes every mention of a person. Shared rooms keep their plays as anonymous counts.
     pub(crate) fn forget(&mut self, person: &Author) {
-        let (key, before) = (key_of(person), self.clone());
-        before.of(&key).into_iter().for_each(|(code, _)| self.anonymize(code, &key));
+        let key = key_of(person);
+        let before = self.clone();
+        for (code, _) in before.of(&key) {
+            self.anonymize(code, &key);
+        }
         self.privacy.remove(&key);
-        // An id means nothing without its person, but a name does.
+
+        // An owner's id reveals nothing once its person is gone, but a name must be removed.
         if key.id().is_none() {
             for (code, room) in before.rooms().filter(|(_, room)| room.owner == key) {
                 self.describe(code, &room.name, Author::default(), false);
@@ -147,12 +161,16 @@ impl Plays {
         }
     }
 
+    /// Deletes a person's history in a room. If the room is shared, the plays move to the history
+    /// of all who were forgotten.
     fn anonymize(&mut self, code: &RoomCode, key: &Author) {
         let Some(own) = self.history(code, key).cloned() else { return };
+
         let is_shared = |room: &RoomPlays| !room.is_personal || room.owner != *key;
         if *code != RoomCode::OUTSIDE && self.rooms.get(code).is_some_and(is_shared) {
             self.edit(code, &Author::default(), |all| all.absorb(&own));
         }
+
         self.edit(code, key, |history| *history = History::default());
     }
 }

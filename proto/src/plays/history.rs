@@ -6,25 +6,25 @@ use std::ops::Range;
 use super::{COUNTS_AFTER_MS, Month};
 use crate::library::ItemId;
 
-/// Separate stretches of listening that are remembered. Beyond that the oldest gap closes, and
-/// nothing in it can count any more.
+/// The separate stretches of listening that are remembered. Beyond this number, the two oldest are
+/// merged, and listening in the gap between them can no longer count.
 const COVERED_MAX: usize = 64;
 
-/// One queue entry as it was heard, or one song's count for a month. 40 bytes.
+/// One queue entry as it was heard, or one song's count for a month. It takes 40 bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Play {
-    /// 0 for a monthly count.
+    /// The queue entry, or 0 for a monthly count.
     pub entry: u64,
     /// The song.
     pub item: ItemId,
     /// When it was first heard, or when the month began.
     pub at_unix: u32,
-    /// The plays that it stands for; 0: it was heard too briefly.
+    /// The number of plays that it stands for, or 0 if it was heard too briefly.
     pub listeners: u32,
-    /// The most that one person heard.
+    /// The longest time that one person heard it.
     pub longest_ms: u32,
-    /// What all of them heard together.
+    /// The time that all listeners heard it, added up.
     pub heard_ms: u64,
     /// When it reached the cluster, if that was long after `at_unix`, which is only a device's
     /// claim. Otherwise 0.
@@ -36,12 +36,19 @@ pub struct Play {
 pub struct History {
     /// The shared time that was counted, in order, in ms.
     pub(super) covered: Vec<Range<i64>>,
-    /// By entry.
+    /// The single plays, sorted by entry.
     pub(super) plays: Vec<Play>,
-    /// By month and item.
+    /// The monthly counts, sorted by month and item.
     pub(super) months: Vec<Play>,
-    /// Outside any room: each sender and its last batch number.
-    pub(super) batches: Vec<(u64, u64)>,
+    /// The last batch of each sender, for plays outside any room.
+    pub(super) batches: Vec<BatchId>,
+}
+
+/// Identifies a batch of plays that a device has reported from outside any room.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct BatchId {
+    pub sender: u64,
+    pub number: u64,
 }
 
 impl Play {
@@ -59,7 +66,8 @@ impl Play {
         (self.entry == 0).then(|| Month::of(self.at_unix.into()))
     }
 
-    /// Whether it lies in a period of Unix time. A month does if it overlaps.
+    /// Whether it falls within a period of Unix time. A monthly count does if its month overlaps
+    /// the period.
     pub fn is_within(&self, period: &Range<i64>) -> bool {
         let from = i64::from(self.at_unix);
         let until = self.month().map_or(from + 1, |month| Month(month.0 + 1).start_unix());
@@ -71,7 +79,8 @@ impl Play {
     pub fn merged(plays: impl Iterator<Item = Self>) -> Vec<Self> {
         let mut sums = BTreeMap::<_, Self>::new();
         for play in plays.filter(Self::counts) {
-            let key = (play.entry, (play.entry == 0).then_some((play.at_unix, play.item)));
+            let month_and_item = (play.entry == 0).then_some((play.at_unix, play.item));
+            let key = (play.entry, month_and_item);
             sums.entry(key).and_modify(|sum| sum.add(play)).or_insert(play);
         }
         sums.into_values().collect()
@@ -87,7 +96,7 @@ impl Play {
 }
 
 impl History {
-    /// The monthly counts, and then the single plays, also those that do not count.
+    /// The monthly counts, and then the single plays, including those that do not count.
     pub fn iter(&self) -> impl Iterator<Item = Play> {
         self.months.iter().chain(&self.plays).copied()
     }
@@ -101,7 +110,8 @@ impl History {
     }
 
     pub(crate) fn play_of(&self, entry: u64) -> Option<Play> {
-        Some(self.plays[self.find(entry).ok()?])
+        let index = self.find(entry).ok()?;
+        Some(self.plays[index])
     }
 
     /// Adds to an entry's play the part of `span` that has not been counted yet.
@@ -110,35 +120,43 @@ impl History {
         if crate::planted::Bug::NoDeduplication.is_planted() {
             self.covered.clear();
         }
+
         let fresh_ms = self.cover(span);
         if fresh_ms == 0 {
             return;
         }
-        let index = self.find(new.entry).unwrap_or_else(|index| {
-            self.plays.insert(index, new);
-            index
-        });
+
+        let index = match self.find(new.entry) {
+            Ok(index) => index,
+            Err(index) => {
+                self.plays.insert(index, new);
+                index
+            }
+        };
+
         let play = &mut self.plays[index];
         play.at_unix = play.at_unix.min(new.at_unix);
         play.reported_unix = play.reported_unix.max(new.reported_unix);
         play.heard_ms = play.heard_ms.saturating_add(fresh_ms);
         play.longest_ms = play.heard_ms.try_into().unwrap_or(u32::MAX);
-        play.listeners = (play.heard_ms >= COUNTS_AFTER_MS).into();
+        play.listeners = if play.heard_ms >= COUNTS_AFTER_MS { 1 } else { 0 };
     }
 
     /// Turns the plays before an instant into monthly counts, and deletes the counts before a
     /// month.
-    pub(super) fn fold(&mut self, before_unix: i64, first: Month) {
+    pub(super) fn roll_up(&mut self, before_unix: i64, first: Month) {
         let old = self.plays.extract_if(.., |play| i64::from(play.at_unix) < before_unix);
         let monthly = old.map(|play| {
             let at_unix = Month::of(play.at_unix.into()).start_unix() as u32;
             Play { entry: 0, at_unix, ..play }
         });
+
         let all = self.months.drain(..).chain(monthly);
         self.months = Play::merged(all.filter(|count| count.month() >= Some(first)));
         self.plays.shrink_to_fit();
     }
 
+    /// Adds the plays and counts of another history to this one.
     pub(super) fn absorb(&mut self, other: &Self) {
         self.plays = Play::merged(self.plays.iter().chain(&other.plays).copied());
         self.months = Play::merged(self.months.iter().chain(&other.months).copied());
@@ -148,20 +166,24 @@ impl History {
         self.plays.binary_search_by_key(&entry, |play| play.entry)
     }
 
-    /// Returns how much of `span` was not covered before.
+    /// Marks `span` as counted. Returns how many ms of it were not covered before.
     fn cover(&mut self, span: Range<i64>) -> u64 {
-        let (mut whole, mut fresh) = (span.clone(), span.end - span.start);
-        let touches = |it: &mut Range<i64>| it.start <= span.end && span.start <= it.end;
+        let mut merged = span.clone();
+        let mut fresh_ms = span.end - span.start;
+        let touches = |old: &mut Range<i64>| old.start <= span.end && span.start <= old.end;
         for old in self.covered.extract_if(.., touches) {
-            fresh -= old.end.min(span.end) - old.start.max(span.start);
-            whole = whole.start.min(old.start)..whole.end.max(old.end);
+            fresh_ms -= old.end.min(span.end) - old.start.max(span.start);
+            merged = merged.start.min(old.start)..merged.end.max(old.end);
         }
-        let index = self.covered.partition_point(|it| it.start < whole.start);
-        self.covered.insert(index, whole);
+
+        let index = self.covered.partition_point(|old| old.start < merged.start);
+        self.covered.insert(index, merged);
+
         if self.covered.len() > COVERED_MAX {
-            self.covered[0].end = self.covered.remove(1).end;
+            let second_oldest = self.covered.remove(1);
+            self.covered[0].end = second_oldest.end;
         }
-        fresh.unsigned_abs()
+        fresh_ms.unsigned_abs()
     }
 }
 
@@ -177,12 +199,15 @@ mod tests {
     proptest! {
         #[test]
         fn each_instant_counts_once(spans in vec((0..2_000i64, 1..20i64), 1..200)) {
-            let (mut history, mut instants) = (History::default(), BTreeSet::new());
+            let mut history = History::default();
+            let mut instants = BTreeSet::new();
             for (from, length) in spans.iter().chain(&spans) {
                 history.hear(Play::new(1, ItemId(1), 0), *from..from + length);
                 instants.extend(*from..from + length);
             }
-            let (counted, heard) = (history.plays[0].heard_ms, instants.len() as u64);
+
+            let counted = history.plays[0].heard_ms;
+            let heard = instants.len() as u64;
             prop_assert!(counted == heard || spans.len() > COVERED_MAX && counted < heard);
         }
     }

@@ -1,13 +1,15 @@
-//! Calendar months in UTC, in integer arithmetic that every node does alike.
+//! Calendar months in UTC, in integer arithmetic that gives the same result on every node.
 
 use std::fmt;
 
+const EPOCH_YEAR: u32 = 1970;
 const DAY_SECS: i64 = 24 * 3600;
-/// A month of the Gregorian calendar lasts so long on average.
+/// The average length of a month in the Gregorian calendar.
 const MONTH_SECS: i64 = 2_629_746;
+/// The days before each month, in a year that is not a leap year.
 const DAYS_BEFORE: [i64; 12] = [0, 31, 59, 90, 120, 151, 181, 212, 243, 273, 304, 334];
 
-/// Counted from January 1970. It reads as `YYYY-MM`.
+/// A month, counted from January 1970. It is displayed as `YYYY-MM`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Month(pub u32);
 
@@ -15,6 +17,8 @@ impl Month {
     /// The month that holds an instant from 1970 to 2105.
     pub fn of(unix: i64) -> Self {
         let unix = unix.clamp(0, u32::MAX.into());
+
+        // The estimate from the average length may be too late, but never too early.
         let mut month = Self((unix / MONTH_SECS) as u32 + 1);
         while month.start_unix() > unix {
             month.0 -= 1;
@@ -24,16 +28,23 @@ impl Month {
 
     /// Its first second.
     pub fn start_unix(self) -> i64 {
-        let (years, month) = (i64::from(self.0 / 12), (self.0 % 12) as usize);
-        let leap_days = |year: i64| year / 4 - year / 100 + year / 400;
-        let last_february = 1969 + years + i64::from(month >= 2);
-        (years * 365 + DAYS_BEFORE[month] + leap_days(last_february) - leap_days(1969)) * DAY_SECS
+        let years = i64::from(self.0 / 12);
+        let month = (self.0 % 12) as usize;
+        let year = i64::from(EPOCH_YEAR) + years;
+
+        // A year's leap day counts only once its February is over.
+        let is_after_february = month >= 2;
+        let last_february = if is_after_february { year } else { year - 1 };
+        let leap_days_until = |year: i64| year / 4 - year / 100 + year / 400;
+        let leap_days = leap_days_until(last_february) - leap_days_until(i64::from(EPOCH_YEAR) - 1);
+
+        (years * 365 + DAYS_BEFORE[month] + leap_days) * DAY_SECS
     }
 }
 
 impl fmt::Display for Month {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{}-{:02}", 1970 + self.0 / 12, self.0 % 12 + 1)
+        write!(out, "{}-{:02}", EPOCH_YEAR + self.0 / 12, self.0 % 12 + 1)
     }
 }
 

@@ -1,9 +1,9 @@
 //! Each account's connections to scrobbling services, and the plays that wait for them.
 //!
 //! A play is queued by the log entry that records it, with its timestamp, and leaves the queue only
-//! when the service has answered. So an outage loses none, and every leader sends the same one.
+//! when the service has answered. So an outage loses no play, and every leader sends the same data.
 //!
-//! This module is public only for the node's crates. It is no interface for other programs.
+//! This module is public only for the node's crates. It is not an interface for other programs.
 
 #[cfg(test)]
 mod tests;
@@ -27,18 +27,18 @@ pub const LISTENBRAINZ_URL: &str = "https://api.listenbrainz.org";
 /// The root of the API of Last.fm.
 pub const LASTFM_URL: &str = "https://ws.audioscrobbler.com/2.0/";
 
-/// Of one account.
+/// Connections of one account.
 const SCROBBLERS_MAX: usize = 4;
-/// Of one connection: half a year at three hours a day.
+/// Waiting listens of one connection: half a year at three hours a day.
 const WAITING_MAX: usize = 10_000;
-/// Of all connections together, which is about 50 MB with usual tags.
+/// Waiting listens of all connections together, which take about 50 MB with usual tags.
 const ALL_WAITING_MAX: usize = 200_000;
-/// What a connection may have beyond that, so that the backlog of others costs it nothing in a
-/// short outage.
+/// Listens that a connection may queue even when [`ALL_WAITING_MAX`] is reached, so that the
+/// backlog of others costs it nothing in a short outage.
 const WAITING_MIN: usize = 100;
 /// Both services want half of a song to be heard, or this much.
 const HEARD_MS_MAX: u32 = 240_000;
-/// Last.fm takes only songs that are longer.
+/// Last.fm accepts only songs that are longer than this.
 const LASTFM_LENGTH_MS: u32 = 30_000;
 
 /// All connections, and the operator's key for Last.fm.
@@ -49,7 +49,7 @@ pub struct Scrobbling {
     lastfm_key: Option<Arc<LastFmKey>>,
     /// Connections and listens are numbered together.
     last_id: u64,
-    /// The sum over all connections.
+    /// The number of waiting listens in all connections.
     waiting: usize,
 }
 
@@ -57,9 +57,9 @@ pub struct Scrobbling {
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct Scrobbler {
-    /// Without its listens.
+    /// The connection's stored record, without its listens.
     pub stored: StoredScrobbler,
-    /// By id, so oldest first.
+    /// The listens that wait to be sent, by id and so oldest first.
     pub waiting: OrdMap<u64, Arc<Listen>>,
 }
 
@@ -69,7 +69,7 @@ impl Scrobbling {
         self.by_person.get(&person).map(|own| &own[..]).unwrap_or_default()
     }
 
-    /// All who have a connection.
+    /// The people who have a connection.
     pub fn people(&self) -> impl Iterator<Item = PersonId> {
         self.by_person.keys().copied()
     }
@@ -79,20 +79,21 @@ impl Scrobbling {
         self.by_person.values().flat_map(|own| own.iter())
     }
 
-    /// The operator's.
+    /// The operator's API key for Last.fm.
     pub fn lastfm_key(&self) -> Option<&LastFmKey> {
         self.lastfm_key.as_deref()
     }
 
     /// The ids of the keys that a node needs to read the secrets.
     pub fn sealing_keys(&self) -> impl Iterator<Item = u64> {
-        let tokens = self.all().filter_map(|it| it.stored.token.as_ref());
-        tokens.chain(self.lastfm_key().and_then(|it| it.secret.as_ref())).map(|it| it.key)
+        let tokens = self.all().filter_map(|scrobbler| scrobbler.stored.token.as_ref());
+        let lastfm_secret = self.lastfm_key().and_then(|key| key.secret.as_ref());
+        tokens.chain(lastfm_secret).map(|secret| secret.key)
     }
 
-    /// What a person's players tell them while a connection waits for a new token.
+    /// The notice that a person's players show while one of their connections needs a new token.
     pub fn notice(&self, person: PersonId) -> Option<String> {
-        let stopped = self.of(person).iter().find(|it| it.stored.token.is_none())?;
+        let stopped = self.of(person).iter().find(|scrobbler| scrobbler.stored.token.is_none())?;
         let title = stopped.title();
         let problem = &stopped.stored.problem;
         let service = match stopped.stored.url.as_str() {
@@ -100,12 +101,14 @@ impl Scrobbling {
             LISTENBRAINZ_URL => "listenbrainz".to_owned(),
             url => format!("listenbrainz {url}"),
         };
+
         Some(format!(
             "Your plays are waiting for {title}: {problem}. Connect it again in your account's settings, or with `jam scrobble connect {service}`."
         ))
     }
 
-    /// Returns the connection's id.
+    /// Adds a connection, and returns its id. It replaces any connection to the same service, and
+    /// keeps that one's counters and waiting listens.
     pub(crate) fn add(&mut self, person: PersonId, new: &NewScrobbler) -> Result<u64, Denial> {
         let is_replaced = |old: &Scrobbler| {
             old.stored.is_lastfm == new.is_lastfm && (new.is_lastfm || old.stored.url == new.url)
@@ -115,11 +118,13 @@ impl Scrobbling {
         if index >= SCROBBLERS_MAX {
             return Err(Denial::Full("scrobbling services", SCROBBLERS_MAX));
         }
+
         let id = self.next_id();
         self.edit(person, |own| {
             if index == own.len() {
                 own.push(Scrobbler::default());
             }
+
             let stored = &mut own[index].stored;
             *stored = StoredScrobbler {
                 id,
@@ -137,7 +142,7 @@ impl Scrobbling {
     }
 
     pub(crate) fn remove(&mut self, person: PersonId, id: u64) {
-        self.edit(person, |own| own.retain(|it| it.stored.id != id));
+        self.edit(person, |own| own.retain(|scrobbler| scrobbler.stored.id != id));
     }
 
     pub(crate) fn forget(&mut self, person: PersonId) {
@@ -153,10 +158,13 @@ impl Scrobbling {
     pub(crate) fn queue(&mut self, person: PersonId, listen: Listen) {
         let listen = Arc::new(Listen { id: self.next_id(), ..listen });
         let limit = if self.waiting >= ALL_WAITING_MAX { WAITING_MIN } else { WAITING_MAX };
+
         self.edit(person, |own| {
-            for scrobbler in own.iter_mut().filter(|it| it.takes(&listen)) {
+            for scrobbler in own.iter_mut().filter(|scrobbler| scrobbler.takes(&listen)) {
                 let oldest = scrobbler.waiting.keys().next().copied();
-                if let Some(oldest) = oldest.filter(|_| scrobbler.waiting.len() >= limit) {
+                if scrobbler.waiting.len() >= limit
+                    && let Some(oldest) = oldest
+                {
                     scrobbler.waiting.remove(&oldest);
                     scrobbler.stored.dropped = scrobbler.stored.dropped.saturating_add(1);
                 }
@@ -165,25 +173,33 @@ impl Scrobbling {
         });
     }
 
-    /// An outcome for an earlier token, or for a listen that was settled, changes nothing.
+    /// Records a service's answer to a listen. An answer for an earlier token, or for a listen that
+    /// is already settled, changes nothing.
     pub(crate) fn settle(&mut self, outcome: &ScrobbleOutcome) -> Result<(), Malformed> {
         let kind = outcome.kind.as_ref().ok_or(Malformed::Missing("the outcome"))?;
-        self.edit(PersonId::from_wire(&outcome.person)?, |own| {
-            let is_meant = |it: &&mut Scrobbler| it.stored.id == outcome.scrobbler;
-            if let Some(scrobbler) = own.iter_mut().find(is_meant) {
+        let person = PersonId::from_wire(&outcome.person)?;
+
+        self.edit(person, |own| {
+            let addressed =
+                own.iter_mut().find(|scrobbler| scrobbler.stored.id == outcome.scrobbler);
+            if let Some(scrobbler) = addressed {
                 scrobbler.settle(outcome.listen, kind);
             }
         });
         Ok(())
     }
 
-    /// `None` if nobody has ever used scrobbling.
+    /// Returns `None` if nobody has ever used scrobbling.
     pub(crate) fn to_wire(&self) -> Option<ScrobblingSnapshot> {
-        let scrobblers = self.all().map(|it| StoredScrobbler {
-            waiting: it.waiting.values().map(|listen| Listen::clone(listen)).collect(),
-            ..it.stored.clone()
+        if *self == Self::default() {
+            return None;
+        }
+
+        let scrobblers = self.all().map(|scrobbler| StoredScrobbler {
+            waiting: scrobbler.waiting.values().map(|listen| Listen::clone(listen)).collect(),
+            ..scrobbler.stored.clone()
         });
-        (*self != Self::default()).then(|| ScrobblingSnapshot {
+        Some(ScrobblingSnapshot {
             scrobblers: scrobblers.collect(),
             lastfm_key: self.lastfm_key().cloned(),
             last_id: self.last_id,
@@ -193,6 +209,7 @@ impl Scrobbling {
     pub(crate) fn from_wire(snapshot: &ScrobblingSnapshot) -> Result<Self, Malformed> {
         let lastfm_key = snapshot.lastfm_key.clone().map(Arc::new);
         let mut all = Self { lastfm_key, last_id: snapshot.last_id, ..Self::default() };
+
         for mut stored in snapshot.scrobblers.iter().cloned() {
             let person = PersonId::from_wire(&stored.person)?;
             let listens = std::mem::take(&mut stored.waiting).into_iter();
@@ -207,16 +224,20 @@ impl Scrobbling {
         self.last_id
     }
 
+    /// Changes a person's connections, and keeps the count of waiting listens up to date.
     fn edit(&mut self, person: PersonId, edit: impl FnOnce(&mut Vec<Scrobbler>)) {
-        let waiting = |own: &[Scrobbler]| own.iter().map(|it| it.waiting.len()).sum::<usize>();
+        let count_waiting =
+            |own: &[Scrobbler]| own.iter().map(|scrobbler| scrobbler.waiting.len()).sum::<usize>();
         let mut own = self.of(person).to_vec();
-        self.waiting -= waiting(&own);
+        self.waiting -= count_waiting(&own);
         edit(&mut own);
-        self.waiting += waiting(&own);
-        match own.is_empty() {
-            true => self.by_person.remove(&person),
-            false => self.by_person.insert(person, own.into()),
-        };
+        self.waiting += count_waiting(&own);
+
+        if own.is_empty() {
+            self.by_person.remove(&person);
+        } else {
+            self.by_person.insert(person, own.into());
+        }
     }
 }
 
@@ -226,7 +247,7 @@ impl Scrobbler {
         !(self.stored.is_lastfm && (1..=LASTFM_LENGTH_MS).contains(&listen.length_ms))
     }
 
-    /// As its owner sees it.
+    /// The connection's status, as its owner sees it.
     pub fn describe(&self) -> wire::Scrobbler {
         let stored = &self.stored;
         let state = match stored.token {
@@ -234,6 +255,7 @@ impl Scrobbler {
             Some(_) if stored.problem.is_empty() => "connected",
             Some(_) => "delayed",
         };
+
         wire::Scrobbler {
             id: stored.id,
             service: if stored.is_lastfm { "lastfm" } else { "listenbrainz" }.to_owned(),
@@ -252,6 +274,7 @@ impl Scrobbler {
         }
     }
 
+    /// The name of a well-known service, or else the host in its URL.
     fn title(&self) -> &str {
         match self.stored.url.as_str() {
             LISTENBRAINZ_URL => "ListenBrainz",
@@ -263,6 +286,7 @@ impl Scrobbler {
     fn settle(&mut self, id: u64, outcome: &Outcome) {
         let stored = &mut self.stored;
         let Some(listen) = self.waiting.get(&id).cloned() else { return };
+
         let mut problem = "";
         match outcome {
             Outcome::SentUnix(now_unix) => {
@@ -281,14 +305,16 @@ impl Scrobbler {
                 stored.problem.clone_from(why);
             }
         }
+
+        // Without a token, the reason for the refusal stays visible.
         if stored.token.is_some() {
             problem.clone_into(&mut stored.problem);
         }
     }
 }
 
-/// A song as a listen without a time. `None` for speech, and for a song whose tags do not say what
-/// it is.
+/// Converts a song to a listen without a time. Returns `None` for speech, and for a song whose tags
+/// do not identify it.
 pub fn listen_of(song: &ItemDetails) -> Option<Listen> {
     let tag = |text: &str| cut_tag(text.replace(char::is_control, " ").trim().to_owned());
     let listen = Listen {
@@ -304,6 +330,7 @@ pub fn listen_of(song: &ItemDetails) -> Option<Listen> {
         recording_mbid: mbid(&song.recording_mbid),
         release_mbid: mbid(&song.release_mbid),
     };
+
     // Rippers and Subsonic servers write this where they know no artist.
     let is_unknown = listen.artist.trim_matches(['[', ']']).eq_ignore_ascii_case("unknown artist");
     let is_named = !(listen.title.is_empty() || listen.artist.is_empty() || is_unknown);
@@ -318,8 +345,8 @@ pub(crate) fn due_after_ms(listen: &Listen) -> u64 {
     }
 }
 
-/// A backup lacks the keys of its secrets. The connections stay, so that their owners are asked for
-/// new tokens.
+/// Removes the secrets from a snapshot, because a backup lacks the keys that decrypt them. The
+/// connections stay, so that their owners are asked for new tokens.
 pub(crate) fn drop_secrets(snapshot: &mut ScrobblingSnapshot) {
     snapshot.lastfm_key = None;
     for stored in &mut snapshot.scrobblers {
@@ -328,9 +355,10 @@ pub(crate) fn drop_secrets(snapshot: &mut ScrobblingSnapshot) {
     }
 }
 
-/// Empty unless it is a UUID, since ListenBrainz rejects the whole listen for anything else.
+/// A MusicBrainz id, or an empty text if it is not a UUID. ListenBrainz would reject the whole
+/// listen for anything else.
 fn mbid(text: &str) -> String {
     let is_uuid = text.split('-').map(str::len).eq([8, 4, 4, 4, 12])
-        && text.chars().all(|it| it == '-' || it.is_ascii_hexdigit());
+        && text.chars().all(|character| character == '-' || character.is_ascii_hexdigit());
     if is_uuid { text.to_owned() } else { String::new() }
 }

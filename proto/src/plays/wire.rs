@@ -1,6 +1,6 @@
 //! Plays in snapshots.
 
-use super::{History, Play, Plays};
+use super::{BatchId, History, Play, Plays};
 use crate::author::Author;
 use crate::convert::Malformed;
 use crate::ids::RoomCode;
@@ -15,13 +15,18 @@ impl Plays {
             name: room.name.clone(),
             owner: write_key(&room.owner),
             personal: room.is_personal,
-            histories: room.histories.iter().map(|(key, it)| write_history(key, it)).collect(),
+            histories: room
+                .histories
+                .iter()
+                .map(|(key, history)| write_history(key, history))
+                .collect(),
         });
         let privacy = self.privacy.iter().map(|(key, settings)| log::StoredPrivacy {
             person: write_key(key),
             history: settings.history,
             listening_now: settings.listening_now,
         });
+
         log::PlaysSnapshot {
             rooms: rooms.collect(),
             privacy: privacy.collect(),
@@ -36,22 +41,28 @@ impl Plays {
             lease_secs: wire.lease_secs,
             ..Self::default()
         };
+
         for room in &wire.rooms {
             let code = read_room(&room.room)?;
             for stored in &room.histories {
                 let history = read_history(stored)?;
-                plays.edit(&code, &read_key(stored.listener.as_ref())?, |it| *it = history);
+                let listener = read_key(stored.listener.as_ref())?;
+                plays.edit(&code, &listener, |empty| *empty = history);
             }
-            plays.describe(&code, &room.name, read_key(room.owner.as_ref())?, room.personal);
+            let owner = read_key(room.owner.as_ref())?;
+            plays.describe(&code, &room.name, owner, room.personal);
         }
-        for it in &wire.privacy {
-            let settings = PrivacySettings { history: it.history, listening_now: it.listening_now };
-            plays.set_privacy(read_key(it.person.as_ref())?, settings);
+
+        for stored in &wire.privacy {
+            let settings =
+                PrivacySettings { history: stored.history, listening_now: stored.listening_now };
+            plays.set_privacy(read_key(stored.person.as_ref())?, settings);
         }
         Ok(plays)
     }
 }
 
+/// Parses a room code. Unlike [`RoomCode::parse`], it also accepts [`RoomCode::OUTSIDE`].
 pub(super) fn read_room(text: &str) -> Result<RoomCode, Malformed> {
     Ok(if text == RoomCode::OUTSIDE.as_str() { RoomCode::OUTSIDE } else { RoomCode::parse(text)? })
 }
@@ -66,23 +77,12 @@ pub(super) fn read_key(key: Option<&log::PersonKey>) -> Result<Author, Malformed
 }
 
 fn write_history(key: &Author, history: &History) -> log::StoredHistory {
-    let write = |&Play { entry, item, at_unix, listeners, longest_ms, heard_ms, reported_unix }| {
-        log::StoredPlay {
-            entry,
-            item: item.0,
-            at_unix,
-            listeners,
-            longest_ms,
-            heard_ms,
-            reported_unix,
-        }
-    };
     log::StoredHistory {
         listener: write_key(key),
         covered_ms: history.covered.iter().flat_map(|span| [span.start, span.end]).collect(),
-        plays: history.plays.iter().map(write).collect(),
-        months: history.months.iter().map(write).collect(),
-        batches: history.batches.iter().flat_map(|&(sender, number)| [sender, number]).collect(),
+        plays: history.plays.iter().map(write_play).collect(),
+        months: history.months.iter().map(write_play).collect(),
+        batches: history.batches.iter().flat_map(|batch| [batch.sender, batch.number]).collect(),
     }
 }
 
@@ -90,27 +90,26 @@ fn read_history(stored: &log::StoredHistory) -> Result<History, Malformed> {
     if !stored.covered_ms.is_sorted() || !stored.plays.is_sorted_by(|a, b| a.entry < b.entry) {
         return Err(Malformed::Contradiction("plays are out of order"));
     }
-    let read = |&log::StoredPlay {
-                    entry,
-                    item,
-                    at_unix,
-                    listeners,
-                    longest_ms,
-                    heard_ms,
-                    reported_unix,
-                }| Play {
-        entry,
-        item: ItemId(item),
-        at_unix,
-        listeners,
-        longest_ms,
-        heard_ms,
-        reported_unix,
-    };
+
+    // Both lists are stored as flattened pairs.
+    let covered = stored.covered_ms.chunks_exact(2).map(|pair| pair[0]..pair[1]);
+    let batches =
+        stored.batches.chunks_exact(2).map(|pair| BatchId { sender: pair[0], number: pair[1] });
     Ok(History {
-        covered: stored.covered_ms.chunks_exact(2).map(|pair| pair[0]..pair[1]).collect(),
-        plays: stored.plays.iter().map(read).collect(),
-        months: stored.months.iter().map(read).collect(),
-        batches: stored.batches.chunks_exact(2).map(|pair| (pair[0], pair[1])).collect(),
+        covered: covered.collect(),
+        plays: stored.plays.iter().map(read_play).collect(),
+        months: stored.months.iter().map(read_play).collect(),
+        batches: batches.collect(),
     })
+}
+
+fn write_play(play: &Play) -> log::StoredPlay {
+    let Play { entry, item, at_unix, listeners, longest_ms, heard_ms, reported_unix } = *play;
+    log::StoredPlay { entry, item: item.0, at_unix, listeners, longest_ms, heard_ms, reported_unix }
+}
+
+fn read_play(stored: &log::StoredPlay) -> Play {
+    let log::StoredPlay { entry, item, at_unix, listeners, longest_ms, heard_ms, reported_unix } =
+        *stored;
+    Play { entry, item: ItemId(item), at_unix, listeners, longest_ms, heard_ms, reported_unix }
 }

@@ -18,11 +18,12 @@ fn settle(all: &mut Scrobbling, scrobbler: u64, listen: u64, kind: Outcome) {
 }
 
 #[test]
-fn a_new_token_keeps_what_waits_and_ignores_the_refusal_of_the_old_one() -> Result<(), Denial> {
+fn a_new_token_keeps_waiting_listens_and_ignores_the_old_tokens_refusal() -> Result<(), Denial> {
     let mut all = Scrobbling::default();
     let old = all.add(ANN, &server(LISTENBRAINZ_URL))?;
     all.queue(ANN, Listen::default());
     let listen = all.last_id;
+
     settle(&mut all, old, listen, Outcome::Refused("no".into()));
     settle(&mut all, old, listen, Outcome::Delayed("late".into()));
     assert_eq!(all.of(ANN)[0].describe().problem, "no");
@@ -31,6 +32,7 @@ fn a_new_token_keeps_what_waits_and_ignores_the_refusal_of_the_old_one() -> Resu
     let new = all.add(ANN, &server(LISTENBRAINZ_URL))?;
     settle(&mut all, old, listen, Outcome::Refused("no".into()));
     assert_eq!(all.of(ANN)[0].describe().state, "connected");
+
     for _ in 0..2 {
         settle(&mut all, new, listen, Outcome::SentUnix(5));
     }
@@ -46,13 +48,15 @@ fn an_account_has_four_services_and_a_full_queue_counts_what_it_drops() -> Resul
         all.add(ANN, &server(url))?;
     }
     assert!(all.add(ANN, &server("http://e")).is_err());
+
     for at_unix in 0..WAITING_MAX as i64 + 2 {
         all.queue(ANN, Listen { at_unix, ..Listen::default() });
     }
     let first = &all.of(ANN)[0];
-    assert_eq!(first.waiting.values().next().map(|it| it.at_unix), Some(2));
+    assert_eq!(first.waiting.values().next().map(|listen| listen.at_unix), Some(2));
     assert_eq!(first.describe().dropped, 2);
     assert_eq!(all.waiting, SCROBBLERS_MAX * WAITING_MAX);
+
     all.forget(ANN);
     assert_eq!(all.waiting, 0);
     Ok(())
@@ -62,7 +66,9 @@ fn an_account_has_four_services_and_a_full_queue_counts_what_it_drops() -> Resul
 fn the_backlog_of_others_leaves_a_connection_its_minimum() -> Result<(), Denial> {
     let mut all = Scrobbling { waiting: ALL_WAITING_MAX, ..Scrobbling::default() };
     all.add(ANN, &server(LISTENBRAINZ_URL))?;
-    (0..2 * WAITING_MIN).for_each(|_| all.queue(ANN, Listen::default()));
+    for _ in 0..2 * WAITING_MIN {
+        all.queue(ANN, Listen::default());
+    }
     assert_eq!(all.of(ANN)[0].waiting.len(), WAITING_MIN);
     Ok(())
 }
@@ -75,7 +81,7 @@ fn only_lastfm_leaves_out_short_songs() -> Result<(), Denial> {
     for length_ms in [30_000, 30_001] {
         all.queue(ANN, Listen { length_ms, ..Listen::default() });
     }
-    assert_eq!(Vec::from_iter(all.all().map(|it| it.waiting.len())), [2, 1]);
+    assert_eq!(Vec::from_iter(all.all().map(|scrobbler| scrobbler.waiting.len())), [2, 1]);
     Ok(())
 }
 
@@ -87,6 +93,7 @@ fn a_listen_has_only_tags_that_the_services_accept() {
     assert_eq!(listen.title, "Ebb");
     assert_eq!(listen.recording_mbid, "");
     assert_eq!(listen.release_mbid, tagged.release_mbid);
+
     let episode = ItemDetails { spoken: Some(Default::default()), ..song("News", "Ada") };
     for unsent in [song("track01", ""), song(" ", "Ada"), song("A", "[Unknown Artist]"), episode] {
         assert_eq!(listen_of(&unsent), None);

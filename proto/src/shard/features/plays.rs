@@ -15,7 +15,7 @@ use crate::ids::{EntryId, RoomCode, TrackId};
 use crate::level::FeatureLevel;
 use crate::library::{Item, ItemId};
 use crate::limits::PIECES_MAX;
-use crate::plays::{BATCH_SPANS_MAX, COUNTS_AFTER_MS, Play, Plays, key_of};
+use crate::plays::{BATCH_SPANS_MAX, BatchId, COUNTS_AFTER_MS, Play, Plays, key_of};
 use crate::room::Room;
 use crate::rules::Role;
 use crate::shard::Core;
@@ -221,7 +221,8 @@ impl Plays {
         });
 
         let plays: Vec<Play> = plays.collect();
-        let batch = (report.number > 0).then_some((report.sender, report.number));
+        let batch =
+            (report.number > 0).then_some(BatchId { sender: report.sender, number: report.number });
         let added = self.add_outside(&sender.key(), batch, plays, now.as_millis());
         added.iter().for_each(|play| cx.scrobble(&sender.author, *play, 0));
         Ok(Count::of(added.len()))
