@@ -1,12 +1,12 @@
-//! The types with which changes answer, and the integers that stand for them in the log's replies
-//! and in snapshots. Those integers may never change.
+//! The result types of changes, and the integers that encode them in the log's replies and in
+//! snapshots. That encoding may never change.
 //!
-//! This module is public only for the node's crates. It is no interface for other programs.
+//! This module is public only for the node's crates. It is not an interface for other programs.
 
 use crate::ids::EntryId;
 use crate::library::{ItemId, PlaylistId, SourceId};
 
-/// A value that a change may answer with.
+/// A value that a change may return as its answer.
 pub(crate) trait Encode {
     fn encode(self) -> u64;
 }
@@ -23,20 +23,20 @@ pub(crate) struct Revised<T> {
     pub value: T,
 }
 
-/// How many things a change has affected.
+/// The number of things that a change has affected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Count(pub u32);
 
-/// The id of something that has no type of id, such as a wish or a weekly time.
+/// The id of something that has no id type of its own, such as a wish or a weekly time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Id(pub u64);
 
-/// Whether a change that may be repeated has done anything.
+/// Whether an idempotent change has modified the state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// The state already was as asked.
+    /// The state was already as requested.
     Unchanged,
-    /// It is as asked now.
+    /// The state was modified.
     Changed,
 }
 
@@ -47,7 +47,7 @@ impl Count {
     }
 }
 
-/// Stores a type as the number that it wraps.
+/// Encodes a newtype as the number that it wraps.
 macro_rules! number {
     ($($name:ident($inner:ty)),*) => {$(
         impl Encode for $name {
@@ -87,7 +87,7 @@ impl Decode for Effect {
     }
 }
 
-/// No id is 0, so that stands for `None`.
+/// No id is 0, so 0 encodes `None`.
 impl<T: Encode> Encode for Option<T> {
     fn encode(self) -> u64 {
         self.map_or(0, T::encode)

@@ -1,4 +1,4 @@
-//! Who did something in a room.
+//! The author of a command or an event in a room.
 
 mod user;
 
@@ -11,7 +11,7 @@ pub use self::user::User;
 pub(crate) use self::user::key_of;
 use crate::ids::{InvalidName, PersonId};
 
-/// What a person is called who was forgotten.
+/// The name that replaces that of a person who was forgotten.
 pub const FORGOTTEN_NAME: &str = "someone";
 /// The name under which a radio adds songs.
 pub const RADIO: &str = "radio";
@@ -23,24 +23,31 @@ const UPKEEP_ID: PersonId = PersonId(*b"jam-queue-upkeep");
 const STAND_IN_ID: PersonId = PersonId(*b"jam-turn-standin");
 const ANNOUNCER_ID: PersonId = PersonId(*b"jam-announcement");
 
-/// A reference to a person, which reads as the person's name. A clone shares the name.
+/// A reference to a person, which dereferences to the person's name. Clones share the name.
 ///
-/// Whoever has logged in has an id, and the name is the one that [`People`](crate::people::People)
-/// has for it. An unverified person is known by the name alone. The default has neither: it is the
-/// cluster itself.
+/// A person who has logged in has an id, and the name is the one that
+/// [`People`](crate::people::People) stores for that id. An unverified person is known by name
+/// alone. The default author has neither, and stands for the cluster itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Author {
-    /// The first half of the id, or 0. It orders two people as their ids do, so a search among
-    /// members follows one pointer only.
+    /// The first half of the id, or 0. It sorts like the whole id, so a search among members
+    /// follows only one pointer.
     prefix: u64,
-    person: Arc<(Option<PersonId>, Box<str>)>,
+    person: Arc<IdAndName>,
+}
+
+/// Sorts by id, and then by name.
+#[derive(Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct IdAndName {
+    id: Option<PersonId>,
+    name: Box<str>,
 }
 
 impl Author {
-    /// Of a person with this id, if there is one.
+    /// Creates an author. `id` is `None` for a person without a login.
     pub fn new(id: Option<PersonId>, name: &str) -> Self {
         let prefix = id.map_or(0, |id| (u128::from_be_bytes(id.0) >> 64) as u64);
-        Self { prefix, person: Arc::new((id, name.into())) }
+        Self { prefix, person: Arc::new(IdAndName { id, name: name.into() }) }
     }
 
     /// The author of the events that only keep a queue in step with its [order](crate::order).
@@ -48,24 +55,25 @@ impl Author {
         Self::new(Some(UPKEEP_ID), "the queue")
     }
 
-    /// Tells one forgotten person from another by `key`, and says nothing else about them.
+    /// A placeholder for a forgotten person. `key` distinguishes it from other placeholders, and it
+    /// reveals nothing else about the person.
     pub(crate) fn stand_in(key: impl fmt::Display) -> Self {
         Self::new(Some(STAND_IN_ID), &key.to_string())
     }
 
-    /// The author of announcements. To released listeners, their entries are songs that somebody
-    /// has added.
+    /// The author of announcements. Players of earlier releases treat its entries as songs that
+    /// somebody has added.
     pub(crate) fn announcer() -> Self {
         Self::new(Some(ANNOUNCER_ID), "announcement")
     }
 
-    /// The name on what a weekly time does, which tells listeners that nobody has touched the
-    /// controls.
+    /// The author of everything that a weekly time does. The name shows listeners that nobody has
+    /// touched the controls.
     pub(crate) fn schedule() -> Self {
         Self::from("the schedule")
     }
 
-    /// Whether it is the name on what a weekly time does.
+    /// Whether this is the author of a weekly time's actions.
     #[doc(hidden)]
     pub fn is_schedule(&self) -> bool {
         *self == Self::schedule()
@@ -76,22 +84,22 @@ impl Author {
         self.id() == Some(ANNOUNCER_ID)
     }
 
-    /// Whether its events only keep a queue in step with its order. They are no news to people.
+    /// Whether its events only keep a queue in step with its order. People need not see them.
     pub fn is_upkeep(&self) -> bool {
         self.id() == Some(UPKEEP_ID)
     }
 
-    /// From the two fields that a message has for it.
+    /// Parses the two fields that a message has for an author.
     pub fn from_wire(id: &[u8], name: &str) -> Result<Self, InvalidName> {
         Ok(Self::new(PersonId::optional(id)?, name))
     }
 
-    /// `None`: an unverified person, or the cluster.
+    /// The person's id, or `None` for an unverified person and for the cluster.
     pub fn id(&self) -> Option<PersonId> {
-        self.person.0
+        self.person.id
     }
 
-    /// Empty if there is no id.
+    /// The id's bytes for the wire, which are empty if there is no id.
     pub fn id_to_wire(&self) -> Vec<u8> {
         self.id().map(PersonId::to_wire).unwrap_or_default()
     }
@@ -107,19 +115,20 @@ impl Author {
         self.id().is_none() && [RADIO, AUTOPLAY].contains(&self.name())
     }
 
-    /// As others see it.
+    /// The name that other people see.
     pub fn name(&self) -> &str {
-        &self.person.1
+        &self.person.name
     }
 }
 
 impl Ord for Author {
-    /// By id, and then by name. Two clones are equal without a look at either.
+    /// Orders by id, and then by name. Two clones compare equal without reading either.
     fn cmp(&self, other: &Self) -> Ordering {
         self.prefix.cmp(&other.prefix).then_with(|| {
-            match Arc::ptr_eq(&self.person, &other.person) {
-                true => Ordering::Equal,
-                false => self.person.cmp(&other.person),
+            if Arc::ptr_eq(&self.person, &other.person) {
+                Ordering::Equal
+            } else {
+                self.person.cmp(&other.person)
             }
         })
     }
@@ -132,7 +141,7 @@ impl PartialOrd for Author {
 }
 
 impl From<&str> for Author {
-    /// An unverified person.
+    /// Creates an unverified person with this name.
     fn from(name: &str) -> Self {
         Self::new(None, name)
     }
@@ -161,11 +170,14 @@ mod tests {
         let ids = [0, 1, 1 << 63, 1 << 64, 1 << 120, u128::MAX]
             .map(|id| Some(PersonId(id.to_be_bytes())));
         let people = [None].into_iter().chain(ids).flat_map(|id| [(id, "Ann"), (id, "Bob")]);
-        for (one, other) in people.clone().flat_map(|one| people.clone().map(move |it| (one, it))) {
-            assert_eq!(
-                Author::new(one.0, one.1).cmp(&Author::new(other.0, other.1)),
-                one.cmp(&other)
-            );
+
+        for one in people.clone() {
+            for other in people.clone() {
+                assert_eq!(
+                    Author::new(one.0, one.1).cmp(&Author::new(other.0, other.1)),
+                    one.cmp(&other)
+                );
+            }
         }
     }
 }

@@ -1,8 +1,8 @@
-//! How messages are written onto calls: as protobuf, with buffers that fit them.
+//! The gRPC codec: protobuf, with buffers that suit Jam's small messages.
 //!
-//! Tonic keeps 8 KiB ready for each call in each direction, as long as the call lasts. Nearly all
-//! messages are a few hundred bytes, and a node has a call open for every watcher. A larger message
-//! gets what it needs.
+//! By default, tonic allocates 8 KiB for each call in each direction, for as long as the call
+//! lasts. Nearly all messages have a few hundred bytes, and a node has a call open for every
+//! watcher. The buffer grows for a larger message.
 
 use std::marker::PhantomData;
 
@@ -10,9 +10,9 @@ use prost::Message;
 use tonic::codec::{BufferSettings, Codec};
 use tonic_prost::ProstCodec;
 
-/// To begin with.
+/// The initial size of a buffer.
 const BUFFER_BYTES: usize = 512;
-/// Messages that are ready are put together up to this size before they are sent.
+/// Messages that are ready are batched up to this size before they are sent.
 const YIELD_BYTES: usize = 32 << 10;
 
 /// The codec of every call.

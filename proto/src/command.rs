@@ -1,4 +1,4 @@
-//! What people ask of a room, and how a room says no.
+//! The commands that people send to a room, and the room's replies and rejections.
 
 use crate::author::Author;
 use crate::denial::Denial;
@@ -11,22 +11,22 @@ use crate::time::{Flicks, SharedTime};
 /// One edit of a room. Each names what its user saw, and fails if the room has moved on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
-    /// Makes the room. Its code comes with the command, from the client.
+    /// Creates the room. The client chooses its code, and sends it with the command.
     Create {
-        /// What people call it.
+        /// The room's name.
         name: String,
     },
     /// Adds a committed track to the queue.
     Enqueue {
         /// The song.
         track: TrackId,
-        /// Right after the current song, not at the end.
+        /// Inserts it right after the current song instead of at the end.
         next: bool,
-        /// What this queue calls it; empty: as its track. From
-        /// [`crate::level::FeatureLevel::NAMED`] on.
+        /// The song's title in this queue. If it is empty, the track's title is used. Needs
+        /// [`crate::level::FeatureLevel::NAMED`].
         title: String,
     },
-    /// Takes an entry out. If it is the current one, the next one starts.
+    /// Removes an entry. If it is the current one, the next one starts.
     Remove {
         /// The entry of the queue.
         entry: EntryId,
@@ -35,18 +35,18 @@ pub enum Command {
     Move {
         /// The entry of the queue.
         entry: EntryId,
-        /// To just before this one; `None`: to the end.
+        /// The entry that it is to precede, or `None` to move it to the end.
         before: Option<EntryId>,
     },
-    /// Takes every upcoming entry out; the current one plays on.
+    /// Removes every upcoming entry. The current one keeps playing.
     Clear,
-    /// Starts the clock of the current song, or of the next one that is queued. Does nothing while
-    /// it runs.
+    /// Starts the clock of the current song, or of the next one that is queued. Does nothing if the
+    /// clock is already running.
     Play {
         /// The entry that the user heard or saw.
         entry: Option<EntryId>,
     },
-    /// Stops it, whatever plays by then.
+    /// Stops the clock, whichever song is playing by then.
     Pause {
         /// The entry that the user heard or saw. Below [`crate::level::FeatureLevel::HEARD`] it
         /// must still be current.
@@ -56,60 +56,61 @@ pub enum Command {
     Seek {
         /// The current entry that the user saw.
         entry: EntryId,
-        /// From its start.
+        /// The position, from the start of the song.
         position: Flicks,
     },
     /// Ends the current song now.
     Skip {
-        /// The entry that the user heard: two who skip at once skip one song.
+        /// The entry that the user heard. If two people skip at once, only one song is skipped.
         entry: EntryId,
     },
-    /// Goes back to the song before, from its start.
+    /// Restarts the previous song.
     Back {
         /// The current entry that the user saw.
         entry: Option<EntryId>,
     },
-    /// Calls the room something else.
+    /// Renames the room.
     Rename {
-        /// What people call it from now on.
+        /// The new name.
         name: String,
     },
-    /// Plays an upcoming entry now. What stands before it stays in the queue.
+    /// Plays an upcoming entry now. The entries before it stay in the queue.
     Jump {
         /// The entry of the queue.
         entry: EntryId,
     },
-    /// Puts the upcoming entries into another order.
+    /// Shuffles the upcoming entries.
     Shuffle {
-        /// Drawn by the client. The order follows from it, so that everybody has the same one.
+        /// Chosen at random by the client. It determines the order, so everybody computes the same
+        /// one.
         seed: u64,
     },
-    /// Sets what the room plays again.
+    /// Sets the repeat mode.
     Repeat {
-        /// What it plays again from now on.
+        /// The new mode.
         repeat: Repeat,
     },
     /// Votes to skip the current song.
     Vote {
         /// The entry that the user heard.
         entry: EntryId,
-        /// How many people listen, as the leader has stamped it; 0: it does not know yet.
+        /// The number of listeners, which the leader fills in. 0 means that it does not know yet.
         present: u32,
     },
     /// Writes a note on an entry of the queue.
     Note {
         /// The entry.
         entry: EntryId,
-        /// Empty: takes the note away.
+        /// The note. An empty text removes the note.
         text: String,
     },
     /// Changes one setting.
     Configure(Setting),
     /// Gives a person a role, or kicks, bans or unbans them.
     Member {
-        /// The log has the id alone of a person who has one.
+        /// The person. If they have an id, the log stores the id without the name.
         person: Author,
-        /// What is done.
+        /// The change.
         change: MemberChange,
     },
     /// Ends the room for good.
@@ -117,15 +118,20 @@ pub enum Command {
 }
 
 impl Command {
-    /// Whether the other one is this one, sent again. A title may be there for the first time then:
-    /// a node leaves it out while the cluster's feature level does not know it. A vote is stamped
-    /// anew each time.
+    /// Whether `other` is a retry of this command.
+    ///
+    /// Titles are not compared, because a node leaves the title out while the cluster's feature
+    /// level is too low for it, so it may first appear in the retry. Neither is a vote's number of
+    /// listeners, which the leader fills in for each attempt.
     pub(crate) fn is_repeated_by(&self, other: &Self) -> bool {
         match (self, other) {
-            (Self::Enqueue { track, next, .. }, Self::Enqueue { track: again, next: too, .. }) => {
-                (track, next) == (again, too)
+            (
+                Self::Enqueue { track, next, .. },
+                Self::Enqueue { track: other_track, next: other_next, .. },
+            ) => track == other_track && next == other_next,
+            (Self::Vote { entry, .. }, Self::Vote { entry: other_entry, .. }) => {
+                entry == other_entry
             }
-            (Self::Vote { entry, .. }, Self::Vote { entry: again, .. }) => entry == again,
             _ => self == other,
         }
     }
@@ -136,7 +142,7 @@ impl Command {
 pub struct RoomCommand {
     /// The session that sends it.
     pub session: SessionId,
-    /// Which one of the session's, from 1.
+    /// Its number within the session, starting at 1.
     pub number: u64,
     /// The room that it edits.
     pub room: RoomCode,
@@ -144,12 +150,12 @@ pub struct RoomCommand {
     pub command: Command,
 }
 
-/// What became of a command that was applied, or was judged and refused.
+/// The outcome of a command that was applied, or that was validated and rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reply {
-    /// The room's revision after it; 0 if there is no such room.
+    /// The room's revision after the command, or 0 if there is no such room.
     pub revision: Revision,
-    /// From when on it can be heard.
+    /// The instant from which it can be heard.
     pub effective_at: SharedTime,
     /// The new entry of an `Enqueue`.
     pub entry: Option<EntryId>,
@@ -157,7 +163,7 @@ pub struct Reply {
     pub rejection: Option<Rejection>,
 }
 
-/// Why a command that was judged changed nothing. Each has a stable code for programs.
+/// The reason why a validated command changed nothing. Each has a stable code for programs.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Rejection {
     /// No such room.
@@ -172,7 +178,7 @@ pub enum Rejection {
     /// The song that the user saw is not the current one any more.
     #[error("the room has moved on: {}", moved_on(*.current))]
     NotCurrent {
-        /// What is current.
+        /// The entry that is current now.
         current: Option<EntryId>,
     },
     /// `Skip` of an entry that somebody else has skipped.
@@ -187,32 +193,32 @@ pub enum Rejection {
         /// How long the song is.
         length: Flicks,
     },
-    /// `Back` with nothing before.
+    /// `Back` when no song was played before.
     #[error("nothing was played before this")]
     NoHistory,
     /// The track is not committed, or was forgotten.
     #[error("the cluster does not have this song (any more); add the file again")]
     TrackGone(TrackId),
-    /// A song that lasts no time worth speaking of, in a queue that repeats.
+    /// The song is too short for a queue that repeats.
     #[error(
         "a song of less than a second can't be repeated; leave it out of the queue, or have `jam repeat off`"
     )]
     TooShort,
-    /// The queue's limit.
+    /// The queue has reached its limit.
     #[error("the queue is full: {limit} entries at most; remove some first")]
     QueueFull {
-        /// Entries.
+        /// The limit in entries.
         limit: usize,
     },
-    /// The cluster's limit of rooms.
+    /// The cluster has reached its limit of rooms.
     #[error(
         "the limit of {limit} rooms is reached; an operator can raise it with `jam cluster settings rooms N`"
     )]
     RoomsFull {
-        /// Rooms.
+        /// The limit in rooms.
         limit: usize,
     },
-    /// The limit of what all rooms hold.
+    /// All rooms together have reached their size limit.
     #[error(
         "all rooms and queues together hold as much as they may, {} MiB; clear queues or remove entries that nobody needs, or ask an operator to run `jam cluster settings state-mib N`",
         limit >> 20
@@ -221,23 +227,23 @@ pub enum Rejection {
         /// The limit in bytes.
         limit: u64,
     },
-    /// The session is not known, or not any more. This attempt was not applied; what became of an
-    /// earlier one is not known.
+    /// The session is unknown or has expired. This attempt was not applied, and the outcome of any
+    /// earlier attempt is unknown.
     #[error(
         "this session is not open (any more), so this attempt was not applied; if the command was sent before, look at `jam queue` to see whether it was applied then"
     )]
     SessionExpired,
-    /// A number lower than the session's last one.
+    /// The command's number is lower than the session's last one.
     #[error(
         "command number {number} is older than the session's last one, {last}; it is not applied now"
     )]
     Stale {
-        /// The number that came.
+        /// The command's number.
         number: u64,
-        /// The session's last.
+        /// The session's last number.
         last: u64,
     },
-    /// The session's last number, with another command.
+    /// The session's last number was sent again, with a different command.
     #[error("command number {0} was used for another command; use a higher one")]
     NumberReused(u64),
     /// A [`Denial`], or a rejection of a newer node that this version does not know.
@@ -245,13 +251,13 @@ pub enum Rejection {
     Other {
         /// Its stable code.
         code: ErrorCode,
-        /// Its sentence.
+        /// Its message for people.
         message: String,
     },
 }
 
 impl Rejection {
-    /// A rejection that has no fields besides its code and its sentence.
+    /// A rejection that has no fields besides its code and its message.
     pub fn other(code: ErrorCode, message: impl Into<String>) -> Self {
         Self::Other { code, message: message.into() }
     }
@@ -279,9 +285,11 @@ impl Rejection {
         }
     }
 
-    /// Whether the session refused the command, so that the room never judged it. Such a rejection
-    /// is about one attempt: it says nothing of earlier attempts to send the same command. All
-    /// others are kept for the command's number, and every attempt gets the same one.
+    /// Whether the session refused the command, so that the room never validated it.
+    ///
+    /// Such a rejection applies to one attempt, and says nothing about earlier attempts to send the
+    /// same command. All other rejections are stored under the command's number, so every attempt
+    /// gets the same one.
     pub fn is_by_session(&self) -> bool {
         matches!(self, Self::SessionExpired | Self::Stale { .. } | Self::NumberReused(_))
     }
@@ -293,6 +301,7 @@ impl From<Denial> for Rejection {
     }
 }
 
+/// The end of the message of [`Rejection::NotCurrent`].
 fn moved_on(current: Option<EntryId>) -> String {
     match current {
         Some(entry) => format!("entry {entry} is current now; look at `jam status` and try again"),
@@ -300,7 +309,7 @@ fn moved_on(current: Option<EntryId>) -> String {
     }
 }
 
-/// `m:ss.mmm`, for messages.
+/// Formats a position as `m:ss.mmm`, for messages.
 pub fn clock_text(position: Flicks) -> String {
     let millis = position.as_nanos().max(0) / 1_000_000;
     format!("{}:{:02}.{:03}", millis / 60_000, millis / 1000 % 60, millis % 1000)

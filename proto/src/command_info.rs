@@ -30,11 +30,12 @@ pub enum Cost {
 }
 
 impl CommandInfo {
-    /// The row of a command.
+    /// Looks up the properties of a command.
     #[deny(clippy::wildcard_enum_match_arm, clippy::match_wildcard_for_single_variants)]
     pub fn of(kind: &Kind) -> Self {
         use Cost::{Fixed, PerEntry};
         use FeatureLevel as L;
+
         let (name, phrase, level, cost, is_audible) = match kind {
             Kind::Create(_) => ("create", "creating the room", L::FIRST, Fixed, true),
             Kind::Enqueue(wire::Enqueue { track: _, next: _, title, album_gain }) => {
@@ -63,10 +64,11 @@ impl CommandInfo {
             Kind::Member(_) => ("change member", "changing the member", L::RULES, Fixed, false),
             Kind::Close(_) => ("close", "closing the room", L::RULES, Fixed, true),
         };
+
         Self { name, phrase, level, cost, is_audible }
     }
 
-    /// The row of the command in a message, or `None` if the message has none.
+    /// The properties of the command in a message, or `None` if the message has no command.
     pub fn of_message(command: Option<&wire::Command>) -> Option<Self> {
         command?.kind.as_ref().map(Self::of)
     }

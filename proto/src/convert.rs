@@ -1,7 +1,7 @@
-//! Between wire messages and the types of this crate.
+//! Conversions between wire messages and the types of this crate.
 //!
-//! What comes from outside is parsed here, once: the types that result can't be wrong. Each type
-//! has a `from_wire` and a `to_wire`, and `from_wire(to_wire(x))` is `x`.
+//! External input is parsed here, once, into types that are always valid. Each type has a
+//! `from_wire` and a `to_wire`, and `from_wire(to_wire(x))` is `x`.
 
 mod command;
 mod event;
@@ -14,55 +14,55 @@ use crate::rules::InvalidSetting;
 use crate::time::{Flicks, SharedTime};
 use crate::wire;
 
-/// What is wrong with a message.
+/// The reason why a message is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
-    /// A field that must be there is not.
+    /// A required field is missing.
     #[error("{0} is missing")]
     Missing(&'static str),
-    /// A name or an id that can't be.
+    /// A name or an id is invalid.
     #[error(transparent)]
     Name(#[from] InvalidName),
-    /// A setting that can't be.
+    /// A setting is invalid.
     #[error(transparent)]
     Setting(#[from] InvalidSetting),
-    /// A number out of its range.
+    /// A number is out of range.
     #[error("{what} must be {range}, not {got}")]
     OutOfRange {
-        /// Which number.
+        /// The name of the number.
         what: &'static str,
-        /// What it may be.
+        /// The allowed range, in words.
         range: String,
-        /// What it was.
+        /// The actual value.
         got: i128,
     },
-    /// Parts that can't both be true.
+    /// Two parts of the message contradict each other.
     #[error("the message contradicts itself: {0}")]
     Contradiction(&'static str),
-    /// Bytes that are no message.
+    /// The bytes are not a valid message.
     #[error("{what} can't be decoded")]
     Undecodable {
-        /// Which message.
+        /// The name of the message.
         what: &'static str,
-        /// What the decoder said.
+        /// The decoder's error.
         source: prost::DecodeError,
     },
 }
 
-/// No instant is further from the clock's origin, so that sums of instants and spans stay far from
-/// overflow: 103 years.
+/// The greatest distance of an instant from the clock's origin: 103 years. It keeps sums of
+/// instants and spans far from overflow.
 pub(crate) const INSTANT_MAX: i64 = i64::MAX / 4;
 
-/// What is proposed lies within half of that: stamps are counted up from there, and songs end
-/// behind it, and all of it must be an instant that can be read again.
+/// Proposed instants stay within half of [`INSTANT_MAX`]. Later stamps and the ends of songs are
+/// computed by adding to them, and the results must still be valid instants.
 const PROPOSED_MAX: i64 = INSTANT_MAX / 2;
 
-/// The nearest instant that may be proposed.
+/// Clamps an instant to the range that may be proposed.
 pub(crate) fn within_range(flicks: i64) -> SharedTime {
     SharedTime(flicks.clamp(-PROPOSED_MAX, PROPOSED_MAX))
 }
 
-/// An instant from outside.
+/// Parses an instant. `what` names it in the error.
 pub fn instant(what: &'static str, flicks: i64) -> Result<SharedTime, Malformed> {
     if flicks.unsigned_abs() > INSTANT_MAX.unsigned_abs() {
         let range = format!("within ±{INSTANT_MAX} flicks");
@@ -71,6 +71,7 @@ pub fn instant(what: &'static str, flicks: i64) -> Result<SharedTime, Malformed>
     Ok(SharedTime(flicks))
 }
 
+/// Parses a position in a song.
 pub(crate) fn position(flicks: i64) -> Result<Flicks, Malformed> {
     if flicks < 0 {
         return Err(Malformed::OutOfRange {
@@ -82,18 +83,18 @@ pub(crate) fn position(flicks: i64) -> Result<Flicks, Malformed> {
     Ok(Flicks(flicks))
 }
 
-/// Whose a session is: a person's, by id, or an unverified person's, by name.
+/// Parses the owner of a session: a person by id, or an unverified person by name.
 pub fn session_user(person: &[u8], name: &str) -> Result<Author, Malformed> {
     if let Some(person) = PersonId::optional(person)? {
         return Ok(Author::new(Some(person), ""));
     }
+
     check_user_name(name)?;
     Ok(name.into())
 }
 
-/// Checks what makes a song playable: an exact length that is more than nothing, within the limit.
+/// Checks that a song is playable: its exact length must be above zero and within the limit.
 pub fn check_length(frames: u64, sample_rate: u32) -> Result<(), Malformed> {
-    let limit = u64::from(sample_rate).saturating_mul(limits::SONG_SECS_MAX);
     if sample_rate == 0 {
         return Err(Malformed::OutOfRange {
             what: "a sample rate",
@@ -101,6 +102,8 @@ pub fn check_length(frames: u64, sample_rate: u32) -> Result<(), Malformed> {
             got: 0,
         });
     }
+
+    let limit = u64::from(sample_rate).saturating_mul(limits::SONG_SECS_MAX);
     if frames == 0 || frames > limit || Flicks::from_frames(frames, sample_rate) <= Flicks::ZERO {
         let range = format!("1 to {limit} frames ({} hours)", limits::SONG_SECS_MAX / 3600);
         return Err(Malformed::OutOfRange { what: "a song's length", range, got: frames.into() });
@@ -108,14 +111,16 @@ pub fn check_length(frames: u64, sample_rate: u32) -> Result<(), Malformed> {
     Ok(())
 }
 
-/// Checks a track as it is registered: its id, and its length.
+/// Checks the length, the derived files and the id of a track that is being registered. Returns the
+/// id.
 pub fn check_track(track: &wire::v1::Track) -> Result<crate::ids::TrackId, Malformed> {
     check_length(track.frames, track.sample_rate)?;
     check_derived(&track.derived)?;
     Ok(crate::ids::TrackId::from_wire(&track.id)?)
 }
 
-/// Checks the texts of a track as it is registered: the node that took the song in cut them.
+/// Checks the text lengths of a track that is being registered. The node that received the song has
+/// already truncated its tags.
 pub fn check_tags(track: &wire::v1::Track) -> Result<(), Malformed> {
     for tag in [&track.title, &track.artist, &track.album, &track.album_artist] {
         check_count("the length of a tag", tag.len(), limits::TAG_BYTES_MAX)?;
@@ -123,7 +128,7 @@ pub fn check_tags(track: &wire::v1::Track) -> Result<(), Malformed> {
     check_count("the length of a codec's name", track.codec.len(), limits::CODEC_BYTES_MAX)
 }
 
-/// A tag within the limit: what is too long is cut at a character.
+/// Truncates a tag to the limit, at a character boundary.
 pub fn cut_tag(mut text: String) -> String {
     let mut ends = (0..=limits::TAG_BYTES_MAX.min(text.len())).rev();
     let end = ends.find(|end| text.is_char_boundary(*end)).unwrap_or(0);
@@ -131,6 +136,7 @@ pub fn cut_tag(mut text: String) -> String {
     text
 }
 
+/// Checks that `got` is at most `max`. `what` names the count in the error.
 pub(crate) fn check_count(what: &'static str, got: usize, max: usize) -> Result<(), Malformed> {
     if got <= max {
         return Ok(());
@@ -138,13 +144,15 @@ pub(crate) fn check_count(what: &'static str, got: usize, max: usize) -> Result<
     Err(Malformed::OutOfRange { what, range: format!("at most {max}"), got: got as i128 })
 }
 
-/// What was made of a track, as it is committed.
+/// Checks a list of files that were derived from a track, before it is committed.
 pub fn check_derived(derived: &[wire::v1::Derived]) -> Result<(), Malformed> {
     check_count("the number of things made of a track", derived.len(), limits::DERIVED_MAX)?;
-    derived.iter().try_for_each(|one| {
-        crate::ids::ContentHash::from_wire(&one.id)?;
-        check_count("the length of its name", one.name.len(), limits::DERIVED_NAME_BYTES_MAX)
-    })
+
+    for file in derived {
+        crate::ids::ContentHash::from_wire(&file.id)?;
+        check_count("the length of its name", file.name.len(), limits::DERIVED_NAME_BYTES_MAX)?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]

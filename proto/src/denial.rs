@@ -1,11 +1,11 @@
-//! Why somebody may not do something.
+//! The reasons why somebody may not do something.
 
 use crate::error_code::ErrorCode;
 use crate::limits::{COUNTED_ENTRIES_MAX, OWN_INVITES_MAX};
 use crate::rules::Role;
 use crate::settings::Cap;
 
-/// Why a request about people, or by a person, was refused. Each says what to do.
+/// Why a request about people, or by a person, was refused. Each message says what to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[allow(missing_docs, reason = "each has its sentence")]
 pub enum Denial {
@@ -99,6 +99,7 @@ pub enum Denial {
     OtherCluster,
 }
 
+/// The end of the message of [`Denial::Full`]. Operators can raise a limit only if it is a [`Cap`].
 fn advice_for(unit: &str) -> String {
     match Cap::with_unit(unit) {
         Some(cap) => {

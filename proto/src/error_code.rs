@@ -1,8 +1,8 @@
-//! The stable codes of all errors: what a node, a client and a judge call the same thing by.
+//! The stable codes of all errors, which nodes, clients and the chaos checkers share.
 //!
-//! A node's error travels as a gRPC status with its code in the metadata [`METADATA_KEY`]. What the
-//! log judged and turned down travels in an OK reply, as a
-//! [`Rejection`](crate::command::Rejection), with a code of this list too. `jam --json` prints
+//! A node's error travels as a gRPC status with its code in the metadata [`METADATA_KEY`]. A
+//! command that the state machine has validated and rejected gets an OK reply with a
+//! [`Rejection`](crate::command::Rejection), whose code is also from this list. `jam --json` prints
 //! these codes, and some of its own. `docs/reference/errors.md` lists them all.
 
 /// The metadata of a gRPC status that holds the code.
@@ -27,13 +27,13 @@ macro_rules! error_codes {
         #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum ErrorCode {
             $($(#[doc = $about])+ $name,)+
-            /// One of a newer node, which this version does not know. Nodes give new codes to
-            /// refusals only.
+            /// A code from a newer node, which this version does not know. Nodes use new codes only
+            /// for refusals.
             Other(Box<str>),
         }
 
         impl ErrorCode {
-            /// As it travels, and as programs read it.
+            /// The text that is sent on the wire, and that programs match.
             pub fn as_str(&self) -> &str {
                 match self {
                     $(Self::$name => $text,)+
@@ -69,7 +69,7 @@ macro_rules! error_codes {
             }
         }
 
-        /// Each code with its sentence.
+        /// Each code with its description.
         #[cfg(test)]
         const ALL: &[(ErrorCode, &str)] = &[$((ErrorCode::$name, concat!($($about),+)),)+];
     };
@@ -274,7 +274,7 @@ impl ErrorCode {
     /// A status with this code and the gRPC code that another node gave it.
     pub fn status_as(&self, grpc: tonic::Code, message: impl Into<String>) -> tonic::Status {
         let mut status = tonic::Status::new(grpc, message);
-        // A code of the list is ASCII, and another one came out of metadata.
+        // Parsing cannot fail: known codes are ASCII, and any other code was read from metadata.
         if let Ok(text) = self.as_str().parse() {
             status.metadata_mut().insert(METADATA_KEY, text);
         }
@@ -282,7 +282,7 @@ impl ErrorCode {
     }
 }
 
-/// Whether a call failed before any of it was sent: there was no connection.
+/// Whether a call failed before any of it was sent, because no connection could be made.
 #[cfg(feature = "rpc")]
 pub fn never_sent(status: &tonic::Status) -> bool {
     let mut cause = std::error::Error::source(status);
@@ -303,7 +303,7 @@ mod tests {
 
     use super::*;
 
-    /// Programs match these texts, so a line of the list may be added and none may change.
+    /// Programs match these texts, so codes may be added to the list, but none may change.
     #[test]
     fn the_codes_are_those_of_the_documentation() {
         let mut page = String::from(
@@ -316,10 +316,12 @@ mod tests {
              Codes marked `jam` come from the client, not from a node.\n\n\
              | Code | Outcome | Meaning |\n| --- | --- | --- |\n",
         );
+
         for (code, about) in ALL {
             let kind = format!("{:?}", code.kind()).to_lowercase();
             writeln!(page, "| `{code}` | {kind} | {} |", about.trim()).expect("into a string");
         }
+
         expect_file!["../../docs/reference/errors.md"].assert_eq(&page);
     }
 
@@ -328,6 +330,7 @@ mod tests {
         for (code, _) in ALL {
             assert_eq!(ErrorCode::from(code.as_str()), *code);
         }
+
         let newer = ErrorCode::from("from_tomorrow");
         assert_eq!((newer.as_str(), newer.kind()), ("from_tomorrow", ErrorKind::Refused));
     }

@@ -1,4 +1,4 @@
-//! What happened in a room: the only thing that changes it.
+//! The events of a room. Nothing else changes a room.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -12,8 +12,8 @@ use crate::rules::{MemberChange, Setting};
 use crate::time::{Flicks, SharedTime};
 use crate::wire::v1::Track;
 
-/// What a queue knows of a song. It comes from the song's track, and all entries of one track share
-/// it.
+/// The data that a queue stores about a song. It comes from the song's track, and all entries of
+/// one track share it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Song {
     /// The song's bytes.
@@ -26,22 +26,22 @@ pub struct Song {
     pub album: String,
     /// Who made the album, from its tags; may be empty.
     pub album_artist: String,
-    /// Exact length: frames decoded and trimmed.
+    /// The exact length in frames, after decoding and trimming.
     pub frames: u64,
     /// Frames per second, never 0.
     pub sample_rate: u32,
-    /// What brings the song to an even loudness, by itself or as part of the album that it was
-    /// queued with; `None`: nobody knows.
+    /// The gain that normalizes the song's loudness, by itself or as part of the album that it was
+    /// queued with. `None` if it is unknown.
     pub own_gain: Option<Gain>,
-    /// Its tags or its gain were given with an entry, and are not those of the track: only that
-    /// entry has this song.
+    /// Whether its tags or its gain were given with an entry, and override those of the track. Such
+    /// a song belongs to that entry alone.
     pub titled: bool,
 }
 
-/// A song without its texts: a round number above what it takes in memory.
+/// The size of a song without its texts: a round number above what it takes in memory.
 const SONG_BYTES: u64 = 256;
 
-/// What tells one album from another.
+/// The tags that identify an album.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Album<'a> {
     title: &'a str,
@@ -69,12 +69,15 @@ impl Song {
         Self { title: title.to_owned(), titled: true, ..self.clone() }
     }
 
-    /// What an entry with a title of its own holds, in bytes; 0 if it shares the song with its
-    /// track.
+    /// The bytes that this song adds to the size of its entry, or 0 if the entry shares the song
+    /// with its track.
     pub(crate) fn own_bytes(&self) -> u64 {
+        if !self.titled {
+            return 0;
+        }
+
         let texts = [&self.title, &self.artist, &self.album, &self.album_artist];
-        let bytes = || SONG_BYTES + texts.iter().map(|text| text.len() as u64).sum::<u64>();
-        if self.titled { bytes() } else { 0 }
+        SONG_BYTES + texts.iter().map(|text| text.len() as u64).sum::<u64>()
     }
 
     /// The album that it is from, if it is from one.
@@ -89,16 +92,16 @@ impl Song {
     }
 }
 
-/// A song in a queue. It reads as its song, and a copy of it costs next to nothing.
+/// A song in a queue. It dereferences to its song, and is cheap to clone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// Its id in the room.
     pub id: EntryId,
-    /// What is played.
+    /// The song.
     pub song: Arc<Song>,
     /// Who queued it.
     pub added_by: Author,
-    /// What it is played at: neighbours of one album share one ([`crate::room`]).
+    /// The playback gain. Neighbouring entries from one album share it ([`crate::room`]).
     pub gain: Gain,
 }
 
@@ -110,28 +113,28 @@ impl Deref for Entry {
     }
 }
 
-/// What a room plays again.
+/// The repeat mode of a room.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Repeat {
-    /// Nothing.
+    /// Nothing is repeated.
     #[default]
     Off,
-    /// Every song: once it was played or skipped it is queued again, at the end.
+    /// Every song is queued again at the end, once it was played or skipped.
     All,
-    /// The current song: when it ends, it begins anew.
+    /// The current song starts again when it ends.
     One,
 }
 
 /// One committed change of one room.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Event {
-    /// The room's revision once it is folded: exactly one above the one before.
+    /// The room's revision after this event, which is exactly one above the previous revision.
     pub revision: Revision,
-    /// When the leader took the command, made strictly monotonic.
+    /// When the leader accepted the command. Stamps are made strictly monotonic.
     pub stamp: SharedTime,
-    /// From when on it can be heard. Never falls.
+    /// The instant from which it can be heard. It never decreases from one event to the next.
     pub effective_at: SharedTime,
-    /// Who did it; empty: the cluster itself.
+    /// Who did it. The default author stands for the cluster itself.
     pub by: Author,
     /// What happened.
     pub kind: EventKind,
@@ -140,7 +143,7 @@ pub struct Event {
 /// What happened.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EventKind {
-    /// The room began.
+    /// The room was created.
     Created {
         /// Its code.
         code: RoomCode,
@@ -151,7 +154,7 @@ pub enum EventKind {
     Enqueued {
         /// The entry.
         entry: Entry,
-        /// Just before this one; `None`: at the end.
+        /// The entry that it precedes, or `None` if it is at the end.
         before: Option<EntryId>,
     },
     /// An entry left the queue without (or while) being played.
@@ -159,23 +162,23 @@ pub enum EventKind {
         /// The entry of the queue.
         entry: EntryId,
     },
-    /// An entry changed its place.
+    /// An entry was moved within the queue.
     Moved {
         /// The entry of the queue.
         entry: EntryId,
-        /// Just before this one; `None`: to the end.
+        /// The entry that it now precedes, or `None` if it is at the end.
         before: Option<EntryId>,
     },
-    /// All upcoming entries left.
+    /// All upcoming entries were removed.
     Cleared,
-    /// The clock runs.
+    /// The clock was started.
     Played,
-    /// The clock stands.
+    /// The clock was stopped.
     Paused {
-        /// By the cluster, since nobody had listened for a minute.
+        /// Whether the cluster paused the room because nobody had listened for a minute.
         nobody_listening: bool,
     },
-    /// Another position in the current song.
+    /// The position in the current song was changed.
     Sought {
         /// The current song.
         entry: EntryId,
@@ -192,15 +195,15 @@ pub enum EventKind {
         /// The entry of the queue.
         entry: EntryId,
     },
-    /// Shared time could not be continued: what played at `floor` goes on from there at
-    /// `effective_at`.
+    /// Shared time could not be continued, so a new clock epoch began. Playback resumes at
+    /// `effective_at` from the position that it had at `floor`.
     EpochBumped {
         /// The new epoch.
         epoch: u64,
-        /// Where the old one's time ends.
+        /// The instant at which the old epoch ends.
         floor: SharedTime,
     },
-    /// The room is called something else.
+    /// The room was renamed.
     Renamed {
         /// Its new name.
         name: String,
@@ -211,21 +214,21 @@ pub enum EventKind {
         /// The entry that is current afterwards.
         entry: EntryId,
     },
-    /// The upcoming entries got another order.
+    /// The upcoming entries were shuffled.
     Shuffled {
-        /// The order follows from this and from their ids.
+        /// This seed and the entries' ids determine the order.
         seed: u64,
     },
-    /// The room plays something else again.
+    /// The repeat mode was changed.
     RepeatChanged {
-        /// What it plays again from now on.
+        /// The new mode.
         repeat: Repeat,
     },
     /// A person was renamed or forgotten.
     AuthorChanged {
-        /// Wherever the room names this one,
+        /// The author that is replaced, wherever the room names it.
         was: Author,
-        /// it names this one from now on.
+        /// The author that replaces it.
         now: Author,
     },
     /// Somebody voted to skip the current song. With enough votes it is skipped.
@@ -234,27 +237,28 @@ pub enum EventKind {
         entry: EntryId,
         /// How many people have voted, this one included.
         votes: u32,
-        /// How many are enough.
+        /// How many votes skip the song.
         needed: u32,
     },
-    /// An entry has another note.
+    /// The note of an entry was changed.
     Noted {
         /// The entry of the queue.
         entry: EntryId,
-        /// Empty: it has none.
+        /// The new note. It is empty if the note was removed.
         text: String,
     },
-    /// A setting has another value.
+    /// A setting was changed.
     Configured(Setting),
-    /// A person's place in the room changed. By the person themselves: they came by an invite, or
-    /// left.
+    /// A person's membership changed. If that person is also the event's author, they joined by an
+    /// invite or left.
     MemberChanged {
-        /// Whose.
+        /// The person.
         person: Author,
-        /// How.
+        /// The change.
         change: MemberChange,
     },
-    /// The room ended, and falls silent. By the cluster: it expired. No event follows.
+    /// The room was closed, and falls silent. If the cluster is the author, the room has expired.
+    /// No event follows.
     Closed,
     /// The room's [order](crate::order) changed, and its queue did not.
     OrderChanged,
@@ -272,7 +276,7 @@ pub enum EventKind {
     LiveChanged {
         /// What happened to it.
         change: Change,
-        /// As it is afterwards, or as it was at its end.
+        /// Its state after the change, or its last state if it has ended.
         live: Arc<Live>,
         /// Why it failed. Empty for any other change.
         problem: String,
@@ -280,8 +284,8 @@ pub enum EventKind {
 }
 
 impl EventKind {
-    /// The feature level that a watcher has to state to be sent this. Watchers state none below
-    /// [`FeatureLevel::LISTS`].
+    /// The feature level that a watcher must declare in order to receive this event. Watchers below
+    /// [`FeatureLevel::LISTS`] declare none.
     pub fn watcher_level(&self) -> FeatureLevel {
         match self {
             Self::OrderChanged | Self::VoteWithdrawn { .. } => FeatureLevel::LISTS,

@@ -1,5 +1,5 @@
-//! The list of feature levels. It is apart from [`crate::level`], which depends on the state
-//! machine that uses this list.
+//! The list of feature levels. It is separate from [`crate::level`] to avoid a cycle: that module
+//! depends on the state machine, which uses this list.
 
 use std::fmt;
 
@@ -8,24 +8,26 @@ use std::fmt;
 pub struct FeatureLevel(pub u32);
 
 impl FeatureLevel {
-    /// Of the first release, which stated no level.
+    /// The level of the first release, which did not declare one.
     pub const FIRST: Self = Self(0);
-    /// Guards against strangers, lost disks and cut lines: checked clock epochs, time marks,
-    /// origins of sessions, the latest holder of a place, holders of a track, lost tracks.
+    /// Guards against unauthenticated clients, lost disks and broken connections: checked clock
+    /// epochs, time marks, origins of sessions, the latest Raft id of each node id, the nodes that
+    /// hold a track, and lost tracks.
     pub const GUARDED: Self = Self(1);
-    /// Bounds on what clients make the state hold: the weight of all rooms, the length of tags;
-    /// snapshots that hold a track's tags once.
+    /// Limits the state that clients can create: the total weight of all rooms, and the length of
+    /// tags. Snapshots store a track's tags only once.
     pub const BOUNDED: Self = Self(2);
-    /// Nodes have a door of their own: the membership has two addresses of a node, and they may
-    /// change.
+    /// Nodes have a separate peer port, which this name calls a door. The membership stores two
+    /// addresses for each node, and they may change.
     pub const DOORS: Self = Self(2);
-    /// A command is about what its sender heard, also where it takes effect later: a pause stops
-    /// whatever plays by then, and a skip of what was skipped says so.
+    /// A command applies to what its sender heard, even if it takes effect later. A pause stops
+    /// whatever is playing by then, and a skip of an entry that was already skipped is reported as
+    /// such.
     pub const HEARD: Self = Self(3);
-    /// What songs are called: the artist of an album, which tells albums of one name apart, and a
-    /// title that is given with an entry.
+    /// Songs have an album artist, which distinguishes albums of the same name, and an entry may
+    /// have a title of its own.
     pub const NAMED: Self = Self(4);
-    /// The order of a queue: it may repeat, be shuffled, and be left for an entry further on.
+    /// A queue may repeat, be shuffled, and jump to a later entry.
     pub const ORDERED: Self = Self(5);
     /// Accounts, guests, devices and invites.
     pub const PEOPLE: Self = Self(6);
@@ -35,13 +37,13 @@ impl FeatureLevel {
     pub const MEMBERS: Self = Self(8);
     /// An operator can hold the level where it is.
     pub const HOLD: Self = Self(9);
-    /// The id of a new node tells its place.
+    /// The Raft id of a new node contains its node id: see [`crate::place`].
     pub const PLACED: Self = Self(9);
-    /// Guests can register and can be evicted when idle. Invites have a wall-clock end, and end
-    /// with any ban or when an unverified maker may no longer invite. A room counts as used when
-    /// somebody joins it or it stops being personal.
+    /// Guests can register, and can be evicted when idle. Invites expire by the wall clock. They
+    /// also end with any ban, or when the unverified person who made them may no longer invite. A
+    /// room counts as used when somebody joins it or it stops being personal.
     pub const GUESTS: Self = Self(10);
-    /// The library and the cursors of rooms; playlists, likes, plays and the devices that sound.
+    /// The library and the cursors of rooms; playlists, likes, plays and speakers.
     pub const LIBRARY: Self = Self(11);
     /// Rooms play requests and then a whole list; upvotes; a skip by vote needs two votes among
     /// several people.
@@ -55,13 +57,13 @@ impl FeatureLevel {
     /// Rooms resume where an outage stopped them. Requests outlast their authors, and their removal
     /// can be undone. Spoken songs start at their saved position however they become current.
     pub const RESUME: Self = Self(14);
-    /// A reset or the removal of a machine ends the account's inbox invitations. A song that nobody
-    /// chose is withheld from guests also once its list or radio has ended. A guest's recap has no
-    /// song that stopped early before they came.
+    /// Resetting an account or removing its machine ends the account's inbox invitations. A song
+    /// that nobody chose stays hidden from guests even after its list or radio has ended. A guest's
+    /// recap leaves out songs that stopped early before the guest came.
     pub const TRUST: Self = Self(15);
-    /// An album keeps one gain from its first note: each of its entries has that as its own gain,
-    /// which is estimated while songs are not measured, and `Enqueue` may state it. Reaching this
-    /// level drops the renditions of MP3s, to be made again.
+    /// An album keeps one gain from its first note on. Each of its entries has that gain as its
+    /// own. The gain is estimated while songs are not measured, and `Enqueue` may state it.
+    /// Reaching this level drops the renditions of MP3s, so that they are made again.
     pub const MASTERED: Self = Self(16);
     /// Votes order one person's own songs, and Previous and Undo reach further.
     pub const CONTROLS: Self = Self(16);
@@ -71,16 +73,16 @@ impl FeatureLevel {
     pub const LIVE: Self = Self(17);
     /// Scrobbling, smart playlists and the details of artists.
     pub const COLLECTION: Self = Self(17);
-    /// The last song follows an announcement that is playing, and the events of a weekly time name
-    /// the schedule. A time may start a station or a daily mix, and one that closes a room takes
-    /// effect however late.
+    /// The last song follows an announcement that is playing, and the events of a weekly time have
+    /// the schedule as their author. A weekly time may start a station or a daily mix, and one that
+    /// closes a room takes effect however late it is.
     pub const SCHEDULED: Self = Self(18);
-    /// A start counts as fired once somebody hears it, and a schedule loses no request. Live
-    /// sound pauses as a song does.
+    /// A scheduled start counts as fired once somebody hears it, and a schedule loses no request.
+    /// Live sound pauses as a song does.
     pub const ALARMS: Self = Self(19);
     /// A deleted playlist is kept for 30 days.
     pub const TRASH: Self = Self(19);
-    /// The highest that this build knows.
+    /// The highest level that this build knows.
     pub const CURRENT: Self = Self(19);
 }
 

@@ -1,17 +1,18 @@
-//! Names for things, as types that can't be wrong once parsed.
+//! Ids and names, as types that are always valid once they are parsed.
 
 use std::cmp::Ordering;
 use std::{array, fmt};
 
 use crate::limits;
 
-/// The code of a room: what people pass on to let others in. Unguessable, since whoever
+/// The code of a room, which people pass on to let others in. It is unguessable, since anybody who
 /// knows it may listen and edit.
-// Its text, and zeros behind it: each command parses, copies and compares one many times.
+// The text is stored inline and padded with zeros, because each command parses, copies and compares
+// a code many times.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub struct RoomCode([u8; 16]);
 
-/// A song in a room's queue. Counted up per room from 1; never used again.
+/// A song in a room's queue. Each room counts these ids up from 1, and never reuses one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct EntryId(pub u64);
 
@@ -19,8 +20,7 @@ pub struct EntryId(pub u64);
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TrackId(pub [u8; 32]);
 
-/// BLAKE3 of some bytes that nodes keep, which names them: a song's original, or what was made of
-/// it.
+/// The BLAKE3 hash that names a file on the nodes: a song's original, or a file derived from it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ContentHash(pub [u8; 32]);
 
@@ -28,8 +28,8 @@ pub struct ContentHash(pub [u8; 32]);
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct SessionId(pub [u8; 16]);
 
-/// Where a client came from: a digest of its address, which nothing but equality can be learned
-/// from without the address.
+/// A digest of a client's address. Without the address, it reveals only whether two clients have
+/// the same one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Origin(pub [u8; 8]);
 
@@ -57,13 +57,13 @@ pub struct PublicKey(pub [u8; 32]);
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Revision(pub u64);
 
-/// What a name, code or id may not be.
+/// The reason why a name, a code or an id is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidName {
-    /// A room code of the wrong shape.
+    /// A room code has the wrong format.
     #[error("'{0}' is not a room code: codes look like ABCD-EFGH-JKMN (see `jam rooms`)")]
     RoomCode(String),
-    /// Empty, too long, or with control characters.
+    /// A text is empty, is too long, or has control characters.
     #[error("{what} must have 1 to {limit} bytes and no control characters")]
     Text {
         /// Which text: "a room's name", "a user name", …
@@ -71,67 +71,75 @@ pub enum InvalidName {
         /// The limit in bytes.
         limit: usize,
     },
-    /// An id of the wrong length.
+    /// An id has the wrong length.
     #[error("{what} must have {want} bytes, not {got}")]
     Length {
         /// Which id.
         what: &'static str,
-        /// Bytes it must have.
+        /// The required length in bytes.
         want: usize,
-        /// Bytes it had.
+        /// The actual length in bytes.
         got: usize,
     },
 }
 
 impl RoomCode {
-    /// No 0/O, 1/I/L: codes are read out loud.
+    /// It leaves out 0, O, 1, I and L, which are easily confused when a code is read out loud.
     const ALPHABET: &[u8; 31] = b"23456789ABCDEFGHJKMNPQRSTUVWXYZ";
     const SYMBOLS: usize = 12;
+    /// The most characters of an invalid code that an error message quotes.
+    const QUOTED_CHARS_MAX: usize = 40;
     /// Stands for the room of plays that had none. It does not parse, so no room can have it.
     pub const OUTSIDE: Self = Self(*b"0000-0000-0000\0\0");
 
-    /// From random bits: 12 symbols of 31, which is 59 bits.
+    /// Creates a code from random bits. Its 12 symbols, from an alphabet of 31, hold 59 bits.
     pub fn from_random(bits: u64) -> Self {
-        let digit = |place: usize| bits / 31u64.pow(place as u32) % 31;
-        Self::in_groups(array::from_fn(|place| Self::ALPHABET[digit(place) as usize]))
+        let digit = |index: usize| bits / 31u64.pow(index as u32) % 31;
+        Self::in_groups(array::from_fn(|index| Self::ALPHABET[digit(index) as usize]))
     }
 
-    /// Parses a code as a person may type or paste it: any case, with or without the dashes, with
-    /// blanks.
+    /// Parses a code as a person may type or paste it: in any case, with or without dashes and
+    /// spaces.
     pub fn parse(text: &str) -> Result<Self, InvalidName> {
+        // A character that does not fit into a byte, or that is missing, becomes 0, which is not a
+        // valid symbol.
         let mut typed = text
             .chars()
             .filter(|symbol| !symbol.is_whitespace() && !matches!(symbol, '-' | '‐'..='―'))
-            // What is no ASCII is in no code.
             .map(|symbol| u8::try_from(symbol).unwrap_or_default().to_ascii_uppercase());
         let symbols = array::from_fn(|_| typed.next().unwrap_or_default());
-        if typed.next().is_some() || !symbols.into_iter().all(Self::is_symbol) {
-            let shown: String = text.chars().take(40).collect();
+
+        let is_too_long = typed.next().is_some();
+        if is_too_long || !symbols.into_iter().all(Self::is_symbol) {
+            let shown: String = text.chars().take(Self::QUOTED_CHARS_MAX).collect();
             return Err(InvalidName::RoomCode(shown.escape_default().to_string()));
         }
         Ok(Self::in_groups(symbols))
     }
 
     fn is_symbol(byte: u8) -> bool {
-        // Without a branch, the compiler compares with many at a time.
+        // Unlike `contains`, this has no branch, so the compiler compares many symbols at a time.
         Self::ALPHABET.iter().fold(false, |is_known, symbol| is_known | (*symbol == byte))
     }
 
+    /// Writes the symbols in groups of four, with dashes between the groups.
     fn in_groups(symbols: [u8; Self::SYMBOLS]) -> Self {
         let mut code = *b"....-....-....\0\0";
-        for (place, symbol) in symbols.into_iter().enumerate() {
-            code[place + place / 4] = symbol;
+        for (index, symbol) in symbols.into_iter().enumerate() {
+            let dashes_before = index / 4;
+            code[index + dashes_before] = symbol;
         }
         Self(code)
     }
 
-    /// As shown to people: `ABCD-EFGH-JKMN`.
+    /// The code as people see it: `ABCD-EFGH-JKMN`.
     pub fn as_str(&self) -> &str {
         str::from_utf8(&self.0[..Self::SYMBOLS + 2]).expect("the alphabet is ASCII")
     }
 }
 
-/// Checks a text that people chose: not empty, not too long, nothing that would garble a terminal.
+/// Checks a text that people chose. It may not be blank or too long, or have control characters,
+/// which would garble a terminal.
 pub fn check_text(what: &'static str, limit: usize, text: &str) -> Result<(), InvalidName> {
     if text.trim().is_empty() || text.len() > limit || has_control(text) {
         return Err(InvalidName::Text { what, limit });
@@ -139,15 +147,15 @@ pub fn check_text(what: &'static str, limit: usize, text: &str) -> Result<(), In
     Ok(())
 }
 
-/// Each node asks this of each name in the log. Most are plain ASCII, which the first pass sees
-/// many bytes at a time.
+/// Whether a text has control characters. Every node checks every name in the log. Most names are
+/// printable ASCII, which the first pass recognizes many bytes at a time.
 fn has_control(text: &str) -> bool {
     let is_plain = text.bytes().fold(true, |is_plain, byte| is_plain & matches!(byte, b' '..=b'~'));
     !is_plain && text.chars().any(char::is_control)
 }
 
-/// An output device's name as a listener's report may have it: not empty, not too long, without
-/// control characters. People do not choose these names, so none is refused.
+/// Makes the name of an output device valid for a listener's report: not empty, not too long, and
+/// without control characters. People do not choose these names, so none is refused.
 pub fn device_label(name: &str) -> String {
     let printable = name.chars().map(|letter| if letter.is_control() { ' ' } else { letter });
     let mut label = String::new();
@@ -157,6 +165,7 @@ pub fn device_label(name: &str) -> String {
         }
         label.push(letter);
     }
+
     if label.is_empty() { "no device".to_owned() } else { label }
 }
 
@@ -170,8 +179,8 @@ pub fn check_user_name(name: &str) -> Result<(), InvalidName> {
     check_text("a user's name", limits::USER_NAME_BYTES_MAX, name)
 }
 
-/// The order of the bytes, as one comparison of numbers. The derived one calls `memcmp`, dozens of
-/// times for each command.
+/// Implements the byte-wise order as a single comparison of integers. The derived `Ord` calls
+/// `memcmp`, which would happen dozens of times for each command.
 macro_rules! ordered_as_number {
     ($($name:ident),*) => {$(
         impl Ord for $name {
@@ -192,6 +201,7 @@ macro_rules! ordered_as_number {
 
 ordered_as_number!(RoomCode, SessionId, PersonId, DeviceId);
 
+/// Implements the wire conversions for an id that is an array of bytes.
 macro_rules! byte_id {
     ($name:ident, $len:literal, $what:literal) => {
         impl $name {
@@ -216,6 +226,7 @@ macro_rules! byte_id {
         }
     };
 }
+
 byte_id!(TrackId, 32, "a track id");
 byte_id!(ContentHash, 32, "a hash");
 byte_id!(SessionId, 16, "a session id");
@@ -245,14 +256,14 @@ impl fmt::Display for EntryId {
 }
 
 impl From<TrackId> for ContentHash {
-    /// The track's own bytes.
+    /// The hash of the track's original file.
     fn from(track: TrackId) -> Self {
         Self(track.0)
     }
 }
 
 impl ContentHash {
-    /// The track whose original these bytes are, if they are one.
+    /// The id of the track whose original file has this hash. There may be no such track.
     pub fn track(self) -> TrackId {
         TrackId(self.0)
     }
@@ -283,7 +294,8 @@ impl fmt::Debug for TrackId {
 }
 
 impl fmt::Debug for SessionId {
-    /// Only a part: whoever knows a session id could speak in its name.
+    /// Prints only a prefix, because anybody who knows a session id can send commands in that
+    /// session.
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "session {}…", hex::encode(&self.0[..2]))
     }
@@ -304,7 +316,7 @@ mod tests {
 
     #[test]
     fn ids_are_in_the_order_of_their_bytes() {
-        let ids = (0..16).map(|place| std::array::from_fn(|at| if at == place { 200 } else { 7 }));
+        let ids = (0..16).map(|high| std::array::from_fn(|at| if at == high { 200 } else { 7 }));
         let ids: Vec<[u8; 16]> = ids.collect();
         for (one, other) in ids.iter().flat_map(|one| ids.iter().map(move |other| (one, other))) {
             assert_eq!(SessionId(*one).cmp(&SessionId(*other)), one.cmp(other));
@@ -319,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn rubbish_is_no_code() {
+    fn malformed_codes_are_rejected() {
         for rubbish in ["", "ABCD", "ABCD-EFGH-JKM0", "ABCD-EFGH-JKMN-P", "日本語日本語日本語日本"]
         {
             assert!(RoomCode::parse(rubbish).is_err(), "{rubbish}");

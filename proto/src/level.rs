@@ -1,33 +1,33 @@
-//! Feature levels: what keeps builds of different age from making different rooms of one log.
+//! Feature levels, which keep different builds from computing different states from the same log.
 //!
 //! A level stands for a set of operations, fields and rules. Each log entry and each snapshot
-//! states the level that it needs. A node whose build is below that level stops with a sentence; it
-//! never drops what it does not know and goes on with another state. A field that is added to a
-//! known operation counts like a new operation.
+//! states the level that it needs. A node whose build is below that level stops with an error
+//! message. It never drops what it does not know and continues with a different state. A field that
+//! is added to a known operation counts as a new operation.
 //!
 //! The cluster's level is part of the replicated state. It begins at [`FeatureLevel::FIRST`], and a
-//! logged entry raises it once every member runs a build that knows the new level. It never falls.
-//! Entries before that one are applied by the old rules for ever, on every build: a rule of `apply`
-//! that changes asks `level >= FeatureLevel::…` first.
+//! log entry raises it once every member runs a build that knows the new level. It never falls.
+//! Every build applies the earlier entries by the old rules, so any change to a rule of `apply`
+//! must be guarded by `level >= FeatureLevel::…`.
 
 pub use crate::feature_level::FeatureLevel;
 pub use crate::shard::levels::needed;
 use crate::wire::log::v1 as log;
 
-/// Something was written by a build that knows more than this one.
+/// A log entry or a snapshot was written by a build with a higher feature level than this one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("it needs feature level {needed}, and this jamd knows levels up to {known}")]
 pub struct Newer {
-    /// What it needs.
+    /// The level that the entry or the snapshot needs.
     pub needed: FeatureLevel,
-    /// What the build knows.
+    /// The highest level that this build knows.
     pub known: FeatureLevel,
 }
 
 /// Checks that a build that knows levels up to `known` can apply an entry.
 ///
 /// # Errors
-/// [`Newer`] if it can't: the node must stop before it.
+/// [`Newer`] if it can't. The node must then stop before that entry.
 pub fn check_entry(entry: &log::LogEntry, known: FeatureLevel) -> Result<(), Newer> {
     check(FeatureLevel(entry.level), known)
 }
@@ -65,6 +65,7 @@ mod tests {
         let refusal = check_entry(&newer, FeatureLevel::CURRENT).expect_err("it is newer");
         assert_eq!(refusal.needed, FeatureLevel(77));
         assert!(check_entry(&newer, FeatureLevel(77)).is_ok());
+
         let snapshot = log::ShardSnapshot { level: 77, ..Default::default() };
         assert!(check_snapshot(&snapshot, FeatureLevel::CURRENT).is_err());
     }
@@ -74,6 +75,7 @@ mod tests {
         let mut shard = Shard::default();
         assert_eq!(shard.apply(1, &raise(1)).outcome, Outcome::Level(FeatureLevel(1)));
         assert_eq!(shard.apply(1, &raise(0)).outcome, Outcome::Level(FeatureLevel(1)));
+
         let again = Shard::from_wire(&shard.to_wire()).expect("its own snapshot");
         assert_eq!((again.level(), &again), (FeatureLevel(1), &shard));
     }
@@ -83,10 +85,12 @@ mod tests {
         let hold = |is_held| entry(9, Op::HoldLevel(log::HoldLevel { is_held }));
         let mut shard = Shard::default();
         assert_eq!(shard.apply(1, &hold(true)).outcome, Outcome::Nothing, "not below its level");
+
         shard.apply(1, &raise(9));
         shard.apply(1, &hold(true));
         let mut shard = Shard::from_wire(&shard.to_wire()).expect("its own snapshot");
         assert_eq!(shard.apply(1, &raise(10)).outcome, Outcome::Level(FeatureLevel(9)));
+
         shard.apply(1, &hold(false));
         assert_eq!(shard.apply(1, &raise(10)).outcome, Outcome::Level(FeatureLevel(10)));
     }
@@ -100,10 +104,13 @@ mod tests {
             person: Vec::new(),
         };
         let open = |level| entry(level, Op::OpenSession(open.clone()));
+
         let mut shard = Shard::default();
         assert_eq!(shard.apply(1, &open(1)).outcome, Outcome::Nothing);
+
         shard.apply(1, &raise(1));
         assert_eq!(shard.apply(1, &open(0)).outcome, Outcome::Nothing);
+
         assert_eq!(
             shard.apply(1, &open(1)).outcome,
             Outcome::SessionOpened { existed: Some(false) }

@@ -1,15 +1,15 @@
-//! The language that Jam's nodes, clients and chaos runner share, and what it means.
+//! The messages and the state machine that Jam's nodes, clients and chaos runner share.
 //!
-//! Nothing in here reads a clock, draws a random number, touches the world, or depends on the order
-//! of a hash map: `clippy.toml` forbids it. The caller brings time and input, so everything is
-//! tested by the million in milliseconds, and every node and client comes to the same result.
+//! This crate does not read a clock, draw random numbers, do I/O, or depend on the order of a hash
+//! map: `clippy.toml` forbids it. The caller supplies time and input, so tests run millions of
+//! cases quickly, and every node and client computes the same result.
 //!
 //! # A room
 //!
-//! A room is a function of its events. The leader *judges* a command: it allows it and says what
-//! happens, or it gives the reason why not. Everybody *folds* the event that comes of it. What
-//! sounds at an instant is arithmetic, so no message has to arrive at the moment when a song
-//! begins.
+//! A room is a function of its events. The leader validates a command with [`room::Room::judge`],
+//! which returns the resulting event or a rejection. Every node and client applies that event with
+//! [`room::Room::fold`]. What is playing at an instant is computed from the state, so no message
+//! has to arrive at the moment when a song begins.
 //!
 //! ```
 //! use std::sync::Arc;
@@ -23,7 +23,8 @@
 //!
 //! let at = |secs| SharedTime(Flicks::from_secs(secs).0);
 //! let event = |revision, secs, kind| {
-//!     let (stamp, effective_at) = (at(secs), at(secs));
+//!     let stamp = at(secs);
+//!     let effective_at = stamp;
 //!     Event { revision: Revision(revision), stamp, effective_at, by: "ann".into(), kind }
 //! };
 //! let created = EventKind::Created { code: RoomCode::from_random(7), name: "Kitchen".into() };
@@ -44,9 +45,10 @@
 //! let enqueue = Command::Enqueue { track, next: false, title: String::new() };
 //! let commands = [enqueue, Command::Play { entry: Some(EntryId(1)) }];
 //! for (command, revision) in commands.iter().zip(2..) {
-//!     let (ann, song) = ("ann".into(), Some(Arc::new(song.clone())));
-//!     let judged = room.judge(FeatureLevel::CURRENT, command, &ann, song, at(1))?;
-//!     room.fold(&event(revision, 1, judged.expect("the command changes something")))?;
+//!     let ann = "ann".into();
+//!     let song = Some(Arc::new(song.clone()));
+//!     let kind = room.judge(FeatureLevel::CURRENT, command, &ann, song, at(1))?;
+//!     room.fold(&event(revision, 1, kind.expect("the command changes something")))?;
 //! }
 //!
 //! let sounding = room.at(at(4));
@@ -60,8 +62,8 @@
 //!
 //! - [`wire`]: the messages, as generated from `wire/*.proto`; [`convert`] parses them once, at the
 //!   edge.
-//! - [`room`]: a room, as above; [`command`] and [`event`] are what goes in and comes out.
-//! - [`rules`]: the roles and settings of a room; [`room::may`] judges by them.
+//! - [`room`]: a room, as above; [`command`] and [`event`] are its input and its output.
+//! - [`rules`]: the roles and settings of a room; [`room::may`] enforces them.
 //! - [`shard`]: the rooms, sessions and tracks of one Raft group, as a function of its log.
 //! - [`settings`]: the caps and other settings of a cluster.
 //! - [`people`]: accounts, guests, devices and invites, and who may do what.
@@ -70,8 +72,8 @@
 //! - [`live`]: sound that a room plays in place of its queue.
 //! - [`playlists`]: playlists, likes and follows.
 //! - [`speakers`] and [`plays`]: which devices of an account sound, and what people have heard.
-//! - [`error_code`]: why something was not done, as nodes, clients and judges call it.
-//! - [`level`]: feature levels, which keep builds of different age from diverging.
+//! - [`error_code`]: the stable error codes that nodes, clients and checkers share.
+//! - [`level`]: feature levels, which keep different builds from diverging.
 //! - [`sync`]: shared time.
 #![deny(clippy::disallowed_types, clippy::disallowed_methods)]
 

@@ -1,9 +1,9 @@
 //! Live sound: a pipe, a capture device or a radio station, which a room plays in place of its
 //! queue.
 //!
-//! It is no queue entry. While a room has it, the room's timeline is paused, so histories, recaps
-//! and older players never see it. Only its start, its end and its holds are events. The sound
-//! travels outside the log, in [chunks](chunk).
+//! Live sound is not a queue entry. While a room has it, the room's timeline is paused, so
+//! histories, recaps and older players never see it. Only its start, its end and its holds are
+//! events. The sound travels outside the log, in [chunks](chunk).
 
 pub mod chunk;
 
@@ -28,7 +28,8 @@ pub const URL_BYTES_MAX: usize = 2048;
 pub const STREAMS_MAX: usize = 64;
 
 impl Role {
-    /// The lowest role that may start and end live sound, and whose live sound goes on.
+    /// The lowest role that may start and end live sound. Live sound continues only while the
+    /// person who started it has this role.
     pub const FOR_LIVE: Self = Self::Dj;
 }
 
@@ -38,18 +39,19 @@ impl Role {
 pub struct Station {
     /// The room that plays it.
     pub room: RoomCode,
-    /// As [`Live::stream`].
+    /// The stream's id, as in [`Live::stream`].
     pub stream: EntryId,
-    /// It may hold a password, so no client and no log may get it.
+    /// The station's URL. It may contain a password, so it must never be sent to a client or
+    /// logged.
     pub url: String,
     /// Who started it.
     pub by: Author,
-    /// As [`Live::delay_ms`].
+    /// The delay, as in [`Live::delay_ms`].
     pub delay_ms: u32,
 }
 
 impl Live {
-    /// From the wire.
+    /// Parses and validates the wire message.
     pub fn from_wire(live: &wire::LiveSound) -> Result<Self, Malformed> {
         let hold = match live.hold.as_str() {
             "" => None,
@@ -58,6 +60,7 @@ impl Live {
         if live.stream == 0 || hold.is_some() != live.until.is_some() {
             return Err(Malformed::Contradiction("live sound has no id, or half of a hold"));
         }
+
         Ok(Self {
             stream: EntryId(live.stream),
             kind: Kind::parse(&live.kind).ok_or(Malformed::Missing("the kind of live sound"))?,
@@ -71,7 +74,7 @@ impl Live {
         })
     }
 
-    /// For the wire.
+    /// Converts it to the wire message.
     pub fn to_wire(&self) -> wire::LiveSound {
         wire::LiveSound {
             stream: self.stream.0,
@@ -99,6 +102,7 @@ pub fn check_delay(delay_ms: u32) -> Result<u32, Malformed> {
     if (DELAY_MS_MIN..=DELAY_MS_MAX).contains(&delay_ms) {
         return Ok(delay_ms);
     }
+
     let range = format!("{DELAY_MS_MIN} to {DELAY_MS_MAX} ms");
     Err(Malformed::OutOfRange { what: "the delay of live sound", range, got: delay_ms.into() })
 }

@@ -1,10 +1,16 @@
-//! The state of a room's live sound. It is apart from [`crate::live`], whose checks depend on the
-//! events that hold this state.
+//! The state of a room's live sound. It is separate from [`crate::live`], whose checks depend on
+//! the events that hold this state.
 
 use crate::author::Author;
 use crate::ids::EntryId;
 use crate::time::{Flicks, SharedTime};
 use crate::wire::v1 as wire;
+
+/// Nobody notices the delay of a station, so it can be long.
+const STATION_DELAY_MS: u32 = 8_000;
+/// The delay while a web page listens. Phones lose their network for seconds at a time.
+const PAGE_DELAY_MS: u32 = 5_000;
+const DEFAULT_DELAY_MS: u32 = 2_500;
 
 /// The live sound of a room.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -14,15 +20,15 @@ pub struct Live {
     pub stream: EntryId,
     /// Where the sound comes from.
     pub kind: Kind,
-    /// What people call it.
+    /// The name that people see.
     pub name: String,
     /// Who started it.
     pub by: Author,
-    /// How long after its sender has read a frame that frame is due.
+    /// The time from when the sender reads a frame until that frame is played.
     pub delay_ms: u32,
     /// When it started, or last resumed.
     pub from: SharedTime,
-    /// When it fell silent. It is set exactly if `hold` is.
+    /// When it fell silent. It is set if and only if `hold` is.
     pub until: Option<SharedTime>,
     /// Why it is silent, if it is.
     pub hold: Option<Hold>,
@@ -58,15 +64,15 @@ pub enum Hold {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Change {
-    /// It began, in place of any that the room had.
+    /// It began, and replaced any live sound that the room had.
     Started,
     /// It fell silent, for the reason in [`Live::hold`].
     Held,
-    /// It sounds again, from the present on.
+    /// It plays again, starting at the present moment of the stream.
     Resumed,
     /// Somebody chose a song, which waits until the pipe or the capture ends.
     SongDeferred,
-    /// Somebody ended it, or its starter may no longer send it.
+    /// Somebody ended it, or the person who started it may no longer send it.
     Ended,
     /// It was skipped, by one person or by vote.
     Skipped,
@@ -77,7 +83,7 @@ pub enum Change {
 }
 
 impl Live {
-    /// Whether a player sounds it at `time`, as far as it has the chunks.
+    /// Whether a player that has the chunks plays it at `time`.
     pub fn sounds_at(&self, time: SharedTime) -> bool {
         self.from <= time && self.until.is_none_or(|until| time < until)
     }
@@ -92,6 +98,8 @@ impl Live {
         Flicks::from_millis(self.delay_ms.into())
     }
 
+    /// The state after a hold at `at`. If it was already held, it keeps the instant at which it
+    /// fell silent.
     pub(crate) fn held(&self, hold: Hold, at: SharedTime) -> Self {
         Self { hold: Some(hold), until: self.until.or(Some(at)), ..self.clone() }
     }
@@ -116,19 +124,15 @@ impl Kind {
         [Self::Pipe, Self::Capture, Self::Station].into_iter().find(|kind| kind.as_str() == name)
     }
 
-    /// The delay to start with in a room with these listeners. Nobody notices a station's, and
-    /// phones lose their network for seconds at a time.
+    /// The initial delay in a room with these listeners.
     pub fn default_delay_ms(self, listeners: &[wire::Listener]) -> u32 {
-        match self {
-            Self::Station => 8_000,
-            _ if listeners
-                .iter()
-                .any(|listener| listener.is_page && listener.state != "remote") =>
-            {
-                5_000
-            }
-            _ => 2_500,
+        if self == Self::Station {
+            return STATION_DELAY_MS;
         }
+
+        let has_playing_page =
+            listeners.iter().any(|listener| listener.is_page && listener.state != "remote");
+        if has_playing_page { PAGE_DELAY_MS } else { DEFAULT_DELAY_MS }
     }
 }
 

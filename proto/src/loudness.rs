@@ -1,53 +1,58 @@
-//! Songs at an even loudness, in whole hundredths of a decibel: replicated state holds no floating
-//! point.
+//! Loudness normalization. Gains are whole hundredths of a decibel, because the replicated state
+//! holds no floating-point numbers.
 
 use crate::wire::v1::Loudness;
 
-/// Where songs are brought to, hundredths of a LUFS.
+/// The target loudness, in hundredths of a LUFS.
 const TARGET: i32 = -1800;
-/// No sample between the samples may come above this, hundredths of a dBTP.
+/// The highest allowed true peak, in hundredths of a dBTP.
 const PEAK_MAX: i32 = -100;
-/// Nothing is made louder or softer by more, hundredths of a dB.
+/// The largest gain in either direction, in hundredths of a dB.
 const RANGE: i32 = 3000;
 
-/// By how much a song is made louder (above 0) or softer, hundredths of a dB.
+/// A gain in hundredths of a dB. A positive gain makes a song louder.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Gain(pub i32);
 
 impl Gain {
-    /// Stands for a song of an album that is not measured yet. It suits -12 LUFS, between loud and
-    /// dynamic masters.
+    /// The gain assumed for a song of an album that is not measured yet. It suits -12 LUFS, which
+    /// is between loud and dynamic masters.
     #[doc(hidden)]
     pub const ESTIMATE: Self = Self(-600);
-    /// Tags may be wrong, so they move an estimate only this far. The highest leaves space for the
-    /// peaks of a loud, lossy file.
+    /// Tags may be wrong, so an estimate from a tag is clamped to this range. The maximum leaves
+    /// headroom for the peaks of a loud, lossy file.
     pub(crate) const ESTIMATE_MAX: Self = Self(-300);
     const ESTIMATE_MIN: Self = Self(-1200);
 
-    /// What brings a song of this loudness to -18 LUFS, or as near as its true peak lets it.
+    /// The gain that brings a song of this loudness to -18 LUFS, or as near as its true peak
+    /// allows.
     pub fn of(loudness: &Loudness) -> Self {
         let wanted = TARGET.saturating_sub(loudness.integrated);
         Self(wanted.min(headroom(loudness)).clamp(-RANGE, RANGE))
     }
 
-    /// From a ReplayGain tag, whose reference level is Jam's.
+    /// Estimates a gain from a ReplayGain tag, which has the same reference level as Jam.
     pub(crate) fn estimated_from_tag(gain: i32) -> Self {
         Self(gain).clamp(Self::ESTIMATE_MIN, Self::ESTIMATE_MAX)
     }
 
-    /// This gain of an album, for one of its songs. It exceeds the song's own only as far as an
-    /// estimate can, and never clips.
+    /// Limits this album gain for one of the album's songs. The result exceeds the song's own gain
+    /// only as far as an estimate can, and never clips.
     pub(crate) fn limited_for(self, loudness: Option<&Loudness>) -> Self {
-        let limit = |it: &Loudness| Self::of(it).0.max(headroom(it).min(Self::ESTIMATE_MAX.0));
-        Self(self.0.min(loudness.map_or(RANGE, limit)).max(-RANGE))
+        let limit = loudness.map_or(RANGE, |loudness| {
+            let highest_estimate = headroom(loudness).min(Self::ESTIMATE_MAX.0);
+            Self::of(loudness).0.max(highest_estimate)
+        });
+        Self(self.0.min(limit).max(-RANGE))
     }
 
-    /// What samples are multiplied with.
+    /// The factor that samples are multiplied by.
     pub fn factor(self) -> f32 {
         10_f32.powf(self.0 as f32 / 2000.0)
     }
 }
 
+/// The gain that would raise the song's true peak to [`PEAK_MAX`].
 fn headroom(loudness: &Loudness) -> i32 {
     PEAK_MAX.saturating_sub(loudness.true_peak)
 }
@@ -57,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn songs_come_to_one_loudness_and_their_peaks_stay_below_full_scale() {
+    fn songs_are_normalized_and_their_peaks_stay_below_full_scale() {
         let gain = |integrated, true_peak| Gain::of(&Loudness { integrated, true_peak }).0;
         assert_eq!(gain(-800, 50), -1000);
         assert_eq!(gain(-2300, -900), 500);

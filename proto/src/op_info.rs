@@ -1,7 +1,7 @@
 //! What the node's engine must know about a log operation without applying it, so that the engine
 //! needs no code for any feature.
 //!
-//! This module is public only for the node's crates. It is no interface for other programs.
+//! This module is public only for the node's crates. It is not an interface for other programs.
 
 use crate::command_info::CommandInfo;
 use crate::ids::RoomCode;
@@ -42,8 +42,8 @@ pub fn name(op: &Op) -> &'static str {
     }
 }
 
-/// The message name of an operation that only the leader itself may propose. `None`: other nodes
-/// may forward it.
+/// The message name of an operation that only the leader itself may propose, or `None` if other
+/// nodes may forward it.
 pub fn leader_only_name(op: &Op) -> Option<&'static str> {
     match op {
         Op::OpenSession(_)
@@ -75,7 +75,7 @@ pub fn leader_only_name(op: &Op) -> Option<&'static str> {
 
 /// Who asked for a change that is made without a session.
 ///
-/// The outer `None` means that the operation is no such change. The inner one means that a node
+/// The outer `None` means that the operation is not such a change. The inner one means that a node
 /// made the change on its own.
 pub fn sessionless_caller(op: &Op) -> Option<Option<&Caller>> {
     match op {
@@ -107,7 +107,7 @@ pub fn queued_song(op: &Op) -> Option<(&str, bool)> {
     match change.kind.as_ref()? {
         library_change::Kind::QueueItem(queue) => Some((&queue.room, queue.now)),
         library_change::Kind::ResumeEntry(resume) => Some((&resume.room, true)),
-        library_change::Kind::ChangeSchedule(it) => it.queued_song(),
+        library_change::Kind::ChangeSchedule(schedule) => schedule.queued_song(),
         library_change::Kind::Refill(refill) => Some((&refill.room, false)),
         library_change::Kind::ChangeOrder(order) => match order.kind.as_ref()? {
             change_order::Kind::StartList(start) => Some((&order.room, start.now)),

@@ -1,26 +1,30 @@
-//! A node has one name for people: its place, the `--id` of its jamd. Raft needs an id that was
-//! never used for each data folder, so a node that was added or replaced has another one there. The
-//! last two digits of that id are its place. The id also says whether the node is an edge, so that
-//! role can never change.
+//! The relation between node ids and Raft ids.
+//!
+//! People know a node by its node id, the `--id` of its jamd, which released names call its
+//! *place*. Raft needs a fresh id for each data folder, so a node that was added or replaced has a
+//! different Raft id. The last two digits of the Raft id are the node id. The Raft id also says
+//! whether the node is an edge, so that role can never change.
 
 use crate::limits::PLACE_MAX;
 
-/// Ids below this were given before [`crate::level::FeatureLevel::PLACED`], one after the other
-/// from 100 on.
-const PLACED_IDS_MIN: u64 = 10_000;
-const PLACES: u64 = PLACE_MAX + 1;
-/// From here on, an odd hundreds digit marks an edge. A cluster gets here with its first edge.
+/// Raft ids from here on end in the node id. Lower ones were assigned before
+/// [`crate::level::FeatureLevel::PLACED`], consecutively from 100 on.
+const ENCODED_IDS_MIN: u64 = 10_000;
+/// Raft ids come in blocks of this size, with one id for each node id.
+const BLOCK_SIZE: u64 = PLACE_MAX + 1;
+/// From here on, an odd hundreds digit marks an edge. A cluster's ids jump to this range when it
+/// gets its first edge.
 const EDGE_IDS_MIN: u64 = 100_000_000;
 
-/// What people call the node of an id. An id that does not tell its place stands for itself.
+/// The node id for a Raft id. A Raft id that does not contain a node id is returned unchanged.
 pub fn of(id: u64) -> u64 {
-    if id >= PLACED_IDS_MIN { id % PLACES } else { id }
+    if id >= ENCODED_IDS_MIN { id % BLOCK_SIZE } else { id }
 }
 
-/// An id for a node at `place`, which is `least` or higher.
-pub(crate) fn id_for(place: u64, least: u64) -> u64 {
-    let hundred = least.max(PLACED_IDS_MIN).div_ceil(PLACES).saturating_mul(PLACES);
-    hundred.saturating_add(place % PLACES)
+/// A Raft id for `node_id` that is at least `lowest`.
+pub(crate) fn id_for(node_id: u64, lowest: u64) -> u64 {
+    let block_start = lowest.max(ENCODED_IDS_MIN).div_ceil(BLOCK_SIZE).saturating_mul(BLOCK_SIZE);
+    block_start.saturating_add(node_id % BLOCK_SIZE)
 }
 
 /// Whether the node with this Raft id is an edge: a member that serves clients and never votes.
@@ -30,11 +34,14 @@ pub(crate) fn id_for(place: u64, least: u64) -> u64 {
 /// assert!(!jam_proto::place::is_edge(10_104));
 /// ```
 pub fn is_edge(id: u64) -> bool {
-    id >= EDGE_IDS_MIN && (id / PLACES) % 2 == 1
+    id >= EDGE_IDS_MIN && (id / BLOCK_SIZE) % 2 == 1
 }
 
-/// As [`id_for`], for an edge or for a node that may vote.
-pub(crate) fn id_for_role(place: u64, least: u64, edge: bool) -> u64 {
-    let id = id_for(place, if edge { least.max(EDGE_IDS_MIN) } else { least });
-    if is_edge(id) == edge { id } else { id.saturating_add(PLACES) }
+/// Like [`id_for`], but the id also says whether the node is an edge or may vote.
+pub(crate) fn id_for_role(node_id: u64, lowest: u64, edge: bool) -> u64 {
+    let lowest = if edge { lowest.max(EDGE_IDS_MIN) } else { lowest };
+    let id = id_for(node_id, lowest);
+
+    // Blocks alternate between the two roles.
+    if is_edge(id) == edge { id } else { id.saturating_add(BLOCK_SIZE) }
 }

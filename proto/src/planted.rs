@@ -1,10 +1,11 @@
-//! Bugs on purpose, for the judges to find. They take the feature `planted`, which no release has,
-//! and a process has one of them at most.
+//! Deliberate bugs, which the chaos checkers must find. They need the feature `planted`, which no
+//! release has, and a process has at most one of them.
 
 use std::fmt;
 use std::str::FromStr;
 use std::sync::atomic::{AtomicU8, Ordering};
 
+/// The number of the planted bug, or 0 if there is none.
 static PLANTED: AtomicU8 = AtomicU8::new(0);
 
 /// A bug that can be planted.
@@ -15,19 +16,19 @@ pub enum Bug {
     SkippedSync = 1,
     /// A read does not ask a majority first.
     StaleRead,
-    /// A command that comes again is judged again.
+    /// A retried command is validated and applied again.
     NoDeduplication,
-    /// A watcher that got a snapshot lacks the event behind it.
+    /// A watcher that got a snapshot misses the event that follows it.
     DroppedEvent,
-    /// A stamp may lie before the one before it.
+    /// A stamp may be earlier than the previous one.
     BackwardStamp,
-    /// A new leader takes the time of day for shared time.
+    /// A new leader uses the wall clock as shared time.
     WallClockTime,
-    /// A vote is acknowledged and not written down.
+    /// A vote is acknowledged but not persisted.
     ForgottenVote,
-    /// A listener plays some milliseconds late and believes it is in time.
+    /// A listener plays some milliseconds late and believes that it is in sync.
     WrongPhase,
-    /// A node gives a song away with a byte that is another one.
+    /// A node serves a song with a corrupted byte.
     BadSong,
 }
 
@@ -45,10 +46,10 @@ impl Bug {
         Self::BadSong,
     ];
 
-    /// Plants the one that the environment names in `JAM_PLANTED`, if it names one.
+    /// Plants the bug that the environment variable `JAM_PLANTED` names, if it is set.
     ///
     /// # Panics
-    /// If there is none of that name.
+    /// If no bug has that name.
     pub fn plant_as_told() {
         if let Ok(name) = std::env::var("JAM_PLANTED") {
             plant(&name).expect("JAM_PLANTED names a bug");
@@ -95,7 +96,8 @@ impl OrderBug {
     }
 }
 
-/// Whether a leader is to take an outage for a short failover, so that rooms have played to nobody.
+/// Whether the bug is planted that makes a leader treat an outage as a short failover, so that
+/// rooms skip the music that nobody could hear.
 pub fn ignores_outages() -> bool {
     PLANTED.load(Ordering::Relaxed) == IGNORED_OUTAGE
 }
@@ -111,8 +113,9 @@ pub fn plant(name: &str) -> Result<(), String> {
         "forgetful-shuffle" => PLANTED.store(OrderBug::ForgetfulShuffle as u8, Ordering::Relaxed),
         "ignored-outage" => PLANTED.store(IGNORED_OUTAGE, Ordering::Relaxed),
         _ => {
-            let others = |known| format!("{known}, forgetful-shuffle, ignored-outage");
-            name.parse::<Bug>().map_err(others)?.plant();
+            let list_all_names = |error| format!("{error}, forgetful-shuffle, ignored-outage");
+            let bug = name.parse::<Bug>().map_err(list_all_names)?;
+            bug.plant();
         }
     }
     Ok(())

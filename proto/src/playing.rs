@@ -46,18 +46,19 @@ pub enum Sound<'a> {
 }
 
 impl<'a> Playing<'a> {
-    /// With the queue as listeners hear it at `time`. Live sound counts from its event on, even
-    /// if that has not taken effect yet.
+    /// What is playing at `time`, with the queue as listeners hear it then. Live sound counts from
+    /// its event on, even if that has not taken effect yet.
     pub fn at(room: &'a Room, time: SharedTime) -> Self {
         Self::new(room, room.at(time))
     }
 
-    /// With the queue as in [`Room::current_at`], which suits a command that names what it sees.
+    /// What is playing, with the queue as in [`Room::current_at`]. This suits a command that names
+    /// the entry that its user sees.
     pub fn current(room: &'a Room, now: SharedTime) -> Self {
         Self::new(room, room.current_at(now))
     }
 
-    /// At `now`, or when the room's last event takes effect if that is later.
+    /// What is playing at `now`, or when the room's last event takes effect if that is later.
     pub fn settled(room: &'a Room, now: SharedTime) -> Self {
         Self::at(room, now.max(room.last_effective()))
     }
@@ -72,6 +73,7 @@ impl<'a> Playing<'a> {
                 kind: Some(Kind::Live),
             };
         }
+
         Self {
             sound: queue.entry.clone().map_or(Sound::Nothing, Sound::Entry),
             is_playing: queue.playing,
@@ -81,7 +83,7 @@ impl<'a> Playing<'a> {
         }
     }
 
-    /// Tells an episode from a song, which only the library can do.
+    /// Distinguishes an episode from a song, which only the library can do.
     pub fn with_library(mut self, library: &Library) -> Self {
         if self.kind == Some(Kind::Song)
             && let Some(entry) = self.sound.entry()
@@ -92,7 +94,7 @@ impl<'a> Playing<'a> {
         self
     }
 
-    /// The kind of the sound. An episode counts as a song, except [`Self::with_library`].
+    /// The kind of the sound. An episode counts as a song unless [`Self::with_library`] was called.
     pub fn kind(&self) -> Option<Kind> {
         self.kind
     }
@@ -179,7 +181,7 @@ impl<'a> Sound<'a> {
         if let Self::Entry(entry) = self { Some(entry) } else { None }
     }
 
-    /// The live sound, if it is that.
+    /// The live sound, if it is live sound.
     pub fn live(&self) -> Option<&'a Live> {
         if let Self::Live(live) = *self { Some(live) } else { None }
     }

@@ -1,14 +1,14 @@
-//! The terms of a room's rules: roles, settings, and how many votes skip a song.
-//! [`crate::room::may`] judges by them.
+//! The types of a room's rules: roles, settings, and how many votes skip a song.
+//! [`crate::room::may`] enforces the rules.
 
 mod settings;
 
 pub use settings::{Access, InvalidSetting, Setting, Settings, Switch};
 
-/// What a person is in a room. Each role may do all that those before it may.
+/// A person's role in a room. Each role may do all that the lower ones may.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Role {
-    /// Hears and sees.
+    /// May listen and look.
     Listener,
     /// Removes and skips their own songs, and does what the settings allow.
     Guest,
@@ -19,9 +19,9 @@ pub enum Role {
 }
 
 impl Role {
-    /// The least first.
+    /// All roles, from the lowest to the highest.
     pub const ALL: [Self; 4] = [Self::Listener, Self::Guest, Self::Dj, Self::Owner];
-    /// Those that an invite can give.
+    /// The roles that an invite can give.
     pub const INVITED: [Self; 3] = [Self::Listener, Self::Guest, Self::Dj];
 
     /// Its stable name.
@@ -34,7 +34,7 @@ impl Role {
         }
     }
 
-    /// From that name.
+    /// Parses the stable name.
     pub fn parse(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|role| role.as_str() == name)
     }
@@ -50,14 +50,15 @@ impl Role {
     }
 }
 
-/// What is done to a person's place in a room.
+/// A change to a person's membership in a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MemberChange {
-    /// The person has this role from now on. With a new owner, the one before becomes a DJ.
+    /// The person has this role from now on. If there is a new owner, the previous one becomes a
+    /// DJ.
     Role(Role),
-    /// The person is no member any more, and may come back by an invite.
+    /// The person is no longer a member, but may come back by an invite.
     Kick,
-    /// The person is no member any more, and may not come back.
+    /// The person is no longer a member, and may not come back.
     Ban,
     /// The person may come back.
     Unban,
@@ -74,15 +75,18 @@ impl MemberChange {
         }
     }
 
-    /// From that name.
+    /// Parses the stable name.
     pub fn parse(name: &str) -> Option<Self> {
-        let other = [Self::Kick, Self::Ban, Self::Unban].into_iter().find(|it| it.as_str() == name);
-        Role::parse(name).map(Self::Role).or(other)
+        if let Some(role) = Role::parse(name) {
+            return Some(Self::Role(role));
+        }
+        [Self::Kick, Self::Ban, Self::Unban].into_iter().find(|change| change.as_str() == name)
     }
 }
 
-/// How many votes skip a song while so many people listen: half of up to ten, and two more each
-/// time that the number doubles. Most people in a large room never vote.
+/// The number of votes that skip a song while `present` people listen. It is half of the listeners
+/// up to ten, and two more each time that their number doubles, because most people in a large room
+/// never vote.
 ///
 /// ```
 /// let needed = [1, 2, 3, 10, 11, 20, 40, 160, 1000].map(jam_proto::rules::votes_needed);
@@ -92,6 +96,7 @@ pub fn votes_needed(present: u32) -> u32 {
     if present <= 10 {
         return present.div_ceil(2).max(1);
     }
-    // 5 + ⌈2 · log2(present / 10)⌉ in whole numbers, which are the same on every machine.
+
+    // 5 + ⌈2 · log2(present / 10)⌉ in integer arithmetic, which is the same on every machine.
     5 + u64::from(present).pow(2).div_ceil(100).next_power_of_two().ilog2()
 }

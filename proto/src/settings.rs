@@ -3,7 +3,7 @@
 use crate::limits;
 use crate::wire::log::v1 as log;
 
-/// The setting that says where songs are kept: `nodes` or `store`.
+/// The setting that says where songs are stored: `nodes` or `store`.
 pub const SONGS_HOME: &str = "songs-home";
 /// The value that resets any setting.
 const DEFAULT: &str = "default";
@@ -33,6 +33,16 @@ pub enum Cap {
     StateMib,
 }
 
+/// The fixed properties of a [`Cap`].
+struct CapRow {
+    name: &'static str,
+    unit: &'static str,
+    /// The lowest value that it can be given.
+    floor: usize,
+    /// The highest value that it can be given.
+    ceiling: usize,
+}
+
 impl Cap {
     /// Every cap.
     pub const ALL: &[Self] = &[
@@ -46,9 +56,9 @@ impl Cap {
         Self::StateMib,
     ];
 
-    /// The name, the unit, and the lowest and highest value. The ranges are rules of `apply`.
-    const fn row(self) -> (&'static str, &'static str, usize, usize) {
-        match self {
+    /// The ranges are rules of `apply`, so changing one needs a feature level.
+    const fn row(self) -> CapRow {
+        let (name, unit, floor, ceiling) = match self {
             Self::Accounts => ("accounts", "accounts", 0, 2_000_000),
             Self::Guests => ("guests", "guests", 0, 2_000_000),
             Self::Members => ("members", "members of a room", 1, 50_000),
@@ -57,22 +67,23 @@ impl Cap {
             Self::InviteUses => ("invite-uses", "uses of an invite", 1_000, 2_000_000),
             Self::Sessions => ("sessions", "open sessions", 100, 5_000_000),
             Self::StateMib => ("state-mib", "MiB of rooms", 1, 8_192),
-        }
+        };
+        CapRow { name, unit, floor, ceiling }
     }
 
     /// The name of its setting.
     pub const fn name(self) -> &'static str {
-        self.row().0
+        self.row().name
     }
 
     /// What it counts, in the plural.
     pub const fn unit(self) -> &'static str {
-        self.row().1
+        self.row().unit
     }
 
     /// The highest value that it can be given.
     pub const fn ceiling(self) -> usize {
-        self.row().3
+        self.row().ceiling
     }
 
     pub(crate) fn with_unit(unit: &str) -> Option<Self> {
@@ -80,12 +91,13 @@ impl Cap {
     }
 
     fn parse_value(self, value: &str) -> Result<usize, InvalidClusterSetting> {
-        let (name, _, floor, ceiling) = self.row();
-        value.parse().ok().filter(|value| (floor..=ceiling).contains(value)).ok_or_else(|| {
-            InvalidClusterSetting(format!(
+        let CapRow { name, floor, ceiling, .. } = self.row();
+        match value.parse::<usize>() {
+            Ok(number) if (floor..=ceiling).contains(&number) => Ok(number),
+            _ => Err(InvalidClusterSetting(format!(
                 "`{name}` must be a whole number from {floor} to {ceiling}, or `{DEFAULT}`"
-            ))
-        })
+            ))),
+        }
     }
 }
 
@@ -94,7 +106,7 @@ impl Cap {
 #[error("{0}")]
 pub struct InvalidClusterSetting(String);
 
-/// What operators have set.
+/// The settings that operators have changed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Settings {
     caps: [Option<usize>; Cap::ALL.len()],
@@ -113,25 +125,27 @@ impl Settings {
         self.caps[cap as usize].is_some()
     }
 
-    /// The supporting caps grow with those on people and rooms, so that a raised cap can be
-    /// reached.
+    /// The default of a cap. The defaults of the supporting caps grow with the caps on people and
+    /// rooms, so that a raised cap can actually be reached.
     fn default_of(&self, cap: Cap) -> usize {
-        let raised = |cap| self.cap(cap).saturating_sub(self.default_of(cap));
-        let people = || raised(Cap::Accounts) + raised(Cap::Guests);
+        let increase_of = |cap| self.cap(cap).saturating_sub(self.default_of(cap));
+        let people = || increase_of(Cap::Accounts) + increase_of(Cap::Guests);
+
         let default = match cap {
             Cap::Accounts => limits::ACCOUNTS_MAX,
             Cap::Guests => limits::GUESTS_MAX,
             Cap::Members => limits::MEMBERS_MAX,
             Cap::Rooms => limits::ROOMS_MAX,
             Cap::Invites => limits::INVITES_MAX + people() / 4,
-            Cap::InviteUses if raised(Cap::Members) > 0 => self.cap(Cap::Members),
+            Cap::InviteUses if increase_of(Cap::Members) > 0 => self.cap(Cap::Members),
             Cap::InviteUses => limits::INVITE_USES_MAX as usize,
             Cap::Sessions => limits::SESSIONS_MAX + people(),
             Cap::StateMib => {
-                let kib = people() * KIB_PER_PERSON + raised(Cap::Rooms) * KIB_PER_ROOM;
+                let kib = people() * KIB_PER_PERSON + increase_of(Cap::Rooms) * KIB_PER_ROOM;
                 (limits::ROOMS_BYTES_MAX >> 20) as usize + kib.div_ceil(1024)
             }
         };
+
         default.min(cap.ceiling())
     }
 
@@ -146,20 +160,27 @@ impl Settings {
         self.store_id
     }
 
-    /// Nodes append a store's id to the operator's value. `returned:ID` says that songs no longer
-    /// depend on that store.
+    /// Applies a value of [`SONGS_HOME`], or returns `None` if it is invalid.
+    ///
+    /// Nodes append the store's id to the operator's value, as in `store:ID`. `returned:ID` says
+    /// that songs no longer depend on that store.
     fn with_home(self, value: &str) -> Option<Self> {
         let (home, store_id) = match value.split_once(':') {
             Some((home, id)) => (home, Some(id.parse::<u64>().ok()?)),
             None => (value, self.store_id),
         };
+
         match home {
             "nodes" | "store" | DEFAULT => {
                 Some(Self { is_store_primary: home == "store", store_id, ..self })
             }
-            "returned" if home != value => {
-                let stays = self.is_store_primary || store_id != self.store_id;
-                Some(Self { store_id: self.store_id.filter(|_| stays), ..self })
+            "returned" if value.contains(':') => {
+                let still_depends_on_store = self.is_store_primary || store_id != self.store_id;
+                if still_depends_on_store {
+                    Some(self)
+                } else {
+                    Some(Self { store_id: None, ..self })
+                }
             }
             _ => None,
         }
@@ -170,12 +191,13 @@ impl Settings {
         if self.is_store_primary { "store" } else { "nodes" }
     }
 
-    /// These settings with one changed. The value `default` resets it.
+    /// Returns these settings with one of them changed. The value `default` resets a setting.
     pub fn with(mut self, name: &str, value: &str) -> Result<Self, InvalidClusterSetting> {
         if name == SONGS_HOME {
             let invalid = || InvalidClusterSetting(format!("`{name}` must be `nodes` or `store`"));
             return self.with_home(value).ok_or_else(invalid);
         }
+
         let Some(&cap) = Cap::ALL.iter().find(|cap| cap.name() == name) else {
             let names: Vec<_> = Cap::ALL.iter().map(|cap| cap.name()).collect();
             return Err(InvalidClusterSetting(format!(
@@ -183,19 +205,29 @@ impl Settings {
                 names.join(", ")
             )));
         };
-        self.caps[cap as usize] = (value != DEFAULT).then(|| cap.parse_value(value)).transpose()?;
+
+        self.caps[cap as usize] =
+            if value == DEFAULT { None } else { Some(cap.parse_value(value)?) };
         Ok(self)
     }
 
+    /// Lists only the settings that an operator has changed.
     pub(crate) fn to_wire(self) -> Vec<log::ClusterSetting> {
+        let mut settings = Vec::new();
+        for &cap in Cap::ALL {
+            if self.is_set(cap) {
+                let value = self.cap(cap).to_string();
+                settings.push(log::ClusterSetting { name: cap.name().to_owned(), value });
+            }
+        }
+
         let home = match self.store_id {
             Some(id) => Some(format!("{}:{id}", self.songs_home())),
             None => self.is_store_primary.then(|| self.songs_home().to_owned()),
         };
-        let caps = Cap::ALL.iter().filter(|cap| self.is_set(**cap));
-        caps.map(|cap| (cap.name(), self.cap(*cap).to_string()))
-            .chain(home.map(|home| (SONGS_HOME, home)))
-            .map(|(name, value)| log::ClusterSetting { name: name.to_owned(), value })
-            .collect()
+        if let Some(value) = home {
+            settings.push(log::ClusterSetting { name: SONGS_HOME.to_owned(), value });
+        }
+        settings
     }
 }

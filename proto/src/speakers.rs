@@ -1,4 +1,4 @@
-//! Speakers: the running players of each account, and which of them sound.
+//! Speakers: the running players of each account, and which of them are producing sound.
 //!
 //! A hand-off concerns one account in one room. Whether a speaker is alive is not in the log: the
 //! leader removes the dead ones.
@@ -24,7 +24,7 @@ pub const SPEAKERS_MAX: usize = 32;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Speakers {
     pub(crate) revision: u64,
-    /// How many of an account's speakers may sound at once; 0: all.
+    /// How many of an account's speakers may sound at once. 0 means that there is no limit.
     pub(crate) cap: u32,
     accounts: OrdMap<PersonId, Arc<AccountSpeakers>>,
     pub(crate) house: House,
@@ -40,7 +40,7 @@ impl Speakers {
         self.revision
     }
 
-    /// Those of one account, if it has any.
+    /// The speakers of one account, if it has any.
     pub fn of(&self, person: PersonId) -> Option<&AccountSpeakers> {
         self.accounts.get(&person).map(AsRef::as_ref)
     }
@@ -50,15 +50,23 @@ impl Speakers {
         self.accounts.iter().map(|(person, account)| (*person, account.as_ref()))
     }
 
+    /// Stores an account's speakers, if they have changed. An account with nothing to store is
+    /// removed.
     pub(crate) fn put(&mut self, person: PersonId, mut account: AccountSpeakers) {
         if *self.of(person).unwrap_or(&AccountSpeakers::default()) == account {
             return;
         }
+
         self.revision = self.revision.saturating_add(1);
-        (account.person, account.revision) = (person.to_wire(), self.revision);
+        account.person = person.to_wire();
+        account.revision = self.revision;
+
+        // Everybody who may use a house speaker in the old or the new list sees the change too.
         let earlier = self.of(person).into_iter().flat_map(|earlier| &earlier.speakers);
-        let shared = earlier.chain(&account.speakers).filter_map(|it| self.house.get(&it.house));
+        let shared =
+            earlier.chain(&account.speakers).filter_map(|speaker| self.house.get(&speaker.house));
         let viewers: Vec<_> = shared.flat_map(StoredHouseSpeaker::users).collect();
+
         let has_state =
             account.bookmark.is_some() || account.takeover.is_some() || account.sleep.is_some();
         if account.speakers.is_empty() && !has_state {
@@ -84,7 +92,7 @@ impl Speakers {
         self.house.remove(id);
     }
 
-    /// Makes the lists of these people newer, so that their watches return.
+    /// Raises the revision of these people's lists, so that their watches return.
     fn wake(&mut self, people: Vec<PersonId>) {
         for person in people {
             if let Some(account) = self.accounts.get_mut(&person) {
@@ -104,19 +112,22 @@ impl Speakers {
         for account in &wire.accounts {
             accounts.insert(PersonId::from_wire(&account.person)?, Arc::new(account.clone()));
         }
+
         let mut house = House::default();
-        wire.house.iter().for_each(|record| house.insert(record.clone()));
+        for record in &wire.house {
+            house.insert(record.clone());
+        }
         Ok(Self { revision: wire.revision, cap: wire.cap, accounts, house })
     }
 }
 
 impl AccountSpeakers {
-    /// One speaker.
+    /// Looks up a speaker.
     pub fn get(&self, id: &str) -> Option<&Speaker> {
         self.speakers.iter().find(|speaker| speaker.id == id)
     }
 
-    /// Those that sound.
+    /// The speakers that are producing sound.
     pub fn sounding(&self) -> impl Iterator<Item = &Speaker> {
         self.speakers.iter().filter(|speaker| speaker.sounds)
     }
@@ -139,33 +150,39 @@ impl AccountSpeakers {
         found.ok_or_else(|| Rejection::other(ErrorCode::Invalid, gone))
     }
 
-    /// Whether a speaker may sound beside all that do.
+    /// Checks that the speaker `id` may sound in addition to the others that do.
     pub(crate) fn expect_below(&self, cap: u32, id: &str) -> Result<(), Rejection> {
         if cap == 0 || self.sounding().filter(|speaker| speaker.id != id).count() < cap as usize {
             return Ok(());
         }
+
         let message = format!(
             "this cluster lets {cap} of your devices sound at once; move the sound instead of adding a speaker"
         );
         Err(Rejection::other(ErrorCode::Limit, message))
     }
 
-    /// Silences the speakers above the cap, those that have sounded longest first, and `spared`
-    /// never.
+    /// Silences the speakers that exceed the cap, starting with those that have sounded longest.
+    /// The speaker `spared` is never silenced.
     pub(crate) fn enforce(&mut self, cap: u32, spared: &str, at_ms: i64) {
         if cap == 0 {
             return;
         }
-        let mut sounding: Vec<_> = self.speakers.iter_mut().filter(|it| it.sounds).collect();
+
+        let mut sounding: Vec<_> =
+            self.speakers.iter_mut().filter(|speaker| speaker.sounds).collect();
         sounding.sort_by_key(|speaker| (speaker.id == spared, speaker.at_ms));
-        sounding.into_iter().rev().skip(cap as usize).for_each(|speaker| speaker.stop(at_ms));
+        for speaker in sounding.into_iter().rev().skip(cap as usize) {
+            speaker.stop(at_ms);
+        }
     }
 }
 
 impl Speaker {
     pub(crate) fn stop(&mut self, at_ms: i64) {
         if self.sounds {
-            (self.sounds, self.at_ms) = (false, at_ms);
+            self.sounds = false;
+            self.at_ms = at_ms;
         }
     }
 
@@ -181,6 +198,7 @@ impl Speaker {
     }
 
     pub(crate) fn clear_request(&mut self) {
-        (self.asked_room, self.asked_also) = Default::default();
+        self.asked_room = String::new();
+        self.asked_also = false;
     }
 }

@@ -1,8 +1,8 @@
-//! Tells the compiler that the replicated state is `Send` and `Sync`, so that it does not prove it
+//! Declares that the replicated state is `Send` and `Sync`, so that the compiler does not prove it
 //! again and again.
 //!
 //! The proof visits every node type of some eighty persistent maps, and rustc repeats it for each
-//! future that can reach the state. That took longer than all other type checking of the node's
+//! future that can reach the state. That takes longer than all other type checking of the node's
 //! crate.
 //!
 //! This is sound because the unit tests are compiled without the declarations, and there the

@@ -9,6 +9,9 @@ use std::ops::{Add, AddAssign, Sub};
 
 /// Flicks in one second.
 pub const FLICKS_PER_SECOND: i64 = 705_600_000;
+/// `RATIO_FLICKS` flicks last exactly `RATIO_NANOS` nanoseconds.
+const RATIO_FLICKS: i128 = 441;
+const RATIO_NANOS: i128 = 625;
 
 /// A span of time, or a position in a song, in flicks. May be negative.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -22,24 +25,24 @@ impl Flicks {
     /// No time at all.
     pub const ZERO: Self = Self(0);
 
-    /// From whole seconds.
+    /// Converts whole seconds.
     pub const fn from_secs(secs: i64) -> Self {
         Self(secs * FLICKS_PER_SECOND)
     }
 
-    /// From milliseconds, exactly.
+    /// Converts milliseconds, exactly.
     pub const fn from_millis(millis: i64) -> Self {
         Self(millis * (FLICKS_PER_SECOND / 1000))
     }
 
-    /// From nanoseconds, to the nearest flick. A flick is 1.417 ns.
+    /// Converts nanoseconds, rounding to the nearest flick. A flick is 1.417 ns.
     pub const fn from_nanos(nanos: i64) -> Self {
-        Self(div_round(nanos as i128 * 441, 625))
+        Self(div_round(nanos as i128 * RATIO_FLICKS, RATIO_NANOS))
     }
 
-    /// To the nearest nanosecond.
+    /// Converts it to nanoseconds, rounding to the nearest.
     pub const fn as_nanos(self) -> i64 {
-        div_round(self.0 as i128 * 625, 441)
+        div_round(self.0 as i128 * RATIO_NANOS, RATIO_FLICKS)
     }
 
     /// Where frame `frames` of a song at `sample_rate` begins; exact for every rate that
@@ -51,36 +54,35 @@ impl Flicks {
         Self(div_round(frames as i128 * FLICKS_PER_SECOND as i128, sample_rate as i128))
     }
 
-    /// The frame at `sample_rate` that sounds at this position: the last one that has begun.
+    /// The frame at `sample_rate` that plays at this position: the last one that has begun.
     ///
     /// The inverse of [`Flicks::from_frames`] for every frame, also at odd rates, where the
     /// start of a frame is rounded to a flick.
     pub const fn as_frames(self, sample_rate: u32) -> i64 {
-        // Half a flick forward makes up for the rounding of from_frames at odd rates and
-        // changes nothing at exact ones: their frames are thousands of flicks long.
-        let twice =
-            2 * self.0 as i128 + if FLICKS_PER_SECOND % sample_rate as i64 == 0 { 0 } else { 1 };
-        (twice * sample_rate as i128).div_euclid(2 * FLICKS_PER_SECOND as i128) as i64
+        // Adding half a flick makes up for the rounding of `from_frames` at odd rates.
+        let is_exact_rate = FLICKS_PER_SECOND % sample_rate as i64 == 0;
+        let half_flicks = if is_exact_rate { 2 * self.0 as i128 } else { 2 * self.0 as i128 + 1 };
+        (half_flicks * sample_rate as i128).div_euclid(2 * FLICKS_PER_SECOND as i128) as i64
     }
 
-    /// In seconds, for people to read.
+    /// Converts it to seconds, for people to read.
     pub fn as_secs_f64(self) -> f64 {
         self.0 as f64 / FLICKS_PER_SECOND as f64
     }
 }
 
 impl SharedTime {
-    /// As nanoseconds, to the nearest, for JSON.
+    /// Converts it to nanoseconds for JSON, rounding to the nearest.
     pub const fn as_nanos(self) -> i64 {
         Flicks(self.0).as_nanos()
     }
 
-    /// From milliseconds. It saturates.
+    /// Converts milliseconds, saturating on overflow.
     pub const fn from_millis(millis: i64) -> Self {
         Self(millis.saturating_mul(FLICKS_PER_SECOND / 1000))
     }
 
-    /// In whole milliseconds.
+    /// Converts it to whole milliseconds.
     pub const fn as_millis(self) -> i64 {
         self.0 / (FLICKS_PER_SECOND / 1000)
     }
@@ -91,12 +93,14 @@ impl SharedTime {
     }
 }
 
+/// Divides, and rounds to the nearest integer.
 const fn div_round(numerator: i128, denominator: i128) -> i64 {
     (numerator + denominator / 2).div_euclid(denominator) as i64
 }
 
 impl Add for Flicks {
     type Output = Self;
+
     fn add(self, other: Self) -> Self {
         Self(self.0.saturating_add(other.0))
     }
@@ -110,6 +114,7 @@ impl AddAssign for Flicks {
 
 impl Sub for Flicks {
     type Output = Self;
+
     fn sub(self, other: Self) -> Self {
         Self(self.0.saturating_sub(other.0))
     }
@@ -117,6 +122,7 @@ impl Sub for Flicks {
 
 impl Add<Flicks> for SharedTime {
     type Output = Self;
+
     fn add(self, span: Flicks) -> Self {
         Self(self.0.saturating_add(span.0))
     }
@@ -124,6 +130,7 @@ impl Add<Flicks> for SharedTime {
 
 impl Sub<Flicks> for SharedTime {
     type Output = Self;
+
     fn sub(self, span: Flicks) -> Self {
         Self(self.0.saturating_sub(span.0))
     }
@@ -134,7 +141,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn frames_come_back_at_any_rate() {
+    fn frames_round_trip_at_any_rate() {
         for rate in
             [8000, 11_025, 22_050, 32_000, 44_100, 48_000, 96_000, 192_000, 44_056, 37_800, 12_345]
         {
@@ -156,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn nanoseconds_come_back_to_the_nanosecond() {
+    fn nanoseconds_round_trip_within_one_nanosecond() {
         for nanos in [0, 1, -1, 999, 1_000_000_007, -123_456_789_012_345] {
             // A flick is 1.4 ns long, so not every nanosecond has one of its own.
             assert!((Flicks::from_nanos(nanos).as_nanos() - nanos).abs() <= 1);

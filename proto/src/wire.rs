@@ -6,7 +6,7 @@ pub mod v1 {
     include!(concat!(env!("OUT_DIR"), "/jam.v1.rs"));
 }
 
-/// What the Raft log and its snapshots hold.
+/// The contents of the Raft log and its snapshots.
 pub mod log {
     /// First version.
     pub mod v1 {
@@ -14,7 +14,7 @@ pub mod log {
     }
 }
 
-/// What nodes say to each other.
+/// The messages between nodes.
 pub mod peer {
     /// First version.
     pub mod v1 {

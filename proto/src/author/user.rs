@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::Author;
 use crate::ids::{PersonId, check_user_name};
 
-/// A person, identified so that a rename changes nothing.
+/// Identifies a person in a way that a rename does not change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum User {
     /// Somebody without a login, by name.
@@ -16,26 +16,29 @@ pub enum User {
 }
 
 impl User {
-    /// The name counts only without a login.
+    /// Identifies a person by id, or by `name` if they have no login.
     pub fn new(person: Option<PersonId>, name: &str) -> Self {
         person.map_or_else(|| Self::Unverified(name.into()), Self::Person)
     }
 
-    /// The person behind a name in a room.
+    /// The person whom an author refers to.
     pub fn of(author: &Author) -> Self {
         Self::new(author.id(), author.name())
     }
 
-    /// `None`: without a login.
+    /// The person's id, or `None` if they have no login.
     pub fn id(&self) -> Option<PersonId> {
         if let Self::Person(id) = self { Some(*id) } else { None }
     }
 
-    /// From its text form.
+    /// Parses the text form, `person-HEX` or `user-NAME`.
     pub fn parse(text: &str) -> Option<Self> {
         match text.split_once('-')? {
-            ("person", id) => PersonId::from_wire(&hex::decode(id).ok()?).ok().map(Self::Person),
-            ("user", name) => check_user_name(name).ok().map(|()| Self::Unverified(name.into())),
+            ("person", hex_id) => {
+                let bytes = hex::decode(hex_id).ok()?;
+                PersonId::from_wire(&bytes).ok().map(Self::Person)
+            }
+            ("user", name) if check_user_name(name).is_ok() => Some(Self::Unverified(name.into())),
             _ => None,
         }
     }
@@ -50,6 +53,8 @@ impl fmt::Display for User {
     }
 }
 
+/// The key under which data about a person is stored: the id without the name, so that a rename
+/// does not change it, or the name of somebody without a login.
 pub(crate) fn key_of(person: &Author) -> Author {
     person.id().map_or_else(|| person.clone(), |id| Author::new(Some(id), ""))
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::command::{named, optional, or_zero};
+use super::command::{id_or_zero, optional_id, required_id};
 use super::rules::note_text;
 use super::{Malformed, check_length, instant, position};
 use crate::author::Author;
@@ -32,18 +32,23 @@ impl Song {
 }
 
 impl Entry {
-    /// From the wire.
+    /// Parses the wire message.
     pub fn from_wire(entry: &wire::Entry) -> Result<Self, Malformed> {
         Self::from_wire_with(entry, Arc::new(Song::from_wire(entry)?))
     }
 
-    /// The same, with a song that other entries have too.
-    pub(crate) fn from_wire_with(entry: &wire::Entry, song: Arc<Song>) -> Result<Self, Malformed> {
-        let added_by = Author::from_wire(&entry.added_by_id, &entry.added_by)?;
-        Ok(Self { id: named(entry.id)?, song, added_by, gain: Gain(entry.gain) })
+    /// Parses an entry that a message must contain.
+    fn from_required(entry: Option<&wire::Entry>) -> Result<Self, Malformed> {
+        Self::from_wire(entry.ok_or(Malformed::Missing("the entry"))?)
     }
 
-    /// For the wire.
+    /// Like [`Self::from_wire`], but with a song that it shares with other entries.
+    pub(crate) fn from_wire_with(entry: &wire::Entry, song: Arc<Song>) -> Result<Self, Malformed> {
+        let added_by = Author::from_wire(&entry.added_by_id, &entry.added_by)?;
+        Ok(Self { id: required_id(entry.id)?, song, added_by, gain: Gain(entry.gain) })
+    }
+
+    /// Converts it to the wire message.
     pub fn to_wire(&self) -> wire::Entry {
         wire::Entry {
             title: self.title.clone(),
@@ -58,7 +63,7 @@ impl Entry {
         }
     }
 
-    /// The same, for who has the song from elsewhere.
+    /// Like [`Self::to_wire`], but for a reader that gets the song from elsewhere.
     pub(crate) fn to_wire_without_song(&self) -> wire::Entry {
         wire::Entry {
             id: self.id.0,
@@ -72,7 +77,6 @@ impl Entry {
 }
 
 impl Repeat {
-    /// From the wire.
     pub(crate) fn from_wire(repeat: i32) -> Result<Self, Malformed> {
         match wire::Repeat::try_from(repeat) {
             Ok(wire::Repeat::Off) => Ok(Self::Off),
@@ -82,7 +86,6 @@ impl Repeat {
         }
     }
 
-    /// For the wire.
     pub(crate) fn to_wire(self) -> i32 {
         let wire = match self {
             Self::Off => wire::Repeat::Off,
@@ -94,7 +97,7 @@ impl Repeat {
 }
 
 impl Event {
-    /// From the wire.
+    /// Parses the wire message.
     pub fn from_wire(event: &wire::Event) -> Result<Self, Malformed> {
         Ok(Self {
             revision: Revision(event.revision),
@@ -107,7 +110,7 @@ impl Event {
         })
     }
 
-    /// For the wire.
+    /// Converts it to the wire message.
     pub fn to_wire(&self) -> wire::Event {
         wire::Event {
             revision: self.revision.0,
@@ -127,23 +130,22 @@ impl EventKind {
                 Self::Created { code: RoomCode::parse(&created.code)?, name: created.name.clone() }
             }
             Kind::Enqueued(enqueued) => Self::Enqueued {
-                entry: Entry::from_wire(
-                    enqueued.entry.as_ref().ok_or(Malformed::Missing("the entry"))?,
-                )?,
-                before: optional(enqueued.before),
+                entry: Entry::from_required(enqueued.entry.as_ref())?,
+                before: optional_id(enqueued.before),
             },
-            Kind::Removed(removed) => Self::Removed { entry: named(removed.entry)? },
+            Kind::Removed(removed) => Self::Removed { entry: required_id(removed.entry)? },
             Kind::Moved(moved) => {
-                Self::Moved { entry: named(moved.entry)?, before: optional(moved.before) }
+                Self::Moved { entry: required_id(moved.entry)?, before: optional_id(moved.before) }
             }
             Kind::Cleared(wire::Cleared {}) => Self::Cleared,
             Kind::Played(wire::Played {}) => Self::Played,
             Kind::Paused(paused) => Self::Paused { nobody_listening: paused.nobody_listening },
-            Kind::Sought(sought) => {
-                Self::Sought { entry: named(sought.entry)?, position: position(sought.position)? }
-            }
-            Kind::Skipped(skipped) => Self::Skipped { entry: named(skipped.entry)? },
-            Kind::WentBack(back) => Self::WentBack { entry: named(back.entry)? },
+            Kind::Sought(sought) => Self::Sought {
+                entry: required_id(sought.entry)?,
+                position: position(sought.position)?,
+            },
+            Kind::Skipped(skipped) => Self::Skipped { entry: required_id(skipped.entry)? },
+            Kind::WentBack(back) => Self::WentBack { entry: required_id(back.entry)? },
             Kind::EpochBumped(bumped) => Self::EpochBumped {
                 epoch: bumped.epoch,
                 floor: instant("an epoch's floor", bumped.floor)?,
@@ -153,15 +155,17 @@ impl EventKind {
                 was: Author::from_wire(&changed.was_id, &changed.was)?,
                 now: Author::from_wire(&changed.now_id, &changed.now)?,
             },
-            Kind::Jumped(jumped) => Self::Jumped { entry: named(jumped.entry)? },
+            Kind::Jumped(jumped) => Self::Jumped { entry: required_id(jumped.entry)? },
             Kind::Shuffled(shuffled) => Self::Shuffled { seed: shuffled.seed },
             Kind::RepeatChanged(changed) => {
                 Self::RepeatChanged { repeat: Repeat::from_wire(changed.repeat)? }
             }
             &Kind::Voted(wire::Voted { entry, votes, needed }) => {
-                Self::Voted { entry: named(entry)?, votes, needed }
+                Self::Voted { entry: required_id(entry)?, votes, needed }
             }
-            Kind::Noted(note) => Self::Noted { entry: named(note.entry)?, text: note_text(note)? },
+            Kind::Noted(note) => {
+                Self::Noted { entry: required_id(note.entry)?, text: note_text(note)? }
+            }
             Kind::Configured(setting) => Self::Configured(Setting::from_wire(setting)?),
             Kind::MemberChanged(member) => {
                 let (person, change) = MemberChange::from_wire(member)?;
@@ -169,21 +173,21 @@ impl EventKind {
             }
             Kind::Closed(wire::RoomClosed {}) => Self::Closed,
             Kind::OrderChanged(wire::OrderChanged {}) => Self::OrderChanged,
-            Kind::VoteWithdrawn(vote) => Self::VoteWithdrawn { entry: named(vote.entry)? },
-            Kind::LiveChanged(changed) => Self::LiveChanged {
-                change: Change::parse(&changed.change)
-                    .ok_or(Malformed::Missing("what happened to the live sound"))?,
-                live: Arc::new(Live::from_wire(
-                    changed.live.as_deref().ok_or(Malformed::Missing("the live sound"))?,
-                )?),
-                problem: changed.problem.clone(),
-            },
-            Kind::Retagged(retagged) => Self::Retagged {
-                entry: Entry::from_wire(
-                    retagged.entry.as_ref().ok_or(Malformed::Missing("the entry"))?,
-                )?,
-            },
+            Kind::VoteWithdrawn(vote) => Self::VoteWithdrawn { entry: required_id(vote.entry)? },
+            Kind::LiveChanged(changed) => Self::from_live_changed(changed)?,
+            Kind::Retagged(retagged) => {
+                Self::Retagged { entry: Entry::from_required(retagged.entry.as_ref())? }
+            }
         })
+    }
+
+    fn from_live_changed(changed: &wire::LiveChanged) -> Result<Self, Malformed> {
+        let change = Change::parse(&changed.change)
+            .ok_or(Malformed::Missing("what happened to the live sound"))?;
+        let live = changed.live.as_deref().ok_or(Malformed::Missing("the live sound"))?;
+        let live = Arc::new(Live::from_wire(live)?);
+
+        Ok(Self::LiveChanged { change, live, problem: changed.problem.clone() })
     }
 
     fn to_wire(&self) -> Kind {
@@ -193,11 +197,11 @@ impl EventKind {
             }
             Self::Enqueued { ref entry, before } => Kind::Enqueued(wire::Enqueued {
                 entry: Some(entry.to_wire()),
-                before: or_zero(before),
+                before: id_or_zero(before),
             }),
             Self::Removed { entry } => Kind::Removed(wire::Removed { entry: entry.0 }),
             Self::Moved { entry, before } => {
-                Kind::Moved(wire::Moved { entry: entry.0, before: or_zero(before) })
+                Kind::Moved(wire::Moved { entry: entry.0, before: id_or_zero(before) })
             }
             Self::Cleared => Kind::Cleared(wire::Cleared {}),
             Self::Played => Kind::Played(wire::Played {}),

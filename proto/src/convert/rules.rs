@@ -40,7 +40,7 @@ impl MemberChange {
     }
 }
 
-/// The text of a note, which may be empty.
+/// Validates and returns the text of a note, which may be empty.
 pub(super) fn note_text(note: &wire::Note) -> Result<String, Malformed> {
     check_count("the number of characters in a note", note.text.chars().count(), NOTE_CHARS_MAX)?;
     if !note.text.is_empty() {

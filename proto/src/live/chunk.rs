@@ -1,4 +1,5 @@
-//! Chunks of live sound: their grid in shared time, their limits, and their form for pages.
+//! Chunks of live sound: their grid in shared time, their limits, and their encoding for the web
+//! app.
 //!
 //! The grid is absolute, so a sender that restarts, or a node that takes a station over, needs no
 //! log entry to continue a stream.
@@ -35,12 +36,12 @@ pub const fn number_at(time: SharedTime) -> i64 {
     time.0.div_euclid(LENGTH.0)
 }
 
-/// Makes any text fit for a chunk's title, or for a sender's problem.
+/// Makes any text valid as a chunk's title or as a sender's error message.
 pub fn clean_text(text: &str) -> String {
     cut_tag(text.replace(char::is_control, " ").trim().to_owned())
 }
 
-/// Checks a title, or a sender's problem.
+/// Checks a chunk's title or a sender's error message.
 pub fn check_text(text: &str) -> Result<(), Malformed> {
     check_count("the length of a stream's text", text.len(), TAG_BYTES_MAX)?;
     if text.contains(char::is_control) {
@@ -53,6 +54,7 @@ pub fn check_text(text: &str) -> Result<(), Malformed> {
 pub fn check(chunk: &LiveChunk) -> Result<(), Malformed> {
     check_text(&chunk.title)?;
     check_count("the size of a chunk", chunk.packets.iter().map(Vec::len).sum(), BYTES_MAX)?;
+
     let is_whole = |packet: &Vec<u8>| packet_frames(packet) == Some(PACKET_FRAMES);
     if chunk.packets.len() != PACKETS || !chunk.packets.iter().all(is_whole) {
         return Err(Malformed::Contradiction("a chunk is not 25 Opus packets of 20 ms"));
@@ -62,24 +64,31 @@ pub fn check(chunk: &LiveChunk) -> Result<(), Malformed> {
 
 /// The frames that an Opus packet decodes to, by its table of contents (RFC 6716, section 3.1).
 fn packet_frames(packet: &[u8]) -> Option<usize> {
-    let contents = *packet.first()?;
-    let config = usize::from(contents >> 3);
-    let each = match config {
+    let toc = *packet.first()?;
+    let config = usize::from(toc >> 3);
+    let opus_frame_length = match config {
+        // SILK: 10, 20, 40 or 60 ms.
         0..12 => [480, 960, 1920, 2880][config % 4],
+        // Hybrid: 10 or 20 ms.
         12..16 => 480 << (config % 2),
+        // CELT: 2.5, 5, 10 or 20 ms.
         _ => 120 << (config % 4),
     };
-    let count = match contents & 3 {
+
+    // The two lowest bits say how many Opus frames follow, or that the next byte has the count.
+    let opus_frame_count = match toc & 3 {
         0 => 1,
         1 | 2 => 2,
         _ => usize::from(packet.get(1)? & 0x3f),
     };
-    Some(each * count)
+    Some(opus_frame_length * opus_frame_count)
 }
 
-/// Appends a checked chunk to an answer for a page: its number as a little-endian `i64`, and then
-/// its title and each of `parts` behind its length in bytes as a little-endian `u32`. The parts are
-/// its packets, or its decoded frames as one part.
+/// Appends a validated chunk to a response for the web app.
+///
+/// The chunk's number comes first, as a little-endian `i64`. Its title and each of `parts` follow,
+/// each prefixed with its length in bytes as a little-endian `u32`. The parts are the chunk's
+/// packets, or its decoded frames as a single part.
 pub fn write_for_page(chunk: &LiveChunk, parts: &[Vec<u8>], out: &mut Vec<u8>) {
     out.extend(chunk.number.to_le_bytes());
     for bytes in [chunk.title.as_bytes()].into_iter().chain(parts.iter().map(Vec::as_slice)) {
@@ -105,6 +114,7 @@ mod tests {
     #[test]
     fn a_chunk_must_fill_half_a_second_within_the_limits() {
         assert_eq!(check(&silent()), Ok(()));
+
         let with_first = |packet: Vec<u8>| {
             let mut chunk = silent();
             chunk.packets[0] = packet;
@@ -116,12 +126,13 @@ mod tests {
         assert!(!with_first(vec![0xff]), "no count");
         assert!(!with_first(Vec::new()));
         assert!(!with_first(vec![0xfc; BYTES_MAX]));
+
         assert!(check(&LiveChunk::default()).is_err());
         assert!(check(&LiveChunk { title: "\u{1b}[2J".to_owned(), ..silent() }).is_err());
     }
 
     #[test]
-    fn a_page_gets_each_part_behind_its_length() {
+    fn each_part_for_a_page_is_prefixed_with_its_length() {
         let chunk = LiveChunk { number: 258, title: "A".to_owned(), ..LiveChunk::default() };
         let mut out = Vec::new();
         write_for_page(&chunk, &[vec![7, 8]], &mut out);
@@ -130,7 +141,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_instant_lies_in_its_chunk(flicks in -(1_i64 << 60)..1 << 60) {
+        fn every_instant_falls_within_its_chunk(flicks in -(1_i64 << 60)..1 << 60) {
             let time = SharedTime(flicks);
             prop_assert!(due(number_at(time)) <= time && time < due(number_at(time) + 1));
         }
@@ -149,6 +160,7 @@ mod tests {
             let length = packet.first().map(|contents| {
                 tenths[usize::from(contents / 8)] * [1, 2, 2, stated][usize::from(contents % 4)]
             });
+
             let chunk = LiveChunk { packets: vec![packet; PACKETS], ..silent() };
             prop_assert_eq!(check(&chunk).is_ok(), length == Some(200));
         }

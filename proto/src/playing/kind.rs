@@ -3,7 +3,7 @@
 use crate::author::Author;
 use crate::event::Entry;
 
-/// What a sound is.
+/// The kind of a sound.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// Music from the queue.
@@ -25,7 +25,7 @@ pub enum Ability {
     Seek,
     /// Going back to the previous song.
     GoBack,
-    /// Skipping, voting and seeking by people who are no DJs, as far as the settings allow.
+    /// Skipping, voting and seeking by people who are not DJs, as far as the settings allow.
     GuestControl,
     /// Liking it, adding it to a playlist, and finding similar songs.
     Like,
@@ -38,17 +38,18 @@ pub enum Ability {
 }
 
 impl Kind {
-    /// The kind of an entry, as far as its room knows. It takes an episode for a song.
+    /// The kind of an entry, as far as its room knows. An episode counts as a song here.
     pub fn of(entry: &Entry) -> Self {
         Self::added_by(&entry.added_by)
     }
 
-    /// As [`Self::of`], for a row of an order, which may have no entry yet.
+    /// Like [`Self::of`], but by the author alone, for a row of an order that may have no entry
+    /// yet.
     pub fn added_by(author: &Author) -> Self {
         if author.is_announcement() { Self::Announcement } else { Self::Song }
     }
 
-    /// What this kind rules out.
+    /// The abilities that this kind rules out.
     pub fn forbidden(self) -> &'static [Ability] {
         use Ability::{GoBack, GuestControl, Like, List, Lyrics, Scrobble, Seek};
         match self {
@@ -90,7 +91,7 @@ impl Ability {
     }
 }
 
-/// Those of a room's entries that belong in a list of its songs.
+/// Filters a room's entries down to those that belong in a list of its songs.
 pub fn listed(entries: impl IntoIterator<Item = Entry>) -> impl Iterator<Item = Entry> {
     entries.into_iter().filter(|entry| Kind::of(entry).allows(Ability::List))
 }

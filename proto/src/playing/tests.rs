@@ -36,6 +36,7 @@ fn apply(room: &mut Room, secs: i64, kind: EventKind) {
 fn room_of(authors: &[Author]) -> Room {
     let created = EventKind::Created { code: RoomCode::from_random(7), name: "Attic".into() };
     let mut room = Room::begin(&event(1, 0, created)).expect("it begins a room");
+
     let track =
         Track { title: "Tune".into(), frames: 2_880_000, sample_rate: 48_000, ..Track::default() };
     let song = Arc::new(Song::of(TRACK, &track));
@@ -62,6 +63,7 @@ fn with_station(mut room: Room, hold: Option<Hold>) -> Room {
         hold: None,
         resumes_queue: true,
     };
+
     apply(&mut room, 10, EventKind::of_live(Change::Started, station.clone()));
     if let Some(hold) = hold {
         apply(&mut room, 10, EventKind::of_live(Change::Held, station.held(hold, at(10))));
@@ -73,13 +75,14 @@ fn library_with_episode() -> Library {
     let details = ItemDetails { spoken: Some(Default::default()), ..ItemDetails::default() };
     let mut item = Item::new(ItemId(1), details.encode_to_vec().into(), 0);
     item.track = Some(TRACK);
+
     let mut library = Library::default();
     library.put(item.id, Some(item));
     library
 }
 
 #[test]
-fn a_song_has_a_title_a_position_and_who_chose_it() {
+fn a_song_has_a_title_a_position_and_an_author() {
     let room = room_of(&["ann".into()]);
     let playing = Playing::at(&room, at(20));
 
@@ -93,7 +96,7 @@ fn a_song_has_a_title_a_position_and_who_chose_it() {
 }
 
 #[test]
-fn a_room_plays_on_without_a_sound_after_its_last_song() {
+fn a_room_keeps_playing_without_a_sound_after_its_last_song() {
     let room = room_of(&["ann".into()]);
     let playing = Playing::at(&room, at(60));
 
@@ -105,7 +108,7 @@ fn a_room_plays_on_without_a_sound_after_its_last_song() {
 }
 
 #[test]
-fn live_sound_takes_the_place_of_the_song_which_waits() {
+fn live_sound_replaces_the_current_song_and_holds_the_queue() {
     for hold in [None, Some(Hold::Paused), Some(Hold::Idle)] {
         let room = with_station(room_of(&["ann".into()]), hold);
         let playing = Playing::at(&room, at(20));
@@ -141,7 +144,7 @@ fn an_interrupted_station_is_not_the_sound_but_keeps_its_id() {
 }
 
 #[test]
-fn only_the_library_tells_an_episode_from_a_song() {
+fn only_the_library_distinguishes_an_episode_from_a_song() {
     let room = room_of(&["ann".into(), Author::announcer()]);
     let song = Playing::at(&room, at(0)).with_library(&Library::default());
     assert_eq!(song.kind(), Some(Kind::Song));

@@ -6,11 +6,11 @@ use crate::limits::COUNTED_ENTRIES_MAX;
 /// Who may enter a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Access {
-    /// Its members, and whoever follows an invite.
+    /// Its members, and anybody who follows an invite.
     Private,
-    /// Also whoever knows its code.
+    /// Also anybody who knows its code.
     Open,
-    /// The same, and `jam rooms` tells the code.
+    /// Like `Open`, and `jam rooms` shows the code.
     Listed,
 }
 
@@ -39,17 +39,16 @@ pub enum Switch {
     Personal,
 }
 
-/// All settings of a room. The default is a room in which whoever knows the code does everything to
-/// the music.
+/// All settings of a room. By default, anybody who knows the code has full control of the music.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Settings {
     /// Who may enter.
     pub access: Access,
-    /// The role of somebody who enters by the code, and is no member.
+    /// The role of somebody who enters by the code, and is not a member.
     pub visitors: Role,
-    /// The least role that may invite.
+    /// The lowest role that may invite.
     pub invite: Role,
-    /// How many songs a guest may have waiting; `None`: any number.
+    /// How many songs a guest may have waiting, or `None` for any number.
     pub waiting: Option<u16>,
     switches: [bool; Switch::ALL.len()],
 }
@@ -69,7 +68,7 @@ pub enum Setting {
     Switch(Switch, bool),
 }
 
-/// Words that are no setting.
+/// The reason why a name and a value are not a valid setting.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum InvalidSetting {
     /// No setting has this name.
@@ -83,7 +82,7 @@ pub enum InvalidSetting {
 impl Default for Settings {
     fn default() -> Self {
         let switches =
-            Switch::ALL.map(|it| matches!(it, Switch::GuestsAdd | Switch::ListenersVote));
+            Switch::ALL.map(|switch| matches!(switch, Switch::GuestsAdd | Switch::ListenersVote));
         Self { access: Access::Open, visitors: Role::Dj, invite: Role::Dj, waiting: None, switches }
     }
 }
@@ -126,27 +125,34 @@ impl Settings {
 }
 
 impl Setting {
-    /// From its name and its value.
+    /// Parses a setting from its name and its value.
     pub fn parse(name: &str, value: &str) -> Result<Self, InvalidSetting> {
-        let named =
-            Settings::default().each().find(|it| it.name() == name).ok_or(InvalidSetting::Name)?;
-        let among = |all: &[Self]| all.iter().copied().find(|it| it.value() == value);
-        let parsed = match named {
+        let default = Settings::default()
+            .each()
+            .find(|setting| setting.name() == name)
+            .ok_or(InvalidSetting::Name)?;
+
+        // A value is valid if one of the setting's possible values is written that way.
+        let find_among = |candidates: &[Self]| {
+            candidates.iter().copied().find(|setting| setting.value() == value)
+        };
+        let parsed = match default {
             Self::Access(_) => {
-                among(&[Access::Private, Access::Open, Access::Listed].map(Self::Access))
+                find_among(&[Access::Private, Access::Open, Access::Listed].map(Self::Access))
             }
-            Self::Visitors(_) => among(&Role::INVITED.map(Self::Visitors)),
-            Self::Invite(_) => among(&Role::ALL.map(Self::Invite)),
+            Self::Visitors(_) => find_among(&Role::INVITED.map(Self::Visitors)),
+            Self::Invite(_) => find_among(&Role::ALL.map(Self::Invite)),
             Self::Waiting(_) => {
+                // Anything but a valid limit becomes `None`, which matches only the word `any`.
                 let is_limit =
                     |limit: &u16| (1..=COUNTED_ENTRIES_MAX).contains(&usize::from(*limit));
-                among(&[Self::Waiting(value.parse().ok().filter(is_limit))])
+                find_among(&[Self::Waiting(value.parse().ok().filter(is_limit))])
             }
             Self::Switch(switch, _) => {
-                among(&[true, false].map(|is_on| Self::Switch(switch, is_on)))
+                find_among(&[true, false].map(|is_on| Self::Switch(switch, is_on)))
             }
         };
-        parsed.ok_or(InvalidSetting::Value(named))
+        parsed.ok_or(InvalidSetting::Value(default))
     }
 
     /// Its stable name.
@@ -175,6 +181,7 @@ impl Setting {
         word.to_owned()
     }
 
+    /// Describes the values that this setting accepts, for an error message.
     fn values(self) -> String {
         match self {
             Self::Access(_) => "private, open or listed".to_owned(),
@@ -187,7 +194,7 @@ impl Setting {
 }
 
 impl Switch {
-    /// In the order of their declaration.
+    /// All switches, in the order of their declaration.
     pub const ALL: [Self; 10] = [
         Self::GuestsAdd,
         Self::GuestsAddNext,

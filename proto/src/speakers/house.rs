@@ -8,8 +8,10 @@ use imbl::{OrdMap, OrdSet};
 use crate::ids::{PersonId, RoomCode};
 use crate::wire::log::v1::{Loan, StoredHouseSpeaker};
 
-/// How the id of a house speaker begins. The id of a run has only hex digits.
+/// The prefix of a house speaker's id. The id of a run has only hex digits.
 const ID_PREFIX: &str = "house-";
+/// The bytes of the hash that a house speaker's id contains.
+const ID_HASH_BYTES: usize = 12;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct House {
@@ -19,10 +21,11 @@ pub(crate) struct House {
 }
 
 impl House {
-    /// The id is the same for every run and login, so shares and schedules outlast both.
+    /// The id of an owner's house speaker with this name. It is the same for every run and login,
+    /// so shares and schedules outlast both.
     pub fn id_for(owner: PersonId, name: &str) -> String {
         let hash = blake3::Hasher::new().update(&owner.0).update(name.as_bytes()).finalize();
-        format!("{ID_PREFIX}{}", hex::encode(&hash.as_bytes()[..12]))
+        format!("{ID_PREFIX}{}", hex::encode(&hash.as_bytes()[..ID_HASH_BYTES]))
     }
 
     pub fn is_id(speaker: &str) -> bool {
@@ -37,7 +40,7 @@ impl House {
         self.records.values().map(Arc::as_ref)
     }
 
-    /// A person's own, and those that are shared with them.
+    /// A person's own house speakers, and those that are shared with them.
     pub fn usable_by(&self, person: PersonId) -> impl Iterator<Item = &StoredHouseSpeaker> {
         let keys = self.by_person.range((person, String::new())..);
         keys.take_while(move |(user, _)| *user == person).filter_map(|(_, id)| self.get(id))
@@ -62,12 +65,13 @@ impl StoredHouseSpeaker {
         person_id(&self.owner)
     }
 
-    /// Its owner, and those that it is shared with.
+    /// Its owner, and the people that it is shared with.
     pub(crate) fn users(&self) -> impl Iterator<Item = PersonId> {
         [&self.owner].into_iter().chain(&self.shared_with).map(|id| person_id(id))
     }
 
-    /// In whose list of speakers it is while it runs.
+    /// The person whose list of speakers contains it while it runs: its borrower, or else its
+    /// owner.
     pub(crate) fn holder(&self) -> PersonId {
         self.loan.as_ref().map_or_else(|| self.owner_id(), Loan::borrower)
     }
@@ -84,18 +88,21 @@ impl Loan {
         person_id(&self.person)
     }
 
-    /// What the speaker with this id is told in place of the room's code, which would admit to an
-    /// open room for good. It does not depend on that code, and so reveals nothing of it.
+    /// The code that the speaker with this id is sent instead of the room's real code, which would
+    /// admit it to an open room permanently. The alias does not depend on the real code, and so
+    /// reveals nothing about it.
     pub(crate) fn alias(&self, speaker: &str) -> RoomCode {
         let mut hasher = blake3::Hasher::new();
         hasher.update(speaker.as_bytes()).update(&self.person).update(&self.from_ms.to_le_bytes());
+
         let mut bits = [0; 8];
         hasher.finalize_xof().fill(&mut bits);
         RoomCode::from_random(u64::from_le_bytes(bits))
     }
 }
 
-/// Only `apply` writes these ids, so a malformed one can't occur. It would name nobody.
+/// Parses a stored person id. Only `apply` writes these ids, so a malformed one can't occur. It
+/// would become an id that nobody has.
 pub(crate) fn person_id(bytes: &[u8]) -> PersonId {
     PersonId(bytes.try_into().unwrap_or_default())
 }
