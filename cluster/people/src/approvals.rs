@@ -1,8 +1,8 @@
 //! The leader's table of pending device approvals, in memory.
 //!
 //! Only an account opens an entry, by typing a device's code or by showing a QR code. A waiting
-//! device has none: its code is a keyed hash of its request, and its next poll fills the entry in.
-//! So strangers cannot fill the table.
+//! device has no entry: its code is a keyed hash of its request, and its next poll fills the entry
+//! in. So unauthenticated clients cannot fill the table.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -13,49 +13,64 @@ use jam_proto::wire::peer::v1::approval_step::Kind;
 use jam_proto::wire::peer::v1::{Applicant, Approval, ApprovalStep};
 use tokio::time::Instant;
 
-/// For each stage: until a device arrives, until it is confirmed, and until a TV has fetched its
-/// wall.
+/// How long each stage may last: until a device arrives, until it is confirmed, and until a TV has
+/// fetched its wall.
 const LIFETIME: Duration = Duration::from_secs(120);
-/// Of one account. A further one replaces the oldest.
+/// How many entries one account may have. A further one replaces the oldest.
 const ENTRIES_MAX: usize = 4;
 /// No vowels and no digits, so a code spells no word and is hard to misread (RFC 8628, section
 /// 6.1).
 const ALPHABET: &[u8; 20] = b"BCDFGHJKLMNPQRSTVWXZ";
 const CODE_LETTERS: usize = 8;
+/// The length of an offer, which is the secret of a QR code, in hex digits.
 const OFFER_DIGITS: usize = 32;
 
 #[derive(Default)]
 pub(crate) struct Table {
-    /// Without it, somebody who sees a code could search offline for another request that has it.
+    /// Without this key, somebody who sees a code could search offline for another request with the
+    /// same code.
     code_key: Option<[u8; 32]>,
-    /// By code, or by the secret of a QR code. Each has its expiry.
-    entries: BTreeMap<String, (Instant, Approval)>,
+    /// The entries by code, or by the secret of a QR code.
+    entries: BTreeMap<String, Entry>,
+}
+
+struct Entry {
+    expires: Instant,
+    approval: Approval,
 }
 
 impl Table {
-    /// Repeating a step has the same effect.
+    /// Applies one step of an approval. Repeating a step has the same effect.
     pub fn step(&mut self, step: ApprovalStep, now: Instant) -> Result<Approval, ApiError> {
         let ApprovalStep { key, person, kind } = step;
         if let Some(Kind::Poll(applicant)) = kind {
             return self.poll(&key, applicant, now);
         }
+
         let key = if is_offer(&key) { key } else { parse_code(&key)? };
         if matches!(kind, Some(Kind::Open(_))) {
             self.open(&key, &person, now);
         }
-        let own = self.entries.get_mut(&key).filter(|it| now < it.0 && it.1.person == person);
-        let (expires, entry) = own.ok_or_else(ended)?;
+        let entry = self.entries.get_mut(&key);
+        let own = entry.filter(|entry| now < entry.expires && entry.approval.person == person);
+        let Entry { expires, approval } = own.ok_or_else(code_expired)?;
+
         match kind {
-            Some(Kind::Decline(_)) => entry.is_declined = entry.wall.is_empty(),
-            _ if entry.is_declined => return Err(ended()),
-            Some(Kind::SendWall(path)) => (entry.wall, *expires) = (path, now + LIFETIME),
+            // Once a wall has been sent, it is too late to decline.
+            Some(Kind::Decline(_)) => approval.is_declined = approval.wall.is_empty(),
+            _ if approval.is_declined => return Err(code_expired()),
+            Some(Kind::SendWall(path)) => {
+                approval.wall = path;
+                *expires = now + LIFETIME;
+            }
             _ => {}
         }
-        Ok(entry.clone())
+        Ok(approval.clone())
     }
 
+    /// Removes the expired entries.
     pub fn sweep(&mut self, now: Instant) {
-        self.entries.retain(|_, (expires, _)| now < *expires);
+        self.entries.retain(|_, entry| now < entry.expires);
     }
 
     fn open(&mut self, key: &str, person: &str, now: Instant) {
@@ -63,43 +78,53 @@ impl Table {
         if self.entries.contains_key(key) {
             return;
         }
-        let own = || self.entries.iter().filter(|(_, (_, entry))| entry.person == person);
-        let oldest = own().min_by_key(|(_, (expires, _))| *expires).map(|(key, _)| key.clone());
+
+        let own = || self.entries.iter().filter(|(_, entry)| entry.approval.person == person);
+        let oldest = own().min_by_key(|(_, entry)| entry.expires).map(|(key, _)| key.clone());
         let is_full = own().count() >= ENTRIES_MAX;
-        if let Some(oldest) = oldest.filter(|_| is_full) {
+        if is_full && let Some(oldest) = oldest {
             self.entries.remove(&oldest);
         }
-        let entry = Approval { person: person.to_owned(), ..Approval::default() };
-        self.entries.insert(key.to_owned(), (now + LIFETIME, entry));
+
+        let approval = Approval { person: person.to_owned(), ..Approval::default() };
+        self.entries.insert(key.to_owned(), Entry { expires: now + LIFETIME, approval });
     }
 
+    /// Answers a waiting device. The first device that polls an entry becomes its only applicant.
     fn poll(&mut self, offer: &str, asking: Applicant, now: Instant) -> Result<Approval, ApiError> {
         let code = self.code_of(&asking);
         // A device cannot name another device's code.
         let key = if is_offer(offer) { offer } else { code.as_str() };
-        let Some((expires, entry)) = self.entries.get_mut(key).filter(|it| now < it.0) else {
+        let entry = self.entries.get_mut(key).filter(|entry| now < entry.expires);
+        let Some(Entry { expires, approval }) = entry else {
             let waiting = Approval { code, ..Approval::default() };
-            return if offer.is_empty() { Ok(waiting) } else { Err(ended()) };
+            return if offer.is_empty() { Ok(waiting) } else { Err(code_expired()) };
         };
-        match &entry.applicant {
-            Some(first) if first.refresh == asking.refresh && entry.code == code => {}
-            None if !entry.is_declined => {
-                (entry.applicant, entry.code, *expires) = (Some(asking), code, now + LIFETIME);
+
+        match &approval.applicant {
+            Some(first) if first.refresh == asking.refresh && approval.code == code => {}
+            None if !approval.is_declined => {
+                approval.applicant = Some(asking);
+                approval.code = code;
+                *expires = now + LIFETIME;
             }
-            _ => return Err(ended()),
+            _ => return Err(code_expired()),
         }
-        if entry.is_declined {
+
+        if approval.is_declined {
             return Err(ApiError::Forbidden(
                 "the request was declined on the other device".to_owned(),
             ));
         }
-        Ok(entry.clone())
+        Ok(approval.clone())
     }
 
+    /// Derives the code that a waiting device shows from its request.
     fn code_of(&mut self, applicant: &Applicant) -> String {
         let mut hasher = blake3::Hasher::new_keyed(self.code_key.get_or_insert_with(rand::random));
         hasher.update(&applicant.refresh).update(&[u8::from(applicant.is_wall)]);
         let hash = hasher.update(applicant.name.as_bytes()).finalize();
+
         let letters = hash.as_bytes().chunks(2).take(CODE_LETTERS).map(|pair| {
             let number = usize::from(u16::from_le_bytes([pair[0], pair[1]]));
             char::from(ALPHABET[number % ALPHABET.len()])
@@ -112,10 +137,10 @@ fn is_offer(key: &str) -> bool {
     key.len() == OFFER_DIGITS && key.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
-/// Ignores case, spaces and punctuation.
+/// Parses a code that a person has typed. Ignores case, spaces and punctuation.
 pub fn parse_code(typed: &str) -> Result<String, ApiError> {
-    let letters = typed.replace(|it: char| !it.is_alphanumeric(), "").to_ascii_uppercase();
-    if letters.len() != CODE_LETTERS || !letters.bytes().all(|it| ALPHABET.contains(&it)) {
+    let letters = typed.replace(|letter: char| !letter.is_alphanumeric(), "").to_ascii_uppercase();
+    if letters.len() != CODE_LETTERS || !letters.bytes().all(|byte| ALPHABET.contains(&byte)) {
         return Err(ApiError::Invalid(format!(
             "a code has {CODE_LETTERS} letters, without vowels or digits; check it on the other device"
         )));
@@ -128,7 +153,7 @@ fn with_hyphen(mut letters: String) -> String {
     letters
 }
 
-fn ended() -> ApiError {
+fn code_expired() -> ApiError {
     let message = "this code has expired or was already used; get a new one".to_owned();
     ApiError::Relayed { grpc: ErrorCode::InviteVoid.grpc(), code: ErrorCode::InviteVoid, message }
 }

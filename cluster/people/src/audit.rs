@@ -1,27 +1,29 @@
-//! The audit log: who changed the cluster and accounts through this node. A JSON object a line, in
-//! the data folder.
+//! The audit log, which records who changed the cluster and accounts through this node. It is a
+//! file in the data folder, with one JSON object in each line.
 //!
-//! It holds ids, and no name, token or address, so it may stay when a person is forgotten. A
-//! request gets one line before it is carried out and one after: whoever hangs up in between has
-//! left the first.
+//! It holds ids, but no name, token or address, so it may stay when a person is forgotten. A
+//! request gets one line before it is carried out and one after, so a client that disconnects in
+//! between still leaves the first.
 
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use jam_engine::task::request;
+use jam_proto::ids::InviteId;
 use jam_proto::people::{Actor, Change, People, Purpose};
 use jam_world::{Disk, File, Open, World};
 use serde::Serialize;
 use serde_json::json;
 
 const FILE: &str = "audit.log";
-/// Has the lines of operators once more, where no flood of other lines pushes them out.
+/// Holds a second copy of the operators' lines, so that a flood of other lines cannot rotate them
+/// out.
 const OPERATORS_FILE: &str = "audit-operators.log";
-/// A file that has grown to this gets `.1` behind its name.
+/// A file that has reached this size is rotated: `.1` is appended to its name.
 const BYTES_MAX: u64 = 16 << 20;
 
-/// Who asks for what.
+/// An action and the actor that requested it.
 #[derive(Debug, Serialize)]
 pub struct Record {
     /// A person's id, `admin` or `anonymous`.
@@ -32,11 +34,12 @@ pub struct Record {
     /// The id of the person, device or invite that it is about.
     #[serde(skip_serializing_if = "Option::is_none")]
     subject: Option<String>,
-    /// The id of the invite that somebody comes by.
+    /// The id of the invite that the action uses or concerns.
     #[serde(skip_serializing_if = "Option::is_none")]
     invite: Option<String>,
+    /// The actor is an operator, so the line also goes to [`OPERATORS_FILE`].
     #[serde(skip)]
-    is_operators: bool,
+    is_by_operator: bool,
 }
 
 impl Record {
@@ -49,50 +52,71 @@ impl Record {
                 (person.unwrap_or_default(), Some(hex::encode(device.0)))
             }
         };
+
         Self {
             by,
             device,
             action: action.to_owned(),
             subject: None,
             invite: None,
-            is_operators: people.is_operator(actor),
+            is_by_operator: people.is_operator(actor),
         }
     }
 
-    /// Of a change. A refresh is recorded only where it is a theft.
+    /// The record of a change. A refresh is only recorded if it reuses a stolen token.
     pub fn of_change(people: &People, actor: Actor, change: &Change) -> Self {
-        let (action, subject, invite) = match change {
-            Change::Register { person, invite, .. } => ("register", Some(person.0), *invite),
-            Change::Enter { person, invite, .. } => ("enter", Some(person.0), Some(*invite)),
-            Change::LogIn { person, .. } => ("log_in", Some(person.0), None),
-            Change::Recover { invite, .. } => ("recover", None, Some(*invite)),
-            Change::Refresh { device, .. } => ("reuse_token", Some(device.0), None),
-            Change::Accept(invite) => ("accept", None, Some(*invite)),
-            Change::EndDevice(device) => ("log_out", Some(device.0), None),
-            Change::EndAllDevices => ("log_out_everywhere", None, None),
-            Change::SetPassword(_) => ("set_password", None, None),
-            Change::Rename(_) => ("rename", None, None),
-            Change::Forget(person) => ("forget", Some(person.0), None),
-            Change::ForgetUnverified(_) => ("forget", None, None),
-            Change::Invite { id, purpose, .. } => match purpose {
-                Purpose::Room(..) => ("invite_guest", None, Some(*id)),
-                Purpose::Account => ("invite_account", None, Some(*id)),
-                Purpose::Operator => ("invite_operator", None, Some(*id)),
-                Purpose::Reset(person) => ("reset", Some(person.0), Some(*id)),
-                Purpose::Claim => ("claim", None, Some(*id)),
-            },
-            Change::Withdraw(invite) => ("withdraw", None, Some(*invite)),
-            Change::SetKey(..) => ("set_key", None, None),
-            Change::Uploaded(_) => ("upload", None, None),
-        };
-        let (subject, invite) = (subject.map(hex::encode), invite.map(|id| hex::encode(id.0)));
-        Self { subject, invite, ..Self::new(people, actor, action) }
+        let action = |name: &str| Self::new(people, actor, name);
+        match change {
+            Change::Register { person, invite, .. } => {
+                let invite = invite.map(|id| hex::encode(id.0));
+                Self { invite, ..action("register").about(person.0) }
+            }
+            Change::Enter { person, invite, .. } => {
+                action("enter").about(person.0).with_invite(*invite)
+            }
+            Change::LogIn { person, .. } => action("log_in").about(person.0),
+            Change::Recover { invite, .. } => action("recover").with_invite(*invite),
+            Change::Refresh { device, .. } => action("reuse_token").about(device.0),
+            Change::Accept(invite) => action("accept").with_invite(*invite),
+            Change::EndDevice(device) => action("log_out").about(device.0),
+            Change::EndAllDevices => action("log_out_everywhere"),
+
+            Change::SetPassword(_) => action("set_password"),
+            Change::Rename(_) => action("rename"),
+            Change::Forget(person) => action("forget").about(person.0),
+            Change::ForgetUnverified(_) => action("forget"),
+
+            Change::Invite { id, purpose, .. } => {
+                let record = match purpose {
+                    Purpose::Room(..) => action("invite_guest"),
+                    Purpose::Account => action("invite_account"),
+                    Purpose::Operator => action("invite_operator"),
+                    Purpose::Reset(person) => action("reset").about(person.0),
+                    Purpose::Claim => action("claim"),
+                };
+                record.with_invite(*id)
+            }
+            Change::Withdraw(invite) => action("withdraw").with_invite(*invite),
+
+            Change::SetKey(..) => action("set_key"),
+            Change::Uploaded(_) => action("upload"),
+        }
+    }
+
+    /// Adds the id of the person or device that the action is about.
+    fn about(self, id: impl AsRef<[u8]>) -> Self {
+        Self { subject: Some(hex::encode(id)), ..self }
+    }
+
+    fn with_invite(self, id: InviteId) -> Self {
+        Self { invite: Some(hex::encode(id.0)), ..self }
     }
 }
 
-/// The file.
+/// Writes the audit log.
 pub struct Audit {
     world: World,
+    /// The lock keeps two writers from appending at once.
     path: Arc<Mutex<PathBuf>>,
 }
 
@@ -101,45 +125,53 @@ impl Audit {
         Self { world: world.clone(), path: Arc::new(Mutex::new(data.join(FILE))) }
     }
 
-    /// `outcome` is `asked`, `ok` or an error's code. A disk that is full stops no operator from
-    /// mending that.
+    /// Appends a line. `outcome` is `asked`, `ok` or an error's code. A failure is only logged, so
+    /// that a full disk does not keep an operator from fixing it.
     pub async fn write(&self, record: &Record, outcome: &str) {
         let mut line = json!(record);
         line["at_unix"] = self.world.clock.unix_secs().into();
         line["request"] = request::current().map(|id| id.to_string()).into();
         line["outcome"] = outcome.into();
-        let (disk, path) = (self.world.disk.clone(), self.path.clone());
-        let (line, is_operators) = (format!("{line}\n"), record.is_operators);
+        let line = format!("{line}\n");
+
+        let disk = self.world.disk.clone();
+        let path = self.path.clone();
+        let is_by_operator = record.is_by_operator;
         let written = self.world.try_blocking(move || {
             let path = path.lock().unwrap_or_else(PoisonError::into_inner);
             let mut files = Vec::new();
-            if is_operators {
-                files.push(append(
-                    disk.as_ref(),
-                    &path.with_file_name(OPERATORS_FILE),
-                    line.as_bytes(),
-                )?);
+            if is_by_operator {
+                let operators_path = path.with_file_name(OPERATORS_FILE);
+                files.push(append(disk.as_ref(), &operators_path, line.as_bytes())?);
             }
             files.push(append(disk.as_ref(), &path, line.as_bytes())?);
-            // Without the lock, guests who arrive together share a sync instead of waiting for one
-            // each.
+
+            // Syncing without the lock lets guests who arrive together share one sync.
             drop(path);
-            files.iter().try_for_each(|file| file.sync_data())
+            for file in &files {
+                file.sync_data()?;
+            }
+            Ok(())
         });
+
         if let Err(error) = written.await {
             tracing::warn!(%error, action = record.action, "could not write a line of the audit log");
         }
     }
 }
 
+/// Appends a line to a file, which is rotated first if it is full. Returns the file for syncing.
 fn append(disk: &dyn Disk, path: &Path, line: &[u8]) -> io::Result<Arc<dyn File>> {
     if disk.look(path).is_ok_and(|file| file.len >= BYTES_MAX) {
         disk.rename(path, &path.with_extension("log.1"))?;
     }
+
     let file = disk.open(path, Open::Make)?;
-    let (end, mut last) = (file.len()?, *b"\n");
+    let end = file.len()?;
+    let mut last = *b"\n";
     file.read_at(&mut last, end.saturating_sub(1))?;
-    // A full disk may have cut the last line short. That must not spoil this one.
+
+    // A full disk may have truncated the last line. The new line must not be joined to it.
     let start: &[u8] = if last == *b"\n" { b"" } else { b"\n" };
     file.write_at(&[start, line].concat(), end)?;
     Ok(file)
@@ -150,8 +182,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_that_was_cut_short_spoils_no_other() -> io::Result<()> {
-        let (world, folder) = (World::real(), tempfile::tempdir()?);
+    fn a_truncated_line_does_not_corrupt_the_next() -> io::Result<()> {
+        let world = World::real();
+        let folder = tempfile::tempdir()?;
         let path = folder.path().join(FILE);
         for line in ["one\n", "tw", "three\n"] {
             append(world.disk.as_ref(), &path, line.as_bytes())?;
@@ -161,13 +194,16 @@ mod tests {
     }
 
     #[test]
-    fn two_files_are_kept_however_many_were_full() -> io::Result<()> {
-        let (world, folder) = (World::real(), tempfile::tempdir()?);
-        let (disk, path) = (world.disk.as_ref(), folder.path().join(FILE));
+    fn rotation_keeps_only_two_files() -> io::Result<()> {
+        let world = World::real();
+        let folder = tempfile::tempdir()?;
+        let disk = world.disk.as_ref();
+        let path = folder.path().join(FILE);
         for _ in 0..3 {
             disk.open(&path, Open::Make)?.write_at(b"\n", BYTES_MAX - 1)?;
             append(disk, &path, b"line\n")?;
         }
+
         let sizes: Vec<u64> = disk.list(folder.path())?.iter().map(|(_, file)| file.len).collect();
         assert_eq!(sizes, [5, BYTES_MAX]);
         Ok(())

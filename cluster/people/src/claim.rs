@@ -1,8 +1,8 @@
-//! The claim: a secret in a data folder, by which the first operator registers.
+//! The claim, or setup code: a secret in a data folder, with which the first operator registers.
 //!
-//! Whoever may write to the folder puts a secret into `claim.new`. The node commits its hash, which
-//! voids every earlier claim, and renames the file to `claim`. If the cluster has an operator, it
-//! removes the file.
+//! Anybody who may write to the folder can put a secret into `claim.new`. The node commits its
+//! hash, which voids every earlier claim, and renames the file to `claim`. If the cluster already
+//! has an operator, the node removes the file instead.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -23,15 +23,15 @@ const PROPOSED: &str = "claim.new";
 const COMMITTED: &str = "claim";
 const LIFETIME: Duration = Duration::from_secs(24 * 3600);
 
-/// Called once in the life of a cluster, on its founder.
+/// Receives the first claim of a cluster. It is called once, on the founding node.
 pub type OnClaim = Arc<dyn Fn(InviteSecret) + Send + Sync>;
 
-/// What became of a claim.
+/// The state of a proposed claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum State {
     /// The node has not committed it yet.
     Proposed,
-    /// It counts.
+    /// The claim is valid.
     Committed,
     /// The cluster has an operator.
     Refused,
@@ -44,7 +44,7 @@ pub fn propose(disk: &dyn Disk, data: &Path) -> io::Result<InviteSecret> {
     Ok(secret)
 }
 
-/// What became of a claim that was proposed. Blocks.
+/// Returns the state of a claim that was proposed. Blocks.
 pub fn state(disk: &dyn Disk, data: &Path, secret: InviteSecret) -> io::Result<State> {
     for (file, state) in [(PROPOSED, State::Proposed), (COMMITTED, State::Committed)] {
         if read(disk, &data.join(file))? == Some(secret.reveal()) {
@@ -64,7 +64,7 @@ pub(super) fn folder_with_claim(disk: &dyn Disk, data: &Path) -> io::Result<Opti
     Ok(read(disk, &data.join(COMMITTED))?.map(|_| data.to_owned()))
 }
 
-/// Says how to use a claim.
+/// The message that explains how to use a claim.
 pub fn advice(secret: InviteSecret) -> String {
     format!(
         "To become the operator of this cluster, enter this code in its web page or run within 24 hours:\n  jam register NAME --invite {}",
@@ -72,31 +72,35 @@ pub fn advice(secret: InviteSecret) -> String {
     )
 }
 
-/// Commits the claim that waits in the node's folder. Returns it if it counts now.
+/// Commits the claim that waits in the node's folder. Returns it if it is valid now.
 pub(super) async fn commit(directory: &Directory) -> anyhow::Result<Option<InviteSecret>> {
     let text = directory.in_folder(|disk, data| read(disk, &data.join(PROPOSED))).await?;
     let Some(secret) = text.as_deref().and_then(InviteSecret::parse) else { return Ok(None) };
+
     let claim = NewInvite {
         id: secret.id().to_wire(),
         purpose: Some(Purpose::Claim.to_wire()),
         lifetime_secs: LIFETIME.as_secs() as u32,
         uses: 1,
     };
-    let counts = match directory.change(Actor::Admin, Kind::Invite(claim)).await {
+    let is_accepted = match directory.change(Actor::Admin, Kind::Invite(claim)).await {
+        Ok(()) => true,
+        // The cluster already has an operator.
         Err(refusal) if refusal.code() == ErrorCode::Forbidden => false,
-        changed => changed.map(|()| true)?,
+        Err(error) => return Err(error.into()),
     };
-    let settle = move |disk: &dyn Disk, data: &Path| {
+
+    let update_files = move |disk: &dyn Disk, data: &Path| {
         match state(disk, data, secret)? {
-            State::Proposed if counts => {
+            State::Proposed if is_accepted => {
                 disk.rename(&data.join(PROPOSED), &data.join(COMMITTED))?
             }
             State::Proposed => disk.remove(&data.join(PROPOSED))?,
-            // A newer one has taken its place.
+            // A newer claim has replaced this one.
             State::Committed | State::Refused => {}
         }
         disk.sync_folder(data)
     };
-    directory.in_folder(settle).await?;
-    Ok(counts.then_some(secret))
+    directory.in_folder(update_files).await?;
+    Ok(is_accepted.then_some(secret))
 }

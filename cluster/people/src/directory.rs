@@ -1,4 +1,5 @@
-//! All that a node needs to know people: the state, its key, and the way into the log.
+//! The directory: authenticates people against the replicated state, signs their tokens with this
+//! node's key, and proposes changes to the log.
 
 mod approving;
 mod cdn;
@@ -43,24 +44,26 @@ use super::tokens::{
     unverified_payload,
 };
 
-/// For each step at the leader. A client that waits for longer asks another node.
+/// The timeout of each request to the leader. A client that waits for longer asks another node.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(2);
 /// Pauses before a guest who found no space is proposed again. Other arrivals may have used up the
 /// leader's candidates for eviction, and a new leader has none for two seconds.
 const EVICTION_RETRIES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(2)];
+/// The id of the node that founded a cluster.
+const FOUNDER_NODE_ID: u64 = 1;
 
-/// What the flags say about people.
+/// The node's settings that concern people.
 #[derive(Clone, Debug, Default)]
 pub struct Settings {
     /// Anybody may make an account at this node.
     pub open_registration: bool,
-    /// What links begin with.
+    /// The base URL of links.
     pub public_url: Option<String>,
     /// Where a CDN serves this node's songs.
     pub cdn_url: Option<String>,
 }
 
-/// The people of the cluster, from one node.
+/// One node's view of the people of the cluster.
 pub struct Directory {
     pub group: Group,
     pub settings: Settings,
@@ -72,6 +75,7 @@ pub struct Directory {
     forwarder: Forwarder,
     clock: Arc<NodeClock>,
     verifier: Verifier,
+    /// Verifies renewal credentials, which have their own audience.
     pub(super) renewals: Verifier,
     key: OnceCell<SigningKey>,
     admin_token: OnceLock<blake3::Hash>,
@@ -90,6 +94,7 @@ impl Directory {
         clock: Arc<NodeClock>,
     ) -> Self {
         let limits = Limits::default();
+
         Self {
             verifier: Verifier::new(group.cluster_id()),
             renewals: Verifier::new(renewal_audience(group.cluster_id())),
@@ -114,8 +119,9 @@ impl Directory {
         }
     }
 
-    /// Whose an access token is.
-    pub fn identify(&self, Verified { payload, .. }: Verified) -> Result<Principal, ApiError> {
+    /// Returns the person whom an access token belongs to.
+    pub fn identify(&self, token: Verified) -> Result<Principal, ApiError> {
+        let payload = token.payload;
         let claims = payload.claims().ok_or(ApiError::WrongToken)?;
         self.group.read(|shard| match shard.people().holder(&claims) {
             Ok(_) => Ok(Principal::Person(claims)),
@@ -123,19 +129,19 @@ impl Directory {
         })
     }
 
-    /// For how many more seconds a signed address opens a track.
+    /// Checks the token of a track's signed URL, and returns for how many more seconds it is valid.
     pub fn check_address(&self, token: &[u8], track: TrackId) -> Result<i64, ApiError> {
         let payload = self.verify(token)?.payload;
-        let left = payload.exp.saturating_sub(self.now_unix());
-        match payload.opens(track) && left >= -LEEWAY_SECS {
-            true => Ok(left.max(0)),
-            false => {
-                Err(ApiError::Forbidden("this URL has expired, or is for another song".to_owned()))
-            }
+        let secs_left = payload.exp.saturating_sub(self.now_unix());
+        if !payload.opens(track) || secs_left < -LEEWAY_SECS {
+            return Err(ApiError::Forbidden(
+                "this URL has expired, or is for another song".to_owned(),
+            ));
         }
+        Ok(secs_left.max(0))
     }
 
-    /// Whether a token that was verified earlier still counts.
+    /// Whether the key that signed a previously verified token is still its node's key.
     pub fn still_trusts(&self, token: &Verified) -> bool {
         token.holds(|node| self.group.read(|shard| shard.key_of(node)))
     }
@@ -143,12 +149,12 @@ impl Directory {
     /// Checks the signature of a token.
     pub fn verify(&self, token: &[u8]) -> Result<Verified, Denial> {
         let key_of = |node| self.group.read(|shard| shard.key_of(node));
-        self.verifier.verify(token, key_of).map_err(|why| match why {
+        self.verifier.verify(token, key_of).map_err(|error| match error {
             TokenError::Foreign if self.is_of_kept_login(token) => Denial::TokenExpired,
             TokenError::Foreign => Denial::OtherCluster,
             // Its node may have been replaced. An honest client gets another token.
-            TokenError::BadSignature(said) => {
-                self.group.read(|shard| said.unless_behind(shard, Denial::TokenExpired))
+            TokenError::BadSignature(unverified) => {
+                self.group.read(|shard| unverified.unless_behind(shard, Denial::TokenExpired))
             }
         })
     }
@@ -157,8 +163,8 @@ impl Directory {
     /// that kept the logins. That only makes its client ask for a new token.
     fn is_of_kept_login(&self, token: &[u8]) -> bool {
         let own_renewals = renewal_audience(self.group.cluster_id());
-        let payload = unverified_payload(token).filter(|it| it.aud != own_renewals);
-        let Some(claims) = payload.and_then(|it| it.claims()) else { return false };
+        let payload = unverified_payload(token).filter(|payload| payload.aud != own_renewals);
+        let Some(claims) = payload.and_then(|payload| payload.claims()) else { return false };
         self.group.read(|shard| shard.people().of_device(claims.device).is_some())
     }
 
@@ -167,25 +173,26 @@ impl Directory {
         self.admin_token.get() == Some(&blake3::hash(token))
     }
 
-    /// Judges a request by what this node has applied.
+    /// Checks a principal's right against the state that this node has applied.
     pub fn allows(&self, principal: &Principal, need: Need) -> Result<(), ApiError> {
-        let judge = |has_quorum| {
+        let check = |has_quorum| {
             let node = Circumstances { now_unix: self.now_unix(), has_quorum };
             self.group.read(|shard| shard.people().allows(principal, need, node))
         };
+
         // The quorum matters only to a token that has expired.
-        match judge(true) {
-            Err(Denial::TokenExpired) if !self.group.contact().is_live() => match judge(false) {
-                // A new token is not to be had, and would not help.
+        match check(true) {
+            Err(Denial::TokenExpired) if !self.group.contact().is_live() => match check(false) {
+                // Without a quorum the client can't get a new token, and one would not help.
                 Err(Denial::TokenExpired) => Err(ApiError::NoQuorum),
-                judged => Ok(judged?),
+                verdict => Ok(verdict?),
             },
-            judged => Ok(judged?),
+            verdict => Ok(verdict?),
         }
     }
 
-    /// The account of a folded name, if this is its password. An unknown name takes the same time,
-    /// and gets the same answer.
+    /// Returns the account with this case-folded name, if the password is right. An unknown name
+    /// takes the same time as a wrong password, and gets the same answer.
     pub async fn check_password(
         &self,
         folded: &str,
@@ -193,11 +200,14 @@ impl Directory {
         from: Option<IpAddr>,
     ) -> Result<Person, ApiError> {
         let is_guessing = self.limits.is_guessing(from);
-        // Before the leader is asked: a flood of logins shall cost it nothing.
+        // The limits are checked before the leader is asked, so that a flood of logins costs it
+        // nothing.
         self.passwords.expect_room(is_guessing)?;
         self.limits.expect_turn(from)?;
         self.expect_level().await?;
-        // A password that nobody looks at is no wrong one.
+
+        // The queue may have filled meanwhile. A password that is never checked must not count as a
+        // failed attempt.
         self.passwords.expect_room(is_guessing)?;
         let attempt = self.limits.try_password(folded, from)?;
         let person = self.group.read(|shard| shard.people().named(folded).cloned());
@@ -221,44 +231,52 @@ impl Directory {
         self.forwarder.catch_up(LEADER_TIMEOUT).await
     }
 
-    /// Catches up, and checks that the cluster knows people.
+    /// Catches up, and checks that the feature level in force has accounts.
     async fn expect_level(&self) -> Result<(), ApiError> {
         self.catch_up().await?;
-        let (needed, in_force) = (FeatureLevel::PEOPLE, self.group.settled_level().await);
+
+        let needed = FeatureLevel::PEOPLE;
+        let in_force = self.group.settled_level().await;
         if in_force < needed {
             return Err(ApiError::LevelNeeded { command: "accounts", needed, in_force });
         }
         Ok(())
     }
 
+    /// Checks that [`FeatureLevel::DAILY`] is in force. `command` names the feature in the error.
     pub async fn expect_daily(&self, command: &'static str) -> Result<(), ApiError> {
-        let (needed, in_force) = (FeatureLevel::DAILY, self.group.settled_level().await);
+        let needed = FeatureLevel::DAILY;
+        let in_force = self.group.settled_level().await;
         if in_force < needed {
             return Err(ApiError::LevelNeeded { command, needed, in_force });
         }
         Ok(())
     }
 
-    /// What the log would say to a change now.
+    /// A dry run: checks whether the log would accept a change now.
     pub async fn try_out(&self, actor: Actor, kind: &Kind) -> Result<(), ApiError> {
         let request = Request::from_wire(&actor.asks(kind.clone()))?;
         self.expect_level().await?;
         Ok(self.group.read(Shard::clone).check_proposal(request, self.now_unix())?)
     }
 
-    /// Whether an invite can be used now, by what this node has applied.
+    /// Whether an invite can be used now, in the state that this node has applied.
     pub fn is_invite_open(&self, id: InviteId) -> bool {
-        let (now, now_unix) = (self.clock.now(), self.now_unix());
+        let now = self.clock.now();
+        let now_unix = self.now_unix();
         self.group.read(|shard| shard.is_invite_open(id, now, now_unix))
     }
 
-    /// Has the log make a change, and returns when this node has applied it. What would be denied
-    /// is not proposed, so a stranger writes nothing.
+    /// Commits a change, and returns when this node has applied it. A change that would be denied
+    /// is not proposed, so an unauthenticated client writes nothing to the log.
     pub async fn change(&self, actor: Actor, kind: Kind) -> Result<(), ApiError> {
         let is_theft = match self.try_out(actor, &kind).await {
+            Ok(()) => false,
+            // The reuse of a stolen refresh token is proposed, and audited, although it is denied.
             Err(ApiError::Denied(Denial::Stolen)) => true,
-            tried => tried.map(|()| false)?,
+            Err(error) => return Err(error),
         };
+
         let mut asked = actor.asks(kind);
         if let Some(Kind::Invite(invite)) = &asked.kind
             && self.group.read(Shard::level) >= FeatureLevel::GUESTS
@@ -271,13 +289,18 @@ impl Directory {
                 asked.hosting = self.hosting().await?;
             }
         }
+
         let Request { change, .. } = Request::from_wire(&asked)?;
         let op = Op::People(Box::new(asked));
-        if matches!(change, Change::Refresh { .. } | Change::Uploaded(_)) && !is_theft {
+        let is_routine =
+            matches!(change, Change::Refresh { .. } | Change::Uploaded(_)) && !is_theft;
+        if is_routine {
             return self.commit(op).await;
         }
+
         let record = self.group.read(|shard| Record::of_change(shard.people(), actor, &change));
         self.audit.write(&record, "asked").await;
+
         let mut committed = self.commit(op.clone()).await;
         for pause in EVICTION_RETRIES {
             if matches!(&committed, Err(ApiError::Denied(why)) if why.is_for_lack_of_space()) {
@@ -285,20 +308,24 @@ impl Directory {
                 committed = self.commit(op.clone()).await;
             }
         }
+
         let code = committed.as_ref().err().map(ApiError::code);
         self.audit.write(&record, code.as_ref().map_or("ok", |code| code.as_str())).await;
         committed
     }
 
-    /// `None` unless `jam host --join` runs this node. The founder is node 1, and owes its rights
-    /// to no token.
+    /// Describes this node and its host, if `jam host --join` runs it. The founder is left out,
+    /// because its rights do not come from a token.
     async fn hosting(&self) -> Result<Option<HostingNode>, ApiError> {
         let node = jam_proto::place::of(self.group.status().id);
         let hosted = self.hosted().await?;
-        Ok(hosted.filter(|_| node != 1).map(|it| HostingNode { node, host: it.person }))
+        if node == FOUNDER_NODE_ID {
+            return Ok(None);
+        }
+        Ok(hosted.map(|hosted| HostingNode { node, host: hosted.person }))
     }
 
-    /// `None` unless `jam host` runs this node.
+    /// Reads the file that `jam host` leaves for its node. `None` unless `jam host` runs this node.
     pub async fn hosted(&self) -> Result<Option<Hosted>, ApiError> {
         self.in_folder(Hosted::read).await.map_err(|error| {
             ApiError::Unavailable(format!(
@@ -307,26 +334,29 @@ impl Directory {
         })
     }
 
+    /// Proposes a change of people, and waits until this node has applied it.
     async fn commit(&self, op: Op) -> Result<(), ApiError> {
         match self.forwarder.propose(op, LEADER_TIMEOUT).await? {
             Outcome::People(changed) => changed?,
             other => return Err(ApiError::strange(&other)),
         }
-        // It was applied, so no error may say that it was not.
+
+        // The change is committed, so no error may claim that it failed.
         self.catch_up().await.map_err(|_| ApiError::Unknown)
     }
 
-    /// What the audit log is to say of a call that changes the cluster.
+    /// Creates the audit record for a call that changes the cluster.
     pub fn record(&self, actor: Actor, action: &str) -> Record {
         self.group.read(|shard| Record::new(shard.people(), actor, action))
     }
 
-    /// What signs tokens: a grant, and when it expires. The first call makes this node's key and
-    /// publishes it.
+    /// Returns a function that signs a token for a grant and an expiry time. The first call creates
+    /// this node's key and publishes it.
     pub async fn signer(&self) -> Result<impl Fn(Grant, i64) -> String, ApiError> {
         self.signer_for(self.group.cluster_id()).await
     }
 
+    /// As [`Self::signer`], for tokens with the audience `aud`.
     pub(super) async fn signer_for(
         &self,
         aud: Id,
@@ -340,6 +370,7 @@ impl Directory {
         let key = self.key.get_or_try_init(load).await.map_err(|error| {
             ApiError::Unavailable(format!("this node can't use its signing key: {error}"))
         })?;
+
         let node = self.group.status().id;
         let is_published = || self.group.read(|shard| shard.key_of(node)) == Some(key.public);
         if !is_published() {
@@ -351,25 +382,30 @@ impl Directory {
                 "this node is being replaced; ask another one".to_owned(),
             ));
         }
+
         Ok(move |grant, exp| key.sign(&Payload { aud, node, exp, grant }))
     }
 
+    /// Reads or creates the admin token in the data folder, unless it is already loaded.
     pub(super) async fn load_admin_token(&self) -> io::Result<()> {
         if self.admin_token.get().is_none() {
             let read = |disk: &dyn Disk, data: &Path| {
                 files::secret(disk, &data.join(files::ADMIN_TOKEN), ADMIN_TOKEN_PREFIX)
             };
-            let token = format!("{ADMIN_TOKEN_PREFIX}{}", hex::encode(self.in_folder(read).await?));
+            let secret = self.in_folder(read).await?;
+            let token = format!("{ADMIN_TOKEN_PREFIX}{}", hex::encode(secret));
             self.admin_token.get_or_init(|| blake3::hash(token.as_bytes()));
         }
         Ok(())
     }
 
+    /// Runs blocking work with the disk and the path of the data folder.
     pub async fn in_folder<T: Send + 'static>(
         &self,
         work: impl FnOnce(&dyn Disk, &Path) -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {
-        let (disk, data) = (self.world.disk.clone(), self.data.clone());
+        let disk = self.world.disk.clone();
+        let data = self.data.clone();
         self.world.try_blocking(move || work(disk.as_ref(), &data)).await
     }
 
@@ -377,25 +413,27 @@ impl Directory {
         self.world.clock.unix_secs()
     }
 
-    /// The instant by which things in this state expire, now.
+    /// The current time on the clock by which things in this state expire.
     pub fn now(&self, state: &Shard) -> SharedTime {
         state.aged(self.clock.now().max(state.last_stamp()))
     }
 
-    /// Such an instant by this node's wall clock.
+    /// Converts an instant on the clock of [`Self::now`] to Unix seconds, by this node's wall
+    /// clock.
     pub fn to_unix(&self, state: &Shard, instant: SharedTime) -> i64 {
         self.now_unix() + instant.since(self.now(state)).as_nanos() / 1_000_000_000
     }
 
-    /// Counts a refusal for the metrics, if it is about who somebody is.
+    /// Counts a refusal in the metrics, if it concerns the caller's identity or rights.
     pub fn count(&self, refusal: &ApiError) {
         if matches!(refusal, ApiError::Denied(_) | ApiError::WrongToken) {
             self.failures.with_label_values(&[refusal.code().as_str()]).inc();
         }
     }
 
+    /// Writes the metrics of rate limits and refusals.
     pub fn tell(&self, page: &mut Page) {
-        self.limits.tell(page);
+        self.limits.write_metrics(page);
         page.add(&self.failures);
     }
 }

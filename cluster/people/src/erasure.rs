@@ -38,7 +38,7 @@ struct Progress {
     due: Option<SharedTime>,
 }
 
-/// The removals in the whole life of a cluster.
+/// How many people and playlists have been removed since the cluster was founded.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 struct Removals {
     people: u64,
@@ -52,6 +52,7 @@ impl Removals {
 }
 
 impl Progress {
+    /// Makes an erasure due at this time, unless one is due earlier.
     fn schedule(&mut self, due: SharedTime) {
         self.due = Some(self.due.map_or(due, |earlier| earlier.min(due)));
     }
@@ -79,6 +80,7 @@ impl Erasure {
         }
     }
 
+    /// Takes the scheduled erasure if it is due at this timestamp of the log.
     fn take_due(&self, last_stamp: SharedTime) -> Option<SharedTime> {
         self.lock().due.take_if(|due| *due <= last_stamp)
     }
@@ -108,8 +110,10 @@ impl ApplyObserver for Erasure {
     }
 }
 
+/// Whether a log entry may have asked for a deletion.
 fn has_request(payload: &Payload<'_>) -> bool {
     let Payload::Batch(bytes) = payload else { return false };
+    // An unreadable batch counts as a request, so that no erasure is delayed by it.
     let Ok(batch) = LogBatch::decode(*bytes) else { return true };
     batch.entries.iter().any(is_request)
 }

@@ -7,10 +7,10 @@ use jam_world::{Disk, replace_secret};
 
 /// The seed of the key that the node signs tokens with.
 pub const SIGNING_KEY: &str = "signing-key";
-/// What opens everything at this node, from its own machine.
+/// The token that grants every right at this node, to clients on its own machine.
 pub const ADMIN_TOKEN: &str = "admin-token";
 
-/// The text of a file; `None`: it is not there.
+/// Returns the trimmed text of a file, or `None` if it does not exist.
 pub fn read(disk: &dyn Disk, path: &Path) -> io::Result<Option<String>> {
     match disk.read(path) {
         Ok(bytes) => Ok(Some(String::from_utf8_lossy(&bytes).trim().to_owned())),
@@ -19,13 +19,14 @@ pub fn read(disk: &dyn Disk, path: &Path) -> io::Result<Option<String>> {
     }
 }
 
-/// The random bytes that a file has behind `prefix`, in hex. A file that is missing or damaged is
-/// made anew.
+/// Returns the secret that a file holds in hex after `prefix`. A file that is missing or damaged is
+/// created anew, with random bytes.
 pub fn secret(disk: &dyn Disk, path: &Path, prefix: &str) -> io::Result<[u8; 32]> {
     let parse = |text: String| hex::decode(text.strip_prefix(prefix)?).ok()?.try_into().ok();
     if let Some(secret) = read(disk, path)?.and_then(parse) {
         return Ok(secret);
     }
+
     let secret: [u8; 32] = rand::random();
     replace_secret(disk, path, format!("{prefix}{}\n", hex::encode(secret)).as_bytes())?;
     Ok(secret)

@@ -1,4 +1,4 @@
-//! What `jam host` tells its node through the data folder: its room, its account and its backups.
+//! The files through which `jam host` informs its node of its room, its account and its backups.
 
 use std::io;
 use std::path::Path;
@@ -10,9 +10,10 @@ use serde::{Deserialize, Serialize};
 use super::files::read;
 
 const FILE: &str = "party";
-/// In the data folder of `jam host`.
+/// This file is in the data folder of `jam host`, not in that of its node.
 const SECOND_FOLDER_FILE: &str = "second-folder.json";
 
+/// The room and the account of the person who runs `jam host`.
 #[derive(Deserialize)]
 pub struct Hosted {
     pub room: String,
@@ -22,9 +23,10 @@ pub struct Hosted {
 }
 
 impl Hosted {
-    /// `None`: `jam host` does not run this node. Blocks.
+    /// Returns `None` if `jam host` does not run this node. Blocks.
     pub fn read(disk: &dyn Disk, data: &Path) -> io::Result<Option<Self>> {
-        Ok(read(disk, &data.join(FILE))?.map(|text| serde_json::from_str(&text)).transpose()?)
+        let Some(text) = read(disk, &data.join(FILE))? else { return Ok(None) };
+        Ok(Some(serde_json::from_str(&text)?))
     }
 }
 
@@ -37,7 +39,7 @@ pub struct HostFolder {
     second_folder: Option<SecondFolder>,
 }
 
-/// Where `jam host` copies its backups, and how that last went.
+/// Where `jam host` copies its backups, and the result of the last copy.
 #[derive(Serialize, Deserialize)]
 struct SecondFolder {
     folder: String,
@@ -48,13 +50,14 @@ struct SecondFolder {
 }
 
 impl HostFolder {
-    /// `None`: `jam host` does not run this node. Blocks.
+    /// Returns `None` if `jam host` does not run this node. Blocks.
     pub fn read(disk: &dyn Disk, data: &Path, cluster_id: &[u8]) -> io::Result<Option<Self>> {
         if Hosted::read(disk, data)?.is_none() {
             return Ok(None);
         }
         let data = std::path::absolute(data)?;
         let Some(folder) = data.parent() else { return Ok(None) };
+
         let files = match disk.list(&folder.join("backups")) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             listed => listed?,
@@ -64,7 +67,8 @@ impl HostFolder {
         let newest =
             own.filter_map(|(_, file)| file.modified.duration_since(UNIX_EPOCH).ok()).max();
         let backup_unix = newest.map(|since| since.as_secs());
-        // The file names no folder once copying is turned off.
+
+        // Once copying is turned off, the file names no folder, and so does not parse.
         let second_folder = read(disk, &folder.join(SECOND_FOLDER_FILE))?
             .and_then(|text| serde_json::from_str(&text).ok());
         Ok(Some(Self { data: folder.display().to_string(), backup_unix, second_folder }))

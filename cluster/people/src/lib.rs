@@ -1,7 +1,7 @@
 //! People, as a node sees them: it checks passwords and tokens, signs tokens, and proposes changes.
 //!
-//! [`jam_proto::people`] holds the state and judges rights. Here is what that can't do: keys,
-//! hashes, wall clocks, Unicode, files.
+//! [`jam_proto::people`] holds the state and checks rights. This crate has what that one can't use:
+//! keys, hashes, wall clocks, Unicode tables and files.
 //!
 //! **This crate is internal.** It is no interface for other programs, and any release may change
 //! it. Use `jam_cluster` instead.

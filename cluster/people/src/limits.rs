@@ -1,4 +1,4 @@
-//! How often a person, a device and an address may ask. Each node counts by itself.
+//! Rate limits for people, devices and addresses. Each node counts by itself.
 
 use std::hash::Hash;
 use std::net::IpAddr;
@@ -17,20 +17,28 @@ use lru::{DefaultHasher, LruCache};
 use prometheus::{IntCounter, IntCounterVec};
 use tokio::time::Instant;
 
-/// So many wrong passwords cost no time. Each further one doubles the wait, from a second on.
+/// This many wrong passwords cause no wait. Each further one doubles the wait, starting at a
+/// second.
 const FREE_FAILURES: u32 = 3;
 const WAIT_MAX: Duration = Duration::from_secs(300);
-/// An address counts as guessing for so long after a failed [`Attempt`], under any name.
+/// Keeps the shift that doubles the wait from overflowing. [`WAIT_MAX`] is reached earlier.
+const DOUBLINGS_MAX: u32 = 16;
+/// An address counts as guessing for this long after a failed [`Attempt`], under any name.
 const GUESSING_FOR: Duration = Duration::from_secs(60);
 const FAILURES_KEPT: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
 
-/// An IPv4 address or an IPv6 /64; `None`: the request came over no connection.
+/// An IPv4 address or an IPv6 /64. It is `None` for a request that came over no connection.
 type Address = Option<IpAddr>;
-/// By the hash of a name and an address: how often the password was wrong, and when the next try
-/// may come.
-type Failures = LruCache<(blake3::Hash, Address), (u32, Instant)>;
+/// The backoff for each pair of a name's hash and an address.
+type Failures = LruCache<(blake3::Hash, Address), Backoff>;
 
-/// All limits.
+struct Backoff {
+    wrong_passwords: u32,
+    /// The earliest time of the next attempt.
+    next_attempt: Instant,
+}
+
+/// All rate limits of a node.
 pub struct Limits {
     /// Calls without a login or a valid invite.
     pub address: Limit<Address>,
@@ -42,7 +50,7 @@ pub struct Limits {
     pub(crate) polls: Limit<Address>,
     /// Codes that an account enters, and QR codes that it shows.
     pub codes: Limit<PersonId>,
-    /// Refreshes.
+    /// Token refreshes.
     pub device: Limit<DeviceId>,
     /// Calls about accounts and invites. All unverified people count as one.
     pub account: Limit<Option<PersonId>>,
@@ -52,9 +60,9 @@ pub struct Limits {
     pub library: Limit<Option<PersonId>>,
     /// Reactions, by the text form of a `User`.
     pub reactions: Limit<String>,
-    /// What looks through all rooms, whoever asks.
+    /// Requests that scan all rooms, such as renames and exports, from all people together.
     pub walks: Limit<()>,
-    /// The same, by one person.
+    /// The same requests, from one person.
     pub own_walks: Limit<Option<PersonId>>,
     /// Passwords that are tried for one name, from all addresses.
     guesses: Limit<blake3::Hash>,
@@ -62,8 +70,8 @@ pub struct Limits {
     /// Passwords that are tried by all addresses that are guessing. A hash takes some 30 ms, so
     /// they get less than a tenth of a core.
     guessers: Limit<()>,
-    /// By address: when its last failed [`Attempt`] ended.
-    wrong: Mutex<LruCache<Address, Instant>>,
+    /// When the last failed [`Attempt`] of each address ended.
+    last_failure: Mutex<LruCache<Address, Instant>>,
     limited: IntCounterVec,
 }
 
@@ -75,6 +83,7 @@ impl Default for Limits {
             "what",
         );
         let count = |label: &str| limited.with_label_values(&[label]);
+
         Self {
             address: Limit::new("logins from this address", count("address"), 100, 1000),
             app_logins: Limit::new("app logins from this address", count("app_logins"), 20, 2000),
@@ -91,7 +100,7 @@ impl Default for Limits {
             guesses: Limit::new("logins under this name", count("name"), 30, 2000),
             failures: Mutex::new(LruCache::new(FAILURES_KEPT)),
             guessers: Limit::new("failed logins at this node", count("guessers"), 20, 500),
-            wrong: Mutex::new(LruCache::new(FAILURES_KEPT)),
+            last_failure: Mutex::new(LruCache::new(FAILURES_KEPT)),
             limited,
         }
     }
@@ -107,42 +116,47 @@ impl Limits {
         {
             return Ok(());
         }
+
+        // Both limits are used up. This counts the refusal, and returns the invite's wait.
         self.invite.take(invite)
     }
 
-    /// Whether an address has lately sent a wrong password, or hung up before the answer.
+    /// Whether an address has recently sent a wrong password, or disconnected before the answer.
     pub fn is_guessing(&self, from: Address) -> bool {
-        lock(&self.wrong).get(&from).is_some_and(|at| at.elapsed() < GUESSING_FOR)
+        lock(&self.last_failure).get(&from).is_some_and(|at| at.elapsed() < GUESSING_FOR)
     }
 
-    /// Whether an address may try a password now. Those that are guessing share one limit, and
-    /// leave the rest to the others.
+    /// Checks that an address may try a password now. Addresses that are guessing share one limit,
+    /// which leaves the remaining capacity to the others.
     pub fn expect_turn(&self, from: Address) -> Result<(), ApiError> {
         if self.is_guessing(from) { self.guessers.take(()) } else { Ok(()) }
     }
 
-    /// A password is about to be checked. It counts as wrong until its [`Attempt`] ends, so tries
-    /// at the same time gain nothing.
+    /// Begins the check of a password. It counts as wrong until its [`Attempt`] ends, so concurrent
+    /// attempts gain nothing.
     pub fn try_password(&self, folded: &str, from: Address) -> Result<Attempt<'_>, ApiError> {
-        let (name, now) = (blake3::hash(folded.as_bytes()), Instant::now());
+        let name = blake3::hash(folded.as_bytes());
+        let now = Instant::now();
         let mut failures = lock(&self.failures);
-        let (count, next) = failures.get_or_insert_mut((name, from), || (0, now));
-        if now < *next {
+        let backoff = failures
+            .get_or_insert_mut((name, from), || Backoff { wrong_passwords: 0, next_attempt: now });
+        if now < backoff.next_attempt {
             self.counter("wrong_password").inc();
-            return Err(limited("wrong passwords", *next - now));
+            return Err(limited("wrong passwords", backoff.next_attempt - now));
         }
         self.guesses.take(name)?;
 
         let mut backoff_end = None;
-        if let Some(doublings) = count.checked_sub(FREE_FAILURES) {
-            *next = now + Duration::from_secs(1 << doublings.min(16)).min(WAIT_MAX);
-            backoff_end = Some(*next);
+        if let Some(doublings) = backoff.wrong_passwords.checked_sub(FREE_FAILURES) {
+            let wait = Duration::from_secs(1 << doublings.min(DOUBLINGS_MAX)).min(WAIT_MAX);
+            backoff.next_attempt = now + wait;
+            backoff_end = Some(backoff.next_attempt);
         }
-        *count = count.saturating_add(1);
+        backoff.wrong_passwords = backoff.wrong_passwords.saturating_add(1);
         Ok(Attempt { limits: self, name, from, backoff_end, verdict: Verdict::Unchecked })
     }
 
-    /// Forgets those who have not asked for a while.
+    /// Forgets the keys that have made no request for a while.
     pub fn sweep(&self) {
         self.address.limiter.retain_recent();
         self.app_logins.limiter.retain_recent();
@@ -157,18 +171,18 @@ impl Limits {
         self.guesses.limiter.retain_recent();
     }
 
-    /// Of the requests that met a limit.
+    /// The counter of the requests that were refused by the limit with this label.
     pub fn counter(&self, what: &str) -> IntCounter {
         self.limited.with_label_values(&[what])
     }
 
-    pub fn tell(&self, page: &mut Page) {
+    pub fn write_metrics(&self, page: &mut Page) {
         page.add(&self.limited);
     }
 }
 
 /// One check of a password. Unless [`Self::was_right`] ends it, its address counts as guessing.
-/// That includes a caller who hangs up, because it has taken a place in the line.
+/// That includes a caller who disconnects, because its password has occupied a slot in the queue.
 pub struct Attempt<'a> {
     limits: &'a Limits,
     name: blake3::Hash,
@@ -197,15 +211,15 @@ impl Attempt<'_> {
     /// A caller who gets no verdict learns nothing about the password, so it has made no guess.
     fn refund(&self) {
         let mut failures = lock(&self.limits.failures);
-        let Some((count, next)) = failures.get_mut(&(self.name, self.from)) else { return };
-        *count = count.saturating_sub(1);
-        if self.backoff_end == Some(*next) {
-            *next = Instant::now();
+        let Some(backoff) = failures.get_mut(&(self.name, self.from)) else { return };
+        backoff.wrong_passwords = backoff.wrong_passwords.saturating_sub(1);
+        if self.backoff_end == Some(backoff.next_attempt) {
+            backoff.next_attempt = Instant::now();
         }
     }
 
     fn note_failure(&self) {
-        lock(&self.limits.wrong).put(self.from, Instant::now());
+        lock(&self.limits.last_failure).put(self.from, Instant::now());
     }
 }
 
@@ -228,31 +242,35 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// One limit, for each key by itself.
+/// One rate limit, which is counted separately for each key.
 pub struct Limit<K: Hash + Eq + Clone> {
+    /// Describes the limited requests in the error message.
     what: &'static str,
     refused: IntCounter,
-    limiter: RateLimiter<K, HashMapStateStore<K, DefaultHasher>, Since, NoOpMiddleware<Duration>>,
+    limiter:
+        RateLimiter<K, HashMapStateStore<K, DefaultHasher>, TokioClock, NoOpMiddleware<Duration>>,
 }
 
 impl<K: Hash + Eq + Clone> Limit<K> {
-    /// `burst` at once, and then one in `every_ms`.
+    /// Allows `burst` requests at once, and then one in each `every_ms`.
     fn new(what: &'static str, refused: IntCounter, burst: u32, every_ms: u64) -> Self {
         let quota = Quota::with_period(Duration::from_millis(every_ms)).zip(NonZeroU32::new(burst));
         let (quota, burst) = quota.expect("neither is 0");
-        // Seeded at random, as the standard one is, and quicker: each command of a person takes
-        // from a limit.
-        let (clock, hasher) = (Since(Instant::now()), DefaultHasher::default());
+
+        let clock = TokioClock(Instant::now());
+        // This hasher is seeded at random like the standard one, but is faster. That matters
+        // because each command of a person is counted against a limit.
+        let hasher = DefaultHasher::default();
         let limiter =
             RateLimiter::hashmap_with_clock_and_hasher(quota.allow_burst(burst), clock, hasher);
         Self { what, refused, limiter }
     }
 
-    /// Counts a request, or says when it may come again.
+    /// Counts a request, or fails with the time after which it may be retried.
     pub fn take(&self, key: K) -> Result<(), ApiError> {
-        self.limiter.check_key(&key).map_err(|later| {
+        self.limiter.check_key(&key).map_err(|not_until| {
             self.refused.inc();
-            limited(self.what, later.wait_time_from(self.limiter.clock().now()))
+            limited(self.what, not_until.wait_time_from(self.limiter.clock().now()))
         })
     }
 }
@@ -262,9 +280,9 @@ fn limited(what: &'static str, wait: Duration) -> ApiError {
 }
 
 /// Tokio's clock, which a simulation drives.
-struct Since(Instant);
+struct TokioClock(Instant);
 
-impl Clock for Since {
+impl Clock for TokioClock {
     type Instant = Duration;
 
     fn now(&self) -> Duration {
@@ -293,7 +311,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn guests_count_against_their_link_before_their_address() {
-        let (limits, link) = (Limits::default(), Some(InviteId([1; 16])));
+        let limits = Limits::default();
+        let link = Some(InviteId([1; 16]));
         assert!((0..500).all(|_| limits.take_login(link, from(1)).is_ok()));
         assert!((0..100).all(|_| limits.take_login(None, from(1)).is_ok()));
         assert_eq!([link, None].map(|link| wait_ms(limits.take_login(link, from(1)))), [100, 1000]);
@@ -301,10 +320,11 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_asks_too_often_is_told_when_to_come_again() {
+    async fn a_refused_request_gets_the_time_until_its_retry() {
         let limits = Limits::default();
         assert!((0..100).all(|_| limits.address.take(from(1)).is_ok()));
         assert_eq!([1, 2].map(|last| wait_ms(limits.address.take(from(last)))), [1000, 0]);
+
         advance(Duration::from_secs(1)).await;
         assert_eq!(limits.address.take(from(1)), Ok(()));
         assert_eq!(limits.address.refused.get(), 1);
@@ -313,16 +333,21 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn addresses_that_guess_share_a_limit_that_binds_nobody_else() {
         let limits = Limits::default();
-        [1, 2].into_iter().for_each(|last| drop(limits.try_password("ann", from(last))));
+        for last in [1, 2] {
+            drop(limits.try_password("ann", from(last)));
+        }
+
         assert!((0..20).all(|_| limits.expect_turn(from(1)).is_ok()));
         assert_eq!([2, 3].map(|last| wait_ms(limits.expect_turn(from(last)))), [500, 0]);
+
         advance(GUESSING_FOR).await;
         assert!((0..100).all(|_| limits.expect_turn(from(1)).is_ok()), "it was forgiven");
     }
 
     #[tokio::test(start_paused = true)]
     async fn wrong_passwords_slow_down_their_own_address() {
-        let (limits, mut waits) = (Limits::default(), Vec::new());
+        let limits = Limits::default();
+        let mut waits = Vec::new();
         for _ in 0..9 {
             let wait = guess(&limits, 1);
             advance(Duration::from_millis(wait)).await;
@@ -330,6 +355,7 @@ mod tests {
         }
         assert_eq!(waits, [0, 0, 0, 0, 1000, 0, 2000, 0, 4000]);
         assert_eq!([1, 2].map(|last| guess(&limits, last)), [0, 0]);
+
         advance(WAIT_MAX).await;
         limits.try_password("ann", from(1)).expect("it has waited").was_right();
         assert_eq!(guess(&limits, 1), 0);
@@ -357,12 +383,13 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_hangs_up_before_the_answer_is_guessing() {
+    async fn a_client_that_disconnects_before_the_answer_counts_as_guessing() {
         let limits = Limits::default();
         let [stays, hangs_up] =
             [1, 2].map(|last| limits.try_password("ann", from(last)).expect("a first try"));
         let guessing = || [1, 2].map(|last| limits.is_guessing(from(last)));
         assert_eq!(guessing(), [false, false], "others behind the same address may log in");
+
         stays.was_right();
         drop(hangs_up);
         assert_eq!(guessing(), [false, true]);

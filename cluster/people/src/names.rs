@@ -9,7 +9,7 @@ use jam_proto::wire::log::v1::Name;
 use unicode_normalization::UnicodeNormalization;
 use unicode_security::{GeneralSecurityProfile, RestrictionLevel, RestrictionLevelDetection};
 
-/// Reads a name that somebody wants to have.
+/// Validates and normalizes a name that somebody has chosen.
 ///
 /// # Errors
 /// If it is too long, or could be taken for another one: by characters that are not meant for
@@ -18,6 +18,7 @@ pub fn parse(typed: &str) -> Result<Name, ApiError> {
     check_user_name(typed)?;
     let shown = normalize(typed);
     check_user_name(&shown)?;
+
     let invalid = |why: String| Err(ApiError::Invalid(why));
     let letters: String = shown.chars().filter(|letter| *letter != ' ').collect();
     if let Some(odd) = letters.chars().find(|letter| !letter.identifier_allowed()) {
@@ -29,8 +30,10 @@ pub fn parse(typed: &str) -> Result<Name, ApiError> {
     if !letters.as_str().check_restriction_level(RestrictionLevel::HighlyRestrictive) {
         return invalid("a name can't mix scripts, such as Latin and Cyrillic; use one".to_owned());
     }
+
     let folded = fold(&shown);
-    // `Iris` looks like `lris` only as it is written.
+    // The name as shown needs its own skeleton, because `Iris` looks like `lris` only before case
+    // folding.
     let mut skeletons = vec![skeleton(&folded), skeleton(&skeleton(&shown))];
     skeletons.dedup();
     if [FORGOTTEN_NAME, "the cluster"].iter().any(|own| skeletons.contains(&skeleton(own))) {
@@ -39,15 +42,17 @@ pub fn parse(typed: &str) -> Result<Name, ApiError> {
     Ok(Name { shown, folded, skeletons })
 }
 
-/// What an account is found by, however its name is typed.
+/// Returns the case-folded form of a name, by which an account is found however the name is typed.
 pub fn fold(typed: &str) -> String {
     normalize(typed).chars().default_case_fold().nfkc().collect()
 }
 
+/// Applies NFKC, trims the name, and collapses its whitespace.
 fn normalize(typed: &str) -> String {
     typed.nfkc().collect::<String>().split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
+/// The form that is equal for names which look alike (UTS #39).
 fn skeleton(name: &str) -> String {
     unicode_security::skeleton(name).default_case_fold().collect()
 }
@@ -91,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_deceive_is_refused() {
+    fn deceptive_names_are_refused() {
         for name in
             ["", " ", "аnn", "an\u{200b}n", "an\u{200d}n", "\u{202e}nna", "a\nb", "S0meone", "ﷺﷺﷺ"]
         {

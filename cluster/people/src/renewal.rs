@@ -15,16 +15,21 @@ use jam_proto::wire::v1::Login;
 use super::Directory;
 use super::tokens::{LIFETIME_SECS, Payload, renewal_audience};
 
-/// Counted from the last use of the cookie. Using the credential does not extend it.
+/// The lifetime of a credential, counted from the last use of the cookie. Using the credential does
+/// not extend it.
 const RENEWAL_SECS: i64 = 24 * 3600;
 
 impl Directory {
-    /// For a program that keeps running. A copy of its login file soon lacks a valid access token,
-    /// and must then use the refresh token, by which the theft is found.
+    /// Exchanges a valid access token for a new one, for a program that keeps running. A stolen
+    /// copy of its login file soon lacks a valid access token, and must then use the refresh token,
+    /// which reveals the theft.
     pub async fn extend(&self, refresh: RefreshToken, access: &str) -> Result<Login, ApiError> {
         let payload = self.verify(access.as_bytes())?.payload;
-        let claims = payload.claims().filter(|_| payload.exp > self.now_unix());
-        let claims = claims.ok_or(Denial::TokenExpired)?;
+        let claims = payload.claims().ok_or(Denial::TokenExpired)?;
+        if payload.exp <= self.now_unix() {
+            return Err(Denial::TokenExpired.into());
+        }
+
         self.limits.device.take(claims.device)?;
         self.catch_up().await?;
         let person = self.group.read(|shard| {
@@ -32,45 +37,59 @@ impl Directory {
             let device = person.devices.get(&claims.device).ok_or(Denial::LoggedOut)?;
             let age = shard.aged(shard.last_stamp()).since(device.seen);
             let is_current = device.refresh.last() == Some(&refresh.hash());
-            let may_extend = is_current && age < Flicks::from_secs(RENEWAL_SECS);
-            may_extend.then(|| person.summary()).ok_or(Denial::TokenExpired)
+            if is_current && age < Flicks::from_secs(RENEWAL_SECS) {
+                Ok(person.summary())
+            } else {
+                Err(Denial::TokenExpired)
+            }
         })?;
+
         let expires_unix = self.now_unix() + i64::from(LIFETIME_SECS);
+        let sign = self.signer().await?;
         Ok(Login {
-            access_token: self.signer().await?(payload.grant, expires_unix),
+            access_token: sign(payload.grant, expires_unix),
             lifetime_secs: LIFETIME_SECS,
             person: Some(person),
             ..Login::default()
         })
     }
 
-    /// A credential for the device of a login that this node has just granted.
+    /// Issues a renewal credential for the device of a login that this node has just granted.
     pub async fn renewal_for(&self, login: &Login) -> Result<String, ApiError> {
         let grant = self.verify(login.access_token.as_bytes())?.payload.grant;
         let sign = self.signer_for(renewal_audience(self.group.cluster_id())).await?;
         Ok(sign(grant, self.now_unix() + RENEWAL_SECS))
     }
 
-    /// A new access token, and the credential signed by this node, because the node that signed it
-    /// may be removed.
+    /// Exchanges a renewal credential for a new access token. Also returns the credential signed by
+    /// this node, because the node that signed it before may be removed.
     pub async fn renew(&self, credential: &str) -> Result<(Login, String), ApiError> {
         let key_of = |node| self.group.read(|shard| shard.key_of(node));
         let verified = self.renewals.verify(credential.as_bytes(), key_of);
         let payload = verified.map_err(|_| Denial::LoggedOut)?.payload;
         let Payload { grant, exp, .. } = payload;
-        let claims = payload.claims().filter(|_| exp > self.now_unix()).ok_or(Denial::LoggedOut)?;
+        let claims = payload.claims().ok_or(Denial::LoggedOut)?;
+        if exp <= self.now_unix() {
+            return Err(Denial::LoggedOut.into());
+        }
+
         self.limits.device.take(claims.device)?;
         // A logout that any node has acknowledged must count.
         self.catch_up().await?;
-        let person =
-            self.group.read(|shard| shard.people().holder(&claims).map(|it| it.summary()))?;
-        let access_token = self.signer().await?(grant, self.now_unix() + i64::from(LIFETIME_SECS));
+        let person = self
+            .group
+            .read(|shard| shard.people().holder(&claims).map(|person| person.summary()))?;
+
+        let sign_access = self.signer().await?;
+        let access_token = sign_access(grant, self.now_unix() + i64::from(LIFETIME_SECS));
         let login = Login {
             access_token,
             lifetime_secs: LIFETIME_SECS,
             person: Some(person),
             ..Login::default()
         };
-        Ok((login, self.signer_for(renewal_audience(self.group.cluster_id())).await?(grant, exp)))
+
+        let sign_renewal = self.signer_for(renewal_audience(self.group.cluster_id())).await?;
+        Ok((login, sign_renewal(grant, exp)))
     }
 }

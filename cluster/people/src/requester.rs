@@ -1,4 +1,4 @@
-//! Who makes a request that was let in, for the services that judge by room or by track.
+//! The sender of an admitted request, for the services that check rights to a room or a track.
 
 use std::sync::Arc;
 
@@ -17,39 +17,46 @@ use jam_proto::wire::v1::HeardSpan;
 
 use super::directory::Directory;
 
-/// Who asks. The default is a node, who may enter every room and hear every track.
+/// The sender of a request. The default is a node, which may enter every room and hear every track.
 #[derive(Clone, Default)]
 pub struct Requester {
-    client: Option<(Opaque<Directory>, Principal)>,
+    /// `None` for a node.
+    client: Option<Client>,
     /// The run of the borrowed speaker that the request says it comes from.
     speaker: Option<Arc<str>>,
 }
 
+#[derive(Clone)]
+struct Client {
+    directory: Opaque<Directory>,
+    principal: Principal,
+}
+
 impl Requester {
     pub fn new(directory: Arc<Directory>, principal: Principal) -> Self {
-        Self { client: Some((directory.into(), principal)), speaker: None }
+        Self { client: Some(Client { directory: directory.into(), principal }), speaker: None }
     }
 
-    /// It then enters the room that this speaker is borrowed for and hears its songs, and no
-    /// others.
+    /// Marks the request as one from a borrowed speaker. It may then enter only the room that the
+    /// speaker is borrowed for, and hear only that room's songs.
     pub fn with_speaker(self, run: &str) -> Self {
         Self { speaker: Some(run.into()), ..self }
     }
 
-    /// As the admission has found.
+    /// The requester that the admission check has stored in a request's extensions.
     pub fn of(extensions: &Extensions) -> Self {
         extensions.get().cloned().unwrap_or_default()
     }
 
     pub fn actor(&self) -> Actor {
-        match self.client {
-            Some((_, Principal::Person(claims))) => Actor::Device(claims.device),
-            Some((_, Principal::Admin)) => Actor::Admin,
-            Some((_, Principal::Unverified)) | None => Actor::Anonymous,
+        match self.client.as_ref().map(|client| &client.principal) {
+            Some(Principal::Person(claims)) => Actor::Device(claims.device),
+            Some(Principal::Admin) => Actor::Admin,
+            Some(Principal::Unverified) | None => Actor::Anonymous,
         }
     }
 
-    /// Who has logged in.
+    /// The person who is logged in, if any.
     pub fn person(&self) -> Option<PersonId> {
         self.login().map(|(_, claims)| claims.person)
     }
@@ -58,28 +65,35 @@ impl Requester {
         self.login().map(|(_, claims)| claims.device)
     }
 
-    /// Who listens through this device: the borrower of a speaker, or else the
+    /// The person who listens through this device: the borrower of a speaker, or else the
     /// [author](Self::author).
     pub fn listener(&self) -> Result<Option<Author>, ApiError> {
-        let borrower =
-            self.login().zip(self.borrowed()).and_then(|((directory, _), (device, run))| {
-                directory.group.read(|state| {
-                    Some(state.speakers().borrowed_room(state.core(), device, run)?.1.clone())
-                })
-            });
-        borrower.map_or_else(|| self.author(), |borrower| Ok(Some(borrower)))
+        match self.borrower() {
+            Some(borrower) => Ok(Some(borrower)),
+            None => self.author(),
+        }
     }
 
-    /// Whose plays a borrowed speaker reports. Cuts them to the time of the loan. `None` for every
-    /// other request.
+    /// The person who has borrowed this speaker, while the loan lasts.
+    fn borrower(&self) -> Option<Author> {
+        let (directory, _) = self.login()?;
+        let (device, run) = self.borrowed()?;
+        directory.group.read(|state| {
+            let (_, borrower) = state.speakers().borrowed_room(state.core(), device, run)?;
+            Some(borrower.clone())
+        })
+    }
+
+    /// Returns the person who is credited with the plays that a borrowed speaker reports, and trims
+    /// `spans` to the time of the loan. Returns `None` for every other request.
     pub fn credit_borrower(
         &self,
         room: &RoomCode,
         spans: &mut [HeardSpan],
     ) -> Result<Option<Author>, ApiError> {
-        let Some(((directory, _), (device, run))) = self.login().zip(self.borrowed()) else {
-            return Ok(None);
-        };
+        let Some((directory, _)) = self.login() else { return Ok(None) };
+        let Some((device, run)) = self.borrowed() else { return Ok(None) };
+
         let at_ms = spans.first().map_or(i64::MAX, |span| span.until_ms);
         let loan = directory.group.read(|state| {
             let (borrower, time) =
@@ -87,6 +101,7 @@ impl Requester {
             Some((borrower.clone(), time))
         });
         let (borrower, time) = loan.ok_or(Denial::NotInvited)?;
+
         for span in spans {
             span.from_ms = span.from_ms.max(time.start);
             span.until_ms = span.until_ms.min(time.end);
@@ -94,55 +109,56 @@ impl Requester {
         Ok(Some(borrower))
     }
 
-    /// What somebody who has logged in is called now.
+    /// The current name and id of the person who is logged in.
     pub fn author(&self) -> Result<Option<Author>, ApiError> {
-        self.look(|person| person.author.clone())
+        self.read_person(|person| person.author.clone())
     }
 
     pub fn is_guest(&self) -> Result<bool, ApiError> {
-        Ok(self.look(|person| person.kind)? == Some(Kind::Guest))
+        Ok(self.read_person(|person| person.kind)? == Some(Kind::Guest))
     }
 
-    /// The id of somebody who has logged in and is no guest.
+    /// The id of the person who is logged in. Fails for a guest.
     pub fn account(&self) -> Result<PersonId, ApiError> {
-        match self.is_guest()? {
-            true => Err(Denial::NeedsAccount.into()),
-            false => Ok(self.person().ok_or(Denial::NeedsLogin)?),
+        if self.is_guest()? {
+            return Err(Denial::NeedsAccount.into());
         }
+        Ok(self.person().ok_or(Denial::NeedsLogin)?)
     }
 
-    /// Whether they may operate the cluster.
+    /// Whether the requester may operate the cluster.
     pub fn operates(&self, state: &Shard) -> bool {
-        // The admission has checked the age of the token.
+        // The admission check has already verified the age of the token.
         let node = Circumstances { now_unix: 0, has_quorum: true };
-        self.client.as_ref().is_none_or(|(_, principal)| {
-            state.people().allows(principal, Need::Operate, node).is_ok()
+        self.client.as_ref().is_none_or(|client| {
+            state.people().allows(&client.principal, Need::Operate, node).is_ok()
         })
     }
 
-    /// The id of a guest; `None` for everybody else.
+    /// The id of a guest, and `None` for everybody else.
     pub fn guest(&self) -> Option<PersonId> {
-        self.person().filter(|_| self.is_guest() == Ok(true))
+        if self.is_guest() == Ok(true) { self.person() } else { None }
     }
 
-    /// For an open stream: it lasts as long as the login does, however old its token is.
+    /// Checks that the login has not ended. An open stream lasts as long as its login, however old
+    /// its token is.
     pub fn expect_logged_in(&self) -> Result<(), ApiError> {
-        self.look(|_| ()).map(drop)
+        self.read_person(|_| ()).map(drop)
     }
 
-    /// By what this node has applied.
+    /// Whether the requester may enter a room, in the state that this node has applied.
     pub fn may_enter(&self, room: &RoomCode) -> bool {
-        self.judge(&|state, _| self.check_entry(state, room)).is_ok()
+        self.check_locally(&|state, _| self.check_entry(state, room)).is_ok()
     }
 
-    /// By what this node has applied.
+    /// Whether the requester may hear a track, in the state that this node has applied.
     pub fn may_hear(&self, track: TrackId) -> bool {
-        self.judge(&|state, person| self.check_track(state, person, track)).is_ok()
+        self.check_locally(&|state, person| self.check_track(state, person, track)).is_ok()
     }
 
-    /// Whether the log names them as an uploader of a track.
+    /// Whether the log names the requester as an uploader of a track.
     pub fn has_uploaded(&self, track: TrackId) -> bool {
-        self.look(|person| person.uploads.contains(&track)) == Ok(Some(true))
+        self.read_person(|person| person.uploads.contains(&track)) == Ok(Some(true))
     }
 
     /// The room that a request names. A borrowed speaker names it by the alias of its loan.
@@ -156,7 +172,7 @@ impl Requester {
         }
     }
 
-    /// The [room](Self::room) that a request names, if they may enter it.
+    /// The [room](Self::room) that a request names, if the requester may enter it.
     pub async fn enter(&self, named: &str) -> Result<RoomCode, ApiError> {
         let code = RoomCode::parse(named)?;
         // A node that has to catch up learns of the alias only then.
@@ -164,7 +180,7 @@ impl Requester {
         self.room(named)
     }
 
-    /// A stream asks this again before each message.
+    /// Checks that the requester may enter a room. A stream repeats this before each message.
     pub async fn expect_enter(&self, room: &RoomCode) -> Result<(), ApiError> {
         self.require(&|state, _| self.check_entry(state, room)).await
     }
@@ -173,48 +189,56 @@ impl Requester {
         self.require(&|state, person| self.check_track(state, person, track)).await
     }
 
-    /// The signed URL of a track that they may hear. A request that came with a signature gets
-    /// none, so a cache can't renew its own.
+    /// The signed URL of a track that the requester may hear. A request that came with a signature
+    /// gets none, so a cache can't renew its own.
     pub fn cdn_url(&self, track: TrackId) -> Option<String> {
-        let (directory, _) = self.client.as_ref()?;
-        directory.signed_url(track).map(|(url, _)| url)
+        let client = self.client.as_ref()?;
+        client.directory.signed_url(track).map(|(url, _)| url)
     }
 
-    /// Of one more song, of so many bytes.
+    /// Checks that the requester may upload one more song of this size.
     pub async fn expect_upload(&self, bytes: u64) -> Result<(), ApiError> {
-        self.require(&|state, person| person.map_or(Ok(()), |it| state.may_upload(it.id, bytes)))
-            .await
+        self.require(&|state, person| match person {
+            Some(person) => state.may_upload(person.id, bytes),
+            None => Ok(()),
+        })
+        .await
     }
 
-    /// Counts a command or a new session against the person's limit.
+    /// Counts a command or a new session against the person's rate limit.
     pub fn take_turn(&self) -> Result<(), ApiError> {
-        self.login()
-            .map_or(Ok(()), |(directory, claims)| directory.limits.commands.take(claims.person))
+        let Some((directory, claims)) = self.login() else { return Ok(()) };
+        directory.limits.commands.take(claims.person)
     }
 
-    /// What is judged of a command before it is proposed. `apply` judges the sender's rights again.
+    /// Checks a command before it is proposed. `apply` checks the sender's rights again.
     pub async fn expect_send(&self, sent: &RoomCommand, now: SharedTime) -> Result<(), ApiError> {
         self.take_turn()?;
         self.require(&|state, person| {
-            match person.map(|sender| may_send(state, sender, sent, now)) {
-                // A repeat gets its first reply, also if the sender has lost the right since.
-                Some(Err(denial)) if !state.is_settled(sent) => Err(denial),
+            let Some(sender) = person else { return Ok(()) };
+            match may_send(state, sender, sent, now) {
+                // A repeated command gets its first reply, even if the sender has lost the right
+                // since.
+                Err(denial) if !state.is_settled(sent) => Err(denial),
                 _ => Ok(()),
             }
         })
         .await
     }
 
-    /// They have sent all bytes of a track, and may hear it from now on.
+    /// Records that the requester has sent all bytes of a track, and may hear it from now on.
     pub async fn uploaded(&self, track: TrackId) -> Result<(), ApiError> {
         let Some((directory, _)) = self.login() else { return Ok(()) };
         directory.change(self.actor(), people_change::Kind::Uploaded(track.to_wire())).await
     }
 
+    /// The device and the run of the speaker, if the request says that it comes from a borrowed
+    /// one.
     fn borrowed(&self) -> Option<(DeviceId, &str)> {
         self.speaker.as_deref().and_then(|run| Some((self.device()?, run)))
     }
 
+    /// Translates a borrowed speaker's alias for a room. Any other code is returned unchanged.
     fn resolve(&self, state: &Shard, named: &RoomCode) -> RoomCode {
         let lent = self.borrowed().and_then(|(device, run)| {
             state.speakers().aliased_room(state.core(), device, run, named)
@@ -226,11 +250,11 @@ impl Requester {
         let Some((device, run)) = self.borrowed() else {
             return state.may_enter(self.person(), room);
         };
-        let lent = state
-            .speakers()
-            .borrowed_room(state.core(), device, run)
-            .filter(|(code, _)| code == room);
-        lent.map(drop).ok_or(Denial::NotInvited)
+
+        match state.speakers().borrowed_room(state.core(), device, run) {
+            Some((lent_for, _)) if lent_for == *room => Ok(()),
+            _ => Err(Denial::NotInvited),
+        }
     }
 
     fn check_track(
@@ -239,49 +263,63 @@ impl Requester {
         person: Option<&Person>,
         track: TrackId,
     ) -> Result<(), Denial> {
-        let Some((device, run)) = self.borrowed() else { return hears(state, person, track) };
-        state
-            .speakers()
-            .may_borrowed_hear(state.core(), device, run, track)
-            .then_some(())
-            .ok_or(Denial::TrackGone)
+        let may_hear = match self.borrowed() {
+            Some((device, run)) => {
+                state.speakers().may_borrowed_hear(state.core(), device, run, track)
+            }
+            None => person.is_none_or(|person| state.may_hear(person.id, &track)),
+        };
+
+        // A requester who may not hear a track must not learn whether the cluster has it.
+        if may_hear { Ok(()) } else { Err(Denial::TrackGone) }
     }
 
-    /// A no counts only from a node that has caught up: the right may be a moment old.
+    /// Checks a rule. Before it refuses, the node catches up and checks again, because the right
+    /// may have been granted a moment ago.
     async fn require(&self, rule: Rule<'_>) -> Result<(), ApiError> {
-        match (self.judge(rule), &self.client) {
-            // These two are for good.
+        match (self.check_locally(rule), &self.client) {
+            // These two denials are permanent.
             (Err(denial @ (Denial::LoggedOut | Denial::RoomClosed)), _) => Err(denial.into()),
-            (Err(_), Some((directory, _))) => {
-                // Boxed, so that the usual way needs no large future.
-                Box::pin(directory.catch_up()).await?;
-                Ok(self.judge(rule)?)
+            (Err(_), Some(client)) => {
+                // Boxed, so that the common path needs no large future.
+                Box::pin(client.directory.catch_up()).await?;
+                Ok(self.check_locally(rule)?)
             }
-            (judged, _) => Ok(judged?),
+            (verdict, _) => Ok(verdict?),
         }
     }
 
-    fn judge(&self, rule: Rule<'_>) -> Result<(), Denial> {
-        let Some((directory, _)) = &self.client else { return Ok(()) };
-        directory.group.read(|state| {
-            rule(state, self.login().map(|(_, claims)| state.people().holder(claims)).transpose()?)
+    /// Checks a rule against the state that this node has applied. A node passes every rule.
+    fn check_locally(&self, rule: Rule<'_>) -> Result<(), Denial> {
+        let Some(client) = &self.client else { return Ok(()) };
+        client.directory.group.read(|state| {
+            let person = match self.login() {
+                Some((_, claims)) => Some(state.people().holder(claims)?),
+                None => None,
+            };
+            rule(state, person)
         })
     }
 
-    fn look<T>(&self, look: impl FnOnce(&Person) -> T) -> Result<Option<T>, ApiError> {
+    /// Reads from the person who is logged in. Returns `None` without a login, and fails if the
+    /// login has ended.
+    fn read_person<T>(&self, read: impl FnOnce(&Person) -> T) -> Result<Option<T>, ApiError> {
         let Some((directory, claims)) = self.login() else { return Ok(None) };
-        Ok(Some(directory.group.read(|state| state.people().holder(claims).map(look))?))
+        let value = directory.group.read(|state| state.people().holder(claims).map(read))?;
+        Ok(Some(value))
     }
 
     fn login(&self) -> Option<(&Directory, &Claims)> {
         match &self.client {
-            Some((directory, Principal::Person(claims))) => Some((&**directory, claims)),
+            Some(Client { directory, principal: Principal::Person(claims) }) => {
+                Some((&**directory, claims))
+            }
             _ => None,
         }
     }
 }
 
-/// Judges a person; `None`: an unverified one.
+/// Checks a right of a person. `None` stands for a client that is not logged in.
 type Rule<'a> = &'a (dyn Fn(&Shard, Option<&Person>) -> Result<(), Denial> + Sync);
 
 fn may_send(
@@ -295,21 +333,13 @@ fn may_send(
         Command::Enqueue { track, .. } if !state.may_queue(sender.id, &sent.room, track) => {
             Err(Denial::TrackGone)
         }
-        // Among people with logins, a name that nobody has is a slip.
-        Command::Member { person: whom, .. }
-            if whom.id().is_none()
-                && state.room(&sent.room).is_some_and(|room| !room.mentions(whom)) =>
+        // Among people with logins, a name that nobody has is a typo.
+        Command::Member { person: target, .. }
+            if target.id().is_none()
+                && state.room(&sent.room).is_some_and(|room| !room.mentions(target)) =>
         {
             Err(Denial::PersonUnknown)
         }
         _ => Ok(()),
     }
-}
-
-/// Who may not hear a track does not learn whether the cluster has it.
-fn hears(state: &Shard, person: Option<&Person>, track: TrackId) -> Result<(), Denial> {
-    person
-        .is_none_or(|person| state.may_hear(person.id, &track))
-        .then_some(())
-        .ok_or(Denial::TrackGone)
 }

@@ -16,7 +16,7 @@ use serde::Deserialize;
 use super::directory::Directory;
 use super::files::read;
 
-const UNUSED: &str = "login-ticket";
+const FILE: &str = "login-ticket";
 
 #[derive(Deserialize)]
 struct Ticket {
@@ -36,30 +36,40 @@ pub async fn redeem(
     device: DeviceId,
 ) -> Result<Person, ApiError> {
     let now_unix = directory.now_unix();
-    let known = directory.group.read(|shard| Some(shard.people().of_device(device)?.id));
-    let taken = directory.in_folder(move |disk, data| take(disk, data, secret, now_unix, known));
+    let logged_in = directory.group.read(|shard| Some(shard.people().of_device(device)?.id));
+
+    let taken =
+        directory.in_folder(move |disk, data| take(disk, data, secret, now_unix, logged_in));
     let unreadable = |error| ApiError::Unavailable(format!("can't read the login ticket: {error}"));
     let id = taken.await.map_err(unreadable)?;
+
     let person = directory.group.read(|shard| shard.people().get(id?).cloned());
     Ok(person.ok_or(Denial::InviteVoid)?)
 }
 
+/// Marks a valid ticket as used, and returns its person. A used ticket is accepted only for
+/// `logged_in`, the person whom the device already belongs to. Blocks.
 fn take(
     disk: &dyn Disk,
     data: &Path,
     secret: InviteSecret,
     now_unix: i64,
-    known: Option<PersonId>,
+    logged_in: Option<PersonId>,
 ) -> io::Result<Option<PersonId>> {
-    let (unused, used) = (data.join(UNUSED), data.join(UNUSED).with_extension("used"));
+    let unused = data.join(FILE);
+    let used = unused.with_extension("used");
     let person_in = |path: &Path| -> io::Result<Option<PersonId>> {
+        // A malformed file counts as no ticket.
         let ticket = read(disk, path)?.and_then(|text| serde_json::from_str::<Ticket>(&text).ok());
-        let valid = ticket.filter(|it| it.id == secret.id().0 && now_unix < it.expires_unix);
+        let valid =
+            ticket.filter(|ticket| ticket.id == secret.id().0 && now_unix < ticket.expires_unix);
         Ok(valid.map(|ticket| PersonId(ticket.person)))
     };
+
     let Some(person) = person_in(&unused)? else {
-        return Ok(person_in(&used)?.filter(|person| Some(*person) == known));
+        return Ok(person_in(&used)?.filter(|person| Some(*person) == logged_in));
     };
+
     // Of two requests at once, only one can rename it.
     match disk.rename(&unused, &used) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),

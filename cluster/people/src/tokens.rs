@@ -25,13 +25,14 @@ pub use last::LastToken;
 pub const LIFETIME_SECS: u32 = 600;
 /// How every JWT begins.
 pub const PREFIX: &str = "eyJ";
+/// A longer token is refused without being parsed.
 const BYTES_MAX: usize = 1024;
 /// A token ends with its signature: 64 bytes in base64.
 const SIGNATURE_BYTES: usize = 86;
-/// The signatures of so many tokens need no second check.
-const REMEMBERED: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
+/// How many verified tokens are cached, so that their signatures need no second check.
+const CACHED_TOKENS_MAX: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
 
-/// What a token says.
+/// The content of a token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Payload {
     /// The cluster.
@@ -40,16 +41,16 @@ pub struct Payload {
     pub node: u64,
     /// When it expires, in seconds since 1970.
     pub exp: i64,
-    /// What it opens.
+    /// The access that it grants.
     #[serde(flatten)]
     pub grant: Grant,
 }
 
-/// What a token opens.
+/// The access that a token grants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Grant {
-    /// What a person may do.
+    /// The rights of a person who is logged in on a device.
     Login {
         /// The person.
         sub: Id,
@@ -58,11 +59,11 @@ pub enum Grant {
         /// The person's generation.
         #[serde(rename = "gen")]
         generation: u64,
-        /// The last stamp of the state that it was made from. A node that has not come so far may
-        /// not know the login yet.
+        /// The last timestamp of the state from which the token was issued. A node that has not
+        /// applied the log that far may not know the login yet.
         at: i64,
     },
-    /// The sound of one track.
+    /// The audio of one track.
     Track {
         /// Its id.
         #[serde(with = "hex")]
@@ -82,12 +83,13 @@ impl Payload {
         })
     }
 
-    /// Whether it opens a track by itself.
+    /// Whether the token alone grants access to this track.
     pub fn opens(&self, track: TrackId) -> bool {
         self.grant == Grant::Track { track: track.0 }
     }
 
-    /// A node that is behind the token refuses it for now, and not for good.
+    /// Returns `denial`, unless `state` is older than the token. A node that is behind refuses the
+    /// token only temporarily.
     pub fn unless_behind(&self, state: &Shard, denial: Denial) -> Denial {
         match self.grant {
             Grant::Login { at, .. } if at > state.last_stamp().0 => Denial::Behind,
@@ -96,9 +98,12 @@ impl Payload {
     }
 }
 
-/// What a token says, without a check of its signature.
+/// Decodes a token without verifying its signature.
 pub(super) fn unverified_payload(token: &[u8]) -> Option<Payload> {
-    (token.len() <= BYTES_MAX).then(|| insecure_decode_claims::<Payload>(token).ok())?
+    if token.len() > BYTES_MAX {
+        return None;
+    }
+    insecure_decode_claims::<Payload>(token).ok()
 }
 
 /// The `aud` of a cluster's renewal credentials.
@@ -110,7 +115,7 @@ pub(super) fn renewal_audience(cluster: Id) -> Id {
 /// A node's private key.
 pub struct SigningKey {
     key: EncodingKey,
-    /// What the state is to have for the node.
+    /// The public key, which the replicated state has to list for the node.
     pub public: PublicKey,
 }
 
@@ -123,83 +128,98 @@ impl SigningKey {
         Self { key: EncodingKey::from_ed_der(seed), public }
     }
 
-    /// The same payload gives the same token.
+    /// Signs a token. The same payload always gives the same token.
     pub fn sign(&self, payload: &Payload) -> String {
         let header = Header { typ: None, ..Header::new(Algorithm::EdDSA) };
         jsonwebtoken::encode(&header, payload, &self.key).expect("the key fits the algorithm")
     }
 }
 
-/// Checks signatures. Whether a token has expired is for [`jam_proto::people::rights`] to say.
+/// Verifies signatures. [`jam_proto::people::rights`] decides whether a token has expired.
 pub struct Verifier {
     cluster: Id,
     validation: Validation,
-    /// By the part of a token that is signed, which is no secret. The oldest goes first, used or
-    /// not: it expires first, too.
-    verified: Mutex<LruCache<Box<[u8]>, Signed>>,
+    /// Verified tokens by their signed part, which is no secret. The oldest is evicted first,
+    /// whether it is in use or not, because it also expires first.
+    verified: Mutex<LruCache<Box<[u8]>, Cached>>,
 }
 
-/// A token and its signature.
-type Signed = (Verified, [u8; SIGNATURE_BYTES]);
+#[derive(Clone, Copy)]
+struct Cached {
+    token: Verified,
+    signature: [u8; SIGNATURE_BYTES],
+}
 
-/// A token whose signature fitted a key.
+/// A token whose signature matched a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Verified {
-    /// What it says.
+    /// The token's content.
     pub payload: Payload,
     key: PublicKey,
 }
 
 impl Verified {
-    /// Whether `key_of` still has that key for its node.
+    /// Whether `key_of` still returns the key that signed the token for the token's node.
     pub fn holds(&self, key_of: impl Fn(u64) -> Option<PublicKey>) -> bool {
         key_of(self.payload.node) == Some(self.key)
     }
 }
 
-/// Why a token was not taken.
+/// Why a token was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TokenError {
-    /// It is no token of this cluster.
+    /// It is not a token of this cluster.
     Foreign,
-    /// It does not fit the key of the node that it names. It says this, which nobody may believe.
+    /// Its signature does not match the key of the node that it names. The payload must not be
+    /// trusted.
     BadSignature(Payload),
 }
 
 impl Verifier {
-    /// For the tokens of one cluster.
+    /// Creates a verifier for the tokens of one cluster.
     pub fn new(cluster: Id) -> Self {
         ed25519::install();
         let mut validation = Validation::new(Algorithm::EdDSA);
         validation.set_audience(&[cluster]);
         validation.validate_exp = false;
-        Self { cluster, validation, verified: Mutex::new(LruCache::new(REMEMBERED)) }
+        Self { cluster, validation, verified: Mutex::new(LruCache::new(CACHED_TOKENS_MAX)) }
     }
 
-    /// What a token says, if it fits the key that `key_of` has for its node now.
+    /// Verifies a token against the key that `key_of` currently returns for its node.
     pub fn verify(
         &self,
         token: &[u8],
         key_of: impl Fn(u64) -> Option<PublicKey>,
     ) -> Result<Verified, TokenError> {
-        let parts = token.split_last_chunk().filter(|_| token.len() <= BYTES_MAX);
-        let (signed, signature) = parts.ok_or(TokenError::Foreign)?;
-        let verified = || self.verified.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = verified().peek(signed).copied();
-        if let Some((known, its_signature)) = known
-            && constant_time_eq(&its_signature, signature)
-            && known.holds(&key_of)
-        {
-            return Ok(known);
+        if token.len() > BYTES_MAX {
+            return Err(TokenError::Foreign);
         }
-        let said = insecure_decode_claims::<Payload>(token).ok();
-        let said = said.filter(|said| said.aud == self.cluster).ok_or(TokenError::Foreign)?;
-        let key = key_of(said.node).ok_or(TokenError::BadSignature(said))?;
+        let (signed, signature) =
+            token.split_last_chunk::<SIGNATURE_BYTES>().ok_or(TokenError::Foreign)?;
+
+        let cache = || self.verified.lock().unwrap_or_else(PoisonError::into_inner);
+        let cached = cache().peek(signed).copied();
+        if let Some(cached) = cached
+            && constant_time_eq(&cached.signature, signature)
+            && cached.token.holds(&key_of)
+        {
+            return Ok(cached.token);
+        }
+
+        // The unverified payload names the node whose key has to match.
+        let unverified =
+            insecure_decode_claims::<Payload>(token).map_err(|_| TokenError::Foreign)?;
+        if unverified.aud != self.cluster {
+            return Err(TokenError::Foreign);
+        }
+        let key = key_of(unverified.node).ok_or(TokenError::BadSignature(unverified))?;
         let decoded =
             jsonwebtoken::decode(token, &DecodingKey::from_ed_der(&key.0), &self.validation);
-        let payload = decoded.map_err(|_| TokenError::BadSignature(said))?.claims;
-        verified().put(signed.into(), (Verified { payload, key }, *signature));
-        Ok(Verified { payload, key })
+        let payload = decoded.map_err(|_| TokenError::BadSignature(unverified))?.claims;
+
+        let verified = Verified { payload, key };
+        cache().put(signed.into(), Cached { token: verified, signature: *signature });
+        Ok(verified)
     }
 }
 
@@ -212,12 +232,14 @@ mod tests {
     const PAYLOAD: Payload = Payload { aud: CLUSTER, node: 1, exp: 6, grant: LOGIN };
 
     #[test]
-    fn a_token_counts_while_the_key_of_its_node_does() {
-        let (key, verifier) = (SigningKey::new(&[7; 32]), Verifier::new(CLUSTER));
+    fn a_token_is_valid_only_while_its_node_has_the_same_key() {
+        let key = SigningKey::new(&[7; 32]);
+        let verifier = Verifier::new(CLUSTER);
         let token = key.sign(&PAYLOAD);
         assert!(token.starts_with(PREFIX));
         let verified = verifier.verify(token.as_bytes(), |_| Some(key.public)).expect("it fits");
         assert_eq!(verified.payload, PAYLOAD);
+
         for now in [None, Some(SigningKey::new(&[8; 32]).public)] {
             assert!(!verified.holds(|_| now));
             assert_eq!(
@@ -225,26 +247,30 @@ mod tests {
                 Err(TokenError::BadSignature(PAYLOAD))
             );
         }
+
         let elsewhere = Verifier::new(Id([9; 16])).verify(token.as_bytes(), |_| Some(key.public));
         assert_eq!(elsewhere, Err(TokenError::Foreign));
     }
 
     #[test]
-    fn no_forgery_counts() {
-        let (key, verifier) = (SigningKey::new(&[7; 32]), Verifier::new(CLUSTER));
+    fn forged_tokens_are_refused() {
+        let key = SigningKey::new(&[7; 32]);
+        let verifier = Verifier::new(CLUSTER);
         let token = key.sign(&PAYLOAD);
-        let is_taken = |token: &[u8]| verifier.verify(token, |_| Some(key.public)).is_ok();
-        assert!(is_taken(token.as_bytes()), "and is remembered from now on");
+        let is_accepted = |token: &[u8]| verifier.verify(token, |_| Some(key.public)).is_ok();
+        assert!(is_accepted(token.as_bytes()), "and is remembered from now on");
+
         for at in 0..token.len() {
             let mut changed = token.clone().into_bytes();
             changed[at] ^= 1;
-            assert!(!is_taken(&changed) && !is_taken(&token.as_bytes()[..at]), "at {at}");
+            assert!(!is_accepted(&changed) && !is_accepted(&token.as_bytes()[..at]), "at {at}");
         }
+
         let parts: Vec<&str> = token.split('.').collect();
         // {"alg":"none"} and {"alg":"HS256"}
         for header in ["eyJhbGciOiJub25lIn0", "eyJhbGciOiJIUzI1NiJ9"] {
             for signature in ["", parts[2]] {
-                assert!(!is_taken([header, parts[1], signature].join(".").as_bytes()));
+                assert!(!is_accepted([header, parts[1], signature].join(".").as_bytes()));
             }
         }
     }
@@ -252,17 +278,20 @@ mod tests {
     #[test]
     fn a_connection_recalls_only_the_header_that_was_verified() {
         let header = |text: &str| http::HeaderValue::from_str(text).expect("a header");
-        let (last, good) = (LastToken::default(), header("good"));
+        let last = LastToken::default();
+        let good = header("good");
         let verified = Verified { payload: PAYLOAD, key: SigningKey::new(&[7; 32]).public };
         assert_eq!(last.recall(&good), None);
+
         last.keep(&good, verified);
         assert_eq!(last.recall(&good.clone()), Some(verified));
+
         drop(good);
         assert_eq!(last.recall(&header("evil")), None, "it can't take the other's place in memory");
     }
 
     #[test]
-    fn the_address_of_a_track_is_no_login() {
+    fn the_token_of_a_track_is_not_a_login() {
         let address = Payload { grant: Grant::Track { track: [1; 32] }, ..PAYLOAD };
         assert!(address.claims().is_none() && address.opens(TrackId([1; 32])));
         assert!(!address.opens(TrackId([2; 32])) && !PAYLOAD.opens(TrackId([1; 32])));

@@ -2,16 +2,20 @@ use super::*;
 
 const OFFER: &str = "00112233445566778899aabbccddeeff";
 
-struct Leader(Table, Instant);
+struct Leader {
+    table: Table,
+    now: Instant,
+}
 
 impl Leader {
     fn new() -> Self {
-        Self(Table { code_key: Some([7; 32]), ..Table::default() }, Instant::now())
+        let table = Table { code_key: Some([7; 32]), ..Table::default() };
+        Self { table, now: Instant::now() }
     }
 
     fn ask(&mut self, person: &str, key: &str, kind: Kind) -> Result<Approval, ApiError> {
         let step = ApprovalStep { key: key.into(), person: person.into(), kind: Some(kind) };
-        self.0.step(step, self.1)
+        self.table.step(step, self.now)
     }
 
     fn poll(&mut self, name: &str, offer: &str) -> Result<Approval, ApiError> {
@@ -34,7 +38,7 @@ fn waiting_devices_take_no_memory_and_get_codes_that_parse() -> Result<(), ApiEr
             assert!(parse_code(&format!("{wrong}{}", &code[1..])).is_err(), "{wrong} in {code}");
         }
     }
-    assert!(leader.0.entries.is_empty());
+    assert!(leader.table.entries.is_empty());
     Ok(())
 }
 
@@ -43,11 +47,13 @@ fn a_typed_code_connects_only_its_device_and_its_approver() -> Result<(), ApiErr
     let mut leader = Leader::new();
     let code = leader.poll("tv", "")?.code;
     assert_eq!(leader.ask("ann", &code, Kind::Open(true))?.applicant, None);
-    assert_eq!(leader.poll("onlooker", &code), Err(ended()));
+    assert_eq!(leader.poll("onlooker", &code), Err(code_expired()));
     assert_eq!(leader.poll("tv", "")?.person, "ann");
+
     for kind in [Kind::Open(true), Kind::Decline(true), Kind::SendWall("/other".into())] {
-        assert_eq!(leader.ask("bob", &code, kind), Err(ended()));
+        assert_eq!(leader.ask("bob", &code, kind), Err(code_expired()));
     }
+
     leader.ask("ann", &code, Kind::SendWall("/wall".into()))?;
     assert_eq!([leader.poll("tv", "")?.wall, leader.poll("onlooker", "")?.wall], ["/wall", ""]);
     Ok(())
@@ -57,14 +63,16 @@ fn a_typed_code_connects_only_its_device_and_its_approver() -> Result<(), ApiErr
 fn a_qr_code_serves_one_device_until_it_is_declined_or_expires() -> Result<(), ApiError> {
     let mut leader = Leader::new();
     leader.ask("ann", OFFER, Kind::Open(true))?;
-    leader.1 += LIFETIME;
-    assert_eq!(leader.poll("phone", OFFER), Err(ended()));
+    leader.now += LIFETIME;
+    assert_eq!(leader.poll("phone", OFFER), Err(code_expired()));
+
     leader.ask("ann", OFFER, Kind::Open(true))?;
     assert_eq!(leader.poll("phone", OFFER)?, leader.ask("ann", OFFER, Kind::Show(true))?);
-    assert_eq!(leader.poll("onlooker", OFFER), Err(ended()));
+    assert_eq!(leader.poll("onlooker", OFFER), Err(code_expired()));
+
     leader.ask("ann", OFFER, Kind::Decline(true))?;
     assert!(matches!(leader.poll("phone", OFFER), Err(ApiError::Forbidden(_))));
-    assert_eq!(leader.ask("ann", OFFER, Kind::Show(true)), Err(ended()));
+    assert_eq!(leader.ask("ann", OFFER, Kind::Show(true)), Err(code_expired()));
     Ok(())
 }
 
@@ -75,7 +83,8 @@ fn an_account_displaces_only_its_own_entries() -> Result<(), ApiError> {
     for number in 0..100 {
         leader.ask("bob", &format!("{number:032x}"), Kind::Open(true))?;
     }
-    assert_eq!(leader.0.entries.len(), 1 + ENTRIES_MAX);
+
+    assert_eq!(leader.table.entries.len(), 1 + ENTRIES_MAX);
     assert_eq!(leader.poll("phone", OFFER)?.person, "ann");
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Device approvals, from any node: the way to the leader's table.
+//! Forwards the steps of a device approval from any node to the leader's table.
 
 use std::net::IpAddr;
 use std::sync::{MutexGuard, PoisonError};
@@ -18,8 +18,8 @@ use super::{Directory, LEADER_TIMEOUT};
 use crate::approvals::Table;
 
 impl Directory {
-    /// Asks for a waiting device. `offer` is the secret of a QR code, or empty. `None`: the device
-    /// is logged in.
+    /// Polls on behalf of a device that waits for approval. `offer` is the secret of a QR code, or
+    /// empty. `None` means that the device is logged in.
     pub async fn poll_approval(
         &self,
         token: RefreshToken,
@@ -33,6 +33,7 @@ impl Directory {
         if self.knows_token(token) {
             return Ok(None);
         }
+
         let applicant = Applicant {
             device: token.device().to_wire().into(),
             refresh: token.hash().to_wire().into(),
@@ -41,26 +42,31 @@ impl Directory {
             address: from.map(|address| address.to_string()).unwrap_or_default(),
         };
         let kind = Some(Kind::Poll(applicant));
-        self.step_approval(ApprovalStep { key: offer, person: String::new(), kind }).await.map(Some)
+        let step = ApprovalStep { key: offer, person: String::new(), kind };
+        self.step_approval(step).await.map(Some)
     }
 
     /// Whether a token is a recent one of a device that is logged in.
     pub fn knows_token(&self, token: RefreshToken) -> bool {
-        let (id, hash) = (token.device(), token.hash());
+        let id = token.device();
+        let hash = token.hash();
         self.group.read(|shard| {
             let device = shard.people().of_device(id).and_then(|person| person.devices.get(&id));
             device.is_some_and(|device| device.refresh.contains(&hash))
         })
     }
 
+    /// Applies a step to the leader's table.
     pub async fn step_approval(&self, step: ApprovalStep) -> Result<Approval, ApiError> {
         self.expect_daily("login by code").await?;
+
         let deadline = Instant::now() + self.group.distance().extend_timeout(LEADER_TIMEOUT);
         let step = &step;
         let attempt = |leader: Leader| async move {
             let Leader::There(LeaderEndpoint { channel, .. }) = leader else {
                 return self.step_approval_here(step.clone());
             };
+
             let request = self.forwarder.links().request(step.clone());
             let mut client = ApprovalsClient::new(channel);
             let reply = timeout_at(deadline, client.step(request)).await;
@@ -70,9 +76,11 @@ impl Directory {
                 Err(_) => Err(ApiError::Unknown),
             }
         };
+
         self.forwarder.at_leader(RequestKind::Read, deadline, attempt).await
     }
 
+    /// Applies a step to this node's table.
     pub fn step_approval_here(&self, step: ApprovalStep) -> Result<Approval, ApiError> {
         self.approvals().step(step, Instant::now())
     }

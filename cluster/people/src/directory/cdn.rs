@@ -16,19 +16,26 @@ const PUBLISH_RETRY: Duration = Duration::from_secs(1);
 const PUBLISH_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Directory {
-    /// A track's signed URL and its expiry. `None` without a CDN, or until this node's key is
-    /// published: sound never waits for a commit.
+    /// Returns a track's signed URL and its expiry. `None` without a CDN, or until this node's key
+    /// is published, because audio must never wait for a commit.
     pub fn signed_url(&self, track: TrackId) -> Option<(String, i64)> {
-        let (cdn, key) = (self.settings.cdn_url.as_ref()?, self.key.get()?);
+        let cdn = self.settings.cdn_url.as_ref()?;
+        let key = self.key.get()?;
         let node = self.group.status().id;
-        self.group.read(|shard| shard.key_of(node)).filter(|it| *it == key.public)?;
+        let published = self.group.read(|shard| shard.key_of(node));
+        if published != Some(key.public) {
+            return None;
+        }
+
+        // The URL expires at the end of the period after the current one.
         let exp = (self.now_unix() / URL_SECS + 2) * URL_SECS;
         let grant = Grant::Track { track: track.0 };
         let token = key.sign(&Payload { aud: self.group.cluster_id(), node, exp, grant });
         Some((format!("{cdn}/audio/{track}?token={token}"), exp))
     }
 
-    /// Publishes this node's key ahead of its first signature, so that every node can check that.
+    /// Publishes this node's key before its first signature, so that every node can verify its
+    /// URLs.
     pub async fn keep_key_published(self: Arc<Self>) {
         loop {
             let published = self.signer().await.map(drop);

@@ -1,4 +1,5 @@
-//! Proposes logins by the identities of an OpenID Connect provider, and changes of their links.
+//! Proposes logins with the identities of an OpenID Connect provider, and links and unlinks those
+//! identities.
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::ids::{DeviceId, PersonId};
@@ -13,6 +14,8 @@ use crate::names;
 
 /// Leaves room for a number within the limit on names.
 const NAME_BYTES_MAX: usize = 48;
+/// The last candidate for a name ends in a random number below this.
+const RANDOM_SUFFIX_END: u32 = 1_000_000;
 
 impl Directory {
     /// Logs a device in. With `names`, an unknown identity gets an account, under one of these or a
@@ -29,6 +32,8 @@ impl Directory {
             let admit = Some(Admit { person, name, ..device.clone() });
             Kind::IdentityLogIn(IdentityLogIn { identity: Some(identity.clone()), admit })
         };
+
+        // The first attempt has no name, so it succeeds only for a known identity.
         let mut outcome = self.change_identity(id, login(None)).await;
         let candidates = names.as_deref().map(candidates).unwrap_or_default();
         for name in candidates {
@@ -50,13 +55,16 @@ impl Directory {
         };
         let actor = Actor::Device(device);
         let change = actor.asks(kind);
+
         self.catch_up().await?;
         self.expect_daily("single sign-on").await?;
         if let Some(request) = IdentityRequest::from_wire(&change)? {
             self.group.read(Shard::clone).check_identity(&request)?;
         }
+
         self.audit.write(&self.record(actor, action), "asked").await;
         let committed = self.commit(Op::People(Box::new(change))).await;
+
         let code = committed.as_ref().err().map(ApiError::code);
         // After a login, the device has an owner for the record to name.
         let record = self.record(actor, action);
@@ -72,12 +80,15 @@ fn candidates(suggested: &[String]) -> Vec<Name> {
         let local = name.split('@').next()?.char_indices();
         let short = local.take_while(|(at, _)| *at < NAME_BYTES_MAX).map(|(_, letter)| letter);
         let short: String = short.collect();
-        let plain = short.replace(|it: char| !it.is_alphanumeric(), " ");
+        let plain = short.replace(|letter: char| !letter.is_alphanumeric(), " ");
+        // A suggestion that is invalid in both forms is skipped.
         names::parse(&short).or_else(|_| names::parse(&plain)).ok()
     });
     let mut all: Vec<Name> = cleaned.collect();
+
+    // Numbered variants follow, in case those names are taken.
     let stem = all.first().map_or("Listener", |name| name.shown.as_str()).to_owned();
-    let numbers = (2..10).chain([rand::random::<u32>() % 1_000_000]);
+    let numbers = (2..10).chain([rand::random::<u32>() % RANDOM_SUFFIX_END]);
     all.extend(numbers.filter_map(|number| names::parse(&format!("{stem} {number}")).ok()));
     all
 }

@@ -1,7 +1,8 @@
-//! The one guest link of a room that replaces those which a ban has ended.
+//! A room's shared guest link, which replaces the links that a ban has ended.
 //!
-//! The sender of the ban, `jam host` and each wall all ask for it. The first makes it, and the
-//! others get its secret. The log has only hashes, so the secret stays in this node's memory.
+//! The sender of the ban, `jam host` and each wall all ask for it. The first request creates it,
+//! and the others get its secret. The log has only hashes, so the secret stays in this node's
+//! memory.
 
 use std::collections::BTreeMap;
 
@@ -16,12 +17,12 @@ use jam_proto::wire::log::v1::people_change::Kind;
 
 use super::Directory;
 
-/// Locked while a link is made.
+/// The secret of each room's shared link. The table is locked while a link is created.
 pub(super) type Table = tokio::sync::Mutex<BTreeMap<RoomCode, InviteSecret>>;
 
 impl Directory {
-    /// The room's shared link if that is open, or else a new one with `secret`. Either way, `actor`
-    /// needs the right to make it.
+    /// Returns the room's shared link if that is open, or else creates one with `secret`. Either
+    /// way, `actor` needs the right to create it.
     pub async fn shared_link(
         &self,
         actor: Actor,
@@ -33,13 +34,16 @@ impl Directory {
         let purpose = Some(Purpose::Room(room.clone(), Role::Guest).to_wire());
         let invite =
             Kind::Invite(NewInvite { id: secret.id().to_wire(), purpose, lifetime_secs, uses });
-        // Another node may have taken a ban.
+
+        // A ban may have been committed through another node.
         self.catch_up().await?;
         self.try_out(actor, &invite).await?;
+
         let mut links = self.shared_links.lock().await;
         if let Some(open) = links.get(room).filter(|link| self.is_invite_open(link.id())) {
             return Ok(*open);
         }
+
         self.change(actor, invite).await?;
         // Below this level, a ban may leave the link open.
         if self.group.read(Shard::level) >= FeatureLevel::CONTROLS {

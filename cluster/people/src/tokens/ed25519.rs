@@ -1,4 +1,5 @@
-//! Gives jsonwebtoken the one algorithm that it may use, from the library that TLS has.
+//! Provides jsonwebtoken with Ed25519, the only algorithm that it may use. The implementation is
+//! ring's, which TLS already depends on.
 
 use jsonwebtoken::crypto::{CryptoProvider, JwtSigner, JwtVerifier, KeyUtils};
 use jsonwebtoken::errors::{ErrorKind, Result};
@@ -12,7 +13,7 @@ static PROVIDER: CryptoProvider = CryptoProvider {
     key_utils: KeyUtils::new_unimplemented(),
 };
 
-/// Comes before each use of the library.
+/// Installs the provider. This must be called before each use of jsonwebtoken.
 pub(super) fn install() {
     // An error means that it is installed already.
     let _ = PROVIDER.install_default();
@@ -21,7 +22,7 @@ pub(super) fn install() {
 struct Private(Ed25519KeyPair);
 struct Public(UnparsedPublicKey<Vec<u8>>);
 
-/// The key holds a seed.
+/// Creates a signer from a key whose bytes are an Ed25519 seed.
 fn signer(_: &Algorithm, key: &EncodingKey) -> Result<Box<dyn JwtSigner>> {
     let pair = Ed25519KeyPair::from_seed_unchecked(key.as_bytes());
     Ok(Box::new(Private(pair.map_err(|_| ErrorKind::InvalidKeyFormat)?)))

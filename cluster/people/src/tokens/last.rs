@@ -1,8 +1,8 @@
-//! A connection presents the same token again and again, and HTTP/2 hands out the same bytes for a
-//! header that it has indexed.
+//! Caches the last verified token of a connection.
 //!
-//! So a token is known again by its address. That reads none of its 300 bytes, and tells nothing
-//! about them.
+//! A connection presents the same token again and again, and HTTP/2 hands out the same buffer for a
+//! header that it has indexed. So a token is recognized by its memory address. That reads none of
+//! its 300 bytes, and leaks nothing about them.
 
 use std::ptr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -11,25 +11,30 @@ use http::HeaderValue;
 
 use super::Verified;
 
-/// The last header of one connection whose token was good. While it is kept here, nothing else can
-/// have its address.
+/// The last header of one connection whose token was valid. While it is kept here, no other header
+/// can have its memory address.
 #[derive(Default)]
-pub struct LastToken(Mutex<Option<(HeaderValue, Verified)>>);
+pub struct LastToken(Mutex<Option<Entry>>);
+
+struct Entry {
+    header: HeaderValue,
+    verified: Verified,
+}
 
 impl LastToken {
-    /// What was found of this very header.
+    /// Returns the verified token if `header` is the very buffer that was kept.
     pub fn recall(&self, header: &HeaderValue) -> Option<Verified> {
-        let last = self.lock();
-        let (known, verified) = last.as_ref()?;
-        ptr::eq(known.as_bytes(), header.as_bytes()).then_some(*verified)
+        let guard = self.lock();
+        let last = guard.as_ref()?;
+        ptr::eq(last.header.as_bytes(), header.as_bytes()).then_some(last.verified)
     }
 
-    /// It takes the place of the one before.
+    /// Keeps a header and its verified token, replacing the previous ones.
     pub fn keep(&self, header: &HeaderValue, verified: Verified) {
-        *self.lock() = Some((header.clone(), verified));
+        *self.lock() = Some(Entry { header: header.clone(), verified });
     }
 
-    fn lock(&self) -> MutexGuard<'_, Option<(HeaderValue, Verified)>> {
+    fn lock(&self) -> MutexGuard<'_, Option<Entry>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
