@@ -1,13 +1,13 @@
-//! The bytes of songs: stored here, copied to the other nodes, and fetched from them.
+//! Song files: stored on this node, copied to the other nodes, and fetched from them.
 //!
 //! A song is acknowledged when a majority of the voters holds it durably *and* the log has
-//! committed it; so any majority that elects a leader has its bytes too. A node outside that
-//! majority fetches what it lacks as soon as it applies the commit. Bytes are named by their hash
-//! and checked against it before they count, so it never matters which node they came from. They
-//! are checked again for as long as they are kept, and repaired from another node.
+//! committed it, so any majority that elects a leader also has its bytes. A node outside that
+//! majority fetches the song as soon as it applies the commit. Files are named by their hash and
+//! verified before they count as a copy, so it never matters which node they came from. They are
+//! verified again for as long as they are kept, and repaired from another node.
 //!
-//! Copies of library songs that no room has queued may be deferred: on fewer nodes, until the
-//! others have fetched them in the background (`essential.rs`, `throttle.rs`).
+//! Copies of library songs that no room has queued may be deferred: they stay on fewer nodes until
+//! the others have fetched them in the background (`essential.rs`, `throttle.rs`).
 //!
 //! On an edge, and while the song store is the home of songs (`home.rs`), the disk is a cache
 //! instead (`cache.rs`).
@@ -27,7 +27,6 @@ mod gc;
 mod gone;
 mod home;
 mod inventory;
-mod judge;
 mod lifecycle;
 mod lock;
 mod metrics;
@@ -42,6 +41,7 @@ mod throttle;
 mod unfinished;
 mod unnamed;
 mod upload;
+mod validate;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -84,16 +84,16 @@ use metrics::BlobMetrics;
 use peers::Peers;
 use slots::Slots;
 
-/// A node, as far as songs go.
+/// A member of the cluster, with what song replication needs to know about it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Neighbour {
     /// Its node id.
     pub id: u64,
-    /// Where it is reached.
+    /// The address of its peer port.
     pub address: String,
     /// Whether a copy there counts for the majority.
     pub voter: bool,
-    /// Its place was given to another node: nobody waits for this one any more.
+    /// Its node id was given to another node, so nobody waits for this one any more.
     pub is_replaced: bool,
 }
 
@@ -111,48 +111,62 @@ pub enum Purpose {
 pub trait NodeContext: Send + Sync + 'static {
     /// This node's id.
     fn own_id(&self) -> u64;
-    /// All members, this node among them.
+
+    /// All members, including this node.
     fn members(&self) -> Vec<Neighbour>;
+
     /// The committed track, as far as this node has applied the log.
     fn track(&self, id: &TrackId) -> Option<Track>;
-    /// The committed bytes that hold a track at one of its qualities.
-    fn bytes_of(&self, of: Rendition) -> Option<ContentHash> {
-        Blobs::bytes_in(&self.track(&of.track)?, of)
+
+    /// The hash of the committed file that holds a track at one of its qualities.
+    fn bytes_of(&self, rendition: Rendition) -> Option<ContentHash> {
+        Blobs::bytes_in(&self.track(&rendition.track)?, rendition)
     }
-    /// The length of committed bytes: a track's own, or what was made of one.
+
+    /// The length of a committed file, which is a track's original or was derived from one.
     fn blob(&self, hash: &ContentHash) -> Option<u64> {
         self.track(&hash.track()).map(|track| track.bytes)
     }
-    /// Whether a committed track is marked as lost: then its bytes are as good as new.
+
+    /// Whether a committed track is marked as lost. An upload of it is then treated as a new song.
     fn is_lost(&self, _id: &TrackId) -> bool {
         false
     }
-    /// Commits a track whose bytes these nodes hold durably, a majority of the voters; answers with
-    /// the one that is committed (the first one wins). The code `too_few_copies` of an error says
-    /// that the leader counts fewer voters among them.
+
+    /// Commits a track whose bytes `holders`, a majority of the voters, hold durably. Returns the
+    /// committed track, which is the first one that was registered. The error code `too_few_copies`
+    /// means that the leader counts fewer voters among the holders.
     async fn register(&self, track: Track, holders: Vec<u64>) -> Result<Track, Status>;
+
     /// Returns when this node has applied all that was acknowledged anywhere before the call.
     async fn catch_up(&self) -> Result<(), Status>;
-    /// All committed bytes, as far as this node has applied the log: their hashes and lengths.
+
+    /// The hashes and lengths of all committed files, as far as this node has applied the log.
     fn blobs(&self) -> Vec<(ContentHash, u64)>;
-    /// The bytes that rooms need, the soonest first. May take long.
+
+    /// The files that rooms need, the soonest first. May take long.
     fn queued(&self) -> Vec<ContentHash> {
         Vec::new()
     }
+
     /// The applied state. Without one, no copy is deferred.
     fn state(&self) -> Option<Shard> {
         None
     }
+
     /// Commits a change of the deferred tracks.
     async fn set_deferred(&self, _set: SetDeferred) -> Result<Outcome, Status> {
         Err(Status::unimplemented("this node defers no copies"))
     }
+
     /// The term in which this node leads and has a live lease, if it does.
     fn leads_in(&self) -> Option<u64>;
-    /// Puts into a call to `node` what it wants to see: the token, and who calls whom.
+
+    /// Adds the peer token and the identities of caller and callee to a call to `node`.
     fn sign(&self, node: u64, metadata: &mut MetadataMap) -> Result<(), Status>;
-    /// Checks the same on a call from another node: a copy must not count that lies in a foreign or
-    /// a wiped folder.
+
+    /// Checks that metadata on a call from another node. A copy in a foreign or wiped data folder
+    /// must not count.
     fn admit(&self, metadata: &MetadataMap) -> Result<(), Status>;
 }
 
@@ -160,58 +174,63 @@ pub trait NodeContext: Send + Sync + 'static {
 pub struct Blobs {
     world: World,
     store: Arc<Store>,
-    /// What the songs are cut into.
+    /// The cache of songs that are cut into segments.
     packs: Arc<PackStore>,
     cluster: Arc<dyn NodeContext>,
     peers: Peers,
-    pace: Pace,
+    /// How fast the scrub reads.
+    scrub_pace: Pace,
     /// The file that says where the scrub continues after a restart.
     scrub_position: PathBuf,
     /// When this node last applied a log entry, and so wrote to its disk.
     last_entry: Mutex<Instant>,
     metrics: BlobMetrics,
-    /// Where songs are kept besides, if anywhere.
+
+    /// The song store, if one is configured.
     mirror: Option<Mirror>,
     is_edge: bool,
     home: watch::Sender<home::Home>,
     /// Why the store that songs depend on can't be used.
     outage: watch::Sender<Option<String>>,
     cache: cache::Cache,
+
     /// Committed songs that this node lacks.
     wanted: Mutex<BTreeMap<ContentHash, Want>>,
+    /// Wakes the task that fetches the wanted songs.
     wake: Notify,
-    /// Songs whose copy here gave wrong bytes, as somebody says.
-    doubted: Mutex<BTreeSet<ContentHash>>,
-    wake_doubt: Notify,
-    /// Songs that the log has forgotten, and whose bytes may be here.
+    /// Songs whose copy here was reported as corrupt, and has not been checked since.
+    suspected: Mutex<BTreeSet<ContentHash>>,
+    wake_recheck: Notify,
+    /// Songs that the log has forgotten since the garbage collector last woke.
     forgotten: Mutex<BTreeSet<ContentHash>>,
     wake_gc: Notify,
-    /// Forgotten songs that are still here.
+    /// Forgotten songs that are still on the disk.
     released: Mutex<BTreeSet<ContentHash>>,
     evictor: OnceLock<mpsc::Sender<reserve::Shortage>>,
     throttle: throttle::Throttle,
-    /// Tells this process from earlier ones, which numbered their copies differently.
+    /// Distinguishes this process from earlier ones, which numbered their copies differently.
     process: u64,
-    /// Wakes whoever waits for a track to be applied here.
+    /// Wakes the tasks that wait for a track to be applied here.
     applied: Notify,
-    /// Uploads that are judged here, and that the others copy meanwhile.
-    unjudged: Mutex<BTreeMap<ContentHash, Arc<dyn File>>>,
-    /// Songs that are copied here while another node judges them, and who is to hear that somebody
-    /// wants them.
-    ahead: Mutex<BTreeMap<ContentHash, Arc<Notify>>>,
-    /// Songs that are decoded at once to be inspected.
+
+    /// Uploads that this node is validating, and that the other nodes copy meanwhile.
+    unvalidated: Mutex<BTreeMap<ContentHash, Arc<dyn File>>>,
+    /// Songs that this node copies while another node validates them. Each copying task is notified
+    /// when its song becomes wanted.
+    early_copies: Mutex<BTreeMap<ContentHash, Arc<Notify>>>,
+    /// Limits how many songs are decoded for inspection at once.
     inspecting: Semaphore,
-    /// Uploads that are judged while they come.
-    early: Arc<Semaphore>,
-    /// Uploads that are received at once.
+    /// Limits how many uploads are validated while they are still arriving.
+    early_validations: Arc<Semaphore>,
+    /// Limits how many uploads are received at once.
     receiving: Slots,
     preparations: Preparations<TrackId>,
 }
 
 /// Inspecting takes a core, and a node has other things to do.
 const INSPECTED_AT_ONCE: usize = 2;
-/// Uploads that are judged while they come: their threads wait for slow lines.
-const EARLY_AT_ONCE: usize = 2;
+/// A thread that validates an upload while it arrives has to wait for a slow connection.
+const EARLY_VALIDATIONS_AT_ONCE: usize = 2;
 
 impl Blobs {
     /// Opens the songs in a node's data folder. [`Blobs::run`] then keeps them complete.
@@ -233,15 +252,16 @@ impl Blobs {
             cache: cache::Cache::new(),
             cluster,
             peers: Peers::new(world),
-            pace,
+            scrub_pace: pace,
             scrub_position: data.join("scrub-position"),
             last_entry: Mutex::new(Instant::now()),
             metrics: BlobMetrics::default(),
+
             mirror,
             wanted: Mutex::default(),
             wake: Notify::new(),
-            doubted: Mutex::default(),
-            wake_doubt: Notify::new(),
+            suspected: Mutex::default(),
+            wake_recheck: Notify::new(),
             forgotten: Mutex::default(),
             wake_gc: Notify::new(),
             released: Mutex::default(),
@@ -249,18 +269,19 @@ impl Blobs {
             throttle: throttle::Throttle::default(),
             process: rand::random(),
             applied: Notify::new(),
-            unjudged: Mutex::default(),
-            ahead: Mutex::default(),
+
+            unvalidated: Mutex::default(),
+            early_copies: Mutex::default(),
             inspecting: Semaphore::new(INSPECTED_AT_ONCE),
-            early: Arc::new(Semaphore::new(EARLY_AT_ONCE)),
+            early_validations: Arc::new(Semaphore::new(EARLY_VALIDATIONS_AT_ONCE)),
             receiving: Slots::default(),
             preparations: Preparations::default(),
         }))
     }
 
-    /// A track is committed, or what was made of it: what of it is not here is fetched.
+    /// Handles the commit of a track or of its derived files: fetches those that are missing here.
     pub fn want_all(&self, track: &Track) {
-        let derived = track.derived.iter().map(|one| (&one.id, one.bytes));
+        let derived = track.derived.iter().map(|file| (&file.id, file.bytes));
         for (id, bytes) in std::iter::once((&track.id, track.bytes)).chain(derived) {
             let Ok(id) = ContentHash::from_wire(id) else { continue };
             self.store.note_committed(&id);
@@ -269,30 +290,33 @@ impl Blobs {
                 mirror.owe(id);
             }
         }
+
         self.applied.notify_waiters();
     }
 
-    /// Bytes are committed: if they are not here, they are fetched, unless the disk is a cache.
-    /// Quick: may be called for each applied entry, and again for all of them at the start and
-    /// after a snapshot.
+    /// Has a committed file fetched if it is missing here, unless the disk is a cache. This is
+    /// quick, so it may be called for each applied entry, and for all files at the start and after
+    /// a snapshot.
     pub fn want(&self, id: &ContentHash, bytes: u64) {
         let copy = self.store.copy(id);
         if copy.is_none() && self.is_cache() {
             return;
         }
+
         if copy.is_none_or(|copy| copy.bytes != bytes) {
-            // Cut off, maybe: what is fetched takes its place.
+            // A copy of the wrong length may be truncated. The fetched file replaces it.
             let damaged = copy.is_some_and(|copy| self.store.disown(id, copy));
             if damaged {
                 self.metrics.damaged();
             }
-            // Somebody may have it from now on, whatever was said before.
+
+            // Another node may have it now, whatever the nodes answered before.
             self.wanted().entry(*id).or_insert(Want::new(bytes, damaged)).gone = Gone::No;
             self.wake.notify_one();
         }
     }
 
-    /// How far this node is with the songs that it is taking in.
+    /// The progress of the songs that this node is ingesting.
     #[doc(hidden)]
     pub fn preparations(&self) -> &Preparations<TrackId> {
         &self.preparations
@@ -303,12 +327,12 @@ impl Blobs {
         self.wanted().keys().copied().collect()
     }
 
-    /// Whether all these are here, whole and durable.
+    /// Whether this node holds a complete, durable copy of each of these files.
     pub fn holds_every<'a>(&self, tracks: impl IntoIterator<Item = &'a ContentHash>) -> bool {
         tracks.into_iter().all(|id| self.store.held(id).is_some())
     }
 
-    /// Runs what blocks where it may.
+    /// Runs blocking work on a thread where it holds up nothing else.
     async fn blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T, SongError> + Send + 'static,
@@ -328,8 +352,8 @@ impl Blobs {
         self.wanted.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn doubted(&self) -> MutexGuard<'_, BTreeSet<ContentHash>> {
-        self.doubted.lock().unwrap_or_else(PoisonError::into_inner)
+    fn suspected(&self) -> MutexGuard<'_, BTreeSet<ContentHash>> {
+        self.suspected.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn forgotten(&self) -> MutexGuard<'_, BTreeSet<ContentHash>> {

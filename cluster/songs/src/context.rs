@@ -1,4 +1,4 @@
-//! What songs need from the rest of the node.
+//! Connects the song code to the rest of the node: the Raft group and the leader.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,21 +19,21 @@ use tonic::metadata::MetadataMap;
 use crate::blobs::{Blobs, Neighbour, NodeContext};
 use crate::packs::Rendition;
 
-/// For committing a song whose bytes have arrived: its upload took longer.
+/// For committing a song whose bytes have arrived. It is generous, because the upload took longer.
 const REGISTER_TIMEOUT: Duration = Duration::from_secs(10);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The node, as its songs see it.
+/// The [`NodeContext`] of a real node.
 pub struct SongCluster {
-    /// Members, and what is committed.
+    /// The members and the committed state.
     pub group: Group,
-    /// The way to the leader.
+    /// Sends proposals to the leader.
     pub forwarder: Forwarder,
 }
 
 /// Lets the forwarder have deferred songs copied for the commands that queue them.
 pub fn confirm_for_commands(forwarder: &Forwarder, blobs: &Arc<Blobs>) {
-    // The songs hold the forwarder.
+    // A strong reference would form a cycle, because `Blobs` holds the forwarder.
     let blobs = Arc::downgrade(blobs);
     forwarder.confirm_with(Box::new(move |track| {
         let blobs = blobs.upgrade();
@@ -65,8 +65,8 @@ impl NodeContext for SongCluster {
         self.group.read(|shard| shard.track(id).cloned())
     }
 
-    fn bytes_of(&self, of: Rendition) -> Option<ContentHash> {
-        self.group.read(|shard| Blobs::bytes_in(shard.track(&of.track)?, of))
+    fn bytes_of(&self, rendition: Rendition) -> Option<ContentHash> {
+        self.group.read(|shard| Blobs::bytes_in(shard.track(&rendition.track)?, rendition))
     }
 
     fn blob(&self, hash: &ContentHash) -> Option<u64> {
@@ -81,8 +81,10 @@ impl NodeContext for SongCluster {
         let state = self.group.read(Shard::clone);
         let tracks =
             super::queued::soonest_first(&state).into_iter().filter_map(|id| state.track(&id));
-        let ids = tracks
-            .flat_map(|it| std::iter::once(&it.id).chain(it.derived.iter().map(|made| &made.id)));
+        let ids = tracks.flat_map(|track| {
+            let derived = track.derived.iter().map(|file| &file.id);
+            std::iter::once(&track.id).chain(derived)
+        });
         ids.filter_map(|id| ContentHash::from_wire(id).ok()).collect()
     }
 
@@ -105,6 +107,7 @@ impl NodeContext for SongCluster {
     }
 
     async fn register(&self, mut track: Track, mut holders: Vec<u64>) -> Result<Track, Status> {
+        // Leave out the fields that the feature level in force does not have.
         let level = self.group.read(Shard::level);
         if level < FeatureLevel::GUARDED {
             holders.clear();
@@ -112,7 +115,10 @@ impl NodeContext for SongCluster {
         if level < FeatureLevel::NAMED {
             track.album_artist.clear();
         }
-        track.explicit &= level >= FeatureLevel::LIBRARY;
+        if level < FeatureLevel::LIBRARY {
+            track.explicit = false;
+        }
+
         let op = Op::RegisterTrack(RegisterTrack { track: Some(track), holders });
         match self.forwarder.propose(op, REGISTER_TIMEOUT).await? {
             Outcome::Track(track) => Ok(track),

@@ -1,4 +1,4 @@
-//! Which renditions listeners need now or soon. Pure.
+//! Computes which renditions listeners need now or soon. This module does no I/O.
 //!
 //! A phone may join a room at any moment, and a link may slow down, so the song that plays has the
 //! lowest bitrate. All else waits until a listener of the room fetches renditions.
@@ -14,16 +14,22 @@ use super::queued::{PAUSE, soonest_first};
 
 /// The bitrate that is kept ready: enough for a first phone to start with, also on a slow link.
 const STANDBY_KBPS: u32 = jam_media::LADDER_KBPS[0];
-/// A song gets it this long before it starts, plus an eighth of its length: a slow machine needs
-/// that to encode it.
+/// A song gets the standby bitrate this long before it starts, plus an eighth of its length, which
+/// a slow machine needs to encode it.
 const STANDBY_AHEAD: Flicks = Flicks::from_secs(20);
-/// After the current one. `jam join` fetches three, so each is ready before it is asked for.
+/// How many songs after the current one are considered. `jam join` fetches three, so each is ready
+/// before it is asked for.
 const SONGS_AHEAD: usize = 4;
 /// The current song, and the one that a skip starts.
 const IMMINENT_SONGS: usize = 2;
 
-/// A song, and the highest bitrate that it should have, in kbit/s.
-pub(crate) type Need = (TrackId, u32);
+/// A song that should have renditions.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Need {
+    pub(crate) track: TrackId,
+    /// The highest bitrate that it should have, in kbit/s.
+    pub(crate) kbps_max: u32,
+}
 
 /// Needs are met in the order of these fields.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -41,8 +47,8 @@ enum Purpose {
     Reserve,
 }
 
-/// The most urgent first; a song may come twice. `wanted_kbps` has the rooms in which somebody
-/// fetches renditions.
+/// The needs of all rooms, the most urgent first. A song may appear twice. `wanted_kbps` has the
+/// rooms in which a listener fetches renditions.
 pub(crate) fn needs(
     state: &Shard,
     now: SharedTime,
@@ -56,7 +62,7 @@ pub(crate) fn needs(
 
 /// Every bitrate of every queued song.
 pub(crate) fn everything(state: &Shard) -> Vec<Need> {
-    soonest_first(state).into_iter().map(|track| (track, u32::MAX)).collect()
+    soonest_first(state).into_iter().map(|track| Need { track, kbps_max: u32::MAX }).collect()
 }
 
 fn in_room(room: &Room, now: SharedTime, wanted_kbps: Option<u32>) -> Vec<Ranked> {
@@ -66,17 +72,19 @@ fn in_room(room: &Room, now: SharedTime, wanted_kbps: Option<u32>) -> Vec<Ranked
 
     // Somebody who listens to a paused room is about to play it.
     let is_active = sounding.playing || wanted_kbps.is_some();
-    let waits = if is_active { Flicks::ZERO } else { PAUSE };
+    let delay = if is_active { Flicks::ZERO } else { PAUSE };
     let mut offset = Flicks::ZERO - sounding.position;
 
     let mut needs = Vec::new();
     for (index, entry) in sounding.entry.into_iter().chain(following).enumerate() {
         let length = Flicks::from_frames(entry.frames, entry.sample_rate);
-        let mut add = |purpose, kbps| {
-            needs.push(Ranked { purpose, starts_in: waits + offset, need: (entry.track, kbps) });
+        let mut add = |purpose, kbps_max| {
+            let need = Need { track: entry.track, kbps_max };
+            needs.push(Ranked { purpose, starts_in: delay + offset, need });
         };
 
-        let is_near = offset <= STANDBY_AHEAD + Flicks(length.0 / 8);
+        let encoding_time = Flicks(length.0 / 8);
+        let is_near = offset <= STANDBY_AHEAD + encoding_time;
         let is_one_skip_away = wanted_kbps.is_some() && index < IMMINENT_SONGS;
         if is_near || is_one_skip_away {
             add(if is_active { Purpose::Sound } else { Purpose::Reserve }, STANDBY_KBPS);
@@ -105,7 +113,8 @@ mod tests {
 
     /// A room with eight songs of four minutes, which plays from the instant 0 if `plays`.
     fn party(plays: bool) -> Shard {
-        let (mut shard, session) = (Shard::default(), SessionId([1; 16]));
+        let mut shard = Shard::default();
+        let session = SessionId([1; 16]);
         let mut apply = |op| shard.apply(1, &log::LogEntry { op: Some(op), ..Default::default() });
         let user = "ann".to_owned();
         apply(Op::OpenSession(log::OpenSession {
@@ -113,14 +122,18 @@ mod tests {
             user,
             ..Default::default()
         }));
+
         let mut commands = vec![Command::Create { name: "Attic".to_owned() }];
         for track in (1..=8).map(|number| TrackId([number; 32])) {
-            let (id, frames, sample_rate) = (track.to_wire(), 240 * 48_000, 48_000);
+            let id = track.to_wire();
+            let frames = 240 * 48_000;
+            let sample_rate = 48_000;
             let song = Some(Track { id, frames, sample_rate, bytes: 1, ..Default::default() });
             apply(Op::RegisterTrack(log::RegisterTrack { track: song, ..Default::default() }));
             commands.push(Command::Enqueue { track, next: false, title: String::new() });
         }
         commands.extend(plays.then_some(Command::Play { entry: Some(EntryId(1)) }));
+
         for (number, command) in (1..).zip(commands) {
             apply(Op::Command(RoomCommand { session, number, room: code(), command }.to_wire()));
         }
@@ -130,11 +143,11 @@ mod tests {
     fn needed(shard: &Shard, secs: i64, wanted_kbps: Option<u32>) -> Vec<(u8, u32)> {
         let wanted = wanted_kbps.map(|kbps| (code(), kbps)).into_iter().collect();
         let all = needs(shard, SharedTime(Flicks::from_secs(secs).0), &wanted);
-        all.into_iter().map(|(track, kbps)| (track.0[0], kbps)).collect()
+        all.into_iter().map(|need| (need.track.0[0], need.kbps_max)).collect()
     }
 
     #[test]
-    fn without_a_taker_only_the_song_that_plays_or_is_about_to_has_the_lowest_bitrate() {
+    fn without_a_listener_only_the_current_or_imminent_song_gets_the_lowest_bitrate() {
         assert_eq!(needed(&party(false), 1000, None), [(1, 24)]);
         let shard = party(true);
         assert_eq!(needed(&shard, 180, None), [(1, 24)]);

@@ -1,6 +1,6 @@
-//! What a node does once with each new song: it finds out what it is, or why it can't be taken.
+//! Inspects each new song once, to find out what it is or why it is refused.
 //!
-//! Its segments are cut by `segments`, and its renditions made by `rendering`.
+//! Its segments are cut by `segments`, and its renditions are made by `transcode`.
 
 use std::sync::Arc;
 
@@ -11,78 +11,97 @@ use jam_proto::limits::SONG_SECS_MAX;
 use jam_proto::wire::v1::{self as wire, Track};
 use jam_world::{Cursor, File};
 
-/// What was found in a song, by name.
-#[derive(Debug, Default)]
-pub(crate) struct Found {
-    pub(crate) to_keep: Vec<(&'static str, Vec<u8>)>,
+/// The result of inspecting a valid song.
+pub(crate) struct Inspected {
+    pub(crate) track: Track,
+    pub(crate) extracted: Extracted,
+}
+
+/// What an inspection yields besides the track.
+pub(crate) struct Extracted {
+    /// The waveform, and the cover if the song has one.
+    pub(crate) files: Vec<ExtractedFile>,
     /// Frames that are missing at the song's end.
     pub(crate) missing_frames: u64,
 }
 
-impl Found {
-    /// Takes it from what is known of a song.
+/// A derived file that is still in memory.
+pub(crate) struct ExtractedFile {
+    pub(crate) name: &'static str,
+    pub(crate) bytes: Vec<u8>,
+}
+
+impl Extracted {
+    /// Moves the waveform and the cover out of `info`.
     fn take(info: &mut SongInfo) -> Self {
-        let waveform = Some(("waveform", std::mem::take(&mut info.waveform)));
-        let cover = info.cover.take().map(|cover| ("cover", cover.bytes.into_vec()));
-        let to_keep = waveform.into_iter().chain(cover).collect();
-        Self { to_keep, missing_frames: info.missing_frames }
+        let waveform = std::mem::take(&mut info.waveform);
+        let mut files = vec![ExtractedFile { name: "waveform", bytes: waveform }];
+        if let Some(cover) = info.cover.take() {
+            files.push(ExtractedFile { name: "cover", bytes: cover.bytes.into_vec() });
+        }
+        Self { files, missing_frames: info.missing_frames }
     }
 }
 
 const LIMITS: Limits = Limits { secs_max: SONG_SECS_MAX };
 
-/// Inspects a whole file: what it is, and what was found in it. Decodes all of it: blocks for
-/// seconds per hour of music.
+/// Inspects a complete file. This decodes all of it, and blocks for seconds per hour of music.
 pub(crate) fn ingest(
     file: Arc<dyn File>,
     id: TrackId,
     bytes: u64,
     file_name: &str,
-) -> Result<(Track, Found), Refusal> {
+) -> Result<Inspected, Refusal> {
     let info = inspect(jam_media::source(Cursor::new(file), bytes), LIMITS)?;
-    Ok(taken(info, id, bytes, file_name))
+    Ok(to_inspected(info, id, bytes, file_name))
 }
 
-/// As [`ingest`], of a file that makes its readers wait for what is not there yet. `None`: only the
-/// whole file tells.
+/// As [`ingest`], for a growing file whose reads wait for missing bytes. `None` means that the
+/// complete file has to be inspected instead.
 pub(crate) fn ingest_early(
     file: Arc<dyn File>,
     id: TrackId,
     bytes: u64,
     file_name: &str,
-) -> Option<(Track, Found)> {
+) -> Option<Inspected> {
     let open = || jam_media::source(Cursor::new(file.clone()), bytes);
-    Some(taken(inspect_early(open, LIMITS)?, id, bytes, file_name))
+    let info = inspect_early(open, LIMITS)?;
+    Some(to_inspected(info, id, bytes, file_name))
 }
 
-/// As [`ingest`], of a long song, of which it decodes only excerpts. `None`: only all of it tells.
+/// As [`ingest`], for a long song, of which it decodes only excerpts. `None` means that the whole
+/// song has to be decoded instead.
 pub(crate) fn estimate(
     file: Arc<dyn File>,
     id: TrackId,
     bytes: u64,
     file_name: &str,
-) -> Option<(Track, Found)> {
+) -> Option<Inspected> {
     let open = || jam_media::source(Cursor::new(file.clone()), bytes);
-    let (track, found) = taken(jam_media::estimate::estimate(open, LIMITS)?, id, bytes, file_name);
-    Some((Track { estimated: true, ..track }, found))
+    let info = jam_media::estimate::estimate(open, LIMITS)?;
+
+    let mut inspected = to_inspected(info, id, bytes, file_name);
+    inspected.track.estimated = true;
+    Some(inspected)
 }
 
-/// Whether the tags of a whole file mark it as explicit. Blocks.
+/// Whether the tags of a complete file mark it as explicit. Unreadable tags do not. Blocks.
 pub(crate) fn is_explicit(file: Arc<dyn File>, bytes: u64) -> bool {
     let header = jam_media::read_header(jam_media::source(Cursor::new(file), bytes), LIMITS);
     header.is_ok_and(|header| header.details.explicit)
 }
 
-fn taken(mut info: SongInfo, id: TrackId, bytes: u64, file_name: &str) -> (Track, Found) {
+fn to_inspected(mut info: SongInfo, id: TrackId, bytes: u64, file_name: &str) -> Inspected {
     if info.missing_frames > 0 {
         let ms = info.missing_frames * 1000 / u64::from(info.sample_rate.max(1));
         tracing::info!(track = %id, "the last {ms} ms of this song are missing, and the rest is kept");
     }
-    let found = Found::take(&mut info);
-    (track(info, id, bytes, file_name), found)
+
+    let extracted = Extracted::take(&mut info);
+    Inspected { track: to_track(info, id, bytes, file_name), extracted }
 }
 
-fn track(info: SongInfo, id: TrackId, bytes: u64, file_name: &str) -> Track {
+fn to_track(info: SongInfo, id: TrackId, bytes: u64, file_name: &str) -> Track {
     let title = info.tags.title.unwrap_or_else(|| title_from_file_name(file_name));
     Track {
         id: id.to_wire(),

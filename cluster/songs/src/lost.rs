@@ -1,4 +1,4 @@
-//! Songs that every node has lost: the leader has the log mark them, so that no room waits for them
+//! Songs that every node has lost. The leader marks them in the log, so that no room waits for them
 //! and new nodes may vote without them.
 
 use std::sync::Arc;
@@ -17,11 +17,11 @@ use jam_proto::wire::v1::{LostSong, Track};
 
 use crate::blobs::Blobs;
 
-/// Between two looks for songs that are lost.
+/// The time between two checks for lost songs.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const MARK_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Marks the songs that all other nodes said twice that they do not have: see
+/// The leader's job that marks the songs which all other nodes have twice reported as missing. See
 /// [`Blobs::surely_lost`].
 pub struct MarkLostSongs(pub Arc<Blobs>);
 
@@ -36,16 +36,19 @@ impl Job for MarkLostSongs {
         if group.read(Shard::level) < FeatureLevel::GUARDED {
             return;
         }
+
         let blobs = &self.0;
         release_store(group, blobs).await;
+
         let lost = blobs.surely_lost();
-        // The node with its file copies a replaceable song again.
+        // A replaceable song is not lost: the node that has its source file copies it again.
         let is_new = |shard: &Shard, id: &TrackId| {
             shard.track(id).is_some() && !shard.is_lost(id) && !shard.is_replaceable(*id)
         };
         let lost: Vec<_> = group.read(|shard| {
             lost.into_iter().map(ContentHash::track).filter(|id| is_new(shard, id)).collect()
         });
+
         for id in lost {
             match mark(group, &id).await {
                 Ok(Outcome::Lost) => tracing::error!(
@@ -55,21 +58,26 @@ impl Job for MarkLostSongs {
                 Ok(_) => {}
                 Err(error) => tracing::warn!(song = %id, %error, "could not mark a song as lost"),
             }
-            // If this is not known to have failed, somebody may have added the file again by the
-            // next look.
+
+            // Unless the proposal is known to have failed, somebody may have added the file again
+            // by the next check.
             blobs.ask_again(&id.into());
         }
     }
 }
 
-/// After a change back to `nodes`, only the store may have a song. That ends once the leader has
-/// them all.
+/// After a change back to `nodes`, the store may have the only copy of a song. This makes the store
+/// a mere mirror again once the leader has all songs.
 async fn release_store(group: &Group, blobs: &Blobs) {
     let settings = group.read(|shard| *shard.settings());
-    let Some(id) = settings.store_id().filter(|_| !settings.is_store_primary()) else { return };
+    let Some(id) = settings.store_id() else { return };
+    if settings.is_store_primary() {
+        return;
+    }
     if !group.read(Shard::clone).needed().all(|hash| blobs.holds_every([&hash])) {
         return;
     }
+
     let setting = ClusterSetting { name: SONGS_HOME.to_owned(), value: format!("returned:{id}") };
     match group.propose(Op::SetSetting(setting), MARK_TIMEOUT).await {
         Ok(_) => tracing::info!("the leader has every song again; the song store is only a mirror"),
@@ -77,7 +85,7 @@ async fn release_store(group: &Group, blobs: &Blobs) {
     }
 }
 
-/// As an operator wants it, whoever does not answer.
+/// Marks a song as lost at an operator's request, even if some nodes do not answer.
 ///
 /// # Errors
 /// If there is no such song, this node has it, or the feature level does not know of lost songs.
@@ -92,12 +100,14 @@ pub async fn mark_for_operator(group: &Group, blobs: &Blobs, id: &TrackId) -> Re
     if !is_known {
         return Err(ApiError::Invalid(format!("the cluster has no song {id}")));
     }
+
     if blobs.holds_every([&(*id).into()]) {
         return Err(ApiError::Invalid(format!(
             "the leader has an intact copy of song {id}, so it is not lost; the other nodes fetch it from there"
         )));
     }
     blobs.expect_not_stored((*id).into()).await?;
+
     mark(group, id).await.map(drop)
 }
 
@@ -108,7 +118,8 @@ async fn mark(group: &Group, id: &TrackId) -> Result<Outcome, ApiError> {
 
 /// The songs that are lost, and those that may be, as the leader knows them.
 pub fn list(group: &Group, blobs: &Blobs) -> Vec<LostSong> {
-    let (missing, gone) = (blobs.missing(), blobs.lost());
+    let missing = blobs.missing();
+    let gone = blobs.lost();
     group.read(|shard| {
         let state = |id: &TrackId| {
             if shard.is_lost(id) {
@@ -119,17 +130,15 @@ pub fn list(group: &Group, blobs: &Blobs) -> Vec<LostSong> {
                 "the leader does not have it yet"
             }
         };
-        let mut ids: Vec<TrackId> = shard
-            .lost()
-            .chain(
-                missing
-                    .iter()
-                    .map(|hash| hash.track())
-                    .filter(|id| shard.deferred_tracks().is_essential(shard.core(), *id)),
-            )
-            .collect();
+
+        let missing_essential = missing
+            .iter()
+            .map(|hash| hash.track())
+            .filter(|id| shard.deferred_tracks().is_essential(shard.core(), *id));
+        let mut ids: Vec<TrackId> = shard.lost().chain(missing_essential).collect();
         ids.sort_unstable();
         ids.dedup();
+
         let tracks = ids.iter().filter_map(|id| shard.track(id).map(|track| (id, track)));
         let song = |(id, track): (&TrackId, &Track)| LostSong {
             id: id.to_wire(),

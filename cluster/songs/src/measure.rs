@@ -17,26 +17,27 @@ use tokio::time::Instant;
 use crate::blobs::{Blobs, SongError};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
-/// After a failure that may pass: the song is not here yet, or no majority answers.
+/// The pause after a temporary failure, such as a song that is not here yet or a missing quorum.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 /// A song that is too damaged to be measured keeps its estimate. Its copy may be repaired by then.
 const REFUSED_RETRY_AFTER: Duration = Duration::from_secs(24 * 3600);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The leader's job.
+/// The leader's job that measures one estimated song in each run.
 pub struct MeasureLoudness {
     blobs: Arc<Blobs>,
     /// Songs that failed, and when each is tried again.
-    passed_over: BTreeMap<TrackId, Instant>,
+    retry_at: BTreeMap<TrackId, Instant>,
 }
 
 impl MeasureLoudness {
     pub fn new(blobs: Arc<Blobs>) -> Self {
-        Self { blobs, passed_over: BTreeMap::new() }
+        Self { blobs, retry_at: BTreeMap::new() }
     }
 
     async fn measure(&self, group: &Group, id: TrackId) -> Result<(), SongError> {
         let loudness = self.blobs.measure(id).await?;
+
         let set = SetLoudness { track: id.to_wire(), loudness };
         let change = LibraryChange { caller: None, kind: Some(Kind::SetLoudness(set)) };
         let proposed = group.propose(Op::Library(Box::new(change)), PROPOSE_TIMEOUT).await;
@@ -52,12 +53,13 @@ impl Job for MeasureLoudness {
     }
 
     async fn run(&mut self, leader: &Leader) {
-        self.passed_over.retain(|_, until| *until > Instant::now());
+        self.retry_at.retain(|_, until| *until > Instant::now());
         let next = leader.group.read(|shard| {
             let mut estimated = shard.estimated_tracks();
-            estimated.find(|id| !self.passed_over.contains_key(id) && !shard.is_lost(id))
+            estimated.find(|id| !self.retry_at.contains_key(id) && !shard.is_lost(id))
         });
         let Some(id) = next else { return };
+
         let again_in = match self.measure(&leader.group, id).await {
             Ok(()) => return,
             Err(SongError::Unsupported(refusal)) => {
@@ -69,6 +71,6 @@ impl Job for MeasureLoudness {
                 RETRY_AFTER
             }
         };
-        self.passed_over.insert(id, Instant::now() + again_in);
+        self.retry_at.insert(id, Instant::now() + again_in);
     }
 }

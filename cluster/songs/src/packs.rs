@@ -1,7 +1,7 @@
 //! Packs: songs cut into segments, one file for each song and quality, in a bounded folder.
 //!
-//! A pack can be made again from its song at any time. So the folder is a cache, and what is too
-//! much in it goes.
+//! A pack can be rebuilt from its song at any time. So the folder is a cache, from which the least
+//! recently used packs are evicted.
 
 mod cut;
 mod pack;
@@ -20,22 +20,22 @@ pub use store::PackStore;
 /// A song at one quality.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Rendition {
-    /// Which song.
+    /// The song.
     pub track: TrackId,
-    /// The original, or one that was made of it.
+    /// The original, or a transcoded bitrate.
     pub quality: Quality,
 }
 
-/// Whether something made of a song is a rendition. They are committed under the names of their
+/// Whether a derived file is a rendition. Renditions are committed under the names of their
 /// qualities.
 pub(crate) fn is_rendition(derived: &Derived) -> bool {
     derived.name.parse::<Quality>().is_ok()
 }
 
-/// The qualities that a song is there at, from low to high, besides the original.
+/// The qualities that a song has besides the original, from low to high.
 pub fn renditions(track: &Track) -> Vec<Quality> {
     let mut all: Vec<Quality> =
-        track.derived.iter().filter_map(|one| one.name.parse().ok()).collect();
+        track.derived.iter().filter_map(|file| file.name.parse().ok()).collect();
     all.sort_unstable();
     all
 }

@@ -1,4 +1,4 @@
-//! How far the preparation of a song is. Each stage reads the file, so progress is counted in bytes
+//! The progress of a song's preparation. Each stage reads the file, so progress is counted in bytes
 //! read.
 
 use std::collections::BTreeMap;
@@ -41,7 +41,7 @@ impl Progress {
         self.percent().saturating_sub(Stage::COPY.to) * 100 / (100 - Stage::COPY.to)
     }
 
-    /// The same file, whose reads advance a stage.
+    /// Wraps a file so that reading it advances the progress through `stage`.
     pub fn watch(self: &Arc<Self>, stage: Stage, file: Arc<dyn File>) -> Arc<dyn File> {
         let progress = self.clone();
         Arc::new(Watched { file, progress, stage, total: OnceLock::new(), read: AtomicU64::new(0) })
@@ -59,7 +59,7 @@ impl<K> Default for Preparations<K> {
 }
 
 impl<K: Ord> Preparations<K> {
-    /// Joins the preparation that runs, or begins one.
+    /// Joins the running preparation for this key, or begins one.
     pub fn begin(&self, key: K) -> Arc<Progress> {
         let progress = self.find(&key).unwrap_or_default();
         self.insert(key, &progress);
@@ -87,8 +87,8 @@ struct Watched {
     file: Arc<dyn File>,
     progress: Arc<Progress>,
     stage: Stage,
-    /// Bytes that the stage reads. The first read finds that out, because it runs where a hung
-    /// mount may block.
+    /// How many bytes the stage reads in total. The first read determines this, because it runs on
+    /// a thread where a hung mount may block.
     total: OnceLock<u64>,
     read: AtomicU64,
 }
@@ -96,7 +96,9 @@ struct Watched {
 impl File for Watched {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         let count = self.file.read_at(buffer, offset)?;
+
         let read = self.read.fetch_add(count as u64, Ordering::Relaxed) + count as u64;
+        // An unknown length only keeps the percentage from advancing.
         let total = *self.total.get_or_init(|| self.file.len().unwrap_or(0) * self.stage.passes);
         let done = u64::from(self.stage.to - self.stage.from) * read.min(total) / total.max(1);
         self.progress.0.fetch_max(self.stage.from + done as u32, Ordering::Relaxed);
@@ -133,15 +135,18 @@ mod tests {
         file.write_at(&[7; 100], 0)?;
         let running = Preparations::<u32>::default();
         let progress = running.begin(1);
+
         let copied = progress.watch(Stage::COPY, file.clone());
         for percent in [40, 50, 50] {
             copied.read_exact_at(&mut [0; 50], 0)?;
             assert_eq!(running.begin(1).percent(), percent);
         }
+
         progress.watch(Stage::HASH, file.clone()).read_exact_at(&mut [0; 50], 0)?;
         assert_eq!((progress.percent(), progress.checked_percent()), (50, 0));
         progress.watch(Stage::CUT, file).read_exact_at(&mut [0; 100], 0)?;
         assert_eq!((progress.percent(), progress.checked_percent()), (95, 90));
+
         drop((progress, copied));
         assert!(running.find(&1).is_none());
         Ok(())

@@ -1,36 +1,37 @@
-//! What shows that a listener has fetched sound, on whichever node.
+//! Receipts, which prove that a listener has fetched audio from some node of the cluster.
 //!
-//! How far ahead commands are announced depends on who listens, and the leader hears of that from
-//! the listeners themselves. A node that has given a whole segment adds a receipt, the listener's
-//! reports carry it, and the leader can tell that a node of its cluster made it. It is a keyed hash
-//! of the hour, so no node keeps or tells anything. It does not say who fetched: who passes it on
-//! saves another one the fetch of one segment, and no more. The key comes from what only nodes
-//! know: the peer tokens or, without them, the names of their data folders.
+//! How far ahead commands are announced depends on who listens, and the leader learns that from the
+//! listeners themselves. A node that has sent a whole segment adds a receipt, the listener's
+//! reports carry it, and the leader can verify that a node of its cluster issued it. A receipt is a
+//! keyed hash of the hour, so no node has to store or send anything. It does not identify the
+//! listener, but passing it on only saves another listener the fetch of one segment. The key comes
+//! from secrets that only nodes know: the peer tokens or, without them, the ids of the data
+//! folders.
 
 use std::sync::Arc;
 
 use jam_engine::net::credential::PeerTokens;
 use jam_proto::time::{FLICKS_PER_SECOND, SharedTime};
 
-/// Keeps these hashes apart from all others.
+/// The context of the key derivation, which separates these hashes from all others.
 const CONTEXT: &str = "jam 2026-11-30 a listener has fetched sound";
 /// A song that was fetched a day ago may be played from a listener's disk.
 const HOURS_KEPT: i64 = 24;
-/// The hour, then the hash.
+/// A receipt consists of the hour, in this many bytes, and then the hash.
 const HOUR_BYTES: usize = 8;
 
-/// Makes receipts and knows them.
+/// Issues and verifies receipts.
 #[derive(Clone)]
 pub struct Receipts {
-    /// The first one makes them, and each is accepted.
+    /// Returns the keys that are accepted now. The first one issues receipts.
     keys: Arc<dyn Fn() -> Vec<[u8; 32]> + Send + Sync>,
-    /// The first one never changes.
+    /// The first key, which never changes.
     own_key: [u8; 32],
 }
 
 impl Receipts {
-    /// Those of a cluster. `folders`: what names the data folders of its nodes now, this node's
-    /// first.
+    /// Creates the receipts of a cluster. `folders` returns the current ids of its nodes' data
+    /// folders, starting with this node's.
     pub fn new(
         tokens: Option<&PeerTokens>,
         folders: impl Fn() -> Vec<[u8; 16]> + Send + Sync + 'static,
@@ -39,6 +40,7 @@ impl Receipts {
         let Some(tokens) = tokens else {
             return Self::with_keys(move || folders().iter().map(|id| key(id)).collect());
         };
+
         let keys: Vec<_> = tokens.all().iter().map(|token| key(token.as_bytes())).collect();
         Self::with_keys(move || keys.clone())
     }
@@ -47,23 +49,24 @@ impl Receipts {
         Self { own_key: keys().first().copied().unwrap_or_default(), keys: Arc::new(keys) }
     }
 
-    /// For a listener that has a whole segment.
+    /// Issues a receipt for a listener that has received a whole segment.
     pub fn issue(&self, now: SharedTime) -> Vec<u8> {
         let hour = hour(now).to_le_bytes();
         [hour.as_slice(), blake3::keyed_hash(&self.own_key, &hour).as_bytes()].concat()
     }
 
-    /// Whether a node of this cluster issued it within the last day.
+    /// Whether a node of this cluster issued the receipt within the last day.
     pub fn is_good(&self, receipt: &[u8], now: SharedTime) -> bool {
         let Some((hour_bytes, hash)) = receipt.split_first_chunk::<HOUR_BYTES>() else {
             return false;
         };
         let Ok(hash) = <[u8; blake3::OUT_LEN]>::try_from(hash) else { return false };
+
         let issued = i64::from_le_bytes(*hour_bytes);
         // Another node's time may be a little ahead.
-        let is_of_late = (hour(now) - HOURS_KEPT..=hour(now) + 1).contains(&issued);
+        let is_recent = (hour(now) - HOURS_KEPT..=hour(now) + 1).contains(&issued);
         let is_ours = |key: &[u8; 32]| blake3::keyed_hash(key, hour_bytes) == hash;
-        is_of_late && (self.keys)().iter().any(is_ours)
+        is_recent && (self.keys)().iter().any(is_ours)
     }
 }
 
@@ -83,9 +86,11 @@ mod tests {
     }
 
     #[test]
-    fn every_node_of_the_cluster_knows_them_for_a_day() {
-        let [old, new] = ["an-old-token-of-nodes", "a-new-token-of-nodes"];
+    fn every_node_of_the_cluster_accepts_a_receipt_for_a_day() {
+        let old = "an-old-token-of-nodes";
+        let new = "a-new-token-of-nodes";
         let issued = receipts(&[old]).issue(SharedTime(50 * HOUR));
+
         for (tokens, hours, is_good) in [
             (&[old][..], 50, true),
             (&[old], 49, true),
@@ -101,12 +106,13 @@ mod tests {
     }
 
     #[test]
-    fn without_tokens_the_folders_of_the_nodes_are_what_nobody_else_knows() {
+    fn without_tokens_the_ids_of_the_data_folders_are_the_secret() {
         let now = SharedTime(50 * HOUR);
         let node = |folders: &[u8]| {
             let folders: Vec<_> = folders.iter().map(|folder| [*folder; 16]).collect();
             Receipts::new(None, move || folders.clone())
         };
+
         let issued = node(&[2, 1, 3]).issue(now);
         assert!(node(&[1, 2, 3]).is_good(&issued, now));
         assert!(!node(&[1, 3, 4]).is_good(&issued, now));
@@ -114,12 +120,14 @@ mod tests {
     }
 
     #[test]
-    fn what_is_made_up_is_worth_nothing() {
-        let (receipts, now) = (receipts(&["a-token-of-the-nodes"]), SharedTime(50 * HOUR));
+    fn forged_receipts_are_refused() {
+        let receipts = receipts(&["a-token-of-the-nodes"]);
+        let now = SharedTime(50 * HOUR);
         let issued = receipts.issue(now);
         assert!(receipts.is_good(&issued, now));
         assert!(!receipts.is_good(&[], now));
         assert!(!receipts.is_good(&issued[1..], now));
+
         for at in 0..issued.len() {
             let mut forged = issued.clone();
             forged[at] ^= 1;

@@ -1,5 +1,5 @@
-//! Songs that no room needs any more: after a while the leader has the log forget them, and each
-//! node removes their bytes once it has applied that.
+//! Deletes songs that no room needs any more. After a grace period the leader commits that they are
+//! forgotten, and each node removes their files once it has applied that.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use jam_proto::wire::log::v1::log_entry::Op;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(10);
 const FORGET_TIMEOUT: Duration = Duration::from_secs(2);
-/// Songs that are forgotten at one look, so that a log full of it keeps nobody waiting.
+/// How many songs are forgotten in one run, so that these entries do not hold up others in the log.
 const AT_ONCE: usize = 64;
 
 /// Forgets the songs that no room has needed for this long.
@@ -34,11 +34,12 @@ impl Job for ForgetUnused {
             let before = shard.aged(now) - grace;
             (before, shard.unused_before(before).take(AT_ONCE).collect())
         });
+
         join_all(unused.iter().map(|id| forget(group, id, before))).await;
     }
 }
 
-/// If somebody needs the song by the time that this is applied, it stays.
+/// Proposes to forget a song. If it is needed again by the time that this is applied, it stays.
 async fn forget(group: &Group, id: &TrackId, before: SharedTime) {
     let op = Op::ForgetTrack(ForgetTrack { track: id.to_wire(), unused_before: before.0 });
     match group.propose(op, FORGET_TIMEOUT).await {

@@ -1,10 +1,10 @@
-//! Songs in segments, as listeners fetch them: cut from the originals, kept in packs, the hot ones
-//! in memory.
+//! Songs in segments, as listeners fetch them. Segments are cut from the originals and kept in
+//! packs, and the hot ones also in memory.
 //!
-//! A song of ordinary size is cut into memory when somebody asks for it, and gets a pack only if
-//! that happens often. A larger one gets its pack when it is taken, or first asked for. Packs are a
-//! bounded cache and no more. What is given away was checked against the hash in the manifest just
-//! before it came into memory; a pack that does not pass is made again.
+//! A song of ordinary size is cut into memory when it is requested, and gets a pack only if that
+//! happens often. A larger one gets its pack when it is uploaded or first requested. Packs are only
+//! a bounded cache. A segment is verified against the hash in the manifest when it is loaded into
+//! memory, and a pack that fails this check is rebuilt.
 
 mod cache;
 mod cut;
@@ -34,38 +34,46 @@ use crate::packs::{Pack, PackStore, Rendition, renditions};
 use cache::SegmentCache;
 use pcm::Decoded;
 
-/// What a node serves of songs in segments.
+/// Serves the segments of a node's songs.
 pub struct Segments {
     world: World,
     blobs: Arc<Blobs>,
     packs: Arc<PackStore>,
     cache: SegmentCache,
-    /// Segments as gRPC's messages. The listeners of a room ask for the same ones, and share these
-    /// bytes.
+    /// Segments that are encoded as gRPC messages. The listeners of a room ask for the same ones,
+    /// and share these bytes.
     messages: SegmentCache,
     decoded: Arc<Decoded>,
-    /// With the bytes that they are of.
-    opened: Mutex<LruCache<Rendition, (ContentHash, Arc<Pack>)>>,
+    opened: Mutex<LruCache<Rendition, OpenPack>>,
     /// How often each song was cut without a pack. It outlasts `opened`, which many rooms overflow.
     cuts: Mutex<LruCache<TrackId, u64>>,
-    /// Only one at a time makes a pack of a certain song.
-    turns: [tokio::sync::Mutex<()>; TURNS],
+    /// Locks that are striped by song, so that only one task at a time cuts a given song.
+    song_locks: [tokio::sync::Mutex<()>; SONG_LOCKS],
     cutting: Semaphore,
     served: IntCounterVec,
 }
 
-/// Packs that are kept open: a manifest each, at most 60 KB for two hours.
+struct OpenPack {
+    /// The hash of the committed file that the pack was made from.
+    blob: ContentHash,
+    pack: Arc<Pack>,
+}
+
+/// How many packs are kept open. Each holds a manifest, of at most 60 KB for two hours.
 const OPENED_MAX: NonZeroUsize = NonZeroUsize::new(128).expect("it is not 0");
-const TURNS: usize = 16;
-/// Packs that are made at once: it takes the disk, and a core.
+const SONG_LOCKS: usize = 16;
+/// How many songs are cut at once. Cutting takes the disk and a core.
 const CUT_AT_ONCE: usize = 2;
 /// How long a list of qualities waits for renditions that are not in the cache.
 const RENDITIONS_TIMEOUT: Duration = Duration::from_secs(1);
-/// One in so many of the bytes in memory are for messages.
+/// The memory limit is divided by this to get the share for encoded messages.
 const MESSAGES_SHARE: u64 = 4;
+/// A segment is read a second time if its pack was damaged and had to be rebuilt.
+const READ_ATTEMPTS: usize = 2;
 
 impl Segments {
-    /// Of the songs of `blobs`, with packs in `packs`, and so many bytes of segments in memory.
+    /// Serves the songs of `blobs`, with their packs in `packs` and up to `hot_bytes_max` of
+    /// segments in memory.
     pub fn new(
         world: &World,
         blobs: Arc<Blobs>,
@@ -81,7 +89,7 @@ impl Segments {
             decoded: Arc::default(),
             opened: Mutex::new(LruCache::new(OPENED_MAX)),
             cuts: Mutex::new(LruCache::unbounded()),
-            turns: std::array::from_fn(|_| tokio::sync::Mutex::default()),
+            song_locks: std::array::from_fn(|_| tokio::sync::Mutex::default()),
             cutting: Semaphore::new(CUT_AT_ONCE),
             served: counters(
                 "jam_segments_served_total",
@@ -91,54 +99,65 @@ impl Segments {
         })
     }
 
-    /// What a song is cut into, made if need be.
+    /// Returns the pack of a rendition, and creates it if necessary.
     ///
     /// # Errors
     /// If there is no such song or rendition, or this node does not have it yet.
-    pub async fn pack(self: &Arc<Self>, of: Rendition) -> Result<Arc<Pack>, SongError> {
-        // Only what is committed is given away.
-        match self.blobs.bytes_of(of).and_then(|blob| self.opened(of, &blob)) {
+    pub async fn pack(self: &Arc<Self>, rendition: Rendition) -> Result<Arc<Pack>, SongError> {
+        // Only committed songs are served.
+        match self.blobs.bytes_of(rendition).and_then(|blob| self.opened(rendition, &blob)) {
             Some(pack) => Ok(pack),
-            // Seldom needed and large: each request for a segment would carry it along.
-            None => Box::pin(in_own_task(self.clone().open_in_turn(of))).await,
+            // This future is large and seldom needed. Unboxed, it would enlarge each request for a
+            // segment.
+            None => Box::pin(in_own_task(self.clone().open_under_lock(rendition))).await,
         }
     }
 
-    async fn open_in_turn(self: Arc<Self>, of: Rendition) -> Result<Arc<Pack>, SongError> {
-        let track = self.blobs.committed(&of.track).await?;
-        let blob = Blobs::bytes_in(&track, of).ok_or(SongError::ManifestChanged)?;
-        // Before the turn: cached songs must not wait behind a slow fetch.
-        if self.blobs.fetches_on_demand() && self.find(of).await?.is_none() {
+    async fn open_under_lock(
+        self: Arc<Self>,
+        rendition: Rendition,
+    ) -> Result<Arc<Pack>, SongError> {
+        let track = self.blobs.committed(&rendition.track).await?;
+        let blob = Blobs::bytes_in(&track, rendition).ok_or(SongError::ManifestChanged)?;
+        // This comes before the lock, because cached songs must not wait behind a slow fetch.
+        if self.blobs.fetches_on_demand() && self.find(rendition).await?.is_none() {
             self.blobs.demand(blob).await?;
         }
-        let _turn = self.turn(of).await;
-        if let Some(pack) = self.opened(of, &blob) {
+
+        let _song_lock = self.lock_song(rendition).await;
+        if let Some(pack) = self.opened(rendition, &blob) {
             return Ok(pack);
         }
-        let pack = Arc::new(self.open(of, blob, &track).await?);
-        self.lock_opened().put(of, (blob, pack.clone()));
+
+        let pack = Arc::new(self.open(rendition, blob, &track).await?);
+        self.lock_opened().put(rendition, OpenPack { blob, pack: pack.clone() });
         Ok(pack)
     }
 
     async fn open(
         &self,
-        of: Rendition,
+        rendition: Rendition,
         blob: ContentHash,
         track: &Track,
     ) -> Result<Pack, SongError> {
-        match of.quality {
-            Quality::Original => match self.find(of).await? {
+        match rendition.quality {
+            Quality::Original => match self.find(rendition).await? {
                 Some(pack) => Ok(pack),
-                None if self.blobs.needs_pack(track.bytes) || self.is_cut_too_often(of, track) => {
-                    self.make(of, track).await
+                None if self.blobs.needs_pack(track.bytes)
+                    || self.is_cut_too_often(rendition, track) =>
+                {
+                    self.make(rendition, track).await
                 }
-                None => Ok(Pack::loose(self.cut_to_memory(of, track, 0).await?.manifest)),
+                None => {
+                    let cut = self.cut_to_memory(rendition, track, 0).await?;
+                    Ok(Pack::loose(cut.manifest))
+                }
             },
-            Quality::Opus(_) => self.rendition(blob).await,
+            Quality::Opus(_) => self.open_transcoded(blob).await,
         }
     }
 
-    /// What a song is cut into at every quality that this node has: the original first.
+    /// Returns a song's packs at every quality that this node has, starting with the original.
     ///
     /// # Errors
     /// As [`Segments::pack`], for the original.
@@ -147,9 +166,11 @@ impl Segments {
         track: TrackId,
     ) -> Result<Vec<(Quality, Arc<Pack>)>, SongError> {
         let original = Rendition { track, quality: Quality::Original };
-        let mut packs = vec![(Quality::Original, self.pack(original).await?)];
-        let (song, deadline) =
-            (self.blobs.committed(&track).await?, Instant::now() + RENDITIONS_TIMEOUT);
+        let original_pack = self.pack(original).await?;
+        let mut packs = vec![(Quality::Original, original_pack)];
+
+        let song = self.blobs.committed(&track).await?;
+        let deadline = Instant::now() + RENDITIONS_TIMEOUT;
         for quality in renditions(&song) {
             if self.blobs.fetches_on_demand()
                 && let Some(blob) = Blobs::bytes_in(&song, Rendition { track, quality })
@@ -157,7 +178,8 @@ impl Segments {
             {
                 continue;
             }
-            // One that is still on its way is not promised.
+
+            // A rendition that has not arrived here yet is left out.
             if let Ok(pack) = self.pack(Rendition { track, quality }).await {
                 packs.push((quality, pack));
             }
@@ -165,29 +187,32 @@ impl Segments {
         Ok(packs)
     }
 
-    /// How many bytes a segment has; 0: there is no such segment.
+    /// The length of a segment in bytes, or 0 if there is no such segment.
     ///
     /// # Errors
     /// As [`Segments::pack`].
-    pub async fn length(self: &Arc<Self>, of: Rendition, index: usize) -> Result<usize, SongError> {
-        let pack = self.pack(of).await?;
+    pub async fn length(
+        self: &Arc<Self>,
+        rendition: Rendition,
+        index: usize,
+    ) -> Result<usize, SongError> {
+        let pack = self.pack(rendition).await?;
         Ok(pack.manifest().segments().get(index).map_or(0, |info| info.bytes as usize))
     }
 
-    /// A segment's bytes, checked.
+    /// Returns the verified bytes of a segment.
     ///
     /// # Errors
     /// As [`Segments::pack`]; and if there is no such segment, or its hash is not the one that is
     /// asked for.
     pub async fn segment(
         self: &Arc<Self>,
-        of: Rendition,
+        rendition: Rendition,
         index: usize,
         hash: &[u8],
     ) -> Result<Bytes, SongError> {
-        // Twice, since a pack may be found damaged once.
-        for _ in 0..2 {
-            let pack = self.pack(of).await?;
+        for _ in 0..READ_ATTEMPTS {
+            let pack = self.pack(rendition).await?;
             let Some(info) = pack.manifest().segments().get(index) else {
                 let count = pack.manifest().segments().len();
                 return Err(SongError::Invalid(format!(
@@ -197,79 +222,87 @@ impl Segments {
             if info.hash != hash {
                 return Err(SongError::ManifestChanged);
             }
-            if let Some(bytes) = self.cache.find(of, index, &info.hash) {
+
+            if let Some(bytes) = self.cache.find(rendition, index, &info.hash) {
                 return Ok(bytes);
             }
             if pack.is_uncached() {
-                let cut = self.clone().cut_again(of, pack.clone(), index);
+                let cut = self.clone().cut_again(rendition, pack.clone(), index);
                 return Box::pin(in_own_task(cut)).await;
             }
-            let from = pack.clone();
-            if let Some(bytes) = self.world.try_blocking(move || from.read(index)).await? {
-                self.cache.keep(of, index, info.hash, bytes.clone());
+
+            let source = pack.clone();
+            if let Some(bytes) = self.world.try_blocking(move || source.read(index)).await? {
+                self.cache.keep(rendition, index, info.hash, bytes.clone());
                 return Ok(bytes);
             }
-            tracing::warn!(song = %of.track, quality = %of.quality, index, "a segment on the disk is corrupt; regenerating it");
-            self.drop_pack(of).await?;
+
+            tracing::warn!(song = %rendition.track, quality = %rendition.quality, index, "a segment on the disk is corrupt; regenerating it");
+            self.drop_pack(rendition).await?;
         }
-        Err(SongError::NotHere(of.track.into()))
+        Err(SongError::NotHere(rendition.track.into()))
     }
 
-    /// The messages of the segment that has `hash`, from memory or from `make`.
+    /// Returns the encoded messages of the segment with this hash, from memory or else from `make`.
     fn messages(
         &self,
-        of: Rendition,
+        rendition: Rendition,
         index: usize,
         hash: &[u8],
         make: impl FnOnce() -> Bytes,
     ) -> Bytes {
         let Ok(hash) = hash.try_into() else { return make() };
-        self.messages.find(of, index, &hash).unwrap_or_else(|| {
+        self.messages.find(rendition, index, &hash).unwrap_or_else(|| {
             let messages = make();
-            self.messages.keep(of, index, hash, messages.clone());
+            self.messages.keep(rendition, index, hash, messages.clone());
             messages
         })
     }
 
-    /// A listener is given a segment, or a part of one.
-    pub fn count_served(&self, of: Rendition) {
-        self.served.with_label_values(&[of.quality.to_string()]).inc();
+    /// Counts that a segment, or a part of one, is sent to a listener.
+    pub fn count_served(&self, rendition: Rendition) {
+        self.served.with_label_values(&[rendition.quality.to_string()]).inc();
     }
 
-    /// Writes what is kept.
+    /// Writes the metrics of the packs and of the segments in memory.
     pub fn tell(&self, page: &mut Page) {
         let (packs, bytes) = self.packs.total();
         page.gauge("jam_packs", "Packs of segments on the disk.", packs as f64);
         page.gauge("jam_packs_bytes", "Bytes of these packs.", bytes as f64);
+
         let cache = (self.cache.bytes() + self.messages.bytes()) as f64;
         page.gauge("jam_hot_segments_bytes", "Bytes of segments in memory.", cache);
         page.add(&self.served);
-        self.decoded.tell(page);
+        self.decoded.write_metrics(page);
     }
 
-    async fn turn(&self, of: Rendition) -> tokio::sync::MutexGuard<'_, ()> {
-        self.turns[usize::from(of.track.0[0]) % TURNS].lock().await
+    async fn lock_song(&self, rendition: Rendition) -> tokio::sync::MutexGuard<'_, ()> {
+        let stripe = usize::from(rendition.track.0[0]) % SONG_LOCKS;
+        self.song_locks[stripe].lock().await
     }
 
-    fn opened(&self, of: Rendition, blob: &ContentHash) -> Option<Arc<Pack>> {
+    /// The open pack of a rendition, if it was made from this file.
+    fn opened(&self, rendition: Rendition, blob: &ContentHash) -> Option<Arc<Pack>> {
         let mut opened = self.lock_opened();
-        opened.get(&of).filter(|(same, _)| same == blob).map(|(_, pack)| pack.clone())
+        opened.get(&rendition).filter(|open| open.blob == *blob).map(|open| open.pack.clone())
     }
 
-    fn lock_opened(&self) -> MutexGuard<'_, LruCache<Rendition, (ContentHash, Arc<Pack>)>> {
+    fn lock_opened(&self) -> MutexGuard<'_, LruCache<Rendition, OpenPack>> {
         self.opened.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn drop_pack(&self, of: Rendition) -> Result<(), SongError> {
-        let dropped = self.lock_opened().pop(&of);
-        if of.quality != Quality::Original {
-            // It can't be made again here: it is repaired like any other bytes.
-            if let Some((blob, _)) = dropped {
-                self.blobs.doubt(&blob);
+    /// Discards a damaged pack. Fails unless this node can rebuild it from the original.
+    async fn drop_pack(&self, rendition: Rendition) -> Result<(), SongError> {
+        let dropped = self.lock_opened().pop(&rendition);
+        if rendition.quality != Quality::Original {
+            // A transcoded pack can't be rebuilt here, so it is repaired like any other file.
+            if let Some(open) = dropped {
+                self.blobs.doubt(&open.blob);
             }
-            return Err(SongError::NotHere(of.track.into()));
+            return Err(SongError::NotHere(rendition.track.into()));
         }
+
         let packs = self.packs.clone();
-        Ok(self.world.try_blocking(move || packs.remove(of)).await?)
+        Ok(self.world.try_blocking(move || packs.remove(rendition)).await?)
     }
 }

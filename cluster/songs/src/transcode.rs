@@ -1,9 +1,9 @@
-//! Makes renditions: songs in Opus at lower bitrates, for slow links. The leader makes those that
-//! are in [`demand`], one song at a time, on a thread of low priority; a majority holds them before
-//! the log says so, and each other node fetches them like songs.
+//! Makes renditions, which are songs in Opus at lower bitrates for slow links. The leader makes
+//! those that are in [`demand`], one song at a time, on a thread of low priority. A majority holds
+//! them before they are committed, and each other node fetches them like songs.
 //!
-//! What every node has lost is made again, if it is in demand. It may turn out as other bytes, so
-//! the log is told once more.
+//! A derived file that every node has lost is made again, if it is in demand. Its bytes may differ
+//! from before, so it is committed again.
 
 use std::io;
 use std::sync::Arc;
@@ -29,42 +29,47 @@ use crate::blobs::{Blobs, SongError, has_hash};
 use crate::demand;
 use crate::packs::{is_rendition, pack_tail, renditions};
 
-/// Between two looks for a song to render.
+/// The time between two searches for a song to transcode.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// With so few rooms, a search costs less than waking a thread for it.
 const FEW_ROOMS: usize = 16;
 /// With many rooms, searches that find nothing take at most 2 % of a core.
 const IDLE_FACTOR: u32 = 50;
-/// After a song could not be rendered: it is not here yet, the disk is full, no majority takes it.
+/// The pause after a temporary failure: the song is not here yet, the disk is full, or no majority
+/// accepts the renditions.
 const RETRY_AFTER: Duration = Duration::from_secs(20);
-/// After the encoder refused a song, or the log what was made of it. Another build may lead by
-/// then.
+/// The pause after the encoder refused a song, or the log refused its renditions. Another build may
+/// lead by then.
 const REFUSED_RETRY_AFTER: Duration = Duration::from_secs(24 * 3600);
 const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
-/// A rendition that is not clearly smaller than the original is of no use: parts of a hundred.
+/// A rendition is only worth making if its bitrate is at most this percentage of the original's.
 const WORTH_PERCENT: u64 = 85;
-/// A rendition up to this is made of any song. The web app decodes no original, and would otherwise
-/// get PCM.
+/// A rendition up to this bitrate is made of any song. The web app decodes no original, and would
+/// otherwise get PCM.
 const ALWAYS_KBPS: u32 = jam_media::LADDER_KBPS[0];
 
-/// Renders songs.
+/// Transcodes songs, and commits their renditions.
 pub struct Rendering {
-    /// The log.
     pub group: Group,
-    /// The songs.
     pub blobs: Arc<Blobs>,
-    /// The machine.
     pub world: World,
     /// The bitrates, in kbit/s.
     pub ladder: Vec<u32>,
-    /// Songs that failed, and when each is tried again.
-    pub passed_over: Vec<(TrackId, Instant)>,
+    /// Songs that failed, and are skipped for now.
+    pub passed_over: Vec<Retry>,
 }
 
-/// Why a song was not rendered.
+/// A song that failed, and when it is tried again.
+#[derive(Clone, Copy)]
+pub struct Retry {
+    track: TrackId,
+    at: Instant,
+}
+
+/// Why a song was not transcoded.
 #[derive(Debug, thiserror::Error)]
 enum Failure {
-    /// The song itself can't be rendered.
+    /// The song itself can't be transcoded.
     #[error(transparent)]
     Refused(#[from] Refusal),
     #[error("its copy here is damaged; it is repaired first")]
@@ -75,12 +80,12 @@ enum Failure {
     Songs(#[from] SongError),
     #[error("the log did not accept them: {0}")]
     Log(String),
-    /// It would say so again.
+    /// The log would refuse them again.
     #[error("the log refuses the renditions, which is a bug; the song stays as it is")]
     NotTaken,
 }
 
-/// The leader's job.
+/// The leader's job that transcodes the most urgent song in each run.
 pub struct MakeRenditions {
     pub rendering: Rendering,
     pub presence: Arc<Presence>,
@@ -96,9 +101,10 @@ impl Job for MakeRenditions {
     }
 
     async fn run(&mut self, leader: &Leader) {
-        self.rendering.passed_over.retain(|(_, until)| *until > Instant::now());
+        self.rendering.passed_over.retain(|retry| retry.at > Instant::now());
         let Some((track, kbps)) = self.next(leader).await else { return };
         let Ok(id) = TrackId::from_wire(&track.id) else { return };
+
         let began = Instant::now();
         let again_in = match self.rendering.render(id, track, &kbps).await {
             Ok(count) if count == kbps.len() => {
@@ -120,48 +126,62 @@ impl Job for MakeRenditions {
                 again_in
             }
         };
-        self.rendering.passed_over.push((id, Instant::now() + again_in));
+        self.rendering.passed_over.push(Retry { track: id, at: Instant::now() + again_in });
     }
 }
 
 impl MakeRenditions {
-    /// The most urgent song that lacks renditions, with their bitrates; or one of which every node
-    /// has lost what was made. A song that is lost itself can't be rendered.
+    /// Returns the most urgent song that lacks renditions, with their bitrates. Failing that, it
+    /// returns a song with a derived file that every node has lost. A song that is itself lost
+    /// can't be transcoded.
     async fn next(&self, leader: &Leader) -> Option<(Track, Vec<u32>)> {
         let Rendering { group, blobs, world, ladder, passed_over } = &self.rendering;
-        let (lost, shard) = (blobs.lost(), group.read(Shard::clone));
+        let lost = blobs.lost();
+        let shard = group.read(Shard::clone);
         if ladder.is_empty() && lost.is_empty() {
             return None;
         }
         let is_small = shard.rooms().nth(FEW_ROOMS).is_none() && lost.is_empty();
-        let (ladder, passed_over, clock) =
-            (ladder.clone(), passed_over.clone(), world.clock.clone());
-        let (presence, is_eager, now) = (self.presence.clone(), self.is_eager, leader.clock.now());
+
+        let ladder = ladder.clone();
+        let passed_over = passed_over.clone();
+        let clock = world.clock.clone();
+        let presence = self.presence.clone();
+        let is_eager = self.is_eager;
+        let now = leader.clock.now();
         let find = move || {
             let began_ns = clock.processor_ns();
             let is_due = |id: &TrackId| {
-                !shard.is_lost(id) && passed_over.iter().all(|(passed, _)| passed != id)
+                !shard.is_lost(id) && passed_over.iter().all(|retry| retry.track != *id)
             };
-            let needs = match is_eager {
-                true => demand::everything(&shard),
-                false => demand::needs(&shard, now, &presence.wanted_kbps()),
+
+            let needs = if is_eager {
+                demand::everything(&shard)
+            } else {
+                demand::needs(&shard, now, &presence.wanted_kbps())
             };
-            let lacking = needs.into_iter().find_map(|(id, kbps_max)| {
-                let track = shard.track(&id)?;
-                let kbps = missing(track, &ladder, kbps_max);
+            let lacking = needs.into_iter().find_map(|need| {
+                let track = shard.track(&need.track)?;
+                let kbps = missing(track, &ladder, need.kbps_max);
                 let is_new = !track.rendered && !ladder.is_empty();
-                ((is_new || !kbps.is_empty()) && is_due(&id)).then(|| (track.clone(), kbps))
+                let has_work = is_new || !kbps.is_empty();
+                if has_work && is_due(&need.track) { Some((track.clone(), kbps)) } else { None }
             });
-            let again = || {
+
+            let with_lost_file = || {
                 let id = lost.iter().find_map(|blob| shard.made_of(blob).filter(is_due))?;
                 Some((shard.track(&id)?.clone(), Vec::new()))
             };
-            let found = lacking.or_else(again);
+            let found = lacking.or_else(with_lost_file);
             (found, Duration::from_nanos(clock.processor_ns().abs_diff(began_ns)))
         };
+
         if is_small && !is_eager {
-            return find().0;
+            let (found, _) = find();
+            return found;
         }
+
+        // If the search panics, the next run searches again.
         let (found, took) = world.blocking(find).await.ok()?;
         if found.is_none() {
             sleep(took * IDLE_FACTOR).await;
@@ -175,36 +195,42 @@ impl Rendering {
     /// can't be transcoded.
     async fn render(&self, id: TrackId, track: Track, kbps: &[u32]) -> Result<usize, Failure> {
         let lost = self.blobs.lost();
-        let stays = |one: &Derived| {
+        let is_available = |file: &Derived| {
             // A lost cover that came from a folder is not found again in the song.
-            ContentHash::from_wire(&one.id).is_ok_and(|hash| !lost.contains(&hash))
+            ContentHash::from_wire(&file.id).is_ok_and(|hash| !lost.contains(&hash))
         };
-        for one in &track.derived {
-            if one.is_lyrics() && !stays(one) {
-                self.drop_lyrics(id, one.name.clone()).await?;
+        for file in &track.derived {
+            if file.is_lyrics() && !is_available(file) {
+                self.drop_lyrics(id, file.name.clone()).await?;
             }
         }
+
         let mut derived = track.derived.clone();
-        derived.retain(stays);
-        let found = self.found_again(id, &track, &lost).await?;
-        derived.retain(|one| found.iter().all(|again| again.name != one.name));
-        derived.extend(found);
-        let made = match kbps.is_empty() {
-            true => Vec::new(),
-            false => match self.make(id, track, kbps.to_vec()).await {
+        derived.retain(is_available);
+        let extracted = self.extract_if_lost(id, &track, &lost).await?;
+        derived.retain(|old| extracted.iter().all(|new| new.name != old.name));
+        derived.extend(extracted);
+
+        let made = if kbps.is_empty() {
+            Vec::new()
+        } else {
+            match self.make(id, track, kbps.to_vec()).await {
                 Err(Failure::Refused(why)) if !matches!(why, Refusal::Unreadable(_)) => {
                     tracing::warn!(song = %id, %why, "a song can't be transcoded; it stays as it is");
                     Vec::new()
                 }
                 made => made?,
-            },
+            }
         };
-        self.blobs.spread(&made).await?;
+        self.blobs.make_derived_durable(&made).await?;
+
         // A new feature level may have dropped renditions meanwhile.
-        let listed = self.group.read(|shard| shard.track(&id).map(|it| it.derived.clone()));
-        derived.retain(|one| !is_rendition(one) || listed.iter().flatten().any(|it| it == one));
+        let listed = self.group.read(|shard| shard.track(&id).map(|track| track.derived.clone()));
+        let listed = listed.unwrap_or_default();
+        derived.retain(|file| !is_rendition(file) || listed.contains(file));
         let count = made.len();
         derived.extend(made);
+
         let op = Op::SetDerived(SetDerived { track: id.to_wire(), derived });
         match self.group.propose(op, PROPOSE_TIMEOUT).await {
             Ok(Outcome::Track(_)) => Ok(count),
@@ -218,8 +244,8 @@ impl Rendering {
         }
     }
 
-    /// Lyrics that every node has lost can't be made from the song, and `SetDerived` leaves them
-    /// alone.
+    /// Removes lyrics that every node has lost. They can't be made from the song, and `SetDerived`
+    /// leaves them alone.
     async fn drop_lyrics(&self, id: TrackId, name: String) -> Result<(), Failure> {
         let set = SetLyrics { track: id.to_wire(), name, ..SetLyrics::default() };
         let change = LibraryChange { caller: None, kind: Some(Kind::SetLyrics(set)) };
@@ -227,25 +253,28 @@ impl Rendering {
         proposed.map(drop).map_err(|error| Failure::Log(error.to_string()))
     }
 
-    /// The cover and the waveform, if every node has lost them: from the original, as at first.
-    async fn found_again(
+    /// Extracts the cover and the waveform from the original again, if every node has lost one of
+    /// them.
+    async fn extract_if_lost(
         &self,
         id: TrackId,
         track: &Track,
         lost: &[ContentHash],
     ) -> Result<Vec<Derived>, Failure> {
-        let is_lost = |one: &Derived| {
-            let hash = ContentHash::from_wire(&one.id);
-            !is_rendition(one) && hash.is_ok_and(|hash| lost.contains(&hash))
+        let is_lost = |file: &Derived| {
+            let hash = ContentHash::from_wire(&file.id);
+            !is_rendition(file) && hash.is_ok_and(|hash| lost.contains(&hash))
         };
         if !track.derived.iter().any(is_lost) {
             return Ok(Vec::new());
         }
-        let found = self.blobs.find_again(id, track).await?;
-        self.blobs.spread(&found).await?;
-        Ok(found)
+
+        let extracted = self.blobs.extract_again(id, track).await?;
+        self.blobs.make_derived_durable(&extracted).await?;
+        Ok(extracted)
     }
 
+    /// Encodes a song at these bitrates, and stores the renditions on this node.
     async fn make(
         &self,
         id: TrackId,
@@ -254,22 +283,26 @@ impl Rendering {
     ) -> Result<Vec<Derived>, Failure> {
         let hash = id.into();
         let file = self.blobs.file(&hash).await.ok_or(SongError::NotHere(hash))?;
-        // Who needs the room more goes first.
+        // If disk space is short, this fails, and leaves the space to more urgent writes.
         let _promise = self.blobs.promise(track.bytes)?;
-        let (blobs, ladder) = (self.blobs.clone(), kbps.clone());
+
+        let blobs = self.blobs.clone();
+        let ladder = kbps.clone();
         let encode = move || match encode(&blobs, file.clone(), &track, &ladder) {
-            // Unless that is not what was taken.
+            // A refusal is not the song's fault if the file no longer matches its hash.
             Err(Failure::Refused(_)) if !has_hash(&file, &id.into())? => Err(Failure::Damaged),
             encoded => encoded,
         };
-        let made = self.world.heavy(encode).await?.inspect_err(|error| {
-            if matches!(error, Failure::Damaged) {
-                self.blobs.doubt(&id.into());
-            }
-        });
+        let encoded = self.world.heavy(encode).await?;
+        if matches!(encoded, Err(Failure::Damaged)) {
+            self.blobs.doubt(&id.into());
+        }
+
         let mut kept = Vec::new();
-        for (temp_file, kbps) in made?.into_iter().zip(kbps) {
-            kept.push(self.blobs.keep(Quality::from_wire(kbps).to_string(), temp_file).await?);
+        for (temp_file, kbps) in encoded?.into_iter().zip(kbps) {
+            let name = Quality::from_wire(kbps).to_string();
+            let derived = self.blobs.keep(name, temp_file).await?;
+            kept.push(derived);
         }
         Ok(kept)
     }
@@ -279,10 +312,14 @@ impl Rendering {
 /// always wanted.
 fn missing(track: &Track, ladder: &[u32], kbps_max: u32) -> Vec<u32> {
     let bits = u128::from(track.bytes) * 8 * u128::from(track.sample_rate);
-    let original = bits / u128::from(track.frames.max(1));
-    let (made, kbps_max) = (renditions(track), kbps_max.max(ladder.first().copied().unwrap_or(0)));
+    let original_bps = bits / u128::from(track.frames.max(1));
+    let made = renditions(track);
+    let lowest_kbps = ladder.first().copied().unwrap_or(0);
+    let kbps_max = kbps_max.max(lowest_kbps);
+
     let is_missing = |kbps: &u32| {
-        let is_smaller = u128::from(*kbps) * 1000 * 100 <= original * u128::from(WORTH_PERCENT);
+        let bps = u128::from(*kbps) * 1000;
+        let is_smaller = bps * 100 <= original_bps * u128::from(WORTH_PERCENT);
         *kbps <= kbps_max
             && (is_smaller || *kbps <= ALWAYS_KBPS)
             && !made.contains(&Quality::from_wire(*kbps))
@@ -290,12 +327,14 @@ fn missing(track: &Track, ladder: &[u32], kbps_max: u32) -> Vec<u32> {
     fitting(ladder.iter().copied().filter(is_missing).collect(), track.derived.len())
 }
 
-/// As many renditions as a track has room for besides what it keeps, the lower ones first.
+/// Keeps the lowest bitrates that fit into a track's limit on derived files, of which it already
+/// has `kept`.
 fn fitting(mut kbps: Vec<u32>, kept: usize) -> Vec<u32> {
     kbps.truncate(DERIVED_MAX.saturating_sub(kept));
     kbps
 }
 
+/// Writes one pack for each bitrate into a temporary file. Blocks.
 fn encode(
     blobs: &Blobs,
     file: Arc<dyn File>,
@@ -307,6 +346,7 @@ fn encode(
     let take =
         |which: usize, _: &_, bytes: Vec<u8>| Ok::<_, Failure>(temp_files[which].write(&bytes)?);
     let manifests = jam_media::render(source, track.frames, track.sample_rate, kbps, take)?;
+
     for (temp_file, manifest) in temp_files.iter_mut().zip(&manifests) {
         temp_file.write(&pack_tail(manifest))?;
     }
@@ -318,22 +358,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_wanted_lacking_and_smaller_is_made() {
+    fn only_wanted_missing_and_smaller_renditions_are_made() {
         let ladder = jam_media::LADDER_KBPS;
         let of_kbps =
             |kbps: u64| Track { bytes: kbps * 125, frames: 8, sample_rate: 8, ..Track::default() };
         let mut flac = of_kbps(900);
+
         assert_eq!(missing(&flac, &ladder, 96), [24, 96]);
         assert_eq!(missing(&flac, &[160, 320], 96), [160]);
         assert_eq!(missing(&of_kbps(128), &ladder, u32::MAX), [24, 96]);
         assert_eq!(missing(&of_kbps(16), &ladder, u32::MAX), [24], "else a page gets PCM");
+
         flac.derived.push(Derived { name: "opus-24".to_owned(), ..Derived::default() });
         assert_eq!(missing(&flac, &ladder, 160), [96, 160]);
         assert!(missing(&flac, &ladder, 24).is_empty());
     }
 
     #[test]
-    fn no_more_is_made_than_a_track_has_room_for() {
+    fn renditions_stay_within_the_limit_on_derived_files() {
         let ladder: Vec<u32> = (6..30).collect();
         assert_eq!(fitting(ladder.clone(), 2).len(), DERIVED_MAX - 2);
         assert_eq!(fitting(vec![24, 96], 2), [24, 96]);

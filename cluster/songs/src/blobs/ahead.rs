@@ -1,9 +1,9 @@
-//! Songs on their way to the other nodes while they are still judged here.
+//! Early copies: the other nodes copy an upload while this node is still validating it.
 //!
-//! Judging a song takes the processor; copying it takes the line and the disks. So the other nodes
-//! copy its bytes meanwhile. What they have so counts for nothing and nobody sees it. Once the song
-//! is taken they are asked to hold it, and check and keep what came. If it is refused, or the node
-//! that judges it is gone, its call ends, and they drop it.
+//! Validation needs the processor, and copying needs the network and the disks, so both run at
+//! once. An early copy does not count towards a majority and is not served. Once the song is
+//! accepted, the other nodes are asked to hold it, and they verify and keep what they received. If
+//! the song is refused, or the validating node goes away, its call ends and they discard the copy.
 
 use std::collections::BTreeMap;
 use std::future::pending;
@@ -27,38 +27,41 @@ use super::serve::ChunkStream;
 use super::throttle::Urgency;
 use super::{Blobs, Neighbour, SongError};
 
-/// Whoever asked for a copy, for as long as it waits.
+/// The reply stream of the node that asked for a copy. It closes when that node stops waiting.
 type Caller = mpsc::Sender<Result<HoldProgress, Status>>;
 
-/// Has the other nodes keep what they copied of a song, until it is dropped.
-pub(super) struct Ahead {
+/// The other nodes keep their early copies of a song until this is dropped.
+pub(super) struct EarlyCopies {
     blobs: Arc<Blobs>,
     id: ContentHash,
     _calls: JoinSet<()>,
 }
 
-impl Drop for Ahead {
+impl Drop for EarlyCopies {
     fn drop(&mut self) {
-        self.blobs.unjudged().remove(&self.id);
+        self.blobs.unvalidated().remove(&self.id);
     }
 }
 
 impl Blobs {
-    /// Has the other nodes copy an upload whose bytes are all here and right, and the disk make
-    /// them durable.
-    pub(super) fn copy_ahead(
+    /// Asks the other nodes to copy an upload that is complete and matches its hash, and starts to
+    /// sync it to the disk.
+    pub(super) fn start_early_copies(
         self: &Arc<Self>,
         lock: &BlobLock,
         bytes: u64,
-    ) -> Result<Ahead, SongError> {
-        let (id, file) = (lock.id, self.world.disk.open(&lock.path(), Open::Change)?);
-        self.unjudged().insert(id, file.clone());
+    ) -> Result<EarlyCopies, SongError> {
+        let id = lock.id;
+        let file = self.world.disk.open(&lock.path(), Open::Change)?;
+        self.unvalidated().insert(id, file.clone());
+
         let mut calls = JoinSet::new();
         let world = self.world.clone();
         calls.spawn(async move {
-            // If it fails it fails again when the song is taken in, and is told then.
+            // A failure happens again when the song is installed, and is reported then.
             let _ = world.try_blocking(move || file.sync_data()).await;
         });
+
         for node in self.others() {
             let blobs = self.clone();
             calls.spawn(request::scope(request::current(), async move {
@@ -67,7 +70,7 @@ impl Blobs {
                 }
             }));
         }
-        Ok(Ahead { blobs: self.clone(), id, _calls: calls })
+        Ok(EarlyCopies { blobs: self.clone(), id, _calls: calls })
     }
 
     async fn ask_for_copy(
@@ -78,30 +81,38 @@ impl Blobs {
     ) -> Result<(), Status> {
         let message = HoldRequest { id: id.to_wire().into(), bytes, from: self.cluster.own_id() };
         let request = signed(&*self.cluster, node.id, message)?;
-        let mut copied = self.peers.to(node)?.copy_ahead(request).await?.into_inner();
-        while copied.message().await?.is_some() {}
+        let mut replies = self.peers.to(node)?.copy_ahead(request).await?.into_inner();
+
+        // The node keeps its copy for as long as the call stays open.
+        while replies.message().await?.is_some() {}
         Ok(())
     }
 
-    /// The bytes of a song that is judged here just now, to its end, for the other nodes.
-    pub(super) fn unjudged_chunks(
+    /// Streams a song that is being validated here to another node, up to the end of the file.
+    pub(super) fn unvalidated_chunks(
         &self,
         request: &FetchRequest,
         id: &ContentHash,
     ) -> Option<ChunkStream> {
-        // A part is only asked for of what is held.
-        let file = self.unjudged().get(id).filter(|_| request.length == 0)?.clone();
+        // Nodes request a limited range only from songs that are already held.
+        if request.length != 0 {
+            return None;
+        }
+        let file = self.unvalidated().get(id)?.clone();
+
         let world = self.world.clone();
         let chunks = stream::try_unfold((file, request.offset), move |(file, offset)| {
-            let (world, from) = (world.clone(), file.clone());
+            let world = world.clone();
+            let source = file.clone();
             async move {
                 let read = move || {
                     let mut chunk = vec![0; CHUNK_BYTES_MAX];
-                    let count = from.read_at(&mut chunk, offset)?;
+                    let count = source.read_at(&mut chunk, offset)?;
                     chunk.truncate(count);
                     Ok(chunk)
                 };
                 let data = world.try_blocking(read).await?;
+
                 let next = offset + data.len() as u64;
                 let chunk = FetchChunk { data: data.into() };
                 Ok((next > offset).then_some((chunk, (file, next))))
@@ -110,9 +121,9 @@ impl Blobs {
         Some(Box::pin(chunks.map_err(|error| SongError::Disk(error).into())))
     }
 
-    /// Copies a song that another node judges, and keeps what came until the caller ends its call:
-    /// then it goes, unless somebody has asked for the song meanwhile.
-    pub(super) async fn take_ahead(
+    /// Copies a song that another node is validating, and keeps the received bytes until the caller
+    /// ends its call. They are then discarded, unless the song has become wanted meanwhile.
+    pub(super) async fn receive_early_copy(
         &self,
         from: &Neighbour,
         id: ContentHash,
@@ -120,14 +131,15 @@ impl Blobs {
         caller: &Caller,
     ) -> Result<(), SongError> {
         let wanted = Arc::new(Notify::new());
-        let _entry = {
-            let mut all = self.ahead();
-            if self.store.held(&id).is_some() || all.contains_key(&id) {
+        let _registration = {
+            let mut running = self.early_copies();
+            if self.store.held(&id).is_some() || running.contains_key(&id) {
                 return Ok(());
             }
-            all.insert(id, wanted.clone());
-            Entry { blobs: self, id }
+            running.insert(id, wanted.clone());
+            Registration { blobs: self, id }
         };
+
         let lock = tokio::select! {
             lock = self.store.lock_blob(id, LockKind::Pull) => lock,
             () = caller.closed() => return Ok(()),
@@ -137,9 +149,11 @@ impl Blobs {
         }
         let held = lock.length();
         let promise = self.store.room.promise(bytes - held)?;
-        let (path, writer) = (lock.path(), lock.write_on(bytes, promise));
+        let path = lock.path();
+        let writer = lock.write_on(bytes, promise);
+
         let copy = async {
-            self.copy_on(from, id, (held, bytes), &writer).await?;
+            self.copy_rest(from, id, held, bytes, &writer).await?;
             let disk = self.world.disk.clone();
             let sync = move || disk.open(&path, Open::Change)?.sync_data();
             self.world.try_blocking(sync).await?;
@@ -156,9 +170,10 @@ impl Blobs {
             () = wanted.notified() => true,
             () = caller.closed() => false,
         };
+
         let lock = match writer.close().await {
             Ok(lock) => lock,
-            // What came before the disk failed is there all the same.
+            // The bytes that were written before the disk failed are still in the file.
             Err(_) => self.store.lock_blob(id, LockKind::Pull).await,
         };
         if !is_wanted {
@@ -167,19 +182,22 @@ impl Blobs {
         Ok(())
     }
 
-    /// Copies the bytes from `held` to `bytes`, as far as they come.
-    async fn copy_on(
+    /// Copies the bytes from offset `held` up to `bytes`, or until the transfer breaks off.
+    async fn copy_rest(
         &self,
         from: &Neighbour,
         id: ContentHash,
-        (mut held, bytes): (u64, u64),
+        mut held: u64,
+        bytes: u64,
         writer: &Writer,
     ) -> Result<(), SongError> {
         let _transfer = self.throttle.begin(id, Urgency::Now);
         let request = FetchRequest { id: id.to_wire(), offset: held, length: 0 };
         let mut chunks = self.read_from(from, request).await?;
+
         while held < bytes {
             let next = timeout(STALL_TIMEOUT, chunks.message()).await;
+            // After a stall or an error, the regular copy continues from here.
             let Ok(Ok(Some(FetchChunk { data }))) = next else { break };
             held += data.len() as u64;
             if held > bytes || !writer.write(data).await {
@@ -189,30 +207,31 @@ impl Blobs {
         Ok(())
     }
 
-    /// Before somebody writes on a song's copy: whoever does so ahead leaves it to them.
-    pub(super) fn leave_ahead(&self, id: &ContentHash) {
-        if let Some(wanted) = self.ahead().get(id) {
+    /// Makes a running early copy of this song release its file and keep the bytes, so that the
+    /// caller can continue it.
+    pub(super) fn take_over_early_copy(&self, id: &ContentHash) {
+        if let Some(wanted) = self.early_copies().get(id) {
             wanted.notify_one();
         }
     }
 
-    fn ahead(&self) -> MutexGuard<'_, BTreeMap<ContentHash, Arc<Notify>>> {
-        self.ahead.lock().unwrap_or_else(PoisonError::into_inner)
+    fn early_copies(&self) -> MutexGuard<'_, BTreeMap<ContentHash, Arc<Notify>>> {
+        self.early_copies.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn unjudged(&self) -> MutexGuard<'_, BTreeMap<ContentHash, Arc<dyn File>>> {
-        self.unjudged.lock().unwrap_or_else(PoisonError::into_inner)
+    fn unvalidated(&self) -> MutexGuard<'_, BTreeMap<ContentHash, Arc<dyn File>>> {
+        self.unvalidated.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// A song that is copied ahead here.
-struct Entry<'a> {
+/// Lists a song among this node's running early copies until it is dropped.
+struct Registration<'a> {
     blobs: &'a Blobs,
     id: ContentHash,
 }
 
-impl Drop for Entry<'_> {
+impl Drop for Registration<'_> {
     fn drop(&mut self) {
-        self.blobs.ahead().remove(&self.id);
+        self.blobs.early_copies().remove(&self.id);
     }
 }

@@ -39,11 +39,34 @@ pub(super) type Lease = Arc<()>;
 pub(super) struct Cache {
     /// Fetches that readers wait for.
     pub demanded: Mutex<BTreeMap<ContentHash, watch::Receiver<()>>>,
+    /// Limits how many of those run at once.
     pub fetching: Semaphore,
-    used: Mutex<BTreeMap<ContentHash, (Instant, Lease)>>,
+    used: Mutex<BTreeMap<ContentHash, Usage>>,
+    /// Files whose object in the song store may be in the process of deletion, and since when.
     deleted: Mutex<BTreeMap<ContentHash, Instant>>,
     misses: AtomicU64,
     evicted: AtomicU64,
+}
+
+struct Usage {
+    last_used: Instant,
+    lease: Lease,
+}
+
+impl Usage {
+    /// Whether anybody besides the cache holds the lease.
+    fn is_leased(&self) -> bool {
+        Arc::strong_count(&self.lease) > 1
+    }
+}
+
+/// A file that may be evicted. Candidates sort from the least to the most recently used.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Candidate {
+    /// `None` if this process has not used the file.
+    last_used: Option<Instant>,
+    id: ContentHash,
+    bytes: u64,
 }
 
 impl Cache {
@@ -62,7 +85,7 @@ impl Cache {
         self.misses.fetch_add(1, Relaxed);
     }
 
-    /// The leader is about to delete this file's object.
+    /// Records that the leader is about to delete this file's object.
     pub fn note_deleted(&self, id: ContentHash) {
         lock(&self.deleted).insert(id, Instant::now());
     }
@@ -72,12 +95,11 @@ impl Cache {
     }
 
     fn may_evict(&self, id: &ContentHash) -> bool {
-        let is_idle =
-            lock(&self.used).get(id).is_none_or(|(_, lease)| Arc::strong_count(lease) == 1);
+        let is_idle = lock(&self.used).get(id).is_none_or(|usage| !usage.is_leased());
         is_idle && !lock(&self.deleted).contains_key(id)
     }
 
-    pub fn tell(&self, page: &mut Page) {
+    pub fn write_metrics(&self, page: &mut Page) {
         let help = "Fetches of a file that a reader asked for and the cache lacked.";
         page.counter("jam_songs_cache_misses_total", help, self.misses.load(Relaxed));
         let help = "Files that were evicted from the cache of songs.";
@@ -91,10 +113,13 @@ impl Blobs {
         if !self.is_cache() {
             return None;
         }
-        let (now, mut used) = (Instant::now(), lock(&self.cache.used));
-        let (at, lease) = used.entry(id).or_insert_with(|| (now, Lease::default()));
-        *at = now;
-        Some(lease.clone())
+
+        let now = Instant::now();
+        let mut used = lock(&self.cache.used);
+        let usage =
+            used.entry(id).or_insert_with(|| Usage { last_used: now, lease: Lease::default() });
+        usage.last_used = now;
+        Some(usage.lease.clone())
     }
 
     /// Fetches queued songs and evicts others, whenever the disk is a cache.
@@ -103,17 +128,23 @@ impl Blobs {
         let mut home = self.home.subscribe();
         loop {
             if !self.is_cache() {
-                // `self` holds the sender.
+                // This cannot fail, because `self` holds the sender.
                 let _ = home.changed().await;
                 continue;
             }
-            let (blobs, state) = (self.clone(), group.read(Shard::clone));
+
+            let blobs = self.clone();
+            let state = group.read(Shard::clone);
             let plan = move || {
                 let began_ns = blobs.world.clock.processor_ns();
-                let surplus = blobs.surplus(&state, &blobs.fetch_queued(&state), bytes_max);
-                (surplus, Duration::from_nanos(blobs.world.clock.processor_ns().abs_diff(began_ns)))
+                let queued = blobs.fetch_queued(&state);
+                let surplus = blobs.surplus(&state, &queued, bytes_max);
+                let took_ns = blobs.world.clock.processor_ns().abs_diff(began_ns);
+                (surplus, Duration::from_nanos(took_ns))
             };
+            // If planning panics, nothing is evicted in this round.
             let (surplus, took) = self.world.blocking(plan).await.unwrap_or_default();
+
             let pause = POLL_INTERVAL.max(took * IDLE_FACTOR);
             let next_plan = Instant::now() + pause;
             if let Err(error) = self.evict_until(&surplus, next_plan).await {
@@ -130,12 +161,18 @@ impl Blobs {
             self.keep_wants(|_, _| false);
             return BTreeSet::new();
         }
+
         let queued = queued_files(state);
         // A file that the store lacks is looked for until it is repaired or lost.
         self.keep_wants(|id, want| {
             queued.contains(id) || want.gone != Gone::No || self.owes_store(id)
         });
-        queued.iter().filter(|id| self.store.held(id).is_none()).for_each(|id| self.prefetch(*id));
+
+        for id in &queued {
+            if self.store.held(id).is_none() {
+                self.prefetch(*id);
+            }
+        }
         queued
     }
 
@@ -149,33 +186,38 @@ impl Blobs {
     ) -> Vec<ContentHash> {
         self.cache.expire_deletions();
         lock(&self.cache.used)
-            .retain(|id, (_, lease)| Arc::strong_count(lease) > 1 || self.store.held(id).is_some());
-        if self.store.total().1 <= bytes_max || self.store_outage().is_some() {
+            .retain(|id, usage| usage.is_leased() || self.store.held(id).is_some());
+        if self.store.total_bytes() <= bytes_max || self.store_outage().is_some() {
             return Vec::new();
         }
-        let (mut total, mut candidates) = (0_u64, Vec::new());
+
+        let mut total = 0_u64;
+        let mut candidates = Vec::new();
         for id in self.store.all_held() {
             let Some(bytes) = state.blob(&id) else { continue };
             total += bytes;
-            let used = lock(&self.cache.used).get(&id).map(|(at, _)| *at);
-            let is_new = used.is_some_and(|at| at.elapsed() < RESIDENCE_MIN);
+
+            let last_used = lock(&self.cache.used).get(&id).map(|usage| usage.last_used);
+            let is_new = last_used.is_some_and(|at| at.elapsed() < RESIDENCE_MIN);
             if !is_new && !queued.contains(&id) && self.cache.may_evict(&id) {
-                candidates.push((used, id, bytes));
+                candidates.push(Candidate { last_used, id, bytes });
             }
         }
         candidates.sort_unstable();
+
         let mut surplus = Vec::new();
-        for (_, id, bytes) in candidates {
+        for candidate in candidates {
             if total <= bytes_max {
                 break;
             }
-            total -= bytes;
-            surplus.push(id);
+            total -= candidate.bytes;
+            surplus.push(candidate.id);
         }
         surplus
     }
 
-    /// Stops at the deadline, because the queues change.
+    /// Evicts these files in batches. A voter first verifies each one in the song store. Stops at
+    /// the deadline, because the queues change.
     async fn evict_until(
         self: &Arc<Self>,
         surplus: &[ContentHash],
@@ -194,16 +236,18 @@ impl Blobs {
                 // setting has changed.
                 self.cluster.catch_up().await.map_err(SongError::Relayed)?;
             }
+
             let mut outcome = Ok(());
             for id in batch {
                 if let Some(Err(error)) = checked.next() {
-                    // Other files get their turn first.
+                    // Marking the file as used lets other files be tried first next time.
                     self.lease(*id);
                     outcome = Err(error);
                 } else {
                     self.evict(*id).await?;
                 }
             }
+
             if outcome.is_err() || Instant::now() >= deadline {
                 return outcome;
             }
@@ -214,13 +258,19 @@ impl Blobs {
     async fn evict(&self, id: ContentHash) -> Result<(), SongError> {
         let song_lock = self.store.lock_blob(id, LockKind::Song).await;
         let Some(bytes) = self.cluster.blob(&id) else { return Ok(()) };
-        if !(self.is_cache() && self.cache.may_evict(&id) && self.store.remove(&id)) {
+        if !self.is_cache() || !self.cache.may_evict(&id) {
             return Ok(());
         }
-        // In case the setting has just changed back.
+        let was_held = self.store.remove(&id);
+        if !was_held {
+            return Ok(());
+        }
+
+        // Has the file fetched again if the setting has just changed back.
         self.want(&id, bytes);
-        let remove = move || song_lock.store.disk().remove(&song_lock.store.place(&id));
+        let remove = move || song_lock.store.disk().remove(&song_lock.store.path_of(&id));
         self.world.try_blocking(remove).await?;
+
         self.cache.evicted.fetch_add(1, Relaxed);
         tracing::debug!(song = %id, bytes, "evicted a file from the cache");
         Ok(())

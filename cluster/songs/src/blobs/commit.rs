@@ -22,22 +22,23 @@ impl Blobs {
         id: TrackId,
         track: Track,
     ) -> Result<Track, SongError> {
-        let mut tries = COMMIT_TRIES;
+        let mut tries_left = COMMIT_TRIES;
         loop {
-            // The lock is given back by now: two nodes that take the same song at once
-            // copy it to each other.
-            let copies = (
-                self.make_durable(id.into(), track.bytes, Urgency::Now),
-                self.spread(&track.derived),
-            );
-            // Both to their end: a call that is given up leaves the error of its connection to the
-            // next one.
-            let (holders, spread) = tokio::join!(copies.0, copies.1);
-            let (holders, ()) = (holders?, spread?);
-            tries -= 1;
+            // The song's lock is released by now, because two nodes that receive the same song at
+            // once copy it to each other.
+            let copy_original = self.make_durable(id.into(), track.bytes, Urgency::Now);
+            let copy_derived = self.make_derived_durable(&track.derived);
+            // Both run to completion, because a cancelled call leaves the error of its connection
+            // to the next call.
+            let (holders, derived_copied) = tokio::join!(copy_original, copy_derived);
+            let holders = holders?;
+            derived_copied?;
+
+            tries_left -= 1;
             match self.cluster.register(track.clone(), holders).await {
                 Err(status)
-                    if tries > 0 && ErrorCode::of(&status) == Some(ErrorCode::TooFewCopies) =>
+                    if tries_left > 0
+                        && ErrorCode::of(&status) == Some(ErrorCode::TooFewCopies) =>
                 {
                     tracing::info!(song = %id, reason = status.message(), "copying a song to more nodes");
                     self.cluster.catch_up().await.map_err(SongError::Relayed)?;
@@ -63,6 +64,7 @@ impl Blobs {
                 return Ok(track);
             }
         }
+
         self.commit(id, track).await
     }
 }

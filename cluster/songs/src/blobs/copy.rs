@@ -17,8 +17,8 @@ use super::peers::{BACKGROUND_HEADER, TO_STORE_HEADER, signed};
 use super::throttle::Urgency;
 use super::{Blobs, Neighbour, SongError};
 
-/// A node that copies says so at least once a second; one that says nothing for this long is not
-/// waited for.
+/// A node that is copying reports its progress at least once a second. One that is silent for this
+/// long is no longer waited for.
 const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Blobs {
@@ -35,10 +35,13 @@ impl Blobs {
         if !self.home().is_store {
             return Ok(holders);
         }
+
         if !self.is_edge {
-            return Box::pin(self.ensure_stored(id)).await.map(|()| holders);
+            Box::pin(self.ensure_stored(id)).await?;
+            return Ok(holders);
         }
-        // An edge has no credentials for the store.
+
+        // An edge has no credentials for the store, so it asks the holders until one succeeds.
         let mut failure = SongError::Unreachable(id);
         for node in self.others() {
             if holders.contains(&node.id) {
@@ -51,9 +54,9 @@ impl Blobs {
         Err(failure)
     }
 
-    /// Returns once a majority of the voters, this node counted if it votes, holds the song
-    /// durably, with the nodes that do. A voter whose place was given away does not count: it will
-    /// lose its vote. The rest go on copying.
+    /// Waits until a majority of the voters holds the song durably, and returns the nodes that do.
+    /// This node counts if it votes. A voter that has been replaced does not count, because it will
+    /// lose its vote. The remaining nodes continue to copy.
     async fn copy_to_majority(
         self: &Arc<Self>,
         id: ContentHash,
@@ -66,39 +69,47 @@ impl Blobs {
         let needed = voters / 2 + 1;
         let mut copies = members.iter().filter(|node| node.voter && node.id == own).count();
         let mut holders = vec![own];
+
         let header = (urgency == Urgency::Later).then_some(BACKGROUND_HEADER);
-        let (mut full, mut under_way) = (None, JoinSet::new());
+        let mut requests = JoinSet::new();
         for node in members.into_iter().filter(|node| node.id != own && !place::is_edge(node.id)) {
             // A learner fetches it in its own order, after the songs that it needs for its vote.
             if urgency == Urgency::Later && !node.voter {
                 continue;
             }
+
             let blobs = self.clone();
-            under_way.spawn(request::scope(request::current(), async move {
+            requests.spawn(request::scope(request::current(), async move {
                 let held = blobs.hold_at(&node, id, bytes, header).await;
                 (node, held)
             }));
         }
+
+        let mut full_voter = None;
         while copies < needed {
-            match under_way.join_next().await {
+            match requests.join_next().await {
                 Some(Ok((node, Ok(())))) => {
-                    copies += usize::from(node.voter && !node.is_replaced);
+                    if node.voter && !node.is_replaced {
+                        copies += 1;
+                    }
                     holders.push(node.id);
                 }
                 Some(Ok((node, Err(status)))) => {
                     tracing::warn!(node = place::of(node.id), song = %id, %status, "a node did not accept a copy");
                     if node.voter && ErrorCode::of(&status) == Some(ErrorCode::DiskFull) {
-                        full = Some(place::of(node.id));
+                        full_voter = Some(place::of(node.id));
                     }
                 }
                 Some(Err(error)) => tracing::error!(song = %id, %error, "copying to a node failed"),
-                None => return Err(too_few(copies, needed, full)),
+                None => return Err(too_few_copies(copies, needed, full_voter)),
             }
         }
-        under_way.detach_all();
+
+        requests.detach_all();
         Ok(holders)
     }
 
+    /// Asks a node to copy a song from this one, and waits until it holds the song durably.
     async fn hold_at(
         &self,
         node: &Neighbour,
@@ -116,17 +127,19 @@ impl Blobs {
             }
             timeout(STALL_TIMEOUT, self.peers.to(node)?.hold(request)).await.map_err(stalled)?
         };
-        let mut progress = match ask().await {
-            // A channel gives the error of an attempt to connect to the next call if its own caller
-            // has gone.
+
+        let response = match ask().await {
+            // If the caller that started a connection attempt has gone, the channel passes the
+            // attempt's error to the next call.
             Err(status) if never_sent(&status) => ask().await?,
             asked => asked?,
-        }
-        .into_inner();
-        while let Some(told) =
-            timeout(STALL_TIMEOUT, progress.message()).await.map_err(stalled)??
+        };
+
+        let mut reports = response.into_inner();
+        while let Some(report) =
+            timeout(STALL_TIMEOUT, reports.message()).await.map_err(stalled)??
         {
-            if told.durable {
+            if report.durable {
                 return Ok(());
             }
         }
@@ -134,9 +147,9 @@ impl Blobs {
     }
 }
 
-/// `full`: a voter that had no space for the song.
-fn too_few(copies: usize, needed: usize, full: Option<u64>) -> SongError {
-    let Some(node) = full else { return SongError::NoQuorum { copies, needed } };
+/// `full_voter` is the id of a voter that had no space for the song.
+fn too_few_copies(copies: usize, needed: usize, full_voter: Option<u64>) -> SongError {
+    let Some(node) = full_voter else { return SongError::NoQuorum { copies, needed } };
     SongError::Relayed(ErrorCode::NoQuorum.status(format!(
         "only {copies} of the {needed} nodes that are needed have the song, and the disk of node {node} is full; free some space \
          there, or keep fewer copies with `jam library budget`"

@@ -9,71 +9,73 @@ use tonic::metadata::MetadataValue;
 
 use crate::packs::CutError;
 
-/// Nothing of what these refuse is visible to anybody. What was received stays for the next try,
-/// unless it can be of no use.
+/// Why an operation on a song failed.
+///
+/// A refused song is not visible to anybody. The received bytes stay for the next attempt, unless
+/// they are of no use.
 #[derive(Debug, thiserror::Error)]
 pub enum SongError {
-    /// A request that can't be meant.
+    /// The request is malformed.
     #[error("{0}")]
     Invalid(String),
-    /// Too many bytes.
+    /// The file exceeds the size limit.
     #[error("the file has {0} bytes; a song may have {SONG_BYTES_MAX}")]
     TooLarge(u64),
-    /// A file name that is no file name.
+    /// The file name exceeds the length limit.
     #[error("a file name may have {TAG_BYTES_MAX} bytes")]
     NameTooLong,
-    /// The disk has no room for it.
+    /// The disk has no space for the song.
     #[error(
         "this node's disk has no space for {needed} more bytes; free some space there, keep fewer copies with `jam library budget`, or try another node"
     )]
     DiskFull {
-        /// Bytes that it needs.
+        /// How many bytes are needed.
         needed: u64,
     },
-    /// Not the bytes that were promised.
+    /// The received bytes do not match the declared hash.
     #[error("the received bytes do not match the declared hash; send them again from the start")]
     HashMismatch,
-    /// The client's idea of how much is here is wrong.
+    /// The client tried to resume beyond the bytes that this node has.
     #[error(
         "this node holds {held} bytes of it, so it can't resume at offset {offset}; query the upload's offset again"
     )]
     WrongOffset {
-        /// Bytes here.
+        /// How many bytes this node has.
         held: u64,
-        /// Where the client wants to go on.
+        /// Where the client wants to resume.
         offset: u64,
     },
-    /// The stream ended or stood still.
+    /// The stream ended early or stalled.
     #[error("the upload stopped at {held} of {bytes} bytes; resume from there")]
     Incomplete {
-        /// Bytes here.
+        /// How many bytes this node has.
         held: u64,
-        /// Bytes in all.
+        /// The length of the whole file.
         bytes: u64,
     },
     /// Another upload of the same song is under way.
     #[error("somebody else is sending this song just now; try again in a minute")]
     Busy,
-    /// Not a song that we play right.
+    /// The file is not a song that Jam can play correctly.
     #[error("{0}")]
     Unsupported(#[from] jam_media::Refusal),
-    /// Not enough nodes have it.
+    /// Too few nodes hold the song.
     #[error(
         "only {copies} of the {needed} nodes that are needed have the song; what was sent is kept, try again when more nodes are up"
     )]
     NoQuorum {
-        /// Durable copies.
+        /// How many durable copies there are.
         copies: usize,
-        /// A majority.
+        /// How many copies make a majority.
         needed: usize,
     },
-    /// Not committed.
+    /// The song is not committed.
     #[error("the cluster does not have song {0} (any more); add the file again")]
     Gone(ContentHash),
-    /// Not on this node, though it is committed.
+    /// The song is committed, but this node does not hold it.
     #[error("this node has no complete copy of song {0} yet; try again, or try another node")]
     NotHere(ContentHash),
-    /// The client's manifest is not the one that there is now.
+    /// The client's manifest is out of date.
     #[error("this song's segments have been regenerated; ask for its manifest again")]
     ManifestChanged,
     /// No node that answers has the bytes.
@@ -82,7 +84,7 @@ pub enum SongError {
     /// The disk failed.
     #[error("this node could not store or read the song: {0}")]
     Disk(#[from] std::io::Error),
-    /// What the rest of the node, or another one, said.
+    /// An error from another part of this node, or from another node.
     #[error("{}", .0.message())]
     Relayed(Status),
 }
@@ -116,7 +118,7 @@ impl SongError {
         }
     }
 
-    /// For a failed write of `needed` bytes.
+    /// Converts the error of a failed write of `needed` bytes.
     pub(crate) fn of_write(error: std::io::Error, needed: u64) -> Self {
         match error.kind() {
             std::io::ErrorKind::StorageFull | std::io::ErrorKind::QuotaExceeded => {
@@ -147,6 +149,7 @@ impl From<SongError> for Status {
         if let SongError::Relayed(status) = error {
             return status;
         }
+
         let mut status = error.code().status(error.to_string());
         if let SongError::Unsupported(refusal) = &error {
             let code = MetadataValue::from_static(refusal.code());

@@ -28,9 +28,10 @@ impl Blobs {
     #[doc(hidden)]
     pub fn files_of(state: &Shard, id: TrackId) -> Vec<(ContentHash, u64)> {
         let Some(track) = state.track(&id) else { return Vec::new() };
-        let kept = track.derived.iter().filter(|made| !is_rendition(made));
-        let kept = kept.filter_map(|it| Some((ContentHash::from_wire(&it.id).ok()?, it.bytes)));
-        std::iter::once((id.into(), track.bytes)).chain(kept).collect()
+        let derived = track.derived.iter().filter(|file| !is_rendition(file));
+        let derived =
+            derived.filter_map(|file| Some((ContentHash::from_wire(&file.id).ok()?, file.bytes)));
+        std::iter::once((id.into(), track.bytes)).chain(derived).collect()
     }
 
     /// The files that a node needs before it may vote, with their lengths. Looks at every track.
@@ -39,6 +40,7 @@ impl Blobs {
             let required = Self::required(state).into_iter();
             return required.filter_map(|id| Some((id, state.blob(&id)?))).collect();
         }
+
         let tracks = state
             .tracks()
             .map(|(id, _)| *id)
@@ -47,7 +49,7 @@ impl Blobs {
     }
 
     /// What this node lacks of [`Blobs::essential`]. A cover or lyrics that no running node
-    /// provides hold nothing up.
+    /// provides are not counted.
     #[doc(hidden)]
     pub fn lacking_essential(&self, state: &Shard) -> Lacking {
         let mut lacking = Self::essential(state);
@@ -58,16 +60,18 @@ impl Blobs {
         Lacking { files: lacking.len() as u64, bytes: lacking.values().sum() }
     }
 
-    /// The missing files that go before all others, and those that come next. Looks at every room
-    /// and track.
+    /// Returns the missing essential files, which are fetched first, and the other missing files of
+    /// queued songs, which come next. Looks at every room and track.
     pub(super) async fn rank(&self) -> (Vec<ContentHash>, Vec<ContentHash>) {
-        let (cluster, store) = (self.cluster.clone(), self.store.clone());
+        let cluster = self.cluster.clone();
+        let store = self.store.clone();
         let rank = move || {
             let mut queued = cluster.queued();
             queued.retain(|id| store.held(id).is_none());
             let Some(state) = cluster.state().filter(Shard::defers_copies) else {
                 return (queued, Vec::new());
             };
+
             let essential = Self::essential(&state);
             let (mut first, next): (Vec<_>, _) =
                 queued.into_iter().partition(|id| essential.contains_key(id));
@@ -75,10 +79,13 @@ impl Blobs {
             first.retain(|id| !can_wait(&state, id.track()));
             (first, next)
         };
+
+        // If ranking panics, the files are still fetched, in the order of their hashes.
         self.world.blocking(rank).await.unwrap_or_default()
     }
 
-    /// Of a missing file that no reader waits for. `is_ranked_first`: by [`Blobs::rank`].
+    /// The urgency of a missing file that no reader waits for. `is_ranked_first` says whether
+    /// [`Blobs::rank`] listed it as essential.
     pub(super) fn urgency_of(&self, id: ContentHash, is_ranked_first: bool) -> Urgency {
         let Some(state) = self.cluster.state() else { return Urgency::Soon };
         let is_needed = state.track(&id.track()).is_some() && !can_wait(&state, id.track());
@@ -97,6 +104,7 @@ impl Blobs {
         if !self.is_deferred(&id) {
             return Ok(());
         }
+
         let blobs = self.clone();
         let confirm = async move {
             match blobs.copy_and_confirm(id).await {
@@ -107,26 +115,32 @@ impl Blobs {
                 confirmed => confirmed,
             }
         };
+
         let confirming = tokio::spawn(request::scope(request::current(), confirm));
         confirming.await.map_err(|_| SongError::NotHere(id.into()))?
     }
 
+    /// Copies a deferred track's files to a majority, and commits that it is no longer deferred.
     async fn copy_and_confirm(self: &Arc<Self>, id: TrackId) -> Result<(), SongError> {
         let files = self.cluster.state().map_or(Vec::new(), |state| Self::files_of(&state, id));
         let mut copies = Vec::new();
         for (file, bytes) in files {
-            copies.push(self.fetch_and_spread(file, bytes));
+            copies.push(self.fetch_and_make_durable(file, bytes));
         }
+
         // A song plays without its cover, so only the original decides.
         let original = join_all(copies).await.into_iter().next();
         let holders = original.ok_or(SongError::Gone(id.into()))??;
+
         let confirm = vec![id.to_wire()];
         let set = SetDeferred { confirm, holders, is_requested: true, ..SetDeferred::default() };
         let confirmed = self.cluster.set_deferred(set).await;
-        self.cluster.catch_up().await.and(confirmed).map(drop).map_err(SongError::Relayed)
+        // The node catches up even if the proposal failed.
+        let caught_up = self.cluster.catch_up().await;
+        caught_up.and(confirmed).map(drop).map_err(SongError::Relayed)
     }
 
-    async fn fetch_and_spread(
+    async fn fetch_and_make_durable(
         self: &Arc<Self>,
         id: ContentHash,
         bytes: u64,
@@ -141,5 +155,5 @@ impl Blobs {
 /// Whether a track is deferred, or about to be.
 fn can_wait(state: &Shard, track: TrackId) -> bool {
     !state.deferred_tracks().is_essential(state.core(), track)
-        || state.defers_copies() && state.is_replaceable(track) && !state.is_queued(track)
+        || (state.defers_copies() && state.is_replaceable(track) && !state.is_queued(track))
 }

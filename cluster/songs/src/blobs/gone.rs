@@ -1,9 +1,9 @@
-//! Songs that this node lacks, and what the others said when they were asked for them.
+//! Songs that this node lacks, and what the other nodes answered when they were asked for them.
 //!
-//! A song is lost when every other node, and the songs' store if there is one, says that it has
-//! none, and says so again a minute later. A node that does not answer, that is still starting (it
-//! looks through its folder before it serves songs) or that could not read its copy has not said
-//! so. Only a node whose place was given to another one is not asked for.
+//! A song is lost when every other node, and the song store if there is one, answers that it does
+//! not have it, and does so again a minute later. There is no such answer from a node that is
+//! unreachable, that is still starting (it scans its folder before it serves songs), or that could
+//! not read its copy. Only a node that has been replaced need not answer.
 
 use std::time::Duration;
 
@@ -12,50 +12,51 @@ use tokio::time::Instant;
 
 use super::Blobs;
 
-/// Between the two times. A copy that was read wrong once is read again meanwhile, and may be
-/// right.
+/// The time between the two answers. A copy that was misread once is read again meanwhile, and may
+/// turn out to be intact.
 const AGAIN_AFTER: Duration = Duration::from_secs(60);
 
 /// A song that is to be fetched.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Want {
-    /// Its length.
+    /// The length of the file.
     pub bytes: u64,
-    /// A copy was here, and was no good.
+    /// This node had a copy, which was damaged.
     pub damaged: bool,
-    /// What the others said.
+    /// What the other nodes answered.
     pub gone: Gone,
-    /// The log says that it could not be had.
-    pub is_told: bool,
+    /// An attempt to fetch it has failed, and a warning was logged.
+    pub has_failed: bool,
 }
 
 impl Want {
     pub fn new(bytes: u64, damaged: bool) -> Self {
-        Self { bytes, damaged, gone: Gone::No, is_told: false }
+        Self { bytes, damaged, gone: Gone::No, has_failed: false }
     }
 
-    /// Whether nothing was logged of it yet. From then on something was.
-    pub fn is_first_complaint(&mut self) -> bool {
-        !std::mem::replace(&mut self.is_told, true)
+    /// Records a failed fetch, and returns whether it is the first one.
+    pub fn note_failure(&mut self) -> bool {
+        !std::mem::replace(&mut self.has_failed, true)
     }
 }
 
-/// Whether a song that is not here is anywhere else.
+/// Whether a song that this node lacks is missing everywhere else too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Gone {
     /// Another node may have it.
     No,
-    /// All said that they have none: at this time first, and at each try since.
+    /// Every source has lacked it at this instant, and in each attempt since.
     Since(Instant),
-    /// And still a minute later.
+    /// Every source still lacked it a minute later.
     Surely,
 }
 
 impl Gone {
-    /// After one more try, in which all said that they have none, or not.
-    pub fn after(self, all_said_so: bool, now: Instant) -> Self {
+    /// The state after one more attempt. `all_lack_it` says whether every source answered that it
+    /// does not have the song.
+    pub fn after(self, all_lack_it: bool, now: Instant) -> Self {
         match self {
-            _ if !all_said_so => Self::No,
+            _ if !all_lack_it => Self::No,
             Self::No => Self::Since(now),
             Self::Since(first) if now.duration_since(first) < AGAIN_AFTER => self,
             Self::Since(_) | Self::Surely => Self::Surely,
@@ -64,24 +65,24 @@ impl Gone {
 }
 
 impl Blobs {
-    /// What this node lacks, and every other one said that it does not have it either.
+    /// The files that this node lacks, and that every other node has said it lacks too.
     #[doc(hidden)]
     pub fn lost(&self) -> Vec<ContentHash> {
-        self.lacks(|gone| gone != Gone::No)
+        self.missing_where(|gone| gone != Gone::No)
     }
 
-    /// What this node lacks, and no node that answered has provided. A node that is off may still
-    /// have it.
+    /// The files that this node lacks, and that no reachable node has provided. A node that is off
+    /// may still have them.
     #[doc(hidden)]
     pub fn unobtainable(&self) -> Vec<ContentHash> {
         let wanted = self.wanted();
-        let failed = wanted.iter().filter(|(_, want)| want.is_told).map(|(id, _)| *id);
+        let failed = wanted.iter().filter(|(_, want)| want.has_failed).map(|(id, _)| *id);
         failed.filter(|id| self.store.held(id).is_none()).collect()
     }
 
-    /// As [`Blobs::lost`], where all said so twice, a minute apart.
+    /// As [`Blobs::lost`], but only the files for which all nodes said so twice, a minute apart.
     pub(crate) fn surely_lost(&self) -> Vec<ContentHash> {
-        self.lacks(|gone| gone == Gone::Surely)
+        self.missing_where(|gone| gone == Gone::Surely)
     }
 
     /// Whether this file is one of [`Blobs::lost`].
@@ -89,14 +90,15 @@ impl Blobs {
         self.wanted().get(id).is_some_and(|want| want.gone != Gone::No)
     }
 
-    fn lacks(&self, is_meant: impl Fn(Gone) -> bool) -> Vec<ContentHash> {
+    fn missing_where(&self, is_match: impl Fn(Gone) -> bool) -> Vec<ContentHash> {
         let wanted = self.wanted();
-        let lost = wanted.iter().filter(|(_, want)| is_meant(want.gone)).map(|(id, _)| *id);
-        // What was made again is wanted until the next look.
+        let lost = wanted.iter().filter(|(_, want)| is_match(want.gone)).map(|(id, _)| *id);
+        // A file that was generated again stays wanted until the next attempt to fetch it.
         lost.filter(|id| self.store.held(id).is_none()).collect()
     }
 
-    /// All are asked twice more before this song counts as lost again.
+    /// Forgets the answers so far, so that all nodes are asked twice more before this song counts
+    /// as lost again.
     pub(crate) fn ask_again(&self, id: &ContentHash) {
         if let Some(want) = self.wanted().get_mut(id) {
             want.gone = Gone::No;
@@ -109,10 +111,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_song_that_nobody_has_is_complained_of_once() {
+    fn only_the_first_failed_fetch_is_logged() {
         let mut want = Want::new(7, false);
-        let told: Vec<_> = (0..3).map(|_| want.is_first_complaint()).collect();
-        assert_eq!(told, [true, false, false]);
+        let is_first: Vec<_> = (0..3).map(|_| want.note_failure()).collect();
+        assert_eq!(is_first, [true, false, false]);
     }
 
     #[test]
@@ -124,7 +126,8 @@ mod tests {
         assert_eq!(once.after(true, at(59)), once);
         assert_eq!(once.after(true, at(60)), Gone::Surely);
         assert_eq!(Gone::Surely.after(true, at(90)), Gone::Surely);
-        // One that does not answer, or has it, in between: all of it begins anew.
+
+        // If a node does not answer in between, or has the song, the minute starts over.
         let silent = once.after(false, at(30));
         assert_eq!(silent, Gone::No);
         assert_eq!(silent.after(true, at(60)), Gone::Since(at(60)));

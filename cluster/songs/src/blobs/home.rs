@@ -47,34 +47,44 @@ impl Blobs {
         self.is_edge || self.home() != Home::default()
     }
 
-    /// Notes that an entry was applied, and takes over the setting from the resulting state. Quick
-    /// unless the setting has changed.
+    /// Notes that an entry was applied, and adopts the setting of the resulting state. This is
+    /// quick unless the setting has changed.
     #[doc(hidden)]
     pub fn follow(&self, state: &Shard) {
         self.note_entry();
+
         let settings = state.settings();
         let home = Home { is_store: settings.is_store_primary(), store_id: settings.store_id() };
         if home == self.home() {
             return;
         }
+
         self.home.send_replace(home);
         if self.is_cache() {
             self.keep_wants(|_, want| want.damaged);
         } else {
-            state.blobs().for_each(|(hash, bytes)| self.want(&hash, bytes));
+            for (hash, bytes) in state.blobs() {
+                self.want(&hash, bytes);
+            }
         }
-        if let Some(mirror) = self.mirror.as_ref().filter(|_| home.is_store) {
-            // A mirror's objects were never read back.
-            self.store.all_held().into_iter().for_each(|id| mirror.owe(id));
+
+        if home.is_store
+            && let Some(mirror) = &self.mirror
+        {
+            // While the store was only a mirror, its objects were never read back and verified.
+            for id in self.store.all_held() {
+                mirror.owe(id);
+            }
         }
     }
 
-    /// The files that a voter holds in the end, in this state. May look at every room.
+    /// The files that a voter eventually holds in this state. May look at every room.
     #[doc(hidden)]
     pub fn required(state: &Shard) -> BTreeSet<ContentHash> {
-        match state.settings().is_store_primary() {
-            true => queued_files(state),
-            false => state.needed().collect(),
+        if state.settings().is_store_primary() {
+            queued_files(state)
+        } else {
+            state.needed().collect()
         }
     }
 
@@ -86,9 +96,11 @@ impl Blobs {
             let advice = "an edge can't change `songs-home`; name a voter with --servers";
             return Err(ApiError::Unavailable(advice.to_owned()));
         }
+
         let store_id = if to_store { Some(self.mark_store().await?) } else { None };
         let own = self.cluster.own_id();
         self.check_ready(store_id).await.map_err(|problem| not_ready(own, &problem))?;
+
         for node in self.others().filter(|node| node.voter && !node.is_replaced) {
             match self.ask_if_ready(&node, store_id).await {
                 Err(status) if ErrorCode::of(&status) == Some(ErrorCode::Invalid) => {
@@ -101,6 +113,7 @@ impl Blobs {
                 _ => {}
             }
         }
+
         let Some(id) = store_id else { return Ok("nodes".to_owned()) };
         self.expect_complete_store(state).await?;
         Ok(format!("store:{id}"))
@@ -113,19 +126,22 @@ impl Blobs {
         answer.map_err(|_| Status::deadline_exceeded("the node does not answer"))?.map(drop)
     }
 
-    /// Whether this node reaches the store with this marker or, without one, has space for all
-    /// songs.
+    /// Checks that this node reaches the store with this marker or, without one, that it has space
+    /// for all songs.
     async fn check_ready(&self, store_id: Option<u64>) -> Result<(), String> {
         if let Some(id) = store_id {
             return self.find_marker(id).await;
         }
-        let (cluster, store) = (self.cluster.clone(), self.store.clone());
+
+        let cluster = self.cluster.clone();
+        let store = self.store.clone();
         let check = move || {
             let lacking = cluster.blobs().into_iter().filter(|(id, _)| store.held(id).is_none());
             let bytes: u64 = lacking.map(|(_, bytes)| bytes).sum();
             if bytes == 0 || store.room.promise(bytes).is_ok() {
                 return Ok(());
             }
+
             let megabytes = bytes.div_ceil(1_000_000);
             Err(format!(
                 "its disk has no space for {megabytes} MB more of songs; give it a larger one"
@@ -135,6 +151,7 @@ impl Blobs {
     }
 }
 
+/// The error for a change of the setting that a node's problem prevents.
 pub(super) fn not_ready(node: u64, problem: &str) -> ApiError {
     let node = place::of(node);
     ApiError::Invalid(format!("`songs-home` was not changed, because of node {node}: {problem}"))

@@ -1,5 +1,5 @@
-//! Tells the leader which files a node holds. After the first answer, only new files cross the
-//! network.
+//! Reports to the leader which files a node holds. After the first answer, only the hashes of new
+//! files cross the network.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use tonic::{Request, Response, Status};
 use super::peers::signed;
 use super::{Blobs, Neighbour};
 
-/// 34 kB in a message.
+/// How many hashes one message holds, which makes 34 kB.
 const PAGE: usize = 1024;
 const TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -24,12 +24,14 @@ const TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Default)]
 pub struct Inventory {
     pub held: BTreeSet<ContentHash>,
+    /// The node's process that gave the last answer.
     process: u64,
+    /// The number of the last copy that this process has reported.
     after: u64,
 }
 
 impl Blobs {
-    /// The members that keep songs and will stay, this node among them.
+    /// The members that keep songs and will stay, including this node.
     #[doc(hidden)]
     pub fn keepers(&self) -> Vec<Neighbour> {
         let members = self.cluster.members().into_iter();
@@ -47,17 +49,25 @@ impl Blobs {
     ) -> Result<(), Status> {
         loop {
             let (page, rest) = check.split_at(check.len().min(PAGE));
-            let (process, after) = (inventory.process, inventory.after);
-            let request = ListHeldRequest { process, after, check: to_wire(page) };
+            let request = ListHeldRequest {
+                process: inventory.process,
+                after: inventory.after,
+                check: to_wire(page),
+            };
             let reply = self.list_held_at(node, request).await?;
-            if reply.process != process {
+
+            // A node that has restarted lists all its files again.
+            if reply.process != inventory.process {
                 inventory.held.clear();
             }
-            (inventory.process, inventory.after, check) = (reply.process, reply.after, rest);
+            inventory.process = reply.process;
+            inventory.after = reply.after;
             inventory.held.extend(from_wire(&reply.added));
             for id in from_wire(&reply.lacking) {
                 inventory.held.remove(&id);
             }
+
+            check = rest;
             if !reply.has_more && check.is_empty() {
                 return Ok(());
             }
@@ -72,6 +82,7 @@ impl Blobs {
         if node.id == self.cluster.own_id() {
             return Ok(self.list_held(&request));
         }
+
         let request = signed(&*self.cluster, node.id, request)?;
         let mut client = InventoryClient::new(self.peers.channel(node)?);
         let reply = timeout(TIMEOUT, client.list_held(request)).await;
@@ -82,8 +93,10 @@ impl Blobs {
         let after = if request.process == self.process { request.after } else { 0 };
         let (numbers, added): (Vec<_>, Vec<_>) =
             self.store.added_after(after).into_iter().take(PAGE).unzip();
+
         let mut lacking = from_wire(&request.check);
         lacking.retain(|id| self.store.held(id).is_none());
+
         ListHeldReply {
             process: self.process,
             after: numbers.last().copied().unwrap_or(after),
@@ -102,6 +115,7 @@ fn from_wire(ids: &[Bytes]) -> Vec<ContentHash> {
     ids.iter().filter_map(|id| ContentHash::from_wire(id).ok()).collect()
 }
 
+/// The service through which the leader asks for this node's inventory.
 pub fn inventory_service(blobs: Arc<Blobs>) -> InventoryServer<impl inventory_server::Inventory> {
     InventoryServer::new(Service(blobs))
 }

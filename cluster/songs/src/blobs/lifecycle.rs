@@ -1,7 +1,8 @@
-//! What happens to whole songs in the store: they are installed, pinned, quarantined and removed.
+//! The lifecycle of complete songs in the store: they are installed, pinned, quarantined and
+//! removed.
 //!
-//! All of it is done under the song's lock ([`LockKind::Song`]), so that nobody counts on a copy
-//! that another one is about to remove.
+//! All of this happens under the song's lock ([`LockKind::Song`]), so that no task relies on a copy
+//! that another task is about to remove.
 
 use std::io;
 use std::path::Path;
@@ -20,25 +21,26 @@ pub enum Damage {
     /// There is no file.
     #[error("its file is gone")]
     Deleted,
-    /// It is longer or shorter.
+    /// The file is longer or shorter than the song.
     #[error("its file has the wrong length")]
     Length,
-    /// Its bytes are not the song's.
+    /// The file does not match the song's hash.
     #[error("its bytes do not match its hash")]
     Bytes,
 }
 
-/// A copy as it was found.
-pub(super) type Found<T> = Result<T, Damage>;
+/// The result of checking a copy.
+pub(super) type Checked<T> = Result<T, Damage>;
 
 impl Store {
-    /// Opens a copy, if it looks whole. Blocks. An error of the disk is no proof of damage.
+    /// Opens a copy, if it has the right length. Blocks. An error of the disk is no proof of
+    /// damage.
     pub(super) fn open_copy(
         &self,
         id: &ContentHash,
         copy: Copied,
-    ) -> io::Result<Found<Arc<dyn File>>> {
-        let file = match self.disk().open(&self.place(id), Open::Read) {
+    ) -> io::Result<Checked<Arc<dyn File>>> {
+        let file = match self.disk().open(&self.path_of(id), Open::Read) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 return Ok(Err(Damage::Deleted));
             }
@@ -47,88 +49,96 @@ impl Store {
         Ok(if file.len()? == copy.bytes { Ok(file) } else { Err(Damage::Length) })
     }
 
-    /// As [`Store::open_copy`], without opening it.
-    pub(super) fn look_at(&self, id: &ContentHash, copy: Copied) -> io::Result<Found<()>> {
-        match self.disk().look(&self.place(id)) {
+    /// As [`Store::open_copy`], without opening the file.
+    pub(super) fn check_size(&self, id: &ContentHash, copy: Copied) -> io::Result<Checked<()>> {
+        match self.disk().look(&self.path_of(id)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Err(Damage::Deleted)),
-            looked => Ok(if looked?.len == copy.bytes { Ok(()) } else { Err(Damage::Length) }),
+            meta => Ok(if meta?.len == copy.bytes { Ok(()) } else { Err(Damage::Length) }),
         }
     }
 
-    /// Gives a verified file the name of the song, durably. Blocks.
+    /// Durably renames a verified file to the song's name. Blocks.
     pub(super) fn install(&self, id: &ContentHash, from: &Path) -> io::Result<()> {
         let disk = self.disk();
         disk.touch(from, self.world.clock.wall())?;
         let file = disk.open(from, Open::Change)?;
         let length = file.len()?;
         file.sync_all()?;
-        let place = self.place(id);
-        let folder = place.parent().unwrap_or(&self.songs);
+
+        let path = self.path_of(id);
+        let folder = path.parent().unwrap_or(&self.songs);
         disk.make_folder(folder)?;
-        // Also if it was there: whoever made it may have failed to make its name durable.
+        // This is needed even if the folder existed, because its creator may have failed to sync
+        // its name.
         disk.sync_folder(&self.songs)?;
-        disk.rename(from, &place)?;
+        disk.rename(from, &path)?;
         disk.sync_folder(folder)?;
-        self.count(*id);
+
+        self.note_relied_on(*id);
         self.add(*id, length);
         Ok(())
     }
 
-    /// For somebody who is about to count on a copy: it is read, and won't be cleared away as one
-    /// that nobody came back for, also after a power cut. `None`: there is none.
-    pub async fn pin(self: &Arc<Self>, id: ContentHash) -> io::Result<Option<Found<Copied>>> {
+    /// Verifies a copy that the caller is about to rely on, and protects it from being collected as
+    /// abandoned, even after a power cut. `None` means that there is no copy.
+    pub async fn pin(self: &Arc<Self>, id: ContentHash) -> io::Result<Option<Checked<Copied>>> {
         let lock = self.lock_blob(id, LockKind::Song).await;
         let Some(copy) = self.copy(&id) else { return Ok(None) };
+
         let read = move || {
             let store = &lock.store;
             if let Err(damage) = store.open_copy(&id, copy)? {
                 return Ok(Some(Err(damage)));
             }
-            let place = store.place(&id);
-            if !has_hash(&store.disk().open(&place, Open::Read)?, &id)? {
+            let path = store.path_of(&id);
+            if !has_hash(&store.disk().open(&path, Open::Read)?, &id)? {
                 return Ok(Some(Err(Damage::Bytes)));
             }
-            store.disk().touch(&place, store.world.clock.wall())?;
-            store.disk().open(&place, Open::Change)?.sync_all()?;
-            store.count(id);
+
+            store.disk().touch(&path, store.world.clock.wall())?;
+            store.disk().open(&path, Open::Change)?.sync_all()?;
+            store.note_relied_on(id);
             Ok(Some(Ok(copy)))
         };
         self.world.try_blocking(read).await
     }
 
-    /// Moves a disowned copy out of the way. There is one for each song at most, and it goes a day
-    /// after the last try to repair the song.
+    /// Moves a disowned copy to quarantine. Each song has at most one quarantined copy, which is
+    /// removed a day after the last attempt to repair the song.
     pub async fn quarantine(self: &Arc<Self>, id: ContentHash) -> io::Result<()> {
         let lock = self.lock_blob(id, LockKind::Song).await;
         let work = move || {
             let store = &lock.store;
             if store.copy(&id).is_some() {
-                // A good one has its place already.
+                // A good copy has already replaced it.
                 return Ok(());
             }
-            let (disk, place) = (store.disk(), store.place(&id));
-            match disk.rename(&place, &store.unfinished_path(&id, LockKind::Quarantine)) {
+
+            let disk = store.disk();
+            let path = store.path_of(&id);
+            match disk.rename(&path, &store.unfinished_path(&id, LockKind::Quarantine)) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
                 renamed => renamed?,
             }
             store.renew_quarantine(&id)?;
-            // Or it would be taken for a good one after a power cut.
+
+            // Without these syncs, the copy could be taken for a good one after a power cut.
             disk.sync_folder(&store.uploads)?;
-            disk.sync_folder(place.parent().unwrap_or(&store.songs))
+            disk.sync_folder(path.parent().unwrap_or(&store.songs))
         };
         self.world.try_blocking(work).await
     }
 
-    /// Reads a copy once more that was set aside: what was misread may be right. If it is, it is
-    /// back in its place.
+    /// Verifies a quarantined copy again, because it may only have been misread. If it is intact,
+    /// this installs it again and returns `true`.
     pub async fn unquarantine(self: &Arc<Self>, id: ContentHash) -> io::Result<bool> {
         let lock = self.lock_blob(id, LockKind::Song).await;
         let work = move || {
             let store = &lock.store;
-            let aside = store.unfinished_path(&id, LockKind::Quarantine);
-            let read = store.disk().open(&aside, Open::Read);
+            let quarantined = store.unfinished_path(&id, LockKind::Quarantine);
+            let read = store.disk().open(&quarantined, Open::Read);
             match read.and_then(|file| has_hash(&file, &id)) {
-                Ok(true) => store.install(&id, &aside).map(|()| true),
+                Ok(true) => store.install(&id, &quarantined).map(|()| true),
                 Ok(false) => store.renew_quarantine(&id).map(|()| false),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
                 Err(error) => Err(error),
@@ -137,16 +147,17 @@ impl Store {
         self.world.try_blocking(work).await
     }
 
+    /// Restarts the day for which a quarantined copy is kept.
     fn renew_quarantine(&self, id: &ContentHash) -> io::Result<()> {
         self.disk().touch(&self.unfinished_path(id, LockKind::Quarantine), self.world.clock.wall())
     }
 
-    /// Whether a copy is set aside.
+    /// Whether this song has a quarantined copy.
     pub(super) fn has_quarantined(&self, id: &ContentHash) -> bool {
         self.disk().look(&self.unfinished_path(id, LockKind::Quarantine)).is_ok()
     }
 
-    /// Removes a copy that was set aside. Whether there was one.
+    /// Removes a quarantined copy, and returns whether there was one.
     pub async fn drop_quarantined(self: &Arc<Self>, id: ContentHash) -> io::Result<bool> {
         let lock = self.lock_blob(id, LockKind::Song).await;
         let work = move || {
@@ -159,8 +170,8 @@ impl Store {
         self.world.try_blocking(work).await
     }
 
-    /// Removes a whole song that is not committed, if nobody has counted on it for a day, and says
-    /// whether it did.
+    /// Removes an abandoned song, which is one that is not committed and that nothing has relied on
+    /// for a day. Returns whether it did.
     pub async fn remove_left(
         self: &Arc<Self>,
         id: ContentHash,
@@ -170,31 +181,32 @@ impl Store {
         self.remove_uncommitted(id, now, false, is_committed).await
     }
 
-    /// As [`Store::remove_left`]. With `is_early` it only waits for a pending commit.
+    /// As [`Store::remove_left`]. With `skips_grace`, it does not wait a day, but only for a
+    /// pending commit.
     pub(super) async fn remove_uncommitted(
         self: &Arc<Self>,
         id: ContentHash,
         now: SystemTime,
-        is_early: bool,
+        skips_grace: bool,
         is_committed: impl Fn() -> bool + Send + 'static,
     ) -> io::Result<bool> {
         let lock = self.lock_blob(id, LockKind::Song).await;
         let work = move || {
             let store = &lock.store;
-            let place = store.place(&id);
+            let path = store.path_of(&id);
             let Some(copy) = store.copy(&id) else { return Ok(false) };
-            let is_old = store.is_left(&id) && has_expired(&store.disk().look(&place)?, now);
-            let may_go = is_old || is_early && !store.is_pending(&id);
-            if !may_go || is_committed() {
+
+            let is_old = store.is_abandoned(&id) && has_expired(&store.disk().look(&path)?, now);
+            let may_remove = is_old || (skips_grace && !store.is_pending(&id));
+            if !may_remove || is_committed() {
                 return Ok(false);
             }
+
             store.remove(&id);
-            // A commit that came before this look is seen here, and one that comes behind it finds
-            // no copy.
-            let removed = match is_committed() {
-                true => Ok(false),
-                false => store.disk().remove(&place).map(|()| true),
-            };
+            // This second check sees a commit that came before it. A commit that comes after it
+            // finds no copy.
+            let removed =
+                if is_committed() { Ok(false) } else { store.disk().remove(&path).map(|()| true) };
             if !matches!(removed, Ok(true)) {
                 store.add(id, copy.bytes);
             }

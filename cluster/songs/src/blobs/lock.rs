@@ -1,4 +1,4 @@
-//! Files on their way into the store, and the lock on each of them.
+//! Unfinished song files, and the lock on each of them.
 
 use std::io;
 use std::path::PathBuf;
@@ -15,7 +15,7 @@ use super::SongError;
 use super::arriving::{Arrival, arrival};
 use super::store::{Store, has_hash};
 
-/// Chunks that may wait for the disk.
+/// How many chunks may wait for the disk.
 const CHUNKS_QUEUED: usize = 4;
 
 /// Which file of a song is locked. Each source of bytes writes its own file, so that a slow client
@@ -28,7 +28,7 @@ pub enum LockKind {
     Pull,
     /// A damaged copy, kept until there is a good one.
     Quarantine,
-    /// The song itself. Whoever removes, replaces or pins it holds this lock.
+    /// The song itself. Removing, replacing or pinning it requires this lock.
     Song,
 }
 
@@ -52,45 +52,50 @@ pub struct BlobLock {
 }
 
 impl BlobLock {
-    /// The unfinished file.
+    /// The path of the unfinished file.
     pub fn path(&self) -> PathBuf {
         self.store.unfinished_path(&self.id, self.kind)
     }
 
-    /// Bytes in it.
+    /// The length of the unfinished file.
     pub fn length(&self) -> u64 {
         self.store.unfinished(&self.id, self.kind)
     }
 
-    /// Starts to write on. The lock comes back when all is written: whoever else waits for it never
-    /// sees a write that is still on its way, also if the one who writes is cancelled.
+    /// Starts to append to the file, whose complete length is `expected`. The writing task holds
+    /// the lock until all is written, so the next holder never sees a write in flight, even if the
+    /// caller is cancelled.
     pub fn write_on(self, expected: u64, mut promise: Promise) -> Writer {
         let (chunks, mut queue) = mpsc::channel::<Bytes>(CHUNKS_QUEUED);
-        let (reached, arrival) = arrival();
+        let (progress, arrival) = arrival();
         let written = tokio::spawn(async move {
             let opened = self.store.disk().open(&self.path(), Open::Make);
             let file = opened.map_err(|error| SongError::of_write(error, expected))?;
-            let mut at = file.len()?;
-            reached.tell(at);
+            let mut offset = file.len()?;
+            progress.advance_to(offset);
+
             while let Some(chunk) = queue.recv().await {
-                let (length, into) = (chunk.len() as u64, file.clone());
-                let writing = move || {
+                let length = chunk.len() as u64;
+                let target = file.clone();
+                let write = move || {
                     promise.check(chunk.len())?;
-                    let full = |error| SongError::of_write(error, expected.saturating_sub(at));
-                    into.write_at(&chunk, at).map_err(full)?;
+                    let failed =
+                        |error| SongError::of_write(error, expected.saturating_sub(offset));
+                    target.write_at(&chunk, offset).map_err(failed)?;
                     promise.written(chunk.len());
                     Ok::<_, SongError>(promise)
                 };
-                promise = self.store.world.blocking(writing).await??;
-                at += length;
-                reached.tell(at);
+                promise = self.store.world.blocking(write).await??;
+
+                offset += length;
+                progress.advance_to(offset);
             }
             Ok(self)
         });
         Writer { chunks, written, arrival }
     }
 
-    /// Drops what is in it.
+    /// Removes the unfinished file, if there is one.
     pub fn discard(&self) -> io::Result<()> {
         match self.store.disk().remove(&self.path()) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
@@ -98,7 +103,7 @@ impl BlobLock {
         }
     }
 
-    /// Hashes it, and discards it if it is not what its name says. Blocks.
+    /// Hashes the file, and discards it if it does not match the hash in its name. Blocks.
     pub fn verify(&self) -> Result<(), SongError> {
         let file = self.store.disk().open(&self.path(), Open::Read)?;
         if !has_hash(&file, &self.id)? {
@@ -108,16 +113,16 @@ impl BlobLock {
         Ok(())
     }
 
-    /// Makes it a whole song that survives a power cut. It was verified. What had its place is
-    /// gone.
+    /// Installs the verified file as a complete song that survives a power cut. It replaces any
+    /// previous copy.
     pub async fn finish(self) -> io::Result<()> {
-        let place = self.store.lock_blob(self.id, LockKind::Song).await;
+        let song_lock = self.store.lock_blob(self.id, LockKind::Song).await;
         let world = self.store.world.clone();
-        world.try_blocking(move || self.store.install(&place.id, &self.path())).await
+        world.try_blocking(move || self.store.install(&song_lock.id, &self.path())).await
     }
 }
 
-/// Writes on an unfinished file.
+/// Appends to an unfinished file.
 #[derive(Debug)]
 pub struct Writer {
     chunks: mpsc::Sender<Bytes>,
@@ -126,17 +131,18 @@ pub struct Writer {
 }
 
 impl Writer {
-    /// How far it was written, for those who read along.
+    /// The progress of writing, for readers of the growing file.
     pub(super) fn arrival(&self) -> Arc<Arrival> {
         self.arrival.clone()
     }
 
-    /// Takes a chunk; false once writing has failed, which [`Writer::close`] tells more about.
+    /// Queues a chunk. Returns `false` once writing has failed, and [`Writer::close`] then returns
+    /// the error.
     pub async fn write(&self, chunk: Bytes) -> bool {
         self.chunks.send(chunk).await.is_ok()
     }
 
-    /// Waits until all is written.
+    /// Waits until all chunks are written, and returns the lock.
     pub async fn close(self) -> Result<BlobLock, SongError> {
         drop(self.chunks);
         self.written.await.map_err(|error| SongError::Disk(io::Error::other(error)))?

@@ -1,4 +1,4 @@
-//! What became of the songs of this node, counted.
+//! Metrics about the songs of this node.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
@@ -41,23 +41,25 @@ impl BlobMetrics {
 impl Blobs {
     #[doc(hidden)]
     pub fn stored_bytes(&self) -> u64 {
-        self.store.total().1
+        self.store.total_bytes()
     }
 
-    /// Writes what this node holds, lacks, found and mended.
+    /// Writes the metrics of the songs that this node holds, lacks, has found damaged and has
+    /// repaired.
     pub fn tell(&self, page: &mut Page) {
         let (songs, bytes) = self.store.total();
         let (missing, damaged) = {
             let wanted = self.wanted();
             (wanted.len(), wanted.values().filter(|want| want.damaged).count())
         };
-        let metrics = &self.metrics;
+
         page.gauge(
             "jam_songs",
             "Songs, and what was made of them, that this node holds, whole and durable.",
             songs as f64,
         );
         page.gauge("jam_songs_bytes", "Bytes of all that.", bytes as f64);
+
         page.gauge(
             "jam_songs_missing",
             "Committed songs that this node lacks and tries to fetch.",
@@ -73,11 +75,15 @@ impl Blobs {
             "Of the missing ones, those that every other node says it does not have either.",
             self.lost().len() as f64,
         );
+
         let help = "Uploads that this node receives or inspects; at 32 further ones wait.";
         page.gauge("jam_uploads_in_progress", help, self.receiving.taken() as f64);
+
+        let metrics = &self.metrics;
         let mut counter = |name: &str, help: &str, count: &AtomicU64| {
             page.counter(name, help, count.load(Relaxed));
         };
+
         counter(
             "jam_songs_scrubbed_bytes_total",
             "Bytes read to check songs against their hash.",
@@ -103,9 +109,10 @@ impl Blobs {
             "Songs that were removed since the cluster does not have them any more.",
             &metrics.collected,
         );
-        self.cache.tell(page);
+
+        self.cache.write_metrics(page);
         if let Some(mirror) = &self.mirror {
-            mirror.tell(page);
+            mirror.write_metrics(page);
         }
     }
 }

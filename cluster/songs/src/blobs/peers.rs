@@ -21,10 +21,10 @@ pub(super) const TO_STORE_HEADER: &str = "jam-to-store";
 pub(super) const FETCH_HEADER: &str = "jam-fetch";
 /// On `Hold`: nobody waits, so the node copies in the background.
 pub(super) const BACKGROUND_HEADER: &str = "jam-background";
-/// Another node that sends nothing for this long is given up.
+/// A transfer is abandoned when the other node has sent nothing for this long.
 pub(super) const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A song's bytes on their way in.
+/// The incoming bytes of a song.
 pub(super) type Chunks = BoxStream<'static, Result<Bytes, SongError>>;
 
 const KEEP_ALIVE: KeepAlive = KeepAlive::millis(1000, 2000);
@@ -34,12 +34,12 @@ const KEEP_ALIVE: KeepAlive = KeepAlive::millis(1000, 2000);
 pub(super) struct Peers(ChannelPool);
 
 impl Peers {
-    /// Nobody yet.
+    /// Creates an empty pool.
     pub(super) fn new(world: &World) -> Self {
         Self(ChannelPool::new(world, peers::options(KEEP_ALIVE)))
     }
 
-    /// A client for a node's songs.
+    /// Returns a client for a node's song service.
     pub(super) fn to(&self, node: &Neighbour) -> Result<BlobsClient<Channel>, Status> {
         self.channel(node).map(BlobsClient::new)
     }
@@ -49,7 +49,7 @@ impl Peers {
     }
 }
 
-/// A request to a node, signed.
+/// Builds a request to a node, with this node's credentials and the current request id.
 pub(super) fn signed<T>(
     cluster: &dyn NodeContext,
     node: u64,

@@ -1,10 +1,10 @@
-//! Looks after the copies here: each is read now and then and checked against its hash. One that is
-//! damaged, cut off or gone is not served or counted from the moment it is found, and fetched anew
-//! from a peer.
+//! The scrub: each copy on this node is read periodically and checked against its hash. A copy that
+//! is found damaged, truncated or deleted is no longer served or counted, and is fetched again from
+//! a peer.
 //!
-//! Whoever got wrong bytes from here says so ([`Blobs::doubt`]), and that copy is read next.
-//! Doubted copies are read at the same pace as all others, one at a time, so that doubting costs a
-//! node no more than that.
+//! A client or peer that received corrupt bytes reports that ([`Blobs::doubt`]), and the suspected
+//! copy is read next. Suspected copies are read one at a time and at the usual pace, which bounds
+//! the load that reports can cause.
 
 use std::io;
 use std::time::Duration;
@@ -13,93 +13,109 @@ use jam_proto::ids::ContentHash;
 use jam_world::Open;
 use tokio::time::{Instant, sleep};
 
-use super::lifecycle::{Damage, Found};
+use super::lifecycle::{Checked, Damage};
 use super::store::{Copied, lock};
 use super::{Blobs, SongError, Want};
 
-/// How gently songs are read.
+/// How fast the scrub reads songs.
 #[derive(Clone, Copy, Debug)]
 pub struct Pace {
-    /// Bytes a second.
+    /// The read rate in bytes per second.
     pub bytes_per_s: u64,
-    /// Between two passes over all of them: a library of a few songs need not be read without end.
+    /// The pause between two passes over all songs, so that a small library is not read endlessly.
     pub pause: Duration,
 }
 
 impl Pace {
-    /// So many megabytes a second.
+    /// A pace of this many megabytes per second.
     pub fn mb_per_s(megabytes: u64) -> Self {
         Self { bytes_per_s: megabytes * 1_000_000, pause: Duration::from_secs(600) }
     }
 }
 
-/// Bytes read at once.
+/// The size of one read.
 const CHUNK_BYTES: u64 = 256 << 10;
 /// A restart repeats about this much of a pass.
 const SAVE_EVERY_BYTES: u64 = 1 << 20;
-/// A file that is gone, or is longer or shorter, is noticed without reading it: so many files are
-/// looked at, so often.
-const LOOKED_AT_ONCE: usize = 512;
+/// How many files have their size checked in each [`POLL_INTERVAL`]. That finds deleted and
+/// truncated files without reading them.
+const SIZE_CHECKS_AT_ONCE: usize = 512;
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// A sole voter reads songs only for this long after a log entry, so that its disk can sleep. There
 /// is an entry every ten seconds while a room plays, and otherwise every hour.
 const AWAKE_AFTER_ENTRY: Duration = Duration::from_secs(60);
-/// Songs that may be doubted and not read yet.
-const DOUBTED_MAX: usize = 1024;
+/// How many suspected copies may wait for their check.
+const SUSPECTED_MAX: usize = 1024;
+
+/// The result of checking the size of one copy.
+struct SizeCheck {
+    id: ContentHash,
+    copy: Copied,
+    result: io::Result<Checked<()>>,
+}
 
 impl Blobs {
-    /// Somebody got wrong bytes from here. Whether there is a copy to read again.
+    /// Reports that this node has served corrupt bytes of a song. Returns whether its copy will be
+    /// checked again.
     pub fn doubt(&self, id: &ContentHash) -> bool {
-        let mut doubted = self.doubted();
-        let taken = self.store.held(id).is_some() && doubted.len() < DOUBTED_MAX;
-        if taken && doubted.insert(*id) {
+        let mut suspected = self.suspected();
+        let is_accepted = self.store.held(id).is_some() && suspected.len() < SUSPECTED_MAX;
+        if is_accepted && suspected.insert(*id) {
             tracing::warn!(song = %id, "this node's copy of a song was reported as corrupt; checking it again");
-            self.wake_doubt.notify_one();
+            self.wake_recheck.notify_one();
         }
-        taken
+        is_accepted
     }
 
-    pub(super) async fn keep_doubts_checked(&self) {
+    pub(super) async fn recheck_suspected(&self) {
         loop {
-            let next = self.doubted().first().copied();
+            let next = self.suspected().first().copied();
             let Some(id) = next else {
-                self.wake_doubt.notified().await;
+                self.wake_recheck.notified().await;
                 continue;
             };
+
             if let Some(copy) = self.store.copy(&id) {
                 self.examine(id, copy).await;
             }
-            // Only now: who doubts it while it is read needs no other look.
-            self.doubted().remove(&id);
+            // It is removed only now, so that a report during the check causes no second one.
+            self.suspected().remove(&id);
         }
     }
 
+    /// Finishes the pass that a restart interrupted, and then scrubs all songs again and again.
     pub(super) async fn keep_scrubbed(&self) {
-        // Any position is valid, so the file needs neither a checksum nor a sync.
+        // Any position is valid, so the file needs neither a checksum nor a sync. If it is
+        // unreadable, the scrub starts from the beginning.
         let saved = self.world.disk.read(&self.scrub_position).ok();
         let saved = saved.and_then(|bytes| ContentHash::from_wire(&bytes).ok());
         if saved.is_some() {
             self.scrub_after(saved).await;
         }
+
         loop {
             self.scrub_after(None).await;
-            sleep(self.pace.pause).await;
+            sleep(self.scrub_pace.pause).await;
         }
     }
 
+    /// Scrubs the songs that follow `last` in the order of ids, and saves its position as it goes.
     async fn scrub_after(&self, mut last: Option<ContentHash>) {
         let mut unsaved_bytes = 0;
         loop {
             while self.lets_disk_sleep() {
                 sleep(POLL_INTERVAL).await;
             }
+
             let Some((id, copy)) = self.store.held_after(last, 1).pop() else { return };
             self.examine(id, copy).await;
             last = Some(id);
+
             unsaved_bytes += copy.bytes;
             if unsaved_bytes >= SAVE_EVERY_BYTES {
                 unsaved_bytes = 0;
-                let (disk, path) = (self.world.disk.clone(), self.scrub_position.clone());
+                let disk = self.world.disk.clone();
+                let path = self.scrub_position.clone();
                 let save = move || disk.open(&path, Open::Make)?.write_at(&id.0, 0);
                 if let Err(error) = self.world.try_blocking(save).await {
                     tracing::debug!(%error, "could not save the position of the scrub");
@@ -108,10 +124,12 @@ impl Blobs {
         }
     }
 
+    /// Records that a log entry was applied, which means that the disk is awake.
     pub(super) fn note_entry(&self) {
         *lock(&self.last_entry) = Instant::now();
     }
 
+    /// Whether this node is the only voter and is idle, so that the scrub should pause.
     fn lets_disk_sleep(&self) -> bool {
         if lock(&self.last_entry).elapsed() < AWAKE_AFTER_ENTRY {
             return false;
@@ -120,36 +138,43 @@ impl Blobs {
         voters.map(|voter| voter.id).eq([self.cluster.own_id()])
     }
 
-    /// Looks at all copies in turn, without reading them.
-    pub(super) async fn keep_looked_at(&self) {
+    /// Checks the sizes of all copies in batches, without reading them.
+    pub(super) async fn keep_sizes_checked(&self) {
         let mut last = None;
         loop {
-            let songs = self.store.held_after(last, LOOKED_AT_ONCE);
-            last = songs.last().map(|(id, _)| *id).filter(|_| songs.len() == LOOKED_AT_ONCE);
+            let songs = self.store.held_after(last, SIZE_CHECKS_AT_ONCE);
+            let is_last_batch = songs.len() < SIZE_CHECKS_AT_ONCE;
+            last = if is_last_batch { None } else { songs.last().map(|(id, _)| *id) };
+
             let store = self.store.clone();
-            let look = move || {
-                let looked =
-                    songs.into_iter().map(|(id, copy)| (id, copy, store.look_at(&id, copy)));
-                looked.collect::<Vec<_>>()
+            let check_batch = move || {
+                let mut checks = Vec::with_capacity(songs.len());
+                for (id, copy) in songs {
+                    checks.push(SizeCheck { id, copy, result: store.check_size(&id, copy) });
+                }
+                checks
             };
-            for (id, copy, found) in self.world.blocking(look).await.unwrap_or_default() {
-                self.judge(id, copy, found).await;
+            // If the check panics, these files are checked again in the next pass.
+            let checks = self.world.blocking(check_batch).await.unwrap_or_default();
+
+            for SizeCheck { id, copy, result } in checks {
+                self.handle_check(id, copy, result).await;
             }
             sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Reads a copy, and sees to it that it is repaired if that has to be.
+    /// Verifies a copy against its hash, and has it repaired if necessary.
     async fn examine(&self, id: ContentHash, copy: Copied) {
-        let found = self.read_through(id, copy).await;
-        self.judge(id, copy, found).await;
+        let result = self.verify_at_pace(id, copy).await;
+        self.handle_check(id, copy, result).await;
     }
 
-    async fn judge(&self, id: ContentHash, copy: Copied, found: io::Result<Found<()>>) {
-        match found {
+    async fn handle_check(&self, id: ContentHash, copy: Copied, result: io::Result<Checked<()>>) {
+        match result {
             Ok(Ok(())) => {}
-            Ok(Err(damage)) => self.lose(id, copy, damage).await,
-            // No proof that the bytes are gone, and they may be the only ones.
+            Ok(Err(damage)) => self.handle_damage(id, copy, damage).await,
+            // A read error does not prove that the bytes are gone, and this may be the only copy.
             Err(error) => {
                 self.metrics.unreadable();
                 tracing::error!(song = %id, %error, "could not read a song to check it; keeping it");
@@ -157,19 +182,22 @@ impl Blobs {
         }
     }
 
-    async fn read_through(&self, id: ContentHash, copy: Copied) -> io::Result<Found<()>> {
+    /// Reads and hashes a whole copy, no faster than the scrub's pace.
+    async fn verify_at_pace(&self, id: ContentHash, copy: Copied) -> io::Result<Checked<()>> {
         let store = self.store.clone();
         let file = match self.world.try_blocking(move || store.open_copy(&id, copy)).await? {
             Ok(file) => file,
             Err(damage) => return Ok(Err(damage)),
         };
-        let (mut hasher, mut at) = (blake3::Hasher::new(), 0);
-        while at < copy.bytes {
-            let count = CHUNK_BYTES.min(copy.bytes - at);
+
+        let mut hasher = blake3::Hasher::new();
+        let mut offset = 0;
+        while offset < copy.bytes {
+            let count = CHUNK_BYTES.min(copy.bytes - offset);
             let file = file.clone();
             let read = move || {
                 let mut chunk = vec![0; usize::try_from(count).unwrap_or(usize::MAX)];
-                file.read_exact_at(&mut chunk, at)?;
+                file.read_exact_at(&mut chunk, offset)?;
                 hasher.update(&chunk);
                 Ok(hasher)
             };
@@ -179,40 +207,45 @@ impl Blobs {
                 }
                 read => read?,
             };
-            at += count;
+
+            offset += count;
             self.metrics.scrubbed(count);
-            sleep(Duration::from_secs_f64(count as f64 / self.pace.bytes_per_s as f64)).await;
+            let pause_secs = count as f64 / self.scrub_pace.bytes_per_s as f64;
+            sleep(Duration::from_secs_f64(pause_secs)).await;
         }
-        let is_right = hasher.finalize().as_bytes() == &id.0;
-        Ok(if is_right { Ok(()) } else { Err(Damage::Bytes) })
+
+        let is_intact = hasher.finalize().as_bytes() == &id.0;
+        Ok(if is_intact { Ok(()) } else { Err(Damage::Bytes) })
     }
 
-    /// A copy is no good: from here on it is not served and does not count, and a good one is
-    /// fetched.
-    pub(super) async fn lose(&self, id: ContentHash, copy: Copied, damage: Damage) {
+    /// Stops serving and counting a damaged copy, and has a good one fetched.
+    pub(super) async fn handle_damage(&self, id: ContentHash, copy: Copied, damage: Damage) {
         if !self.store.disown(&id, copy) {
             return;
         }
+
         self.metrics.damaged();
         tracing::error!(song = %id, %damage, "this node's copy of a song is damaged; fetching a good one");
-        // First it is out of the way: what is fetched gets its place.
+
+        // The damaged file is moved first, because the fetched one takes its name.
         if let Err(error) = self.store.quarantine(id).await {
             tracing::error!(song = %id, %error, "could not set a damaged song aside");
         }
+
         if let Some(bytes) = self.cluster.blob(&id) {
             self.wanted().insert(id, Want::new(bytes, true));
             self.wake.notify_one();
         }
     }
 
-    /// For somebody who is about to count on the copy here: whether there is one, and it is right.
-    /// It is read in full.
+    /// Reads and verifies the whole copy that the caller is about to rely on. Returns its length,
+    /// or `None` if there is no intact copy.
     pub(super) async fn pin(&self, id: ContentHash) -> Result<Option<u64>, SongError> {
         let Some(before) = self.store.copy(&id) else { return Ok(None) };
         match self.store.pin(id).await? {
             Some(Ok(copy)) => Ok(Some(copy.bytes)),
             Some(Err(damage)) => {
-                self.lose(id, before, damage).await;
+                self.handle_damage(id, before, damage).await;
                 Ok(None)
             }
             None => Ok(None),

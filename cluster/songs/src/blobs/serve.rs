@@ -1,4 +1,4 @@
-//! What a node does for the others: gives bytes, and copies some when asked.
+//! The song service for other nodes: it streams songs to them, and copies songs when they ask.
 
 use std::io;
 use std::pin::Pin;
@@ -25,13 +25,13 @@ use super::store::Copied;
 use super::throttle::Urgency;
 use super::{Blobs, Neighbour, SongError};
 
-/// Between two words on how far a copy is: well within the caller's patience.
-const TOLD_EVERY: Duration = Duration::from_millis(500);
+/// The time between two progress reports of a copy. It is well within the caller's timeout.
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Bytes of a file, chunk by chunk.
 pub(crate) type ByteStream = Pin<Box<dyn Stream<Item = io::Result<Bytes>> + Send>>;
 
-/// A song's bytes on their way out.
+/// The outgoing bytes of a song.
 pub(crate) type ChunkStream = Pin<Box<dyn Stream<Item = Result<FetchChunk, Status>> + Send>>;
 
 /// The service for the other nodes.
@@ -41,6 +41,13 @@ pub fn peer_service(blobs: Arc<Blobs>) -> BlobsServer<impl blobs_server::Blobs> 
 
 struct ForPeers {
     blobs: Arc<Blobs>,
+}
+
+/// A checked request to copy a song from another node.
+struct CopyRequest {
+    from: Neighbour,
+    id: ContentHash,
+    bytes: u64,
 }
 
 #[tonic::async_trait]
@@ -56,27 +63,29 @@ impl blobs_server::Blobs for ForPeers {
         let to_store = request.metadata().contains_key(TO_STORE_HEADER);
         let is_background = request.metadata().contains_key(BACKGROUND_HEADER);
         let urgency = if is_background { Urgency::Later } else { Urgency::Now };
-        let (from, id, bytes) = self.to_be_copied(request)?;
-        let (tell, told) = mpsc::channel(2);
-        // On its own: a copy that was begun is of use even if the one who asked is gone.
-        tokio::spawn(hold(self.blobs.clone(), from, id, bytes, to_store, urgency, tell));
-        Ok(Response::new(ReceiverStream::new(told)))
+        let copy = self.check_copy_request(request)?;
+
+        let (caller, replies) = mpsc::channel(2);
+        // The copy has its own task, because it is useful even if the caller goes away.
+        tokio::spawn(hold(self.blobs.clone(), copy, to_store, urgency, caller));
+        Ok(Response::new(ReceiverStream::new(replies)))
     }
 
     async fn copy_ahead(
         &self,
         request: Request<HoldRequest>,
     ) -> Result<Response<Self::CopyAheadStream>, Status> {
-        let (from, id, bytes) = self.to_be_copied(request)?;
-        let (caller, told) = mpsc::channel(1);
+        let CopyRequest { from, id, bytes } = self.check_copy_request(request)?;
+
+        let (caller, replies) = mpsc::channel(1);
         let blobs = self.blobs.clone();
-        // On its own, since it clears up behind itself when the call has ended.
+        // The copy has its own task, because it has to clean up after the call has ended.
         tokio::spawn(async move {
-            if let Err(error) = blobs.take_ahead(&from, id, bytes, &caller).await {
+            if let Err(error) = blobs.receive_early_copy(&from, id, bytes, &caller).await {
                 tracing::debug!(song = %id, %error, "an early copy of a song failed");
             }
         });
-        Ok(Response::new(ReceiverStream::new(told)))
+        Ok(Response::new(ReceiverStream::new(replies)))
     }
 
     async fn read(
@@ -84,20 +93,23 @@ impl blobs_server::Blobs for ForPeers {
         request: Request<FetchRequest>,
     ) -> Result<Response<Self::ReadStream>, Status> {
         self.blobs.cluster.admit(request.metadata())?;
-        let fetches = request.metadata().contains_key(FETCH_HEADER);
+        let should_fetch = request.metadata().contains_key(FETCH_HEADER);
         let request = request.into_inner();
         let id = ContentHash::from_wire(&request.id).map_err(SongError::from)?;
-        if fetches {
+        if should_fetch {
             self.blobs.demand_for_peer(id).await;
         }
+
         let Some(song) = self.blobs.held_song(&id).await else {
-            if let Some(chunks) = self.blobs.unjudged_chunks(&request, &id) {
+            if let Some(chunks) = self.blobs.unvalidated_chunks(&request, &id) {
                 return Ok(Response::new(chunks));
             }
-            // Gone is said only where there is no copy: one that can't be opened just now may be
-            // the only one.
+
+            // The answer is `Gone` only if there is no copy. One that can't be opened right now may
+            // be the only one.
             let is_held = self.blobs.store.held(&id).is_some();
-            return Err(if is_held { SongError::NotHere(id) } else { SongError::Gone(id) }.into());
+            let error = if is_held { SongError::NotHere(id) } else { SongError::Gone(id) };
+            return Err(error.into());
         };
         Ok(Response::new(song.chunks(request.offset, request.length)?))
     }
@@ -111,34 +123,32 @@ impl blobs_server::Blobs for ForPeers {
 }
 
 impl ForPeers {
-    /// From whom a song is to be copied, which one, and its length.
-    fn to_be_copied(
-        &self,
-        request: Request<HoldRequest>,
-    ) -> Result<(Neighbour, ContentHash, u64), Status> {
+    fn check_copy_request(&self, request: Request<HoldRequest>) -> Result<CopyRequest, Status> {
         self.blobs.cluster.admit(request.metadata())?;
         let HoldRequest { id, bytes, from } = request.into_inner();
         let id = ContentHash::from_wire(&id).map_err(SongError::from)?;
         if bytes > SONG_BYTES_MAX {
             return Err(SongError::TooLarge(bytes).into());
         }
+
         let members = self.blobs.cluster.members();
         let found = members.into_iter().find(|node| node.id == from);
         let no_member =
             || SongError::Invalid(format!("node {} is not a member here", place::of(from)));
-        Ok((found.ok_or_else(no_member)?, id, bytes))
+        Ok(CopyRequest { from: found.ok_or_else(no_member)?, id, bytes })
     }
 }
 
+/// Copies a song from another node, and reports the progress to `caller` until the copy is durable.
+/// With `to_store`, it also verifies the song in the song store.
 async fn hold(
     blobs: Arc<Blobs>,
-    from: Neighbour,
-    id: ContentHash,
-    bytes: u64,
+    copy: CopyRequest,
     to_store: bool,
     urgency: Urgency,
-    tell: mpsc::Sender<Result<HoldProgress, Status>>,
+    caller: mpsc::Sender<Result<HoldProgress, Status>>,
 ) {
+    let CopyRequest { from, id, bytes } = copy;
     let (progress, seen) = watch::channel(0);
     let pull = blobs.pull(&from, id, bytes, urgency, |held| {
         progress.send_replace(held);
@@ -153,25 +163,28 @@ async fn hold(
         Ok::<(), SongError>(())
     };
     tokio::pin!(pull);
-    let mut ticks = interval(TOLD_EVERY);
+
+    let mut ticks = interval(PROGRESS_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             done = &mut pull => {
                 let last = done.map(|()| HoldProgress { bytes, durable: true }).map_err(Status::from);
-                // Nobody listens any more: the copy is there all the same.
-                let _ = tell.send(last).await;
+                // If the caller has gone, the copy is kept all the same.
+                let _ = caller.send(last).await;
                 return;
             }
+            // A tick has no result.
             _ = ticks.tick() => {
                 let held = *seen.borrow();
-                let _ = tell.try_send(Ok(HoldProgress { bytes: held, durable: false }));
+                // A caller that is slow or gone may miss a report, and must not hold up the copy.
+                let _ = caller.try_send(Ok(HoldProgress { bytes: held, durable: false }));
             }
         }
     }
 }
 
-/// A song that this node gives away, from the copy that was here when it was asked for.
+/// A song that this node serves, from the copy that it held when the song was requested.
 pub struct Song {
     blobs: Arc<Blobs>,
     id: ContentHash,
@@ -180,8 +193,8 @@ pub struct Song {
 }
 
 impl Blobs {
-    /// The song, if it is here and looks whole. One that turns out not to be is repaired from here
-    /// on.
+    /// Returns the song if this node has a copy of the right length. A damaged copy is scheduled
+    /// for repair.
     pub(super) async fn held_song(self: &Arc<Self>, id: &ContentHash) -> Option<Song> {
         self.open_song(id).await.map(|(song, _)| song)
     }
@@ -203,18 +216,22 @@ impl Blobs {
         if held.is_some() || !self.fetches_on_demand() {
             return held;
         }
+
+        // The caller only needs to know that the song is not here. The fetch logs its failure.
         self.demand(*id).await.ok()?;
         self.open_song(id).await
     }
 
     async fn open_song(self: &Arc<Self>, id: &ContentHash) -> Option<(Song, Arc<dyn File>)> {
         let lease = self.lease(*id);
-        let (id, copy) = (*id, self.store.copy(id)?);
+        let id = *id;
+        let copy = self.store.copy(&id)?;
+
         let store = self.store.clone();
         match self.world.try_blocking(move || store.open_copy(&id, copy)).await {
             Ok(Ok(file)) => Some((Song { blobs: self.clone(), id, copy, _lease: lease }, file)),
             Ok(Err(damage)) => {
-                self.lose(id, copy, damage).await;
+                self.handle_damage(id, copy, damage).await;
                 None
             }
             Err(error) => {
@@ -231,13 +248,13 @@ impl Song {
         self.copy.bytes
     }
 
-    /// Its first bytes, which tell what it is; none if they can't be read.
+    /// Its first bytes, which identify its format. They are empty if they can't be read.
     pub async fn head(&self) -> Bytes {
         let size = self.copy.bytes.min(jam_media::HEAD_BYTES as u64);
         self.read(0, size).await.unwrap_or_default()
     }
 
-    /// Its bytes in messages. `length` 0: to the end.
+    /// Its bytes from `offset` on, as messages. A `length` of 0 means up to the end.
     pub(crate) fn chunks(self, offset: u64, length: u64) -> Result<ChunkStream, SongError> {
         let total = self.copy.bytes;
         if offset > total {
@@ -245,19 +262,21 @@ impl Song {
                 "the song has {total} bytes; offset {offset} is out of range"
             )));
         }
+
         let left = match length {
             0 => total - offset,
             length => length.min(total - offset),
         };
+
         let chunks = self.bytes(offset, left);
         #[cfg(feature = "planted")]
-        let chunks = chunks.map_ok(spoilt);
+        let chunks = chunks.map_ok(corrupt_if_planted);
         let chunks = chunks.map_ok(|data| FetchChunk { data });
         Ok(Box::pin(chunks.map_err(|error| SongError::Disk(error).into())))
     }
 
-    /// `left` of its bytes from `offset` on, in chunks that are read as they are taken. They end in
-    /// an error once the copy is known to be no good.
+    /// Streams `left` bytes from `offset` on. Each chunk is read when it is polled. The stream ends
+    /// in an error once the copy is known to be damaged.
     pub fn bytes(self, offset: u64, left: u64) -> ByteStream {
         Box::pin(stream::try_unfold((self, offset, left), |(song, offset, left)| async move {
             if left == 0 {
@@ -273,8 +292,11 @@ impl Song {
         if self.blobs.store.copy(&self.id) != Some(self.copy) {
             return Err(io::Error::other("this copy of the song is not used any more; ask again"));
         }
-        // Opened for each chunk: whoever takes no more of them keeps no file open.
-        let (store, id, copy) = (self.blobs.store.clone(), self.id, self.copy);
+
+        // The file is opened for each chunk, so that a stalled reader keeps no file open.
+        let store = self.blobs.store.clone();
+        let id = self.id;
+        let copy = self.copy;
         let read = move || {
             let file = store.open_copy(&id, copy)?.map_err(io::Error::other)?;
             let mut chunk = vec![0; usize::try_from(size).unwrap_or(usize::MAX)];
@@ -282,6 +304,7 @@ impl Song {
             Ok(Bytes::from(chunk))
         };
         let chunk = self.blobs.world.try_blocking(read).await;
+
         if chunk.is_err() {
             self.blobs.doubt(&self.id);
         }
@@ -289,12 +312,16 @@ impl Song {
     }
 }
 
+/// Flips one bit of a chunk if the bug `BadSong` is planted.
 #[cfg(feature = "planted")]
-fn spoilt(data: Bytes) -> Bytes {
+fn corrupt_if_planted(data: Bytes) -> Bytes {
     if !jam_proto::planted::Bug::BadSong.is_planted() {
         return data;
     }
+
     let mut data = data.to_vec();
-    data.iter_mut().take(1).for_each(|byte| *byte ^= 1);
+    if let Some(first) = data.first_mut() {
+        *first ^= 1;
+    }
     data.into()
 }

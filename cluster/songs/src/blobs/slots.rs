@@ -1,4 +1,4 @@
-//! Who may send songs at one time.
+//! Limits how many uploads are received at once, in total and from each origin.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -6,13 +6,12 @@ use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// Each takes a thread that writes, and at most 1.5 MiB of memory. More wait their turn.
+/// Each upload takes a writing thread and at most 1.5 MiB of memory. Further ones wait.
 const AT_ONCE: usize = 32;
-/// Of one origin: the others find room whatever it does.
+/// One origin can never take all the slots.
 const AT_ONCE_PER_ORIGIN: usize = 8;
 
-/// Where uploads come from, as far as is known: an IPv4 address, or the first 64 bits of an IPv6
-/// one.
+/// The source of an upload, if it is known: an IPv4 address, or the first 64 bits of an IPv6 one.
 pub type Origin = Option<IpAddr>;
 
 /// Slots for uploads.
@@ -22,12 +21,12 @@ pub struct Slots {
     by_origin: Mutex<BTreeMap<Origin, Weak<Semaphore>>>,
 }
 
-/// One of them, until it is dropped.
+/// A slot, which is taken until this is dropped.
 #[derive(Debug)]
 pub struct Slot {
     _all: OwnedSemaphorePermit,
     _own: OwnedSemaphorePermit,
-    /// Keeps the origin's own count.
+    /// Keeps the origin's semaphore alive.
     _origin: Arc<Semaphore>,
 }
 
@@ -40,26 +39,30 @@ impl Default for Slots {
 impl Slots {
     /// Waits for a slot.
     pub async fn take(&self, origin: Origin) -> Slot {
-        let own = self.of(origin);
+        let own = self.semaphore_of(origin);
         let acquire = async |semaphore: &Arc<Semaphore>| {
             semaphore.clone().acquire_owned().await.expect("nobody closes the semaphore")
         };
-        // First its own: who waits for itself keeps nothing from others.
-        let _own = acquire(&own).await;
-        Slot { _all: acquire(&self.all).await, _own, _origin: own }
+
+        // The origin's permit comes first, so that an origin at its limit holds no shared permit
+        // while it waits.
+        let own_permit = acquire(&own).await;
+        let shared_permit = acquire(&self.all).await;
+        Slot { _all: shared_permit, _own: own_permit, _origin: own }
     }
 
-    /// How many are taken.
+    /// How many slots are taken.
     pub fn taken(&self) -> usize {
         AT_ONCE - self.all.available_permits()
     }
 
-    fn of(&self, origin: Origin) -> Arc<Semaphore> {
+    fn semaphore_of(&self, origin: Origin) -> Arc<Semaphore> {
         let mut origins = self.by_origin.lock().unwrap_or_else(PoisonError::into_inner);
         origins.retain(|_, slots| slots.strong_count() > 0);
         if let Some(slots) = origins.get(&origin).and_then(Weak::upgrade) {
             return slots;
         }
+
         let slots = Arc::new(Semaphore::new(AT_ONCE_PER_ORIGIN));
         origins.insert(origin, Arc::downgrade(&slots));
         slots
@@ -80,14 +83,17 @@ mod tests {
         for _ in 0..AT_ONCE_PER_ORIGIN {
             taken.push(slots.take(origin(1)).await);
         }
+
         assert!(slots.take(origin(1)).now_or_never().is_none(), "it has all that it may");
         drop(slots.take(origin(2)).now_or_never().expect("another has its own"));
         assert_eq!(slots.taken(), AT_ONCE_PER_ORIGIN);
+
         taken.pop();
         assert!(slots.take(origin(1)).now_or_never().is_some());
+
         taken.clear();
         drop(slots.take(origin(3)).await);
-        drop(slots.of(origin(4)));
+        drop(slots.semaphore_of(origin(4)));
         assert_eq!(slots.by_origin.lock().expect("no panic").len(), 1, "no more than are in use");
     }
 }

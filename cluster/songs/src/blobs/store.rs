@@ -1,13 +1,13 @@
 //! Songs as files, named by their hash.
 //!
-//! `songs/ab/<hash>` is a whole song: its bytes were hashed, synced, and only then given that name,
-//! so whatever has such a name is right and survives a power cut. `uploads/<hash>.part` and `.pull`
-//! are on their way from a client and from another node; nobody sees them, they can be gone on
-//! with, and they go a day after the last write. So does `.aside`, a damaged song that could not be
-//! repaired.
+//! `songs/ab/<hash>` is a complete song. Its bytes were hashed and synced before they got that
+//! name, so a file with such a name is correct and survives a power cut. `uploads/<hash>.part` is
+//! being received from a client, and `.pull` from another node. These files are not served, can be
+//! resumed, and are removed a day after the last write. So is `.aside`, a damaged song that could
+//! not be repaired.
 //!
-//! No file can be renamed to another file system. So where `songs` is on another disk than the data
-//! folder, `uploads` lies within it.
+//! A file cannot be renamed to another file system. So if `songs` is on another disk than the data
+//! folder, `uploads` is inside `songs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -26,14 +26,14 @@ use tokio::time::Instant;
 use super::lock::{BlobLock, LockKind};
 use super::slots::Origin;
 
-/// The folder of whole songs, within the data folder.
+/// The folder of complete songs, within the data folder.
 pub const SONGS: &str = "songs";
 const UPLOADS: &str = "uploads";
 
 /// How long an unfinished file is kept after the last write to it.
 pub const UNFINISHED_KEPT: Duration = Duration::from_secs(24 * 3600);
 
-/// On a full disk, an upload may count on a forgotten song for this long.
+/// On a full disk, an upload may rely on a forgotten song for this long.
 const PENDING_MAX: Duration = Duration::from_secs(3600);
 
 /// The folder of songs.
@@ -42,23 +42,24 @@ pub struct Store {
     pub(super) world: World,
     pub(super) songs: PathBuf,
     pub(super) uploads: PathBuf,
-    /// What is made here.
+    /// Derived files that are being written.
     pub(super) temp_files: TempFiles,
-    /// Never locked while the disk works: those who apply the log look here too.
+    /// This is never locked during disk I/O, because the task that applies the log reads it too.
     held: Mutex<Holdings>,
-    /// Songs that somebody counted on, and when.
-    counted: Mutex<BTreeMap<ContentHash, Instant>>,
+    /// Songs that an upload or a copy has relied on, and when.
+    relied_on: Mutex<BTreeMap<ContentHash, Instant>>,
     /// Those of them whose commit has not been seen since.
     pending: Mutex<BTreeMap<ContentHash, Instant>>,
+    /// The files for which a [`BlobLock`] exists.
     pub(super) writing: Mutex<BTreeSet<(ContentHash, LockKind)>>,
-    /// Where the uploads came from that have not ended; not known of those that an earlier process
-    /// took.
+    /// The origins of unfinished uploads. They are unknown for uploads from before a restart.
     pub(super) origins: Mutex<BTreeMap<ContentHash, Origin>>,
     pub(super) room: DiskRoom,
+    /// Notified when a [`BlobLock`] is released.
     freed: Notify,
 }
 
-/// One copy of a whole song, told from those that had its place before.
+/// One copy of a complete song. Its number distinguishes it from earlier copies of the same song.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Copied {
     /// Its length.
@@ -66,11 +67,12 @@ pub struct Copied {
     number: u64,
 }
 
-/// Song songs.
+/// The complete songs on the disk.
 #[derive(Debug, Default)]
 struct Holdings {
     songs: BTreeMap<ContentHash, Copied>,
     bytes: u64,
+    /// How many copies were ever added, which is the number of the latest one.
     copies: u64,
 }
 
@@ -91,18 +93,21 @@ impl Holdings {
 }
 
 impl Store {
-    /// Opens the folder within a node's data folder, and makes it if it is not there. `room`: on
-    /// its disk.
+    /// Opens the folder within a node's data folder, and creates it if necessary. `room` accounts
+    /// for the space on the data folder's disk.
     pub fn open(world: &World, data: &Path, room: DiskRoom) -> io::Result<Self> {
         let disk = world.disk.as_ref();
         let songs = data.join(SONGS);
         make_songs_folder(disk, &songs)?;
-        let (uploads, room) = match is_on_another_disk(disk, data, &songs) {
-            true => (songs.join(UPLOADS), DiskRoom::new(world, &songs)),
-            false => (data.join(UPLOADS), room),
+
+        let (uploads, room) = if is_on_another_disk(disk, data, &songs) {
+            (songs.join(UPLOADS), DiskRoom::new(world, &songs))
+        } else {
+            (data.join(UPLOADS), room)
         };
         disk.make_folder(&uploads)?;
         disk.sync_folder(data)?;
+
         let held = scan(disk, &songs)?;
         Ok(Self {
             world: world.clone(),
@@ -110,7 +115,7 @@ impl Store {
             temp_files: TempFiles::new(world.disk.clone(), uploads.clone(), "made"),
             uploads,
             held: Mutex::new(held),
-            counted: Mutex::default(),
+            relied_on: Mutex::default(),
             pending: Mutex::default(),
             writing: Mutex::default(),
             origins: Mutex::default(),
@@ -119,22 +124,22 @@ impl Store {
         })
     }
 
-    /// The length of a song that is here, whole and durable.
+    /// The length of a song, if this node holds a complete, durable copy.
     pub fn held(&self, id: &ContentHash) -> Option<u64> {
         self.copy(id).map(|copy| copy.bytes)
     }
 
-    /// The copy that is here.
+    /// This node's copy of a song.
     pub fn copy(&self, id: &ContentHash) -> Option<Copied> {
         lock(&self.held).songs.get(id).copied()
     }
 
-    /// All songs that are here.
+    /// All songs that this node holds.
     pub fn all_held(&self) -> Vec<ContentHash> {
         lock(&self.held).songs.keys().copied().collect()
     }
 
-    /// The songs that follow this one, by id, at most so many.
+    /// Up to `count` songs that follow `last` in the order of ids.
     pub fn held_after(
         &self,
         last: Option<ContentHash>,
@@ -146,13 +151,18 @@ impl Store {
         following.take(count).map(|(id, copy)| (*id, *copy)).collect()
     }
 
-    /// How many songs are here, and their bytes.
+    /// How many songs this node holds, and their total size in bytes.
     pub fn total(&self) -> (usize, u64) {
         let held = lock(&self.held);
         (held.songs.len(), held.bytes)
     }
 
-    /// Bytes of an unfinished file.
+    /// The total size of the songs that this node holds.
+    pub(super) fn total_bytes(&self) -> u64 {
+        lock(&self.held).bytes
+    }
+
+    /// The length of an unfinished file. One that is absent or unreadable counts as empty.
     pub fn unfinished(&self, id: &ContentHash, kind: LockKind) -> u64 {
         self.disk().look(&self.unfinished_path(id, kind)).map_or(0, |meta| meta.len)
     }
@@ -162,7 +172,7 @@ impl Store {
         loop {
             let freed = self.freed.notified();
             tokio::pin!(freed);
-            // Before the look, or a release between both would be missed.
+            // The waiter is registered before the check, or a release in between would be missed.
             freed.as_mut().enable();
             if lock(&self.writing).insert((id, kind)) {
                 return BlobLock { store: self.clone(), id, kind };
@@ -171,83 +181,89 @@ impl Store {
         }
     }
 
-    /// Removes unfinished files that nobody has written to for a day.
+    /// Removes unfinished files that nobody has written to for a day, and returns how many.
     pub fn expire(&self, now: SystemTime) -> io::Result<usize> {
-        lock(&self.counted).retain(|_, at| at.elapsed() <= UNFINISHED_KEPT);
+        lock(&self.relied_on).retain(|_, at| at.elapsed() <= UNFINISHED_KEPT);
         lock(&self.pending).retain(|_, at| at.elapsed() <= PENDING_MAX);
-        let mut gone = 0;
+
+        let mut removed = 0;
         for (name, meta) in self.disk().list(&self.uploads)? {
             let path = self.uploads.join(name);
             let writing = lock(&self.writing);
-            let open = writing.iter().any(|(id, kind)| self.unfinished_path(id, *kind) == path);
-            if !open && has_expired(&meta, now) {
+            let is_open = writing.iter().any(|(id, kind)| self.unfinished_path(id, *kind) == path);
+            if !is_open && has_expired(&meta, now) {
                 self.disk().remove(&path)?;
-                gone += 1;
+                removed += 1;
             }
         }
-        Ok(gone)
+        Ok(removed)
     }
 
+    /// Releases the lock on a file of a song.
     pub(super) fn free(&self, id: &ContentHash, kind: LockKind) {
         lock(&self.writing).remove(&(*id, kind));
         self.freed.notify_waiters();
     }
 
-    /// A song is here from now on. Its caller holds the song's lock, as for all that follow.
+    /// Records that this node holds a song. The caller holds the song's lock, as for the methods
+    /// that follow.
     pub(super) fn add(&self, id: ContentHash, bytes: u64) {
         lock(&self.held).insert(id, bytes);
     }
 
-    /// It is not here any more. Whether it was.
+    /// Records that this node no longer holds a song, and returns whether it did.
     pub(super) fn remove(&self, id: &ContentHash) -> bool {
         lock(&self.held).remove(id)
     }
 
-    /// A copy is no good: it is not served or counted from here on. False: it had gone already.
+    /// Stops serving and counting a damaged copy. Returns `false` if that copy was already gone.
     pub fn disown(&self, id: &ContentHash, copy: Copied) -> bool {
         let mut held = lock(&self.held);
         held.songs.get(id) == Some(&copy) && held.remove(id)
     }
 
-    /// Somebody counts on a copy from now on.
-    pub(super) fn count(&self, id: ContentHash) {
-        lock(&self.counted).insert(id, Instant::now());
+    /// Records that an upload or a copy relies on this song from now on.
+    pub(super) fn note_relied_on(&self, id: ContentHash) {
+        lock(&self.relied_on).insert(id, Instant::now());
         lock(&self.pending).insert(id, Instant::now());
     }
 
-    /// The commit that a copy was counted for has been applied.
+    /// Records that the commit which relied on this song has been applied.
     pub(super) fn note_committed(&self, id: &ContentHash) {
         lock(&self.pending).remove(id);
     }
 
-    /// Whether a commit that counts on a copy may still come.
+    /// Whether a commit that relies on this song may still come.
     pub(super) fn is_pending(&self, id: &ContentHash) -> bool {
         lock(&self.pending).get(id).is_some_and(|at| at.elapsed() <= PENDING_MAX)
     }
 
-    /// The copies that came after the one with this number, in their order and with their numbers.
+    /// The copies that were added after the one with this number, in order and with their numbers.
     pub(super) fn added_after(&self, number: u64) -> Vec<(u64, ContentHash)> {
         let held = lock(&self.held);
         if held.copies == number {
             return Vec::new();
         }
+
         let all = held.songs.iter().map(|(id, copy)| (copy.number, *id));
-        let mut added: Vec<_> = all.filter(|(own, _)| *own > number).collect();
+        let mut added: Vec<_> = all.filter(|(copy_number, _)| *copy_number > number).collect();
         drop(held);
+
         added.sort_unstable();
         added
     }
 
-    /// Whether nobody has counted on a song for a day.
-    pub(super) fn is_left(&self, id: &ContentHash) -> bool {
-        lock(&self.counted).get(id).is_none_or(|at| at.elapsed() > UNFINISHED_KEPT)
+    /// Whether nothing has relied on a song for a day.
+    pub(super) fn is_abandoned(&self, id: &ContentHash) -> bool {
+        lock(&self.relied_on).get(id).is_none_or(|at| at.elapsed() > UNFINISHED_KEPT)
     }
 
     pub(super) fn disk(&self) -> &dyn Disk {
         self.world.disk.as_ref()
     }
 
-    pub(super) fn place(&self, id: &ContentHash) -> PathBuf {
+    /// The path of a complete song.
+    pub(super) fn path_of(&self, id: &ContentHash) -> PathBuf {
         let name = id.to_string();
         self.songs.join(&name[..2]).join(name)
     }
@@ -257,7 +273,7 @@ impl Store {
     }
 }
 
-/// Whether a file holds the bytes of this hash. Blocks.
+/// Whether a file's content has this hash. Blocks.
 pub(crate) fn has_hash(file: &Arc<dyn File>, id: &ContentHash) -> io::Result<bool> {
     let mut hasher = blake3::Hasher::new();
     hasher.update_reader(Cursor::new(file.clone()))?;
@@ -278,19 +294,21 @@ fn make_songs_folder(disk: &dyn Disk, songs: &Path) -> io::Result<()> {
     })
 }
 
-/// Linux compares the mounts of a rename before it looks for the file. So this needs no file, and
-/// no room for one.
+/// Linux compares the mounts of a rename before it looks for the file. So this check needs no file,
+/// and no free space for one.
 fn is_on_another_disk(disk: &dyn Disk, data: &Path, songs: &Path) -> bool {
     let renamed = disk.rename(&data.join("no-such-file"), &songs.join("no-such-file"));
     renamed.is_err_and(|error| error.kind() == io::ErrorKind::CrossesDevices)
 }
 
+/// Finds the complete songs on the disk.
 fn scan(disk: &dyn Disk, songs: &Path) -> io::Result<Holdings> {
     let mut held = Holdings::default();
     disk.sync_folder(songs)?;
+
     for (folder, _) in disk.list(songs)?.iter().filter(|(_, meta)| meta.is_folder) {
-        // What has a name here counts as durable, and an earlier process may have failed to make
-        // the name so.
+        // A song with a name here counts as durable, and an earlier process may have failed to sync
+        // that name.
         disk.sync_folder(&songs.join(folder))?;
         for (name, meta) in disk.list(&songs.join(folder))? {
             if let Some(id) = parse_name(&name) {
@@ -306,7 +324,8 @@ pub(super) fn parse_name(name: &str) -> Option<ContentHash> {
     Some(ContentHash(*hash.as_bytes()))
 }
 
-/// Nothing that holds these locks can leave them half changed.
+/// Locks a mutex and ignores poisoning. No code that holds these locks can leave the data half
+/// changed.
 pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -328,7 +347,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_whole_song_is_found_again_and_a_wrong_one_is_not_kept() {
+    async fn a_verified_song_survives_a_restart_and_a_corrupt_one_is_discarded() {
         let data = tempfile::tempdir().expect("a folder");
         let store = Arc::new(opened(data.path()).expect("opens"));
         let id = id_of(b"song");
@@ -346,14 +365,15 @@ mod tests {
 
         let again = opened(data.path()).expect("opens");
         assert_eq!(again.held(&id), Some(4));
-        assert_eq!(fs::read(again.place(&id)).expect("reads"), b"song");
+        assert_eq!(fs::read(again.path_of(&id)).expect("reads"), b"song");
     }
 
     #[tokio::test]
     async fn unfinished_files_expire_unless_somebody_writes() {
         let data = tempfile::tempdir().expect("a folder");
         let store = Arc::new(opened(data.path()).expect("opens"));
-        let (left, open) = (id_of(b"left"), id_of(b"open"));
+        let left = id_of(b"left");
+        let open = id_of(b"open");
         fs::write(store.lock_blob(left, LockKind::Upload).await.path(), b"le").expect("writes");
         let lock = store.lock_blob(open, LockKind::Pull).await;
         fs::write(lock.path(), b"op").expect("writes");
@@ -365,18 +385,21 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn one_writer_at_a_time() {
+    async fn each_file_has_one_writer_at_a_time() {
         let data = tempfile::tempdir().expect("a folder");
         let store = Arc::new(opened(data.path()).expect("opens"));
         let id = id_of(b"song");
+
         let first = store.lock_blob(id, LockKind::Upload).await;
         let waiting = tokio::spawn({
             let store = store.clone();
             async move { drop(store.lock_blob(id, LockKind::Upload).await) }
         });
+
         // Another source has a file of its own.
         drop(store.lock_blob(id, LockKind::Pull).await);
         assert!(!waiting.is_finished());
+
         drop(first);
         waiting.await.expect("its turn came");
     }

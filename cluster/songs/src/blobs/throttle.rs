@@ -29,7 +29,9 @@ const SLICE_TIME: Duration = Duration::from_millis(15);
 const SLICE_BYTES_MIN: u64 = 32 << 10;
 const SLICE_BYTES_MAX: u64 = 4 << 20;
 const PAUSE_MAX: Duration = Duration::from_millis(500);
-/// A transfer that gives way to others still takes a slice this often.
+/// A pause this many times as long as its slice leaves four fifths of the link's time to others.
+const PAUSE_FACTOR: u32 = 4;
+/// A transfer that yields to others still takes a slice this often.
 const YIELD_MAX: Duration = Duration::from_secs(2);
 /// The minimum round trip is that of the last two such periods, because routes change.
 const MINIMUM_PERIOD: Duration = Duration::from_secs(30);
@@ -37,39 +39,54 @@ const MINIMUM_PERIOD: Duration = Duration::from_secs(30);
 /// How soon a file is needed, the most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Urgency {
-    /// Somebody waits: it is not throttled.
+    /// A listener or a client waits for the file, so it is not throttled.
     Now,
-    /// It is queued or irreplaceable: it may use the link, and keeps its queue short.
+    /// The file is queued or irreplaceable. It may use the whole link, but keeps the link's queue
+    /// short.
     Soon,
-    /// While music plays, it takes a fifth of the link's time at most.
+    /// While music plays, the file takes at most a fifth of the link's time.
     Later,
 }
 
 /// The transfers into this node.
 #[derive(Default)]
 pub(super) struct Throttle {
-    running: watch::Sender<Vec<(ContentHash, Urgency)>>,
-    /// By Raft id.
+    running: watch::Sender<Vec<Running>>,
+    /// The lanes from each other node, by its Raft id.
     lanes: Mutex<BTreeMap<u64, Arc<Lanes>>>,
 }
 
-/// Each is locked for one slice and the pause before it. They are separate, so that no queued song
-/// waits for another file's pause.
+/// An entry in the list of running transfers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Running {
+    id: ContentHash,
+    urgency: Urgency,
+}
+
+/// One lane for each throttled urgency. A lane is locked for one slice and the pause before it.
+/// They are separate, so that no queued song waits for another file's pause.
 struct Lanes {
     soon: tokio::sync::Mutex<Link>,
     later: tokio::sync::Mutex<Link>,
 }
 
-/// Less urgent transfers give way for as long as this exists.
+/// The right to take the next slice in a lane.
+struct Turn<'a> {
+    link: tokio::sync::MutexGuard<'a, Link>,
+    urgency: Urgency,
+}
+
+/// A running transfer. Less urgent ones yield to it for as long as it exists.
 pub(super) struct Transfer {
-    running: watch::Sender<Vec<(ContentHash, Urgency)>>,
-    entry: (ContentHash, Urgency),
+    running: watch::Sender<Vec<Running>>,
+    entry: Running,
 }
 
 impl Throttle {
     pub fn begin(&self, id: ContentHash, urgency: Urgency) -> Transfer {
-        self.running.send_modify(|all| all.push((id, urgency)));
-        Transfer { running: self.running.clone(), entry: (id, urgency) }
+        let entry = Running { id, urgency };
+        self.running.send_modify(|all| all.push(entry));
+        Transfer { running: self.running.clone(), entry }
     }
 }
 
@@ -83,10 +100,11 @@ impl Drop for Transfer {
     }
 }
 
-/// What is known of the way from one node.
+/// What has been measured of the network path from one node.
 struct Link {
     slice_bytes: u64,
     next_slice: Instant,
+    /// The minimum round trip in the current [`MINIMUM_PERIOD`], and in the previous one.
     minima: [Duration; 2],
     period_began: Instant,
 }
@@ -98,34 +116,46 @@ impl Link {
     }
 
     /// Plans the next slice after one of `bytes` that was requested, answered and complete at these
-    /// times.
-    fn adapt(&mut self, is_sparing: bool, bytes: u64, [asked, answered, ended]: [Instant; 3]) {
+    /// times. A sparing transfer always pauses, and any other only if round trips have risen.
+    fn adapt(
+        &mut self,
+        is_sparing: bool,
+        bytes: u64,
+        asked: Instant,
+        answered: Instant,
+        ended: Instant,
+    ) {
         if ended - self.period_began > MINIMUM_PERIOD {
-            (self.minima, self.period_began) = ([Duration::MAX, self.minima[0]], ended);
+            self.minima = [Duration::MAX, self.minima[0]];
+            self.period_began = ended;
         }
         self.minima[0] = self.minima[0].min(answered - asked);
         let minimum = self.minima[0].min(self.minima[1]);
-        let (queued, busy) = (answered - asked - minimum, ended - asked - minimum);
+        let queued = answered - asked - minimum;
+        let busy = ended - asked - minimum;
+
         // On a long route, TCP needs a few round trips to open its window.
         let target = SLICE_TIME.max(2 * minimum);
         let fitting = bytes as f64 * target.div_duration_f64(busy.max(Duration::from_micros(1)));
-        // A file's last slice may be too short to say anything.
+        // A file's last slice may be too short to measure anything.
         if bytes == self.slice_bytes {
             self.slice_bytes =
                 (fitting as u64).min(2 * bytes).clamp(SLICE_BYTES_MIN, SLICE_BYTES_MAX);
         }
-        let pause = if is_sparing { 4 * busy } else { 4 * queued.saturating_sub(2 * target) };
+
+        let delay = if is_sparing { busy } else { queued.saturating_sub(2 * target) };
+        let pause = PAUSE_FACTOR * delay;
         self.next_slice = ended + pause.min(PAUSE_MAX);
     }
 }
 
-/// The rest of one file.
+/// Reads the rest of one file from one node, slice by slice.
 struct Slices {
     cluster: Arc<dyn NodeContext>,
     client: BlobsClient<Channel>,
     node: u64,
     lanes: Arc<Lanes>,
-    running: watch::Receiver<Vec<(ContentHash, Urgency)>>,
+    running: watch::Receiver<Vec<Running>>,
     id: ContentHash,
     offset: u64,
     /// Whether a room was playing when the transfer began.
@@ -136,8 +166,8 @@ struct Slices {
 }
 
 impl Blobs {
-    /// A file's bytes from `offset` on. It is as urgent as the most urgent [`Transfer`] of that
-    /// file.
+    /// Streams a file's bytes from `offset` on, at the urgency of the most urgent [`Transfer`] of
+    /// that file.
     pub(super) async fn read_throttled(
         &self,
         from: &Neighbour,
@@ -147,10 +177,12 @@ impl Blobs {
         let link = || Link::new(Instant::now()).into();
         let new = || Arc::new(Lanes { soon: link(), later: link() });
         let lanes = lock(&self.throttle.lanes).entry(from.id).or_insert_with(new).clone();
+
         let has_music = self.cluster.state().is_some_and(|state| {
             let mut sounding = state.rooms().map(|(_, room)| room.at(state.last_stamp()));
             sounding.any(|now| now.playing && now.entry.is_some())
         });
+
         let mut slices = Slices {
             cluster: self.cluster.clone(),
             client: self.peers.to(from).map_err(SongError::Relayed)?,
@@ -162,9 +194,10 @@ impl Blobs {
             has_music,
             is_between_servers: self.cluster.state().is_some_and(|state| !state.grows_by_tokens()),
         };
-        let first = slices.take().await?;
+
+        let first = slices.next_slice().await?;
         let rest = stream::try_unfold(slices, |mut slices| async move {
-            let data = slices.take().await?;
+            let data = slices.next_slice().await?;
             Ok::<_, SongError>((!data.is_empty()).then_some((data, slices)))
         });
         Ok(stream::iter([Ok(first)]).chain(rest).boxed())
@@ -172,76 +205,92 @@ impl Blobs {
 }
 
 impl Slices {
-    async fn take(&mut self) -> Result<Bytes, SongError> {
+    /// Waits for this file's turn, and reads one slice. The slice is empty at the end of the file.
+    async fn next_slice(&mut self) -> Result<Bytes, SongError> {
         let lanes = self.lanes.clone();
         let turn = lanes.turn(self.running.clone(), self.id).await;
-        let turn = turn.filter(|it| it.1 == Urgency::Later || !self.is_between_servers);
-        let Some((mut link, urgency)) = turn else {
-            return Ok(self.read(SLICE_BYTES_MAX).await.map_err(SongError::Relayed)?.0);
+        let turn = turn.filter(|turn| turn.urgency == Urgency::Later || !self.is_between_servers);
+        let Some(Turn { mut link, urgency }) = turn else {
+            let (data, _) = self.read(SLICE_BYTES_MAX).await.map_err(SongError::Relayed)?;
+            return Ok(data);
         };
+
         let asked = Instant::now();
         let (data, answered) = self.read(link.slice_bytes).await.map_err(SongError::Relayed)?;
         let is_sparing = urgency == Urgency::Later && self.has_music;
-        link.adapt(is_sparing, data.len() as u64, [asked, answered, Instant::now()]);
+        link.adapt(is_sparing, data.len() as u64, asked, answered, Instant::now());
         Ok(data)
     }
 
-    /// Also returns when the response began.
+    /// Reads up to `length` bytes. Also returns the instant at which the response began.
     async fn read(&mut self, length: u64) -> Result<(Bytes, Instant), Status> {
         let silent = |_| Status::deadline_exceeded("the node does not answer");
         let request = FetchRequest { id: self.id.to_wire(), offset: self.offset, length };
         let request = signed(&*self.cluster, self.node, request)?;
         let response =
             timeout(STALL_TIMEOUT, self.client.read(request)).await.map_err(silent)??;
-        let (mut chunks, answered, mut data) = (response.into_inner(), Instant::now(), Vec::new());
+
+        let mut chunks = response.into_inner();
+        let answered = Instant::now();
+        let mut data = Vec::new();
         while data.len() as u64 <= length
             && let Some(chunk) =
                 timeout(STALL_TIMEOUT, chunks.message()).await.map_err(silent)??
         {
             data.extend_from_slice(&chunk.data);
         }
+
         self.offset += data.len() as u64;
         Ok((data.into(), answered))
     }
 }
 
 impl Lanes {
-    /// Waits until a file may take its next slice. `None`: somebody waits for the file, so it needs
-    /// no turn.
+    /// Waits until a file may take its next slice. `None` means that the file has [`Urgency::Now`],
+    /// so it needs no turn.
     async fn turn(
         &self,
-        mut running: watch::Receiver<Vec<(ContentHash, Urgency)>>,
+        mut running: watch::Receiver<Vec<Running>>,
         id: ContentHash,
-    ) -> Option<(tokio::sync::MutexGuard<'_, Link>, Urgency)> {
+    ) -> Option<Turn<'_>> {
         loop {
-            let (urgency, mut others) = (urgency_in(&running.borrow(), id), running.clone());
+            let urgency = urgency_in(&running.borrow(), id);
+            let mut others = running.clone();
             let lane = match urgency {
                 Urgency::Now => return None,
                 Urgency::Soon => &self.soon,
                 Urgency::Later => &self.later,
             };
+
             let turn = async {
                 let link = lane.lock().await;
                 if link.next_slice > Instant::now() {
                     sleep_until(link.next_slice).await;
                 }
-                let is_first = others.wait_for(|all| all.iter().all(|other| other.1 >= urgency));
-                drop(timeout(YIELD_MAX, is_first).await);
+
+                let is_most_urgent =
+                    others.wait_for(|all| all.iter().all(|other| other.urgency >= urgency));
+                // After the timeout, the file takes its slice regardless of the others.
+                drop(timeout(YIELD_MAX, is_most_urgent).await);
                 link
             };
-            let hurried =
+            let promoted =
                 async { running.wait_for(|all| urgency_in(all, id) < urgency).await.is_ok() };
+
+            // If the file becomes more urgent while it waits, it starts over at its new urgency.
             tokio::select! {
                 biased;
-                true = hurried => {}
-                link = turn => return Some((link, urgency)),
+                true = promoted => {}
+                link = turn => return Some(Turn { link, urgency }),
             }
         }
     }
 }
 
-fn urgency_in(running: &[(ContentHash, Urgency)], id: ContentHash) -> Urgency {
-    running.iter().filter(|it| it.0 == id).map(|it| it.1).min().unwrap_or(Urgency::Later)
+/// The highest urgency among the running transfers of a file.
+fn urgency_in(running: &[Running], id: ContentHash) -> Urgency {
+    let own = running.iter().filter(|transfer| transfer.id == id);
+    own.map(|transfer| transfer.urgency).min().unwrap_or(Urgency::Later)
 }
 
 #[cfg(test)]
@@ -252,18 +301,22 @@ mod tests {
 
     const MILLI: Duration = Duration::from_millis(1);
 
-    /// The share of a link's time that slices take, and the longest slice. Others add `queued` to
-    /// all round trips but the first.
+    /// Returns the share of a link's time that slices take, and the longest slice. Other traffic
+    /// adds `queued` to all round trips but the first.
     fn load(is_sparing: bool, mbit: f64, queued: Duration) -> (f64, Duration) {
         let began = Instant::now();
-        let (mut link, mut slices) = (Link::new(began), Vec::new());
+        let mut link = Link::new(began);
+        let mut slices = Vec::new();
         while link.next_slice - began < MINIMUM_PERIOD {
-            let (asked, bytes) = (link.next_slice, link.slice_bytes);
-            let answered = asked + 2 * MILLI + queued * u32::from(!slices.is_empty());
+            let asked = link.next_slice;
+            let bytes = link.slice_bytes;
+            let delay = if slices.is_empty() { Duration::ZERO } else { queued };
+            let answered = asked + 2 * MILLI + delay;
             let sending = Duration::from_secs_f64(bytes as f64 * 8e-6 / mbit);
-            link.adapt(is_sparing, bytes, [asked, answered, answered + sending]);
+            link.adapt(is_sparing, bytes, asked, answered, answered + sending);
             slices.push(sending);
         }
+
         let share = slices.iter().sum::<Duration>().div_duration_f64(link.next_slice - began);
         (share, slices.into_iter().max().expect("a slice"))
     }
@@ -286,18 +339,24 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_copy_waits_for_a_requested_song_unless_it_is_that_song() {
-        let (throttle, copy, song) =
-            (Throttle::default(), ContentHash([1; 32]), ContentHash([2; 32]));
+        let throttle = Throttle::default();
+        let copy = ContentHash([1; 32]);
+        let song = ContentHash([2; 32]);
         let link = || Link::new(Instant::now()).into();
         let lanes = Lanes { soon: link(), later: link() };
-        let turn = || lanes.turn(throttle.running.subscribe(), copy).map(|it| it.map(|it| it.1));
+        let turn = || {
+            lanes.turn(throttle.running.subscribe(), copy).map(|turn| turn.map(|turn| turn.urgency))
+        };
+
         let _copying = throttle.begin(copy, Urgency::Later);
         let requested = throttle.begin(song, Urgency::Now);
         let mut waiting = Box::pin(turn());
         assert_eq!(waiting.as_mut().now_or_never(), None);
-        let hurried = throttle.begin(copy, Urgency::Now);
+
+        let promoted = throttle.begin(copy, Urgency::Now);
         assert_eq!(waiting.now_or_never(), Some(None));
-        drop((requested, hurried));
+
+        drop((requested, promoted));
         assert_eq!(turn().now_or_never(), Some(Some(Urgency::Later)));
 
         let _pausing = lanes.later.lock().await;

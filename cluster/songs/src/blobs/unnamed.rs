@@ -1,26 +1,27 @@
-//! Uploads whose hash is not known beforehand, as those of a web page. They are received under a
-//! random name, hashed on the way, and then go on as an upload whose bytes are all here.
+//! Uploads whose hash is not known beforehand, such as those from a web page. They are received
+//! under a random name, hashed, and then handled like a complete upload with a known hash.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::{Stream, stream};
 use jam_media::{Cover, Details, Limits, read_header};
-use jam_proto::ids::TrackId;
+use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::limits::SONG_SECS_MAX;
 use jam_proto::wire::v1::Track;
 use jam_world::{Cursor, Open};
 use tokio::time::timeout;
 
 use super::lock::BlobLock;
-use super::upload::{Added, Pace, Received, TURN_TIMEOUT};
+use super::upload::{ACQUIRE_TIMEOUT, Added, RateCheck, Received};
 use super::{Blobs, LockKind, Origin, SongError};
 use crate::progress::{Progress, Stage};
 
-/// What a piece of an upload has brought.
+/// The state of an upload after one of its pieces.
 pub enum Piece {
-    /// The file has so many bytes now.
+    /// The file is incomplete, and has this many bytes now.
     Held(u64),
+    /// The file is complete.
     Last(Box<WholeFile>),
 }
 
@@ -29,6 +30,13 @@ pub struct WholeFile {
     blobs: Arc<Blobs>,
     lock: BlobLock,
     start: Received,
+}
+
+/// A complete file that has been hashed.
+struct Identified {
+    lock: BlobLock,
+    id: TrackId,
+    tags: Details,
 }
 
 impl WholeFile {
@@ -41,18 +49,20 @@ impl WholeFile {
         let Self { blobs, lock, start } = self;
         let bytes = start.bytes;
         let disk = blobs.world.disk.clone();
-        let hashed = progress.clone();
+        let hash_progress = progress.clone();
         let identify = move || {
             let file = disk.open(&lock.path(), Open::Read)?;
             let mut hasher = blake3::Hasher::new();
-            hasher.update_reader(Cursor::new(hashed.watch(Stage::HASH, file.clone())))?;
+            hasher.update_reader(Cursor::new(hash_progress.watch(Stage::HASH, file.clone())))?;
+
             let source = jam_media::source(Cursor::new(file), bytes);
             // The inspection that follows explains an unreadable file.
             let tags =
                 read_header(source, Limits { secs_max: SONG_SECS_MAX }).unwrap_or_default().details;
-            Ok((lock, TrackId(hasher.finalize().into()), tags))
+            Ok(Identified { lock, id: TrackId(hasher.finalize().into()), tags })
         };
-        let (lock, id, tags) = blobs.blocking(identify).await?;
+        let Identified { lock, id, tags } = blobs.blocking(identify).await?;
+
         blobs.preparations.insert(id, &progress);
         let added = blobs.adopt(lock, id, Received { offset: bytes, ..start }, cover).await?;
         Ok((added.track, tags))
@@ -60,17 +70,19 @@ impl WholeFile {
 }
 
 impl Blobs {
-    /// Takes a song of so many `bytes`, and returns once it is committed. What breaks off can't be
-    /// gone on with.
+    /// Receives a song, and returns once it is committed. `file` is its length in bytes and its
+    /// name. An interrupted upload can't be resumed.
     pub async fn upload_unnamed<E>(
         self: &Arc<Self>,
-        (bytes, file_name): (u64, String),
+        file: (u64, String),
         origin: Origin,
         data: impl Stream<Item = Result<Bytes, E>> + Unpin,
     ) -> Result<Added, SongError> {
+        let (bytes, file_name) = file;
         let start =
             Received { id: TrackId(rand::random()), bytes, offset: bytes, file_name, origin };
         start.check()?;
+
         let (unnamed, id) = self.receive_unnamed(&start, data).await?;
         self.adopt(unnamed, id, start, None).await
     }
@@ -85,6 +97,7 @@ impl Blobs {
     ) -> Result<Piece, SongError> {
         start.check()?;
         let lock = self.receive_piece(&start, data).await?;
+
         let held = lock.length();
         if held < start.bytes {
             return Ok(Piece::Held(held));
@@ -97,20 +110,30 @@ impl Blobs {
         start: &Received,
         mut data: impl Stream<Item = Result<Bytes, E>> + Unpin,
     ) -> Result<BlobLock, SongError> {
-        let (store, id, origin, bytes) =
-            (self.store.clone(), start.id.into(), start.origin, start.bytes);
-        let turn = async {
-            (self.receiving.take(origin).await, self.store.lock_blob(id, LockKind::Upload).await)
+        let store = self.store.clone();
+        let id = ContentHash::from(start.id);
+        let origin = start.origin;
+        let bytes = start.bytes;
+
+        let acquire = async {
+            let permit = self.receiving.take(origin).await;
+            let lock = self.store.lock_blob(id, LockKind::Upload).await;
+            (permit, lock)
         };
-        let (_permit, lock) = timeout(TURN_TIMEOUT, turn).await.map_err(|_| SongError::Busy)?;
+        let (_permit, lock) =
+            timeout(ACQUIRE_TIMEOUT, acquire).await.map_err(|_| SongError::Busy)?;
+
         let held = lock.length();
-        self.free_space_for(bytes.saturating_sub(held)).await;
-        let promise =
-            self.blocking(move || store.make_way(id, origin, bytes.saturating_sub(held))).await?;
-        let (writer, mut pace, mut end) =
-            (lock.write_on(bytes, promise), Pace::default(), start.offset);
-        // A misplaced piece is read too: a browser takes an early answer for a network error.
-        while let Some(Ok(chunk)) = pace.next(&mut data).await {
+        let needed = bytes.saturating_sub(held);
+        self.free_space_for(needed).await;
+        let promise = self.blocking(move || store.reserve_for_upload(id, origin, needed)).await?;
+
+        let writer = lock.write_on(bytes, promise);
+        let mut rate = RateCheck::default();
+        let mut end = start.offset;
+        // A misplaced piece is read too, because a browser treats an early answer as a network
+        // error. If the stream fails, the client resumes from the file's length.
+        while let Some(Ok(chunk)) = rate.next(&mut data).await {
             end += chunk.len() as u64;
             if end > bytes {
                 return Err(SongError::Invalid(format!(
@@ -132,40 +155,49 @@ impl Blobs {
         start: Received,
         cover: Option<Cover>,
     ) -> Result<Added, SongError> {
-        if let Some(track) = self.kept(&id) {
+        if let Some(track) = self.available_track(&id) {
             self.confirm(id).await?;
             unnamed.discard()?;
             return Ok(Added { track, missing_frames: 0 });
         }
-        let named = timeout(TURN_TIMEOUT, self.store.lock_blob(id.into(), LockKind::Upload));
+
+        let named = timeout(ACQUIRE_TIMEOUT, self.store.lock_blob(id.into(), LockKind::Upload));
         let named = named.await.map_err(|_| SongError::Busy)?;
         let disk = self.world.disk.clone();
         self.world.try_blocking(move || disk.rename(&unnamed.path(), &named.path())).await?;
+
         self.upload_with_cover(Received { id, ..start }, stream::empty(), cover).await
     }
 
-    /// Writes all bytes to the file of `start`. Returns its lock, and their hash.
+    /// Writes all bytes to the file of `start`. Returns the file's lock and its hash.
     async fn receive_unnamed<E>(
         &self,
         start: &Received,
         mut data: impl Stream<Item = Result<Bytes, E>> + Unpin,
     ) -> Result<(BlobLock, TrackId), SongError> {
-        let (store, id, origin, bytes) =
-            (self.store.clone(), start.id.into(), start.origin, start.bytes);
-        let permit = timeout(TURN_TIMEOUT, self.receiving.take(origin));
+        let store = self.store.clone();
+        let id = ContentHash::from(start.id);
+        let origin = start.origin;
+        let bytes = start.bytes;
+
+        let permit = timeout(ACQUIRE_TIMEOUT, self.receiving.take(origin));
         let _permit = permit.await.map_err(|_| SongError::Busy)?;
         let lock = self.store.lock_blob(id, LockKind::Upload).await;
         self.free_space_for(bytes).await;
-        let promise = self.blocking(move || store.make_way(id, origin, bytes)).await?;
-        let (writer, mut hasher) = (lock.write_on(bytes, promise), blake3::Hasher::new());
-        let mut pace = Pace::default();
+        let promise = self.blocking(move || store.reserve_for_upload(id, origin, bytes)).await?;
+
+        let writer = lock.write_on(bytes, promise);
+        let mut hasher = blake3::Hasher::new();
+        let mut rate = RateCheck::default();
         while hasher.count() < bytes {
-            let Some(Ok(chunk)) = pace.next(&mut data).await else { break };
+            // A stream that fails is reported below, as an incomplete upload.
+            let Some(Ok(chunk)) = rate.next(&mut data).await else { break };
             hasher.update(&chunk);
             if hasher.count() > bytes || !writer.write(chunk).await {
                 break;
             }
         }
+
         let lock = writer.close().await?;
         if hasher.count() != bytes {
             lock.discard()?;

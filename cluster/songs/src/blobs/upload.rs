@@ -1,4 +1,5 @@
-//! A song's way in: received, verified, inspected, durable here and at a majority, committed.
+//! The path of an upload: it is received, verified, inspected, made durable here and on a majority,
+//! and committed.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,26 +17,25 @@ use tokio::time::{Instant, timeout};
 use tonic::Status;
 use tracing::field::display;
 
-use super::ahead::Ahead;
-use super::judge::{Early, Judged};
+use super::ahead::EarlyCopies;
 use super::lock::BlobLock;
 use super::serve::ChunkStream;
+use super::validate::{EarlyValidation, Validated};
 use super::{Blobs, LockKind, Origin, Purpose, SongError};
-use crate::ingest;
-use crate::ingest::Found;
+use crate::ingest::{self, ExtractedFile, Inspected};
 use crate::packs;
 
-/// In so much time that it was waited for, a client sends at least [`SLOWEST_BYTES`], or is
-/// dropped; what it sent stays.
+/// A client must send at least [`SLOWEST_BYTES`] for each such span that the node waits for it, or
+/// its upload is ended. The bytes that it has sent stay.
 const SLOWEST_SPAN: Duration = Duration::from_secs(20);
-/// 8 KiB/s: a song takes an hour so, and a slot meanwhile.
+/// This is 8 KiB/s, at which a song takes an hour, and occupies a slot for that long.
 const SLOWEST_BYTES: usize = 160 << 10;
-/// Waiting for another upload of the same song.
-pub(super) const TURN_TIMEOUT: Duration = Duration::from_secs(60);
-/// Waiting for this node to apply a commit that the client has seen elsewhere.
+/// How long an upload waits for a slot, and for another upload of the same song.
+pub(super) const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(60);
+/// How long a request waits for this node to apply a commit that the client has seen elsewhere.
 const APPLY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How an upload begins.
+/// The header of an upload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Received {
     /// The song, by the hash of its bytes.
@@ -46,14 +46,14 @@ pub struct Received {
     pub offset: u64,
     /// The title, if the file has none.
     pub file_name: String,
-    /// Where they come from.
+    /// The client's address.
     pub origin: Origin,
 }
 
 /// A song that is committed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Added {
-    /// What it is.
+    /// The committed track.
     pub track: Track,
     /// Frames that are missing at its end, if it was inspected for this upload.
     pub missing_frames: u64,
@@ -77,60 +77,68 @@ impl Received {
     }
 }
 
-/// How quickly a client sends.
+/// Enforces the minimum rate of an upload.
 #[derive(Debug, Default)]
-pub(super) struct Pace {
+pub(super) struct RateCheck {
     waited: Duration,
-    came: usize,
+    received: usize,
 }
 
-impl Pace {
-    /// The next chunk, if it comes in time.
+impl RateCheck {
+    /// Returns the next chunk, or `None` if the stream has ended or is too slow.
     pub(super) async fn next<E>(
         &mut self,
         data: &mut (impl Stream<Item = Result<Bytes, E>> + Unpin),
     ) -> Option<Result<Bytes, E>> {
         if self.waited >= SLOWEST_SPAN {
-            if self.came < SLOWEST_BYTES {
+            if self.received < SLOWEST_BYTES {
                 return None;
             }
             *self = Self::default();
         }
+
         let began = Instant::now();
         let next = timeout(SLOWEST_SPAN, data.next()).await.ok()??;
         self.waited += began.elapsed();
-        self.came += next.as_ref().map_or(0, Bytes::len);
+        self.received += next.as_ref().map_or(0, Bytes::len);
         Some(next)
     }
 }
 
 impl Blobs {
-    /// The committed track, or else how many of its bytes are here.
+    /// Returns the committed track, or else the number of its bytes that this node has.
     pub fn have(&self, id: &TrackId) -> Result<Track, u64> {
-        let hash = (*id).into();
-        let held = || {
-            self.store.held(&hash).unwrap_or_else(|| self.store.unfinished(&hash, LockKind::Upload))
-        };
-        self.kept(id).filter(|_| !self.is_deferred(id)).ok_or_else(held)
+        if let Some(track) = self.available_track(id)
+            && !self.is_deferred(id)
+        {
+            return Ok(track);
+        }
+
+        let hash = ContentHash::from(*id);
+        let held = self.store.held(&hash);
+        Err(held.unwrap_or_else(|| self.store.unfinished(&hash, LockKind::Upload)))
     }
 
-    /// The committed track, unless its bytes are lost or may be out of reach: then it is taken like
-    /// a new one.
-    pub(super) fn kept(&self, id: &TrackId) -> Option<Track> {
+    /// Returns the committed track, unless its bytes are lost or may be out of reach. An upload of
+    /// such a track is treated as a new song.
+    pub(super) fn available_track(&self, id: &TrackId) -> Option<Track> {
         let hash = ContentHash::from(*id);
         // The log never marks a replaceable song as lost.
-        let is_gone =
-            self.is_gone(&hash) && self.cluster.state().is_some_and(|it| it.is_replaceable(*id));
+        let is_gone = self.is_gone(&hash)
+            && self.cluster.state().is_some_and(|state| state.is_replaceable(*id));
         if self.store.held(&hash).is_none() && (is_gone || self.is_deferred(id)) {
             return None;
         }
-        self.cluster
-            .track(id)
-            .filter(|_| !self.cluster.is_lost(id) && !self.is_beyond_repair(&(*id).into()))
+
+        let track = self.cluster.track(id)?;
+        if self.cluster.is_lost(id) || self.is_beyond_repair(&hash) {
+            return None;
+        }
+        Some(track)
     }
 
-    /// Takes a song and returns once it is committed. Whatever goes wrong, nobody sees any of it,
-    /// and what came stays for the next try.
+    /// Receives a song, and returns once it is committed. After any failure the song is not
+    /// visible, and the received bytes stay for the next attempt.
     pub async fn upload(
         self: &Arc<Self>,
         start: Received,
@@ -159,10 +167,13 @@ impl Blobs {
         data: impl Stream<Item = Result<Bytes, Status>> + Send,
         cover: Option<Cover>,
     ) -> Result<Added, SongError> {
-        let (began, id, bytes) = (Instant::now(), start.id, start.bytes);
-        let uploaded = self.take_upload(purpose, start, data, cover).await;
-        let (request, took_ms) =
-            (request::current().map(display), began.elapsed().as_millis() as u64);
+        let began = Instant::now();
+        let id = start.id;
+        let bytes = start.bytes;
+        let uploaded = self.receive_and_commit(purpose, start, data, cover).await;
+
+        let request = request::current().map(display);
+        let took_ms = began.elapsed().as_millis() as u64;
         match &uploaded {
             Ok(_) => tracing::info!(request, song = %id, bytes, took_ms, "accepted a song"),
             Err(error) => {
@@ -173,7 +184,7 @@ impl Blobs {
         uploaded
     }
 
-    async fn take_upload(
+    async fn receive_and_commit(
         self: &Arc<Self>,
         purpose: Purpose,
         start: Received,
@@ -181,31 +192,40 @@ impl Blobs {
         cover: Option<Cover>,
     ) -> Result<Added, SongError> {
         start.check()?;
+
         let hash = ContentHash::from(start.id);
-        // The bytes on offer may be the only ones, whatever the catalog knows of their file.
+        // The offered bytes may be the only copy, whatever the catalog knows of their file.
         let is_needed = self.is_gone(&hash) && self.store.held(&hash).is_none();
-        if let Some(track) = self.kept(&start.id).filter(|_| !is_needed) {
+        if let Some(track) = self.available_track(&start.id)
+            && !is_needed
+        {
             if purpose == Purpose::Wanted {
                 self.confirm(start.id).await?;
             }
             return Ok(Added { track, missing_frames: 0 });
         }
+
         self.expect_store()?;
         let _progress = self.preparations.begin(start.id);
-        // What is copied ahead stays until the others hold it.
-        let ((mut track, mut found), _ahead) = match self.inspect_held(&start).await? {
+        // The other nodes keep their early copies until this function has asked them to hold the
+        // song.
+        let (inspected, _early_copies) = match self.inspect_held(&start).await? {
             Some(inspected) => (inspected, None),
             None => self.receive(purpose, &start, data).await?,
         };
-        if found.to_keep.iter().all(|(name, _)| *name != "cover") {
-            found.to_keep.extend(cover.map(|cover| ("cover", cover.bytes.into_vec())));
+        let Inspected { mut track, mut extracted } = inspected;
+
+        let has_cover = extracted.files.iter().any(|file| file.name == "cover");
+        if !has_cover && let Some(cover) = cover {
+            extracted.files.push(ExtractedFile { name: "cover", bytes: cover.bytes.into_vec() });
         }
-        if let Some(file) = self.file(&start.id.into()).await {
+        if let Some(file) = self.file(&hash).await {
             let bytes = track.bytes;
             track.explicit = self.blocking(move || Ok(ingest::is_explicit(file, bytes))).await?;
         }
-        let missing_frames = found.missing_frames;
-        track.derived = self.keep_found(found).await?;
+        let missing_frames = extracted.missing_frames;
+        track.derived = self.keep_extracted(extracted.files).await?;
+
         let track = match purpose {
             Purpose::Wanted => self.commit(start.id, track).await?,
             Purpose::Ahead => Box::pin(self.commit_deferred(start.id, track)).await?,
@@ -213,45 +233,54 @@ impl Blobs {
         Ok(Added { track, missing_frames })
     }
 
+    /// Receives the bytes of an upload, validates them, and installs the song on this node.
     async fn receive(
         self: &Arc<Self>,
         purpose: Purpose,
         start: &Received,
         data: impl Stream<Item = Result<Bytes, Status>> + Send,
-    ) -> Result<((Track, Found), Option<Ahead>), SongError> {
-        let turn = async {
+    ) -> Result<(Inspected, Option<EarlyCopies>), SongError> {
+        let acquire = async {
             let permit = self.receiving.take(start.origin).await;
-            (permit, self.store.lock_blob(start.id.into(), LockKind::Upload).await)
+            let lock = self.store.lock_blob(start.id.into(), LockKind::Upload).await;
+            (permit, lock)
         };
-        let (_permit, lock) = timeout(TURN_TIMEOUT, turn).await.map_err(|_| SongError::Busy)?;
+        let (_permit, lock) =
+            timeout(ACQUIRE_TIMEOUT, acquire).await.map_err(|_| SongError::Busy)?;
+        // Another upload of the same song may have finished during the wait.
         if let Some(inspected) = self.inspect_held(start).await? {
             return Ok((inspected, None));
         }
+
         if purpose == Purpose::Wanted {
-            Box::pin(self.free_space_for(start.bytes.saturating_sub(lock.length()))).await;
+            let needed = start.bytes.saturating_sub(lock.length());
+            Box::pin(self.free_space_for(needed)).await;
         }
         let (lock, early) = self.write(start, lock, data).await?;
-        let judging = self.clone().judge_upload(start.clone(), lock, early, purpose);
-        let Judged { lock, song, pack, ahead } = in_own_task(judging).await?;
-        let (id, bytes) = (start.id, start.bytes);
-        lock.finish().await.map_err(|error| SongError::of_write(error, bytes))?;
-        let (packs, original) =
-            (self.packs.clone(), packs::Rendition { track: id, quality: Quality::Original });
+
+        let validation = self.clone().validate_upload(start.clone(), lock, early, purpose);
+        let Validated { lock, song, pack, early_copies } = in_own_task(validation).await?;
+        let id = start.id;
+        lock.finish().await.map_err(|error| SongError::of_write(error, start.bytes))?;
+
+        let packs = self.packs.clone();
+        let original = packs::Rendition { track: id, quality: Quality::Original };
         if let Some(pack) = pack
             && let Err(error) = self.world.try_blocking(move || packs.install(original, pack)).await
         {
             tracing::warn!(song = %id, %error, "a new song's segments were not cached; they are cut again when they are asked for");
         }
-        Ok((song, ahead))
+        Ok((song, early_copies))
     }
 
-    /// Appends what comes, leaving out what is here already, and begins to judge it.
+    /// Appends the incoming bytes to the unfinished file, skipping those that it already has, and
+    /// starts to validate them.
     async fn write(
         &self,
         start: &Received,
         lock: BlobLock,
         data: impl Stream<Item = Result<Bytes, Status>> + Send,
-    ) -> Result<(BlobLock, Option<Early>), SongError> {
+    ) -> Result<(BlobLock, Option<EarlyValidation>), SongError> {
         let bytes = start.bytes;
         if lock.length() > bytes {
             lock.discard()?;
@@ -260,35 +289,43 @@ impl Blobs {
         if start.offset > held {
             return Err(SongError::WrongOffset { held, offset: start.offset });
         }
-        let (store, id, origin) = (self.store.clone(), start.id.into(), start.origin);
-        let make_way = move || store.make_way(id, origin, bytes - held);
-        let (mut at, path) = (start.offset, lock.path());
-        let writer = lock.write_on(bytes, self.blocking(make_way).await?);
-        let early = self.judge_early(start, path, writer.arrival());
+
+        let store = self.store.clone();
+        let id = ContentHash::from(start.id);
+        let origin = start.origin;
+        let path = lock.path();
+        let promise =
+            self.blocking(move || store.reserve_for_upload(id, origin, bytes - held)).await?;
+        let writer = lock.write_on(bytes, promise);
+        let early = self.validate_early(start, path, writer.arrival());
+
         let mut data = std::pin::pin!(data);
-        let mut pace = Pace::default();
-        while at < bytes {
-            let Some(Ok(chunk)) = pace.next(&mut data).await else { break };
+        let mut rate = RateCheck::default();
+        let mut offset = start.offset;
+        while offset < bytes {
+            // A stream that fails is reported below, as an incomplete upload.
+            let Some(Ok(chunk)) = rate.next(&mut data).await else { break };
             if chunk.len() > CHUNK_BYTES_MAX {
                 return Err(SongError::Invalid(format!(
                     "a chunk may have {CHUNK_BYTES_MAX} bytes"
                 )));
             }
-            let end = at + chunk.len() as u64;
+            let end = offset + chunk.len() as u64;
             if end > bytes {
                 return Err(SongError::Invalid(format!(
                     "received more than the declared {bytes} bytes"
                 )));
             }
-            let known =
-                usize::try_from(held.saturating_sub(at)).unwrap_or(usize::MAX).min(chunk.len());
-            let fresh = chunk.slice(known..);
+
+            let overlap = usize::try_from(held.saturating_sub(offset)).unwrap_or(usize::MAX);
+            let fresh = chunk.slice(overlap.min(chunk.len())..);
             held += fresh.len() as u64;
-            at = end;
+            offset = end;
             if !writer.write(fresh).await {
                 break;
             }
         }
+
         let lock = writer.close().await?;
         if held != bytes {
             return Err(SongError::Incomplete { held, bytes });
@@ -296,21 +333,22 @@ impl Blobs {
         Ok((lock, early))
     }
 
-    /// The bytes of a committed song, from here or, if they are not here yet, straight from a node
-    /// that has them. `length` 0: to the end.
+    /// Streams a committed song from this node or, if it is not here yet, straight from a node that
+    /// has it. A `length` of 0 in the request means up to the end.
     pub async fn read(self: &Arc<Self>, request: &FetchRequest) -> Result<ChunkStream, SongError> {
         let id = TrackId::from_wire(&request.id)?;
-        self.read_anywhere(id.into(), self.committed(&id).await?.bytes, request).await
+        let bytes = self.committed(&id).await?.bytes;
+        self.read_anywhere(id.into(), bytes, request).await
     }
 
-    /// The length of bytes that are committed, or that lie here.
+    /// The length of a file that is committed or stored on this node.
     #[doc(hidden)]
     pub fn length(&self, hash: &ContentHash) -> Option<u64> {
         self.cluster.blob(hash).or_else(|| self.store.held(hash))
     }
 
-    /// What `request` asks for of the `bytes` that have this hash: from here, or else from another
-    /// node.
+    /// Streams the requested range of the file with this hash and length, from this node or else
+    /// from another one.
     #[doc(hidden)]
     pub async fn read_anywhere(
         self: &Arc<Self>,
@@ -321,8 +359,10 @@ impl Blobs {
         if let Some(song) = self.song(&hash).await {
             return song.chunks(request.offset, request.length);
         }
+
         self.want(&hash, bytes);
         for node in self.others() {
+            // If a node fails, the next one is tried. The caller gets one error for all of them.
             if let Ok(chunks) = self.read_from(&node, request.clone()).await {
                 return Ok(Box::pin(chunks));
             }
@@ -330,16 +370,18 @@ impl Blobs {
         Err(self.not_fetched(hash))
     }
 
-    /// The track, also if this node is a moment behind.
+    /// Returns a committed track. Waits briefly in case this node has not applied its commit yet.
     pub(crate) async fn committed(&self, id: &TrackId) -> Result<Track, SongError> {
         if let Some(track) = self.cluster.track(id) {
             return Ok(track);
         }
+
         let applied = async {
             loop {
                 let applied = self.applied.notified();
                 tokio::pin!(applied);
-                // Before the look, or a commit between both would be missed.
+                // The waiter is registered before the check, or a commit in between would be
+                // missed.
                 applied.as_mut().enable();
                 if let Some(track) = self.cluster.track(id) {
                     return track;
@@ -358,23 +400,24 @@ mod tests {
 
     use super::*;
 
-    /// Chunks of so many bytes, one in so much time.
-    async fn taken(bytes: usize, every: Duration) -> Duration {
+    /// Returns how long a client that sends `bytes` in each interval `every` is allowed to
+    /// continue.
+    async fn time_allowed(bytes: usize, every: Duration) -> Duration {
         let began = Instant::now();
         let mut data = Box::pin(stream::unfold((), |()| async {
             sleep(every).await;
             Some((Ok::<_, ()>(Bytes::from(vec![0; bytes])), ()))
         }));
-        let mut pace = Pace::default();
-        while pace.next(&mut data).await.is_some() && began.elapsed() < 10 * SLOWEST_SPAN {}
+        let mut rate = RateCheck::default();
+        while rate.next(&mut data).await.is_some() && began.elapsed() < 10 * SLOWEST_SPAN {}
         began.elapsed()
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_drip_is_dropped_and_a_slow_line_is_not() {
+    async fn a_trickling_upload_is_ended_and_a_slow_one_is_not() {
         let second = Duration::from_secs(1);
-        assert_eq!(taken(1, second).await, SLOWEST_SPAN);
-        assert_eq!(taken(1, 3600 * second).await, SLOWEST_SPAN);
-        assert!(taken(10 << 10, second).await >= 10 * SLOWEST_SPAN);
+        assert_eq!(time_allowed(1, second).await, SLOWEST_SPAN);
+        assert_eq!(time_allowed(1, 3600 * second).await, SLOWEST_SPAN);
+        assert!(time_allowed(10 << 10, second).await >= 10 * SLOWEST_SPAN);
     }
 }

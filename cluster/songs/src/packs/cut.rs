@@ -15,7 +15,7 @@ use super::store::PackStore;
 /// Why a song was not cut.
 #[derive(Debug, thiserror::Error)]
 pub enum CutError {
-    /// It can't be.
+    /// The song can't be cut.
     #[error(transparent)]
     Refused(#[from] Refusal),
     /// The disk failed.
@@ -23,11 +23,11 @@ pub enum CutError {
     Disk(#[from] io::Error),
 }
 
-/// Cuts a song that is about to be taken, so that one that can't be cut is refused. Blocks. Without
-/// a need or room for the pack it is cut all the same, for the sake of the refusal.
+/// Cuts a song that is about to be accepted, so that one that can't be cut is refused. For that
+/// reason it is also cut if it needs no pack, or the disk has no space for one. Blocks.
 ///
 /// # Errors
-/// Those of the song.
+/// If the song can't be cut.
 pub(crate) fn cut_new(
     packs: &Arc<PackStore>,
     file: Arc<dyn File>,
@@ -43,6 +43,7 @@ pub(crate) fn cut_new(
             }
         }
     }
+
     cut(file, track, |_, _| Ok(()))?;
     Ok(None)
 }
@@ -50,15 +51,16 @@ pub(crate) fn cut_new(
 /// Cuts a song into a pack. Blocks.
 ///
 /// # Errors
-/// Those of the song and of the disk.
+/// If the song can't be cut, or the disk fails.
 pub(crate) fn cut_into(
     packs: &Arc<PackStore>,
     file: Arc<dyn File>,
     track: &Track,
 ) -> Result<(TempFile, Manifest), CutError> {
     let full = |error: RoomError| io::Error::new(io::ErrorKind::StorageFull, error);
-    // The segments hold what the song does, and little more.
+    // The segments hold the song's bytes and little more.
     let mut room = packs.room.promise(track.bytes).map_err(full)?;
+
     let mut temp_file = packs.temp_files.begin()?;
     let manifest = cut(file, track, |_, bytes| {
         room.check(bytes.len()).map_err(full)?;
@@ -69,10 +71,10 @@ pub(crate) fn cut_into(
     Ok((temp_file, manifest))
 }
 
-/// Cuts a song, and hands on each segment. Blocks.
+/// Cuts a song, and passes each segment to `take`. Blocks.
 ///
 /// # Errors
-/// Those of the song, and of `take`.
+/// If the song can't be cut, or `take` fails.
 pub(crate) fn cut(
     file: Arc<dyn File>,
     track: &Track,

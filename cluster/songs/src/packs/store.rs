@@ -1,7 +1,7 @@
-//! The folder of packs, and a bound on what they take together.
+//! The folder of packs, with a limit on their total size.
 //!
-//! Nothing here is synced: what a power cut leaves of a pack is no whole one, or fails its hashes,
-//! and is made again.
+//! Nothing here is synced. A pack that a power cut has damaged is incomplete or fails its hashes,
+//! and is rebuilt.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ use lru::LruCache;
 
 use super::Rendition;
 
-/// What a pack's name ends in while it is written.
+/// The extension of a pack that is being written.
 const DRAFT: &str = "draft";
 /// A node cuts a song up to this size when it is asked for, which takes some milliseconds and
 /// spares the disk a second copy.
@@ -31,21 +31,21 @@ pub struct PackStore {
     pub(crate) loose_bytes_max: u64,
     packs: Mutex<Packs>,
     pub(super) temp_files: TempFiles,
-    /// On its disk, for songs as well.
+    /// Accounts for the free space on this disk. The songs share it.
     pub(crate) room: DiskRoom,
 }
 
-/// By name, with their sizes.
+/// The sizes of the packs by file name, in the order of their last use.
 struct Packs {
     sizes: LruCache<String, u64>,
     bytes: u64,
 }
 
 impl PackStore {
-    /// Opens the folder in a node's data folder, or makes it. Blocks.
+    /// Opens the folder in a node's data folder, and creates it if necessary. Blocks.
     ///
     /// # Errors
-    /// Those of the disk.
+    /// If the disk fails.
     pub fn open(
         world: &World,
         data: &Path,
@@ -70,16 +70,18 @@ impl PackStore {
     fn load(world: &World, data: &Path, bytes_max: u64, room: DiskRoom) -> io::Result<Self> {
         let folder = data.join("packs");
         world.disk.make_folder(&folder)?;
-        let mut found = world.disk.list(&folder)?;
-        found.sort_by(|(a, one), (b, other)| (one.modified, a).cmp(&(other.modified, b)));
+        let mut files = world.disk.list(&folder)?;
+        files.sort_by(|(a_name, a), (b_name, b)| (a.modified, a_name).cmp(&(b.modified, b_name)));
+
         let mut packs = Packs { sizes: LruCache::unbounded(), bytes: 0 };
-        for (name, meta) in found {
+        for (name, meta) in files {
             if Path::new(&name).extension().is_some_and(|extension| extension == DRAFT) {
                 world.disk.remove(&folder.join(name))?;
             } else {
                 packs.put(name, meta.len);
             }
         }
+
         Ok(Self {
             world: world.clone(),
             temp_files: TempFiles::new(world.disk.clone(), folder.clone(), DRAFT),
@@ -91,16 +93,17 @@ impl PackStore {
         })
     }
 
-    /// The file of a pack. Blocks.
-    pub(crate) fn find(&self, of: Rendition) -> io::Result<Option<Arc<dyn File>>> {
-        let name = name(of);
+    /// Opens the file of a pack, if there is one, and marks it as used. Blocks.
+    pub(crate) fn find(&self, rendition: Rendition) -> io::Result<Option<Arc<dyn File>>> {
+        let name = name(rendition);
         if self.lock().sizes.get(&name).is_none() {
             return Ok(None);
         }
+
         let path = self.folder.join(&name);
         match self.world.disk.open(&path, Open::Read) {
             Ok(file) => {
-                // So that the order survives a restart.
+                // The modification time preserves the order of use across a restart.
                 self.world.disk.touch(&path, self.world.clock.wall())?;
                 Ok(Some(file))
             }
@@ -112,27 +115,30 @@ impl PackStore {
         }
     }
 
-    /// Takes a pack in that is written; others go if there are too many. Blocks.
-    pub(crate) fn install(&self, of: Rendition, temp_file: TempFile) -> io::Result<()> {
-        let name = name(of);
+    /// Adds a finished pack, and evicts the least recently used others while the folder exceeds its
+    /// limit. Blocks.
+    pub(crate) fn install(&self, rendition: Rendition, temp_file: TempFile) -> io::Result<()> {
+        let name = name(rendition);
         self.world.disk.rename(temp_file.path(), &self.folder.join(&name))?;
         self.lock().put(name.clone(), temp_file.bytes());
+
         loop {
-            let oldest = {
-                let mut packs = self.lock();
-                let over = packs.bytes > self.bytes_max;
-                let oldest = packs.sizes.peek_lru().map(|(oldest, _)| oldest.clone());
-                let oldest = oldest.filter(|oldest| over && *oldest != name);
-                oldest.inspect(|oldest| packs.take(oldest))
-            };
-            let Some(oldest) = oldest else { return Ok(()) };
+            let mut packs = self.lock();
+            if packs.bytes <= self.bytes_max {
+                return Ok(());
+            }
+            let oldest = packs.sizes.peek_lru().map(|(oldest, _)| oldest.clone());
+            let Some(oldest) = oldest.filter(|oldest| *oldest != name) else { return Ok(()) };
+            packs.take(&oldest);
+            drop(packs);
+
             self.unlink(&oldest)?;
         }
     }
 
     /// Removes a pack, if it is here. Blocks.
-    pub(crate) fn remove(&self, of: Rendition) -> io::Result<()> {
-        let name = name(of);
+    pub(crate) fn remove(&self, rendition: Rendition) -> io::Result<()> {
+        let name = name(rendition);
         self.lock().take(&name);
         self.unlink(&name)
     }
@@ -145,6 +151,7 @@ impl PackStore {
             let names = packs.sizes.iter().map(|(name, _)| name);
             names.filter(|name| name.starts_with(&song)).cloned().collect()
         };
+
         for name in of_song {
             self.lock().take(&name);
             self.unlink(&name)?;
@@ -152,7 +159,8 @@ impl PackStore {
         Ok(())
     }
 
-    /// Removes the least recently used packs, if that frees so many bytes. Blocks.
+    /// Removes the least recently used packs until this many bytes are freed. Removes none if all
+    /// packs together are smaller. Blocks.
     pub(crate) fn free(&self, bytes: u64) -> io::Result<()> {
         let Some(goal) = self.lock().bytes.checked_sub(bytes) else { return Ok(()) };
         while self.lock().bytes > goal {
@@ -164,7 +172,7 @@ impl PackStore {
         Ok(())
     }
 
-    /// How many packs, and their bytes.
+    /// How many packs there are, and their total size in bytes.
     pub(crate) fn total(&self) -> (usize, u64) {
         let packs = self.lock();
         (packs.sizes.len(), packs.bytes)
@@ -193,10 +201,11 @@ impl Packs {
     }
 }
 
-fn name(of: Rendition) -> String {
-    match of.quality {
-        Quality::Original => of.track.to_string(),
-        Quality::Opus(kbps) => format!("{}.{kbps}", of.track),
+/// The file name of a pack.
+fn name(rendition: Rendition) -> String {
+    match rendition.quality {
+        Quality::Original => rendition.track.to_string(),
+        Quality::Opus(kbps) => format!("{}.{kbps}", rendition.track),
     }
 }
 
@@ -209,13 +218,15 @@ mod tests {
 
     #[test]
     fn a_year_of_songs_and_restarts_leaves_no_more_packs_than_the_bound() -> io::Result<()> {
-        let (world, data) = (World::real(), tempfile::tempdir()?);
+        let world = World::real();
+        let data = tempfile::tempdir()?;
         let bytes_max = (PACKS_MAX * PACK_BYTES) as u64;
         let song = |week, number| {
             let mut id = [week; 32];
             id[0] = number;
             Rendition { track: TrackId(id), quality: Quality::Original }
         };
+
         for week in 0..52 {
             let room = DiskRoom::new(&world, data.path());
             let store = PackStore::open(&world, data.path(), bytes_max, room)?;
@@ -224,9 +235,11 @@ mod tests {
                 draft.write(&[7; PACK_BYTES])?;
                 store.install(song(week, number), draft)?;
             }
+
             store.remove_all(&song(week, 99).track)?;
             assert_eq!(world.disk.list(&store.folder)?.len(), PACKS_MAX - 1, "in week {week}");
             assert_eq!(store.total(), (PACKS_MAX - 1, bytes_max - PACK_BYTES as u64));
+
             // The process dies while it writes one.
             std::mem::forget(store.temp_files.begin()?);
         }

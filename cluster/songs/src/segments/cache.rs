@@ -1,4 +1,4 @@
-//! Segments in memory: the ones that were asked for last.
+//! An in-memory cache of the most recently requested segments.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -7,7 +7,7 @@ use lru::LruCache;
 
 use crate::packs::Rendition;
 
-/// A bounded number of bytes, the least recently used going first.
+/// Holds a bounded number of bytes, and evicts the least recently used segment first.
 pub(super) struct SegmentCache {
     bytes_max: u64,
     inner: Mutex<Inner>,
@@ -28,20 +28,27 @@ impl SegmentCache {
         Self { bytes_max, inner: Mutex::new(Inner { segments: LruCache::unbounded(), bytes: 0 }) }
     }
 
-    /// The segment, if it is here with this hash.
-    pub(super) fn find(&self, of: Rendition, index: usize, hash: &[u8; 32]) -> Option<Bytes> {
+    /// Returns the segment, if it is cached with this hash.
+    pub(super) fn find(
+        &self,
+        rendition: Rendition,
+        index: usize,
+        hash: &[u8; 32],
+    ) -> Option<Bytes> {
         let mut inner = self.lock();
-        let found = inner.segments.get(&(of, index))?;
+        let found = inner.segments.get(&(rendition, index))?;
         (found.hash == *hash).then(|| found.bytes.clone())
     }
 
-    /// Keeps one that was checked.
-    pub(super) fn keep(&self, of: Rendition, index: usize, hash: [u8; 32], bytes: Bytes) {
+    /// Adds a verified segment.
+    pub(super) fn keep(&self, rendition: Rendition, index: usize, hash: [u8; 32], bytes: Bytes) {
         let mut inner = self.lock();
         inner.bytes += bytes.len() as u64;
-        if let Some((_, before)) = inner.segments.push((of, index), Segment { hash, bytes }) {
+        if let Some((_, before)) = inner.segments.push((rendition, index), Segment { hash, bytes })
+        {
             inner.bytes -= before.bytes.len() as u64;
         }
+
         while inner.bytes > self.bytes_max {
             let Some((_, oldest)) = inner.segments.pop_lru() else { break };
             inner.bytes -= oldest.bytes.len() as u64;
@@ -52,7 +59,7 @@ impl SegmentCache {
         self.bytes_max
     }
 
-    /// Bytes in memory.
+    /// The total size of the cached segments.
     pub(super) fn bytes(&self) -> u64 {
         self.lock().bytes
     }
@@ -70,19 +77,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_least_recently_used_goes_first_and_other_bytes_are_not_found() {
+    fn the_least_recently_used_segment_is_evicted_and_a_wrong_hash_is_a_miss() {
         let cache = SegmentCache::new(20);
-        let of = Rendition { track: TrackId([1; 32]), quality: Quality::Original };
+        let rendition = Rendition { track: TrackId([1; 32]), quality: Quality::Original };
         let bytes = || Bytes::from_static(&[0; 8]);
-        cache.keep(of, 0, [0; 32], bytes());
-        cache.keep(of, 1, [1; 32], bytes());
-        assert!(cache.find(of, 0, &[0; 32]).is_some());
-        cache.keep(of, 2, [2; 32], bytes());
-        assert!(cache.find(of, 1, &[1; 32]).is_none());
-        assert!(cache.find(of, 0, &[0; 32]).is_some());
-        assert!(cache.find(of, 2, &[9; 32]).is_none());
+        cache.keep(rendition, 0, [0; 32], bytes());
+        cache.keep(rendition, 1, [1; 32], bytes());
+        assert!(cache.find(rendition, 0, &[0; 32]).is_some());
+
+        cache.keep(rendition, 2, [2; 32], bytes());
+        assert!(cache.find(rendition, 1, &[1; 32]).is_none());
+        assert!(cache.find(rendition, 0, &[0; 32]).is_some());
+        assert!(cache.find(rendition, 2, &[9; 32]).is_none());
         assert_eq!(cache.bytes(), 16);
-        cache.keep(of, 2, [3; 32], bytes());
+
+        cache.keep(rendition, 2, [3; 32], bytes());
         assert_eq!(cache.bytes(), 16);
     }
 }

@@ -1,4 +1,4 @@
-//! Cuts the originals that are here into memory or into packs, when somebody asks for them.
+//! Cuts this node's originals into memory or into packs, when they are requested.
 
 use std::sync::{Arc, PoisonError};
 
@@ -8,7 +8,7 @@ use jam_proto::ids::{ContentHash, TrackId};
 use jam_proto::wire::v1::Track;
 use jam_world::File;
 
-use super::Segments;
+use super::{OpenPack, Segments};
 use crate::blobs::{SongError, has_hash};
 use crate::packs::{CutError, Pack, Rendition, cut, cut_into};
 
@@ -25,27 +25,42 @@ pub(super) struct InMemory {
     first: Option<Bytes>,
 }
 
+/// A segment that a cut keeps for the cache.
+struct KeptSegment {
+    index: usize,
+    hash: [u8; 32],
+    bytes: Bytes,
+}
+
 impl Segments {
-    /// The pack that is on the disk, if it is a whole one.
-    pub(super) async fn find(&self, of: Rendition) -> Result<Option<Pack>, SongError> {
+    /// Opens the pack on the disk, if there is a valid one.
+    pub(super) async fn find(&self, rendition: Rendition) -> Result<Option<Pack>, SongError> {
         let packs = self.packs.clone();
-        let find = move || packs.find(of)?.map_or(Ok(None), Pack::open);
+        let find = move || packs.find(rendition)?.map_or(Ok(None), Pack::open);
         Ok(self.world.try_blocking(find).await?)
     }
 
-    /// Makes a pack of a song that is here.
-    pub(super) async fn make(&self, of: Rendition, track: &Track) -> Result<Pack, SongError> {
-        let file = self.original(of.track).await?;
+    /// Builds the pack of a song that this node holds. If the disk fails, the pack has no file.
+    pub(super) async fn make(
+        &self,
+        rendition: Rendition,
+        track: &Track,
+    ) -> Result<Pack, SongError> {
+        let file = self.original(rendition.track).await?;
         let _permit = self.cutting.acquire().await.map_err(|_| SongError::Busy)?;
-        let (packs, track, id) = (self.packs.clone(), track.clone(), of.track.into());
+
+        let packs = self.packs.clone();
+        let track = track.clone();
+        let id = ContentHash::from(rendition.track);
         let work = move || {
             if !has_hash(&file, &id)? {
                 return Ok(None);
             }
+
             match cut_into(&packs, file.clone(), &track) {
                 Ok((temp_file, _)) => {
-                    packs.install(of, temp_file)?;
-                    packs.find(of)?.map_or(Ok(None), |file| Ok(Pack::open(file)?))
+                    packs.install(rendition, temp_file)?;
+                    packs.find(rendition)?.map_or(Ok(None), |file| Ok(Pack::open(file)?))
                 }
                 Err(CutError::Disk(error)) => {
                     tracing::warn!(song = %id, %error, "can't cache a song's segments on the disk; they are generated on demand");
@@ -54,84 +69,93 @@ impl Segments {
                 Err(error) => Err(error.into()),
             }
         };
+
         let made: Result<Option<Pack>, SongError> = self.world.awaited(work).await?;
-        made?.ok_or_else(|| self.suspect(of.track.into()))
+        made?.ok_or_else(|| self.suspect(rendition.track.into()))
     }
 
     /// Returns a segment of a song that has no pack. If the song keeps falling out of memory, it
     /// gets one.
     pub(super) async fn cut_again(
         self: Arc<Self>,
-        of: Rendition,
+        rendition: Rendition,
         loose: Arc<Pack>,
         index: usize,
     ) -> Result<Bytes, SongError> {
-        let track = self.blobs.committed(&of.track).await?;
-        let _turn = self.turn(of).await;
+        let track = self.blobs.committed(&rendition.track).await?;
+        let _song_lock = self.lock_song(rendition).await;
         let hash = loose.manifest().segments()[index].hash;
+
         // Another listener may have had it cut meanwhile.
-        if let Some(bytes) = self.cache.find(of, index, &hash) {
+        if let Some(bytes) = self.cache.find(rendition, index, &hash) {
             return Ok(bytes);
         }
-        if self.is_cut_too_often(of, &track) {
-            let pack = Arc::new(self.make(of, &track).await?);
-            self.lock_opened().put(of, (of.track.into(), pack));
+
+        if self.is_cut_too_often(rendition, &track) {
+            let pack = Arc::new(self.make(rendition, &track).await?);
+            self.lock_opened().put(rendition, OpenPack { blob: rendition.track.into(), pack });
         }
-        let wanted = self.cut_to_memory(of, &track, index).await?.first;
+
+        let wanted = self.cut_to_memory(rendition, &track, index).await?.first;
         wanted.ok_or(SongError::ManifestChanged)
     }
 
-    /// Cuts a song that is here, and keeps its segments from `index` on in memory, as many as one
-    /// song may have there.
+    /// Cuts a song that this node holds, and caches its segments from `index` on, up to one song's
+    /// share of the memory.
     pub(super) async fn cut_to_memory(
         &self,
-        of: Rendition,
+        rendition: Rendition,
         track: &Track,
         index: usize,
     ) -> Result<InMemory, SongError> {
-        let file = self.original(of.track).await?;
+        let file = self.original(rendition.track).await?;
         let _permit = self.cutting.acquire().await.map_err(|_| SongError::Busy)?;
+
         let track = track.clone();
         let mut free_bytes = self.kept_bytes_max();
         let work = move || {
-            if !has_hash(&file, &of.track.into())? {
+            if !has_hash(&file, &rendition.track.into())? {
                 return Ok(None);
             }
-            let mut kept: Vec<(usize, [u8; 32], Bytes)> = Vec::new();
+
+            let mut kept: Vec<KeptSegment> = Vec::new();
             let mut number = 0;
             let manifest = cut(file, &track, |info, bytes| {
                 if number >= index && free_bytes > 0 {
                     free_bytes = free_bytes.saturating_sub(bytes.len() as u64);
-                    kept.push((number, info.hash, bytes.into()));
+                    kept.push(KeptSegment { index: number, hash: info.hash, bytes: bytes.into() });
                 }
                 number += 1;
                 Ok(())
             })?;
             Ok(Some((manifest, kept)))
         };
+
         let done: Result<_, SongError> = self.world.awaited(work).await?;
-        let (manifest, kept) = done?.ok_or_else(|| self.suspect(of.track.into()))?;
-        let first = kept.first().map(|(_, _, bytes)| bytes.clone());
-        // The earliest comes last, so that it is not the first to go.
-        for (number, hash, bytes) in kept.into_iter().rev() {
-            self.cache.keep(of, number, hash, bytes);
+        let (manifest, kept) = done?.ok_or_else(|| self.suspect(rendition.track.into()))?;
+
+        let first = kept.first().map(|segment| segment.bytes.clone());
+        // The earliest segment is added last, so that it is not the first to be evicted.
+        for segment in kept.into_iter().rev() {
+            self.cache.keep(rendition, segment.index, segment.hash, segment.bytes);
         }
         Ok(InMemory { manifest, first })
     }
 
-    /// Counts one more cut of a song. After a `true` it counts afresh, since the disk may have no
-    /// room for the pack.
-    pub(super) fn is_cut_too_often(&self, of: Rendition, track: &Track) -> bool {
+    /// Counts one more cut of a song, and returns whether it should get a pack. The count then
+    /// starts over, because the disk may have no space for the pack.
+    pub(super) fn is_cut_too_often(&self, rendition: Rendition, track: &Track) -> bool {
         let cuts_for_one_pass = track.bytes.div_ceil(self.kept_bytes_max());
         let mut counted = self.cuts.lock().unwrap_or_else(PoisonError::into_inner);
-        let cuts = counted.pop(&of.track).unwrap_or(0) + 1;
+        let cuts = counted.pop(&rendition.track).unwrap_or(0) + 1;
         if cuts > PASSES_WITHOUT_PACK * cuts_for_one_pass {
             return true;
         }
+
         if counted.len() == COUNTED_SONGS_MAX {
             counted.pop_lru();
         }
-        counted.put(of.track, cuts);
+        counted.put(rendition.track, cuts);
         false
     }
 
@@ -140,8 +164,8 @@ impl Segments {
         (self.cache.bytes_max() / SONGS_IN_MEMORY).max(1)
     }
 
-    /// The pack of a rendition, whose bytes are kept like a song's.
-    pub(super) async fn rendition(&self, blob: ContentHash) -> Result<Pack, SongError> {
+    /// Opens the pack of a transcoded rendition, which is stored like a song.
+    pub(super) async fn open_transcoded(&self, blob: ContentHash) -> Result<Pack, SongError> {
         let file = self.blobs.file(&blob).await.ok_or(SongError::NotHere(blob))?;
         let opened = self.world.try_blocking(move || Pack::open(file)).await?;
         opened.ok_or_else(|| self.suspect(blob))
@@ -152,7 +176,7 @@ impl Segments {
         self.blobs.file(&hash).await.ok_or(SongError::NotHere(hash))
     }
 
-    /// The original's bytes are not what they should be: they are repaired.
+    /// Reports a file as corrupt so that it is repaired, and returns the error for the client.
     fn suspect(&self, hash: ContentHash) -> SongError {
         self.blobs.doubt(&hash);
         SongError::NotHere(hash)

@@ -1,5 +1,5 @@
-//! Segments as plain samples, for browsers that have no decoder. One decoding serves all who ask
-//! for a segment.
+//! Segments as PCM samples, for browsers that have no decoder. Each segment is decoded once for all
+//! clients that ask for it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -20,14 +20,14 @@ const FRAME_BYTES: usize = 4;
 /// Six minutes at 44.1 kHz: the guests who come late find the current song still there.
 const CACHE_BYTES_MAX: u64 = 64 << 20;
 const DECODED_AT_ONCE: usize = 2;
-/// Further requests are told to try again.
+/// Further requests are refused, and have to be retried.
 const WAITING_MAX: usize = 64;
 
-/// What was decoded, and who decodes.
+/// The decoded segments, and the limits on decoding.
 pub(super) struct Decoded {
     cache: SegmentCache,
-    /// A segment always has the same one, so whoever comes second finds it in the cache.
-    turns: [Arc<Mutex<()>>; DECODED_AT_ONCE],
+    /// A segment always maps to the same lock, so a second request for it finds it in the cache.
+    locks: [Arc<Mutex<()>>; DECODED_AT_ONCE],
     waiting: Semaphore,
     count: AtomicU64,
 }
@@ -36,7 +36,7 @@ impl Default for Decoded {
     fn default() -> Self {
         Self {
             cache: SegmentCache::new(CACHE_BYTES_MAX),
-            turns: Default::default(),
+            locks: Default::default(),
             waiting: Semaphore::new(WAITING_MAX),
             count: AtomicU64::new(0),
         }
@@ -44,7 +44,7 @@ impl Default for Decoded {
 }
 
 impl Decoded {
-    pub(super) fn tell(&self, page: &mut Page) {
+    pub(super) fn write_metrics(&self, page: &mut Page) {
         let help = "Segments that were decoded for browsers without a decoder.";
         page.counter("jam_pcm_segments_total", help, self.count.load(Relaxed));
         page.gauge("jam_pcm_bytes", "Bytes of these in memory.", self.cache.bytes() as f64);
@@ -52,16 +52,16 @@ impl Decoded {
 }
 
 impl Segments {
-    /// How many bytes a segment has when it is decoded; 0: there is no such segment.
+    /// The length of a decoded segment in bytes, or 0 if there is no such segment.
     ///
     /// # Errors
     /// As [`Segments::pack`].
     pub async fn pcm_length(
         self: &Arc<Self>,
-        of: Rendition,
+        rendition: Rendition,
         index: usize,
     ) -> Result<usize, SongError> {
-        let pack = self.pack(of).await?;
+        let pack = self.pack(rendition).await?;
         let info = pack.manifest().segments().get(index);
         Ok(info.map_or(0, |info| info.frames as usize * FRAME_BYTES))
     }
@@ -72,36 +72,39 @@ impl Segments {
     /// As [`Segments::segment`]; and [`SongError::Busy`] while too many wait.
     pub async fn pcm(
         self: &Arc<Self>,
-        of: Rendition,
+        rendition: Rendition,
         index: usize,
         hash: [u8; 32],
     ) -> Result<Bytes, SongError> {
-        if let Some(samples) = self.decoded.cache.find(of, index, &hash) {
+        if let Some(samples) = self.decoded.cache.find(rendition, index, &hash) {
             return Ok(samples);
         }
+
         let _waiting = self.decoded.waiting.try_acquire().map_err(|_| SongError::Busy)?;
-        let bytes = self.segment(of, index, &hash).await?;
-        in_own_task(self.clone().decode_in_turn(of, index, hash, bytes)).await
+        let bytes = self.segment(rendition, index, &hash).await?;
+        in_own_task(self.clone().decode_under_lock(rendition, index, hash, bytes)).await
     }
 
-    async fn decode_in_turn(
+    async fn decode_under_lock(
         self: Arc<Self>,
-        of: Rendition,
+        rendition: Rendition,
         index: usize,
         hash: [u8; 32],
         bytes: Bytes,
     ) -> Result<Bytes, SongError> {
         let decoded = self.decoded.clone();
-        let turn = decoded.turns[usize::from(hash[0]) % DECODED_AT_ONCE].clone().lock_owned().await;
-        if let Some(samples) = decoded.cache.find(of, index, &hash) {
+        let stripe = usize::from(hash[0]) % DECODED_AT_ONCE;
+        let guard = decoded.locks[stripe].clone().lock_owned().await;
+        if let Some(samples) = decoded.cache.find(rendition, index, &hash) {
             return Ok(samples);
         }
-        let pack = self.pack(of).await?;
+
+        let pack = self.pack(rendition).await?;
         let decode = move || {
-            // It lasts until the work is done, also if the request is given up.
-            let _turn = turn;
+            // The lock is held until the work is done, even if the request is cancelled.
+            let _guard = guard;
             let samples = decode(pack.manifest(), index, &bytes)?;
-            decoded.cache.keep(of, index, hash, samples.clone());
+            decoded.cache.keep(rendition, index, hash, samples.clone());
             decoded.count.fetch_add(1, Relaxed);
             Ok(samples)
         };

@@ -21,43 +21,47 @@ use super::Segments;
 use crate::blobs::SongError;
 use crate::packs::Rendition;
 
-/// Bytes of one message: a listener measures its line by what has come, and sees only whole ones.
-/// With the 8 bytes in front of them they fill one frame of HTTP/2.
+/// The payload of one message. A listener measures its bandwidth by the data that has arrived, and
+/// sees only whole messages. With its 8 bytes of framing, a message fills one HTTP/2 frame.
 const CHUNK_BYTES: usize = (16 << 10) - 8;
-/// What is given to the connection at once. Each piece costs a turn of its task, and a system call.
+/// How much is passed to the connection at once. Each piece costs a poll of its task, and a system
+/// call.
 const PIECE_BYTES: usize = 128 << 10;
 
-/// Makes what goes with the last bytes of a segment, to show that sound was fetched.
+/// Issues the receipt that accompanies the last bytes of a segment, and proves that audio was
+/// fetched.
 pub type Receipt = Arc<dyn Fn() -> Vec<u8> + Send + Sync>;
 
-/// The service, with its limits. Answers go over `lines`.
+/// The segment service, with its limits. `lines` holds the send budget of each connection.
 pub fn service(
     segments: Arc<Segments>,
     receipt: Receipt,
     lines: Arc<Lines>,
 ) -> SegmentsServer<impl segments_server::Segments> {
-    SegmentsServer::new(Service { segments, receipt, lines })
+    SegmentsServer::new(Service { segments, receipt, send_budgets: lines })
         .max_decoding_message_size(REQUEST_BYTES_MAX)
 }
 
 struct Service {
     segments: Arc<Segments>,
     receipt: Receipt,
-    lines: Arc<Lines>,
+    send_budgets: Arc<Lines>,
 }
 
 #[tonic::async_trait]
 impl segments_server::Segments for Service {
-    /// What is really sent is attached ([`jam_engine::net::responses`]).
+    /// The real response is attached to an empty stream ([`jam_engine::net::responses`]).
     type SegmentStream = Empty<Result<SegmentChunk, Status>>;
 
     async fn manifests(
         &self,
         request: Request<ManifestsRequest>,
     ) -> Result<Response<ManifestsReply>, Status> {
-        let (who, request) = (Requester::of(request.extensions()), request.get_ref());
+        let requester = Requester::of(request.extensions());
+        let request = request.get_ref();
         let track = TrackId::from_wire(&request.track).map_err(SongError::from)?;
-        who.expect_hear(track).await?;
+        requester.expect_hear(track).await?;
+
         let mut renditions = Vec::new();
         for (quality, pack) in self.segments.packs(track).await? {
             let kbps = quality.to_wire();
@@ -68,10 +72,13 @@ impl segments_server::Segments for Service {
                 manifest: if request.kbps.contains(&kbps) { pack.wire() } else { Bytes::new() },
             });
         }
+
         let mut response = Response::new(ManifestsReply { renditions });
-        if let Some(url) = who.cdn_url(track) {
-            // A receipt that a cache has stored with a segment would expire.
-            for (name, text) in [("jam-cdn", url), ("jam-receipt", hex::encode((self.receipt)()))] {
+        if let Some(url) = requester.cdn_url(track) {
+            // The receipt is sent here, because one that a CDN has cached with a segment would
+            // expire.
+            let receipt = hex::encode((self.receipt)());
+            for (name, text) in [("jam-cdn", url), ("jam-receipt", receipt)] {
                 if let Ok(value) = text.parse::<tonic::metadata::AsciiMetadataValue>() {
                     response.metadata_mut().insert(name, value);
                 }
@@ -84,28 +91,36 @@ impl segments_server::Segments for Service {
         &self,
         request: Request<SegmentRequest>,
     ) -> Result<Response<Self::SegmentStream>, Status> {
-        let line = self.lines.of(RemoteAddress::of(request.extensions()));
-        let (who, request) = (Requester::of(request.extensions()), request.get_ref());
+        let budget = self.send_budgets.of(RemoteAddress::of(request.extensions()));
+        let requester = Requester::of(request.extensions());
+        let request = request.get_ref();
         let track = TrackId::from_wire(&request.track).map_err(SongError::from)?;
-        who.expect_hear(track).await?;
-        let of = Rendition { track, quality: Quality::from_wire(request.kbps) };
-        let (index, offset) = (request.index as usize, request.offset as usize);
-        // It is in memory until the last of it is taken.
-        let source = line.source(self.segments.length(of, index).await?).await;
-        let bytes = self.segments.segment(of, index, &request.hash).await?;
+        requester.expect_hear(track).await?;
+
+        let rendition = Rendition { track, quality: Quality::from_wire(request.kbps) };
+        let index = request.index as usize;
+        let offset = request.offset as usize;
+        let segment_bytes = self.segments.length(rendition, index).await?;
+        // The segment stays in memory, and counts against the budget, until its last piece is sent.
+        let share = budget.source(segment_bytes).await;
+        let bytes = self.segments.segment(rendition, index, &request.hash).await?;
         if offset > bytes.len() {
             let length = bytes.len();
             let message =
                 format!("the segment has {length} bytes; offset {offset} is out of range");
             return Err(SongError::Invalid(message).into());
         }
-        self.segments.count_served(of);
+        self.segments.count_served(rendition);
+
+        // The last message carries a fresh receipt, so only those before it can be shared.
         let mut data = bytes.slice(offset..);
-        let last = data.split_off(data.len().saturating_sub(1) / CHUNK_BYTES * CHUNK_BYTES);
+        let last_start = data.len().saturating_sub(1) / CHUNK_BYTES * CHUNK_BYTES;
+        let last = data.split_off(last_start);
         let mut messages = match offset {
-            0 => self.segments.messages(of, index, &request.hash, || messages_of(&data)),
+            0 => self.segments.messages(rendition, index, &request.hash, || messages_of(&data)),
             _ => messages_of(&data),
         };
+
         let mut pieces = Vec::new();
         while !messages.is_empty() {
             pieces.push(messages.split_to(messages.len().min(PIECE_BYTES)));
@@ -113,18 +128,19 @@ impl segments_server::Segments for Service {
         if !last.is_empty() {
             pieces.push(framed(&SegmentChunk { data: last, receipt: (self.receipt)().into() }));
         }
-        let sending = (pieces.into_iter(), line, source);
-        let pieces = stream::unfold(sending, async |(mut pieces, line, source)| {
-            let piece = line.whole_sound(pieces.next()?).await;
-            Some((Ok(piece), (pieces, line, source)))
+
+        let sending = (pieces.into_iter(), budget, share);
+        let pieces = stream::unfold(sending, async |(mut pieces, budget, share)| {
+            let piece = budget.whole_sound(pieces.next()?).await;
+            Some((Ok(piece), (pieces, budget, share)))
         });
         Ok(attach_pieces(stream::empty(), pieces))
     }
 }
 
-/// The messages for bytes of a segment, but for the last one, which has the receipt.
+/// Encodes bytes of a segment as messages without a receipt.
 fn messages_of(data: &Bytes) -> Bytes {
     let chunk = |data| SegmentChunk { data, receipt: Bytes::new() };
-    let chunks: Vec<_> = data.chunks(CHUNK_BYTES).map(|it| chunk(data.slice_ref(it))).collect();
+    let chunks: Vec<_> = data.chunks(CHUNK_BYTES).map(|part| chunk(data.slice_ref(part))).collect();
     framed_all(chunks.iter())
 }

@@ -1,4 +1,4 @@
-//! What became of songs in the mirror, counted.
+//! Metrics about the mirror.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
@@ -10,7 +10,7 @@ use super::Mirror;
 #[derive(Debug, Default)]
 pub(super) struct MirrorMetrics {
     is_up: AtomicBool,
-    there: AtomicU64,
+    listed_songs: AtomicU64,
     pub(super) put: AtomicU64,
     pub(super) put_bytes: AtomicU64,
     pub(super) taken: AtomicU64,
@@ -20,22 +20,22 @@ pub(super) struct MirrorMetrics {
 }
 
 impl MirrorMetrics {
-    pub(super) fn answered(&self, is_up: bool) {
+    pub(super) fn set_up(&self, is_up: bool) {
         self.is_up.store(is_up, Relaxed);
     }
 
-    pub(super) fn listed(&self, songs: usize) {
-        self.there.store(songs as u64, Relaxed);
+    pub(super) fn set_listed(&self, songs: usize) {
+        self.listed_songs.store(songs as u64, Relaxed);
     }
 }
 
-pub(super) fn one_more(counter: &AtomicU64) {
+pub(super) fn increment(counter: &AtomicU64) {
     counter.fetch_add(1, Relaxed);
 }
 
 impl Mirror {
-    /// Writes how the mirror is, and what this node did there.
-    pub(in crate::blobs) fn tell(&self, page: &mut Page) {
+    /// Writes the mirror's state, and counts of what this node has done there.
+    pub(in crate::blobs) fn write_metrics(&self, page: &mut Page) {
         let metrics = &self.metrics;
         let mut gauge = |name: &str, help: &str, value: u64| {
             page.gauge(&format!("jam_songs_store_{name}"), help, value as f64);
@@ -44,8 +44,9 @@ impl Mirror {
         gauge("up", "1 if the song store answered when it was last used.", is_up);
         let owed = self.owed() as u64;
         gauge("owed", "Songs that this node, as the leader, has yet to put there.", owed);
-        let there = metrics.there.load(Relaxed);
-        gauge("listed", "Songs that were there when this node, as the leader, looked.", there);
+        let listed = metrics.listed_songs.load(Relaxed);
+        gauge("listed", "Songs that were there when this node, as the leader, looked.", listed);
+
         let mut counter = |name: &str, help: &str, counter: &AtomicU64| {
             page.counter(&format!("jam_songs_store_{name}"), help, counter.load(Relaxed));
         };

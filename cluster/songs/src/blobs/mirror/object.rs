@@ -1,5 +1,5 @@
-//! A mirror in an object store: `songs/ab/<hash>` for each song, and `cluster` with the id of the
-//! cluster whose they are.
+//! A mirror in an object store. Each song is the object `songs/ab/<hash>`, and the object `cluster`
+//! holds the id of the cluster that owns them.
 
 use std::io;
 use std::sync::Arc;
@@ -14,8 +14,8 @@ use object_store::{
 
 use super::{Data, Listing, MirrorError, MirrorStore, Stored};
 
-/// A song of at most this many bytes goes in one request, any other in parts of this size. S3 wants
-/// at least 5 MiB, and no more than 10,000 parts.
+/// A song below this size is sent in one request, and any other in parts of this size. S3 requires
+/// parts of at least 5 MiB, and no more than 10,000 of them.
 const PART_BYTES: usize = 8 << 20;
 
 /// Songs below a path of an object store.
@@ -26,7 +26,7 @@ pub struct ObjectMirror {
 }
 
 impl ObjectMirror {
-    /// All that it keeps is below `base`.
+    /// Creates a mirror that keeps all its objects below `base`.
     pub fn new(store: Arc<dyn ObjectStore>, base: Path) -> Self {
         Self { store, base }
     }
@@ -39,7 +39,7 @@ impl ObjectMirror {
         self.base.clone().join("homes").join(id.to_string().as_str())
     }
 
-    fn place(&self, id: &ContentHash) -> Path {
+    fn path_of(&self, id: &ContentHash) -> Path {
         let name = id.to_string();
         self.songs().join(&name[..2]).join(name.as_str())
     }
@@ -82,26 +82,28 @@ impl MirrorStore for ObjectMirror {
                 return Ok(());
             }
         }
+
         // A plain put shows that this node may write. It also serves stores without conditional
         // puts or hard links, which have no common error for that. Reading back detects a cluster
         // that has overwritten the marker meanwhile.
         match self.store.put(&mark, text()).await {
             Ok(_) => self.is_marked_for(&mark, cluster).await.map(drop),
-            // Of a bucket that is not there.
+            // The bucket does not exist.
             Err(error @ object_store::Error::NotFound { .. }) => Err(MirrorError::Refused(error)),
             Err(error) => Err(error.into()),
         }
     }
 
     async fn put(&self, id: &ContentHash, data: Data) -> Result<(), MirrorError> {
-        let place = self.place(id);
+        let path = self.path_of(id);
         let mut parts = Parts { data, rest: Bytes::new() };
         let first = parts.next().await?;
         if first.content_length() < PART_BYTES {
-            self.store.put(&place, first).await?;
+            self.store.put(&path, first).await?;
             return Ok(());
         }
-        let mut upload = self.store.put_multipart(&place).await?;
+
+        let mut upload = self.store.put_multipart(&path).await?;
         let put = self.put_parts(&mut upload, first, &mut parts).await;
         if put.is_err() {
             // If this fails as well, the store's own rule for unfinished uploads clears them away.
@@ -111,9 +113,9 @@ impl MirrorStore for ObjectMirror {
     }
 
     async fn read(&self, id: &ContentHash, offset: u64) -> Result<Data, MirrorError> {
-        let range = Some(GetRange::Offset(offset)).filter(|_| offset > 0);
+        let range = if offset > 0 { Some(GetRange::Offset(offset)) } else { None };
         let options = GetOptions { range, ..GetOptions::default() };
-        let found = self.store.get_opts(&self.place(id), options).await?;
+        let found = self.store.get_opts(&self.path_of(id), options).await?;
         Ok(found.into_stream().map_err(io::Error::other).boxed())
     }
 
@@ -121,12 +123,13 @@ impl MirrorStore for ObjectMirror {
         let mut songs = Listing::new();
         let mut objects = self.store.list(Some(&self.songs()));
         while let Some(object) = objects.try_next().await? {
-            // What is no song is none of ours.
+            // An object whose name is not a hash was not written by Jam.
             let Some(hash) =
                 object.location.filename().and_then(|name| blake3::Hash::from_hex(name).ok())
             else {
                 continue;
             };
+
             let stored = Stored { bytes: object.size, since: object.last_modified.into() };
             songs.insert(ContentHash(*hash.as_bytes()), stored);
         }
@@ -144,23 +147,26 @@ impl MirrorStore for ObjectMirror {
     }
 
     async fn remove(&self, id: &ContentHash) -> Result<(), MirrorError> {
-        match self.store.delete(&self.place(id)).await {
+        match self.store.delete(&self.path_of(id)).await {
             Err(object_store::Error::NotFound { .. }) => Ok(()),
             removed => Ok(removed?),
         }
     }
 }
 
-/// Bytes cut into parts of one size; some stores want that of all but the last.
+/// Cuts a stream into parts of equal size, which some stores require of all parts but the last.
 struct Parts {
     data: Data,
+    /// The remainder of a chunk that did not fit into the previous part.
     rest: Bytes,
 }
 
 impl Parts {
-    /// The next part; it is shorter than [`PART_BYTES`] only at the end, and empty behind it.
+    /// Returns the next part. Only the last one is shorter than [`PART_BYTES`], and any after it
+    /// are empty.
     async fn next(&mut self) -> Result<PutPayload, MirrorError> {
-        let (mut chunks, mut missing) = (Vec::new(), PART_BYTES);
+        let mut chunks = Vec::new();
+        let mut missing = PART_BYTES;
         while missing > 0 {
             if self.rest.is_empty() {
                 match self.data.next().await {
@@ -168,6 +174,7 @@ impl Parts {
                     None => break,
                 }
             }
+
             let chunk = self.rest.split_to(missing.min(self.rest.len()));
             missing -= chunk.len();
             chunks.push(chunk);

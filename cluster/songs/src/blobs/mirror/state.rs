@@ -1,4 +1,5 @@
-//! A mirror, and what a node has to do there.
+//! A mirror, and the work that this node has yet to do there. A song that it has yet to put there
+//! is called *owed*.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -13,20 +14,20 @@ use tokio::time::timeout;
 use super::metrics::MirrorMetrics;
 use super::{MirrorError, MirrorStore};
 
-/// How often, and how patiently, a mirror is used.
+/// The intervals and timeouts for using a mirror.
 #[derive(Clone, Copy, Debug)]
 pub struct MirrorTiming {
-    /// Between two looks whether this node leads.
+    /// The time between two checks of whether this node leads.
     pub look_every: Duration,
-    /// Between two comparisons of all that is there with all that is committed.
+    /// The time between two comparisons of the stored songs with the committed ones.
     pub compare_every: Duration,
-    /// After the first failure; it doubles with each further one.
+    /// The pause after the first failure. It doubles with each further one.
     pub pause_min: Duration,
-    /// It doubles up to this.
+    /// The longest pause after a failure.
     pub pause_max: Duration,
-    /// A mirror that says nothing for this long is given up for now.
+    /// A call times out when the mirror has been silent for this long.
     pub stalled_after: Duration,
-    /// A song that goes there slower than this is given up as well.
+    /// An upload that is slower than this times out as well.
     pub slowest_bytes_per_s: u64,
 }
 
@@ -49,37 +50,37 @@ impl Default for MirrorTiming {
 pub struct Mirror {
     pub(super) store: Arc<dyn MirrorStore>,
     pub(super) cluster: String,
-    pub(super) rhythm: MirrorTiming,
-    /// It was seen to be this cluster's.
+    pub(super) timing: MirrorTiming,
+    /// The store has been confirmed to belong to this cluster.
     pub(super) is_claimed: AtomicBool,
     pub(super) metrics: MirrorMetrics,
     tasks: Mutex<Tasks>,
     pub(super) wake: Notify,
 }
 
-/// Nothing here need survive a restart: who begins to lead compares the mirror with the log.
+/// Nothing here needs to survive a restart, because a new leader compares the mirror with the log.
 #[derive(Debug, Default)]
 struct Tasks {
-    owed: BTreeMap<ContentHash, Why>,
-    gone: BTreeSet<ContentHash>,
+    owed: BTreeMap<ContentHash, PutReason>,
+    to_remove: BTreeSet<ContentHash>,
 }
 
-/// Why a song is to be put there.
+/// Why a song is owed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Why {
-    /// It is committed: the leader puts it.
+enum PutReason {
+    /// It is committed, so the leader puts it.
     Committed,
-    /// It has wrong bytes there: this node got them, and puts right ones once it has them.
-    Spoilt,
+    /// This node found its object missing or corrupt, and replaces it once it has a good copy.
+    Corrupt,
 }
 
 impl Mirror {
-    /// A mirror for the cluster of this id.
-    pub fn new(store: Arc<dyn MirrorStore>, cluster: &str, rhythm: MirrorTiming) -> Self {
+    /// Creates a mirror for the cluster with this id.
+    pub fn new(store: Arc<dyn MirrorStore>, cluster: &str, timing: MirrorTiming) -> Self {
         Self {
             store,
             cluster: cluster.to_owned(),
-            rhythm,
+            timing,
             is_claimed: AtomicBool::new(false),
             metrics: MirrorMetrics::default(),
             tasks: Mutex::default(),
@@ -87,49 +88,50 @@ impl Mirror {
         }
     }
 
-    /// A song is committed. Quick, as the next one: both are called for each applied entry.
+    /// Schedules a committed song to be put. This must be quick, because it is called for each
+    /// applied entry.
     pub(in crate::blobs) fn owe(&self, id: ContentHash) {
         let mut tasks = self.tasks();
-        tasks.gone.remove(&id);
-        tasks.owed.entry(id).or_insert(Why::Committed);
+        tasks.to_remove.remove(&id);
+        tasks.owed.entry(id).or_insert(PutReason::Committed);
         self.wake.notify_one();
     }
 
-    /// A song is forgotten.
+    /// Schedules a forgotten song to be removed. This must be as quick as [`Self::owe`].
     pub(in crate::blobs) fn forget(&self, id: ContentHash) {
         let mut tasks = self.tasks();
         tasks.owed.remove(&id);
-        tasks.gone.insert(id);
+        tasks.to_remove.insert(id);
         self.wake.notify_one();
     }
 
-    /// Wrong bytes came from there.
-    pub(super) fn spoilt(&self, id: ContentHash) {
-        self.tasks().owed.insert(id, Why::Spoilt);
+    /// Schedules a missing or corrupt object to be replaced by this node, even if it does not lead.
+    pub(super) fn schedule_repair(&self, id: ContentHash) {
+        self.tasks().owed.insert(id, PutReason::Corrupt);
     }
 
-    /// Another node leads: only what this one found out by itself is left to do.
+    /// Drops the leader's tasks, because another node leads. Only this node's repairs remain.
     pub(super) fn leave_to_leader(&self) {
         let mut tasks = self.tasks();
-        tasks.owed.retain(|_, why| *why == Why::Spoilt);
-        tasks.gone.clear();
+        tasks.owed.retain(|_, reason| *reason == PutReason::Corrupt);
+        tasks.to_remove.clear();
     }
 
-    /// The mirror was compared: `owed` are to be put there, of all others those that are `there`
-    /// need not be.
-    pub(super) fn compared(
+    /// Applies a comparison with the log. The songs in `owed` have to be put. Those for which
+    /// `is_stored` holds need not be, unless they wait for a repair.
+    pub(super) fn apply_comparison(
         &self,
         owed: BTreeSet<ContentHash>,
-        there: impl Fn(&ContentHash) -> bool,
+        is_stored: impl Fn(&ContentHash) -> bool,
     ) {
         let mut tasks = self.tasks();
-        tasks.owed.retain(|id, why| *why == Why::Spoilt || !there(id));
+        tasks.owed.retain(|id, reason| *reason == PutReason::Corrupt || !is_stored(id));
         for id in owed {
-            tasks.owed.entry(id).or_insert(Why::Committed);
+            tasks.owed.entry(id).or_insert(PutReason::Committed);
         }
     }
 
-    /// The next song to put there, by id.
+    /// The owed song that follows `last` in the order of ids.
     pub(super) fn owed_after(&self, last: Option<ContentHash>) -> Option<ContentHash> {
         let from = last.map_or(Bound::Unbounded, Bound::Excluded);
         self.tasks().owed.range((from, Bound::Unbounded)).next().map(|(id, _)| *id)
@@ -139,35 +141,34 @@ impl Mirror {
         self.tasks().owed.contains_key(id)
     }
 
-    /// How many songs are to be put there.
+    /// How many songs are owed.
     pub(super) fn owed(&self) -> usize {
         self.tasks().owed.len()
     }
 
-    /// It is there, or not wanted there any more.
-    pub(super) fn settled(&self, id: &ContentHash) {
+    /// Records that a song is stored, or no longer needs to be.
+    pub(super) fn mark_done(&self, id: &ContentHash) {
         self.tasks().owed.remove(id);
     }
 
-    /// All songs that are to be removed there.
-    pub(super) fn take_gone(&self) -> BTreeSet<ContentHash> {
-        std::mem::take(&mut self.tasks().gone)
+    /// Takes all songs that are scheduled for removal.
+    pub(super) fn take_removals(&self) -> BTreeSet<ContentHash> {
+        std::mem::take(&mut self.tasks().to_remove)
     }
 
-    /// These could not be removed yet.
-    pub(super) fn give_back(&self, gone: BTreeSet<ContentHash>) {
-        self.tasks().gone.extend(gone);
+    pub(super) fn schedule_removals(&self, songs: BTreeSet<ContentHash>) {
+        self.tasks().to_remove.extend(songs);
     }
 
-    /// Waits for the mirror, but not for ever.
-    pub(super) async fn within<T>(
+    /// Runs a call to the store with a timeout, and records whether the store is up.
+    pub(super) async fn with_timeout<T>(
         &self,
-        patience: Duration,
+        time_limit: Duration,
         call: impl Future<Output = Result<T, MirrorError>>,
     ) -> Result<T, MirrorError> {
-        let answer = timeout(patience, call).await.unwrap_or(Err(MirrorError::Stalled));
-        self.metrics
-            .answered(!matches!(answer, Err(MirrorError::Failed(_) | MirrorError::Stalled)));
+        let answer = timeout(time_limit, call).await.unwrap_or(Err(MirrorError::Stalled));
+        let is_up = !matches!(answer, Err(MirrorError::Failed(_) | MirrorError::Stalled));
+        self.metrics.set_up(is_up);
         answer
     }
 
