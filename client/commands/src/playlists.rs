@@ -21,7 +21,7 @@ use jam_proto::wire::v1::ChangePlaylistRequest;
 use jam_screen::commands::JobKind;
 
 use self::args::{Page, PlaylistVerb, Which};
-use self::service::Service;
+use self::service::{AT_END, Service};
 pub(crate) use self::show::add_to_export;
 use crate::common::run::{Context, Run};
 
@@ -91,7 +91,7 @@ async fn dispatch(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), F
         }
 
         PlaylistVerb::Add { which, ids, before } => {
-            service.add_and_print(&which, &ids, before.unwrap_or(0)).await
+            service.add_and_print(&which, &ids, before.unwrap_or(AT_END)).await
         }
         PlaylistVerb::Remove { which, entries } => service.remove(&which, &entries).await,
 
@@ -103,11 +103,11 @@ async fn dispatch(service: &mut Service<'_>, verb: PlaylistVerb) -> Result<(), F
         }
         PlaylistVerb::Rename { which, name } => {
             let change = ChangePlaylistRequest { name: Some(name), ..Default::default() };
-            service.describe(&which, change).await
+            service.change_and_print(&which, change).await
         }
         PlaylistVerb::Describe { which, text } => {
             let change = ChangePlaylistRequest { description: Some(text), ..Default::default() };
-            service.describe(&which, change).await
+            service.change_and_print(&which, change).await
         }
 
         PlaylistVerb::Share(args) => service.share(args).await,

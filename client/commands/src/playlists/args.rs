@@ -1,4 +1,7 @@
 //! The arguments of `jam playlist`.
+//!
+//! The `Debug` output of these types is part of the key of a saved request id, so the names of the
+//! types and of their fields must not change.
 
 use std::path::PathBuf;
 
@@ -201,6 +204,7 @@ pub(crate) enum PlaylistVerb {
     },
 }
 
+// A playlist as one argument.
 #[derive(Args, Debug)]
 pub(crate) struct Which {
     /// The playlist: its id, its link, its name or a part of that, or `likes`

@@ -11,7 +11,7 @@ use jam_proto::wire::v1::{self as wire, ChangePlaylistRequest, Playlist, Playlis
 
 use super::args::{Page, PlayListArgs, ShareArgs, Which};
 use super::names::id_in;
-use super::service::{Service, row_of};
+use super::service::{AT_END, Service, row_of};
 use super::show::{playlist_json, summary};
 use crate::common::order::show::report_wait;
 use crate::common::room_library;
@@ -22,6 +22,7 @@ impl Service<'_> {
         name: String,
         words: &[String],
     ) -> Result<(), Failure> {
+        // If all arguments are plain words, the user may have meant them as one name.
         let is_bare = |word: &String| !word.contains(' ') && id_in(word).is_none();
         let is_searched = |word: &String| is_bare(word) && !Path::new(word).exists();
         if is_bare(&name) && !words.is_empty() && words.iter().all(is_searched) {
@@ -30,13 +31,15 @@ impl Service<'_> {
                 words.join(" ")
             )));
         }
-        let ids = self.ids(words).await?;
-        let list =
-            self.create(wire::CreatePlaylistRequest { name, ids, ..Default::default() }).await?;
+
+        let ids = self.resolve_ids(words).await?;
+        let request = wire::CreatePlaylistRequest { name, ids, ..Default::default() };
+        let list = self.create(request).await?;
         self.output.show(|| playlist_json(&list), || summary(&list));
         Ok(())
     }
 
+    /// Saves a room's queue as a new playlist, or with `evening` the songs that it has played.
     pub(super) async fn save(
         &mut self,
         name: String,
@@ -45,11 +48,13 @@ impl Service<'_> {
     ) -> Result<(), Failure> {
         let mut target = Target::find(self.options, room).await?;
         let room = target.room.to_string();
-        let asked = wire::CreatePlaylistRequest { name, room, evening, ..Default::default() };
-        let (list, left_out) = self.create_counted(asked).await?;
+        let request = wire::CreatePlaylistRequest { name, room, evening, ..Default::default() };
+        let (list, left_out) = self.create_counted(request).await?;
+
         let mut object = playlist_json(&list);
         object["left_out"] = left_out.into();
         self.output.show(|| object, || summary(&list));
+
         if left_out > 0 {
             let songs = text::count(left_out as usize, "song");
             self.output.warn(&format!("left out {songs}: a saved queue has up to {BATCH_MAX}, and only those that you may see"));
@@ -70,10 +75,11 @@ impl Service<'_> {
         let ids = if words.is_empty() {
             vec![self.current_song().await?.id]
         } else {
-            self.ids(words).await?
+            self.resolve_ids(words).await?
         };
+
         let edit = self.add(&row_of(&list).id, &ids, before).await?;
-        self.print_edit(("added", "to"), edit, list);
+        self.print_edit("added", "to", edit, list);
         Ok(())
     }
 
@@ -83,15 +89,23 @@ impl Service<'_> {
                 "say which entries to remove; `jam playlist delete` removes a whole playlist";
             return Err(Failure::Usage(usage.to_owned()));
         }
+
         let list = self.find_exactly(which).await?;
-        let (playlist, (request, user)) = (row_of(&list).id, self.sender());
+        let playlist = row_of(&list).id;
         let entries = self.entry_numbers(&playlist, words).await?;
-        let asked = wire::RemoveFromPlaylistRequest { playlist, entries, request, user };
-        let edit = self.send(async |mut node| node.remove(asked.clone()).await).await?;
-        self.print_edit(("removed", "from"), edit, list);
+
+        let request = wire::RemoveFromPlaylistRequest {
+            playlist,
+            entries,
+            request: self.next_request_id(),
+            user: self.user.clone(),
+        };
+        let edit = self.send(async |mut node| node.remove(request.clone()).await).await?;
+        self.print_edit("removed", "from", edit, list);
         Ok(())
     }
 
+    /// Moves the entries that `words` name before or after another entry, or else to the end.
     pub(super) async fn reorder(
         &mut self,
         which: &Which,
@@ -105,21 +119,28 @@ impl Service<'_> {
                     .to_owned(),
             ));
         }
+
         let list = self.find(which).await?;
-        let (playlist, (request, user)) = (row_of(&list).id, self.sender());
+        let playlist = row_of(&list).id;
         let entries = self.entry_numbers(&playlist, words).await?;
         let before = match after {
             Some(after) => self.entry_after(&playlist, after, &entries).await?,
             None => self.entry_numbers(&playlist, before.as_slice()).await?.first().copied(),
         };
-        let before = before.unwrap_or(0);
-        let asked = wire::MoveInPlaylistRequest { playlist, entries, before, request, user };
-        let edit = self.send(async |mut node| node.r#move(asked.clone()).await).await?;
-        self.print_edit(("moved", "in"), edit, list);
+
+        let request = wire::MoveInPlaylistRequest {
+            playlist,
+            entries,
+            before: before.unwrap_or(AT_END),
+            request: self.next_request_id(),
+            user: self.user.clone(),
+        };
+        let edit = self.send(async |mut node| node.r#move(request.clone()).await).await?;
+        self.print_edit("moved", "in", edit, list);
         Ok(())
     }
 
-    /// The first entry behind the named one that is not being moved.
+    /// The first entry after the one that `word` names, not counting those that are being moved.
     async fn entry_after(
         &mut self,
         playlist: &str,
@@ -128,36 +149,42 @@ impl Service<'_> {
     ) -> Result<Option<u32>, Failure> {
         let after = self.entry_numbers(playlist, &[word]).await?.pop().unwrap_or(0);
         let (_, all) = self.entries(playlist, Page::default()).await?;
-        let mut rest = all.iter().map(|it| it.entry).skip_while(|entry| *entry != after);
-        rest.next().ok_or_else(|| {
+
+        let mut rest = all.iter().map(|entry| entry.entry).skip_while(|number| *number != after);
+        if rest.next().is_none() {
             let message = format!("the playlist has no entry {after}; see `jam playlist show`");
-            Failure::refused(ErrorCode::EntryUnknown, message)
-        })?;
+            return Err(Failure::refused(ErrorCode::EntryUnknown, message));
+        }
         Ok(rest.find(|entry| !moved.contains(entry)))
     }
 
-    pub(super) async fn describe(
+    pub(super) async fn change_and_print(
         &mut self,
         which: &Which,
-        asked: ChangePlaylistRequest,
+        request: ChangePlaylistRequest,
     ) -> Result<(), Failure> {
         let list = self.find(which).await?;
-        let list = self.change(&list, asked).await?.unwrap_or(list);
+        let list = self.change(&list, request).await?.unwrap_or(list);
         self.output.show(|| playlist_json(&list), || summary(&list));
         Ok(())
     }
 
+    /// Changes who sees and who edits a playlist, and prints its link.
     pub(super) async fn share(&mut self, args: ShareArgs) -> Result<(), Failure> {
         let ShareArgs { which, visibility, editor: add_editors, remove_editor: remove_editors } =
             args;
         let mut list = self.find(&which).await?;
-        let mut asked =
+
+        let mut request =
             ChangePlaylistRequest { visibility, add_editors, remove_editors, ..Default::default() };
-        if asked == ChangePlaylistRequest::default() && list.visibility == "private" {
-            asked.visibility = Some("link".to_owned());
+        // Without arguments, a private playlist is opened to those who have its link.
+        if request == ChangePlaylistRequest::default() && list.visibility == "private" {
+            request.visibility = Some("link".to_owned());
         }
-        if asked != ChangePlaylistRequest::default() {
-            let Some(changed) = self.change(&list, asked).await? else {
+
+        if request != ChangePlaylistRequest::default() {
+            let Some(changed) = self.change(&list, request).await? else {
+                // The caller was an editor who has removed themselves, and no longer sees it.
                 let left = Playlist { row: list.row, ..Playlist::default() };
                 self.output.show(
                     || playlist_json(&left),
@@ -167,8 +194,9 @@ impl Service<'_> {
             };
             list = changed;
         }
-        let link =
-            format!("{}/playlist/{}", self.base_url().await?, text::clean(&row_of(&list).id));
+
+        let base_url = self.base_url().await?;
+        let link = format!("{base_url}/playlist/{}", text::clean(&row_of(&list).id));
         let mut object = playlist_json(&list);
         object["link"] = link.as_str().into();
         self.output.remark(&summary(&list));
@@ -177,12 +205,19 @@ impl Service<'_> {
     }
 
     pub(super) async fn play(&mut self, args: &PlayListArgs) -> Result<(), Failure> {
-        let named = match args.words.last() {
-            Some(word) => Target::find_if_room(self.options, word, args.words.len() == 1).await?,
-            None => None,
-        };
-        let rest = &args.words[..args.words.len() - usize::from(named.is_some())];
-        let playlist = [std::slice::from_ref(&args.which.playlist), rest].concat().join(" ");
+        // The last word is either a room or a part of the playlist's name.
+        let mut further_words = args.words.as_slice();
+        let mut named_room = None;
+        if let Some((last, others)) = args.words.split_last() {
+            let may_be_prefix = others.is_empty();
+            named_room = Target::find_if_room(self.options, last, may_be_prefix).await?;
+            if named_room.is_some() {
+                further_words = others;
+            }
+        }
+
+        let playlist =
+            [std::slice::from_ref(&args.which.playlist), further_words].concat().join(" ");
         let list = self.find(&Which { playlist }).await?;
         let wire::Row { id, title, songs, .. } = row_of(&list);
         if songs == 0 {
@@ -190,25 +225,27 @@ impl Service<'_> {
             let message = format!("'{}' has no songs yet; {advice}", text::clean(&title));
             return Err(Failure::refused(ErrorCode::NoSongs, message));
         }
-        let mut target = match named {
+
+        let mut target = match named_room {
             Some(target) => target,
             None => Target::find_to_play(self.options).await?,
         };
         self.depend_on(target.room.as_str());
+
         let when = match (args.next, args.queue) {
             (true, _) => "next",
             (_, true) => "end",
             _ => "now",
         };
-        let (shuffle, (request, _)) = (args.shuffle, self.sender());
-        let asked = wire::QueueRequest {
+        let request = wire::QueueRequest {
             id,
             when: when.to_owned(),
-            shuffle,
-            request,
+            shuffle: args.shuffle,
+            request: self.next_request_id(),
             ..Default::default()
         };
-        let reply = room_library::queue(self.options, &mut target, asked).await?;
+        let reply = room_library::queue(self.options, &mut target, request).await?;
+
         room_library::show_queued(&reply, self.output);
         if when != "now" {
             report_wait(self.options, &mut target, reply.entry, self.output).await;
@@ -216,25 +253,31 @@ impl Service<'_> {
         Ok(())
     }
 
-    /// `None`: the caller no longer sees the playlist.
+    /// Returns the changed playlist, or `None` if the caller no longer sees it.
     async fn change(
         &mut self,
         list: &Playlist,
-        mut asked: ChangePlaylistRequest,
+        mut request: ChangePlaylistRequest,
     ) -> Result<Option<Playlist>, Failure> {
-        (asked.playlist, (asked.request, asked.user)) = (row_of(list).id, self.sender());
-        Ok(self.send(async |mut node| node.change(asked.clone()).await).await?.playlist)
+        request.playlist = row_of(list).id;
+        request.request = self.next_request_id();
+        request.user = self.user.clone();
+        let edit = self.send(async |mut node| node.change(request.clone()).await).await?;
+        Ok(edit.playlist)
     }
 
-    fn print_edit(&self, (verb, preposition): (&str, &str), edit: PlaylistEdit, before: Playlist) {
-        let list = edit.playlist.unwrap_or(before);
+    /// Prints a line such as "added 3 songs to Road trip". `unedited` stands in for the playlist if
+    /// the reply lacks it.
+    fn print_edit(&self, verb: &str, preposition: &str, edit: PlaylistEdit, unedited: Playlist) {
+        let list = edit.playlist.unwrap_or(unedited);
         let mut object = playlist_json(&list);
         object[verb] = edit.count.into();
         if edit.first_entry != 0 {
             object["first_entry"] = edit.first_entry.into();
         }
-        let (songs, name) =
-            (text::count(edit.count as usize, "song"), text::clean(&row_of(&list).title));
+
+        let songs = text::count(edit.count as usize, "song");
+        let name = text::clean(&row_of(&list).title);
         self.output.show(|| object, || format!("{verb} {songs} {preposition} {name}"));
     }
 }

@@ -41,8 +41,10 @@ pub struct UnfollowArgs {
 impl Run for FollowArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
-        let (mut service, id) = Service::open_once(options, &format!("Follow({self:?})")).await?;
-        id.close(service.follow(&self, false).await)
+        let (mut service, request_id) =
+            Service::open_once(options, &format!("Follow({self:?})")).await?;
+        let outcome = service.follow(&self, false).await;
+        request_id.close(outcome)
     }
 
     fn changes_something(&self) -> bool {
@@ -58,8 +60,10 @@ impl Run for UnfollowArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
         let args = FollowArgs { name: self.name, kind: self.kind };
-        let (mut service, id) = Service::open_once(options, &format!("Unfollow({args:?})")).await?;
-        id.close(service.follow(&args, true).await)
+        let (mut service, request_id) =
+            Service::open_once(options, &format!("Unfollow({args:?})")).await?;
+        let outcome = service.follow(&args, true).await;
+        request_id.close(outcome)
     }
 
     fn changes_something(&self) -> bool {
@@ -72,33 +76,39 @@ impl Run for UnfollowArgs {
 }
 
 impl Service<'_> {
+    /// Follows a person or an artist, or with `undo` stops following. Without a name, it lists
+    /// those that the user follows.
     async fn follow(&mut self, args: &FollowArgs, undo: bool) -> Result<(), Failure> {
-        let (name, kind) = (args.name.join(" "), args.kind.as_deref());
-        let (name, kinds) = (
-            id_in(&name).unwrap_or(&name),
-            kind.map_or(vec!["person", "artist"], |kind| vec![kind]),
-        );
+        let typed = args.name.join(" ");
+        let name = id_in(&typed).unwrap_or(&typed);
+        let kind = args.kind.as_deref();
+        let kinds = kind.map_or(vec!["person", "artist"], |kind| vec![kind]);
+
         if name.is_empty() {
             return self.print_likes(&kinds, Page::default()).await;
         }
         if undo {
-            let row = self.among_own(name, &kinds).await?;
-            return self.mark(&[row], true).await;
+            let row = self.find_liked(name, &kinds).await?;
+            return self.set_likes_and_print(&[row], true).await;
         }
+
         let is_person = kind == Some("person") || User::parse(name).is_some();
-        // Without logins every name is a person's, so there an artist comes first.
-        if is_person || kind.is_none() && !is_id(name) && self.options.login.is_some() {
+        // Without a login, any name is a valid person, so a plain name then means an artist.
+        let may_be_account = kind.is_none() && !is_id(name) && self.options.login.is_some();
+        if is_person || may_be_account {
             let id =
                 User::parse(name).map_or_else(|| format!("user-{name}"), |user| user.to_string());
             let person =
                 Row { r#type: "person".to_owned(), id, title: name.to_owned(), ..Row::default() };
-            match self.mark(&[person], false).await {
+            match self.set_likes_and_print(&[person], false).await {
+                // No account has this name, so it may be an artist's.
                 Err(failure) if !is_person && failure.code() == ErrorCode::PersonUnknown => {}
                 outcome => return outcome,
             }
         }
+
         match self.catalog.resolve(name, "artist").await {
-            Ok(row) => self.mark(&[row], false).await,
+            Ok(row) => self.set_likes_and_print(&[row], false).await,
             Err(Failure::Refused { code: code @ ErrorCode::ItemUnknown, message })
                 if kind.is_none() =>
             {

@@ -37,8 +37,10 @@ pub struct UnlikeArgs {
 impl Run for LikeArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
-        let (mut service, id) = Service::open_once(options, &format!("Like({self:?})")).await?;
-        id.close(service.like(&self, false).await)
+        let (mut service, request_id) =
+            Service::open_once(options, &format!("Like({self:?})")).await?;
+        let outcome = service.like(&self, false).await;
+        request_id.close(outcome)
     }
 
     fn changes_something(&self) -> bool {
@@ -53,9 +55,10 @@ impl Run for LikeArgs {
 impl Run for UnlikeArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
-        let (mut service, id) =
+        let (mut service, request_id) =
             Service::open_once(options, &format!("Unlike({:?})", self.like)).await?;
-        id.close(service.like(&self.like, true).await)
+        let outcome = service.like(&self.like, true).await;
+        request_id.close(outcome)
     }
 
     fn changes_something(&self) -> bool {
@@ -74,12 +77,15 @@ impl Service<'_> {
             found.push(self.current(&args.kind).await?);
         }
         for phrase in phrases(&args.ids) {
-            found.push(match undo {
-                true => self.among_own(&phrase, &[&args.kind]).await?,
-                false => self.catalog.resolve(&phrase, &args.kind).await?,
-            });
+            let row = if undo {
+                self.find_liked(&phrase, &[&args.kind]).await?
+            } else {
+                self.catalog.resolve(&phrase, &args.kind).await?
+            };
+            found.push(row);
         }
-        self.mark(&found, undo).await
+
+        self.set_likes_and_print(&found, undo).await
     }
 
     /// The current song, its album or its artist.
@@ -90,6 +96,7 @@ impl Service<'_> {
             "artist" => song.artists.into_iter().next().unwrap_or_default().id,
             _ => return Ok(song),
         };
+
         if id.is_empty() {
             return Err(Failure::refused(
                 ErrorCode::ItemUnknown,

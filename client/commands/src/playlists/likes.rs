@@ -1,4 +1,4 @@
-//! `jam likes`, and how the commands for likes and follows find and mark things.
+//! `jam likes`, and the lookups and changes that the commands for likes and follows share.
 
 use clap::Args;
 use jam_listener::error::Failure;
@@ -9,12 +9,12 @@ use jam_proto::wire::v1::Row;
 use jam_screen::commands::JobKind;
 
 use super::args::{Page, Which};
-use super::names::{is_named, only};
+use super::names::{exactly_one, is_named};
 use super::service::{Service, row_of};
 use crate::common::catalog::is_id;
 use crate::common::run::{Context, Run};
 
-const NONE: &str = "none yet; `jam like` and `jam follow` add some";
+const NO_LIKES: &str = "none yet; `jam like` and `jam follow` add some";
 const LIKED_TYPES: [&str; 5] = ["song", "album", "artist", "playlist", "person"];
 
 /// List what you like, have saved or follow, newest first
@@ -35,12 +35,15 @@ impl Run for LikesArgs {
         let options = &context.logged_in();
 
         let Self { kind, page } = self;
+        // The key must stay as released; see `Service::open_once`.
         let key = format!("Likes {{ kind: {kind:?}, page: {page:?} }}");
-        let (mut service, id) = Service::open_once(options, &key).await?;
-        id.close(match kind {
+        let (mut service, request_id) = Service::open_once(options, &key).await?;
+
+        let outcome = match kind {
             None if !context.output().is_json() => service.print_all_likes(page).await,
             kind => service.print_likes(&[kind.as_deref().unwrap_or("song")], page).await,
-        })
+        };
+        request_id.close(outcome)
     }
 
     fn changes_something(&self) -> bool {
@@ -59,44 +62,64 @@ impl Service<'_> {
         undo: bool,
     ) -> Result<(), Failure> {
         let row = row_of(&self.find(which).await?);
-        self.mark(&[row], undo).await
+        self.set_likes_and_print(&[row], undo).await
     }
 
     pub(super) async fn print_likes(&mut self, kinds: &[&str], page: Page) -> Result<(), Failure> {
-        rows::show(self.output, &self.likes(kinds, page).await?, NONE);
+        let likes = self.likes(kinds, page).await?;
+        rows::show(self.output, &likes, NO_LIKES);
         Ok(())
     }
 
-    /// Those of every type, newest first.
+    /// Prints the likes of every type, newest first.
     pub(super) async fn print_all_likes(&mut self, page: Page) -> Result<(), Failure> {
+        // Each type is read from its start, since the page is cut from the merged list.
         let end = page.limit.map(|limit| limit.saturating_add(page.offset));
         let mut all = self.likes(&LIKED_TYPES, Page { limit: end, offset: 0 }).await?;
         all.sort_by_key(|row| std::cmp::Reverse(row.added_unix));
         all.truncate(end.map_or(usize::MAX, |end| end as usize));
-        rows::show(self.output, all.get(page.offset as usize..).unwrap_or_default(), NONE);
+
+        rows::show(self.output, all.get(page.offset as usize..).unwrap_or_default(), NO_LIKES);
         Ok(())
     }
 
-    /// An id also works for what the caller can no longer see.
-    pub(super) async fn among_own(&mut self, text: &str, kinds: &[&str]) -> Result<Row, Failure> {
-        if is_id(text) || User::parse(text).is_some() {
-            let known = if is_id(text) { self.catalog.resolve(text, "").await.ok() } else { None };
-            let kind =
-                if is_id(text) { text.split('-').next().unwrap_or_default() } else { "person" };
-            let (r#type, id, title) = (kind.to_owned(), text.to_owned(), text.to_owned());
-            return Ok(known.unwrap_or(Row { r#type, id, title, ..Row::default() }));
+    /// Finds something that the user likes or follows, by its id or its whole name. An id also
+    /// works for an item that the user can no longer see.
+    pub(super) async fn find_liked(&mut self, text: &str, kinds: &[&str]) -> Result<Row, Failure> {
+        let placeholder = |kind: &str| Row {
+            r#type: kind.to_owned(),
+            id: text.to_owned(),
+            title: text.to_owned(),
+            ..Row::default()
+        };
+        if is_id(text) {
+            // The lookup only supplies a name to print, so its failure does not matter.
+            let found = self.catalog.resolve(text, "").await;
+            let kind = text.split('-').next().unwrap_or_default();
+            return Ok(found.unwrap_or_else(|_| placeholder(kind)));
         }
+        if User::parse(text).is_some() {
+            return Ok(placeholder("person"));
+        }
+
         let mut own = self.likes(kinds, Page::default()).await?;
         own.retain(|row| is_named(row, text));
-        only(own, text, |row| format!("{} ({})", row.id, rows::name(row)))
+        exactly_one(own, text, |row| format!("{} ({})", row.id, rows::name(row)))
     }
 
-    pub(super) async fn mark(&mut self, found: &[Row], undo: bool) -> Result<(), Failure> {
+    /// Likes songs and albums and follows everything else, or with `undo` takes that back.
+    pub(super) async fn set_likes_and_print(
+        &mut self,
+        found: &[Row],
+        undo: bool,
+    ) -> Result<(), Failure> {
         let ids: Vec<String> = found.iter().map(|row| row.id.clone()).collect();
         let changed = self.set_likes(&ids, undo).await? as usize;
+
         let already = if changed == 0 { UNCHANGED } else { "" };
         for row in found {
-            let verb = match (matches!(row.r#type.as_str(), "song" | "album"), undo) {
+            let is_like = matches!(row.r#type.as_str(), "song" | "album");
+            let verb = match (is_like, undo) {
                 (true, false) => "liked",
                 (true, true) => "unliked",
                 (false, false) => "following",
@@ -106,6 +129,7 @@ impl Service<'_> {
             object["liked"] = (!undo).into();
             self.output.show(|| object, || format!("{already}{verb} {}", rows::name(row)));
         }
+
         if (1..found.len()).contains(&changed) {
             let verb = if undo { "unliked" } else { "liked" };
             self.output.remark(&format!("{UNCHANGED}{verb}: {} of these", found.len() - changed));

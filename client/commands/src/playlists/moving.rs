@@ -23,9 +23,12 @@ use super::service::Service;
 use crate::common::once;
 use crate::common::run::{Context, Run};
 
+/// How long to wait before repeating a batch that the rate limit has refused.
 const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
-/// So many rows with the largest tags fit into one answer.
+/// This many rows fit into one reply, even with the largest tags.
 const PAGE_RATINGS: u32 = 200;
+/// How much of an artist's name is searched for.
+const SEARCH_CHARS_MAX: usize = 200;
 
 /// Bring your stars, ratings and play counts from Subsonic or iTunes
 #[derive(Args, Debug)]
@@ -53,8 +56,11 @@ pub struct MoveInArgs {
 impl Run for MoveInArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
-        let (mut service, id) = Service::open_once(options, &format!("Import({self:?})")).await?;
-        id.close(Box::pin(service.move_in(&self)).await)
+        // The key includes the name of this struct, so that name must stay as released.
+        let (mut service, request_id) =
+            Service::open_once(options, &format!("Import({self:?})")).await?;
+        let outcome = Box::pin(service.import_ratings(&self)).await;
+        request_id.close(outcome)
     }
 
     fn changes_something(&self) -> bool {
@@ -63,15 +69,10 @@ impl Run for MoveInArgs {
 }
 
 impl Service<'_> {
-    pub(super) async fn move_in(&mut self, args: &MoveInArgs) -> Result<(), Failure> {
-        let Some(source) = &args.source else {
-            let undone = self.has_import().await?;
-            self.send_records(&[]).await?;
-            let line =
-                if undone { "removed what was imported" } else { "there is no import to undo" };
-            self.output.show(|| json!({"type": "import", "undone": undone}), || line.to_owned());
-            return Ok(());
-        };
+    async fn import_ratings(&mut self, args: &MoveInArgs) -> Result<(), Failure> {
+        // Only `--undo` comes without a source.
+        let Some(source) = &args.source else { return self.undo_import().await };
+
         let export = sources::read(source, args, self.output).await?;
         let mut records = self.match_records(&export).await?;
         let listed = export.marked.len();
@@ -86,13 +87,15 @@ impl Service<'_> {
                 format!("an import may have {RATINGS_MAX} songs, albums and artists; export fewer");
             return Err(Failure::refused(ErrorCode::Invalid, message));
         }
-        // The last like is the newest.
+
+        // The node takes the last like for the newest.
         records.sort_by_key(|record| record.starred_unix);
         let gone = if args.dry_run { 0 } else { self.send_records(&records).await? };
         if gone > 0 {
             self.output
                 .warn(&format!("{gone} of them left the library during the import; import again"));
         }
+
         self.show_summary(&records, listed, args.dry_run);
         if export.playlists > 0 {
             let lists = text::count(export.playlists, "playlist");
@@ -102,37 +105,50 @@ impl Service<'_> {
         Ok(())
     }
 
+    async fn undo_import(&mut self) -> Result<(), Failure> {
+        let undone = self.has_import().await?;
+        // An import without records undoes the previous one.
+        self.send_records(&[]).await?;
+
+        let line = if undone { "removed what was imported" } else { "there is no import to undo" };
+        self.output.show(|| json!({"type": "import", "undone": undone}), || line.to_owned());
+        Ok(())
+    }
+
     async fn has_import(&mut self) -> Result<bool, Failure> {
         let user = self.user.clone();
-        let mut asked = ListRatingsRequest { limit: PAGE_RATINGS, user, ..Default::default() };
+        let mut request = ListRatingsRequest { limit: PAGE_RATINGS, user, ..Default::default() };
         loop {
             self.catalog.cluster.extend(self.options.deadline);
             let page = self
                 .catalog
                 .cluster
                 .ask("the ratings", async |node, _| {
-                    node.service(RatingsClient::new).list(asked.clone()).await
+                    node.service(RatingsClient::new).list(request.clone()).await
                 })
                 .await?;
+
             let has_any = page.rows.iter().any(|row| row.imported.is_some());
-            asked.offset += PAGE_RATINGS;
-            if has_any || asked.offset >= page.total {
+            request.offset += PAGE_RATINGS;
+            if has_any || request.offset >= page.total {
                 return Ok(has_any);
             }
         }
     }
 
-    /// The records of what the library has. Prints the rest.
+    /// Returns the records of the items that the library has, and prints the others.
     async fn match_records(&mut self, export: &Export) -> Result<Vec<ImportedRecord>, Failure> {
         // A room's rules, such as that on explicit songs, must not hide anything.
         self.catalog.room.clear();
         let ids = self.find_songs(&export.songs, Path::new("")).await?;
+
         let mut records = Vec::new();
         for Marked { subject, title, artist, record } in &export.marked {
             let (kind, id) = match subject {
-                Subject::Song(at) => ("song", ids[*at].clone()),
+                Subject::Song(index) => ("song", ids[*index].clone()),
                 Subject::Album(songs) => {
-                    let found = songs.iter().map(|at| ids[*at].clone()).filter(|id| !id.is_empty());
+                    let found =
+                        songs.iter().map(|index| ids[*index].clone()).filter(|id| !id.is_empty());
                     ("album", self.album_of(title, found.collect()).await?)
                 }
                 Subject::Artist => ("artist", self.artist_named(title).await?),
@@ -141,6 +157,7 @@ impl Service<'_> {
                 records.push(ImportedRecord { id, ..record.clone() });
                 continue;
             }
+
             let ImportedRecord { starred, rating, plays, .. } = record;
             self.output.show(
                 || {
@@ -153,67 +170,88 @@ impl Service<'_> {
         Ok(records)
     }
 
-    /// The album of this title that has most of these songs. Empty if there is none.
+    /// The id of the album with this title that has most of these songs. It is empty if there is
+    /// none.
     async fn album_of(&mut self, title: &str, songs: Vec<String>) -> Result<String, Failure> {
-        let name = |title: &str| {
-            letters(title.split(['(', '[']).find(|it| !it.is_empty()).unwrap_or(title))
+        // Titles are compared without an addition in brackets.
+        let title_key = |title: &str| {
+            name_key(title.split(['(', '[']).find(|part| !part.is_empty()).unwrap_or(title))
         };
-        let mut counts = BTreeMap::<String, usize>::new();
-        for song in
-            self.catalog.rows(songs).await?.into_iter().filter(|it| name(&it.album) == name(title))
-        {
-            *counts.entry(song.album_id).or_default() += 1;
+
+        let mut songs_by_album = BTreeMap::<String, usize>::new();
+        for song in self.catalog.rows(songs).await? {
+            if title_key(&song.album) == title_key(title) {
+                *songs_by_album.entry(song.album_id).or_default() += 1;
+            }
         }
-        Ok(counts.into_iter().max_by_key(|(_, count)| *count).unwrap_or_default().0)
+
+        let best = songs_by_album.into_iter().max_by_key(|(_, count)| *count);
+        Ok(best.map(|(album_id, _)| album_id).unwrap_or_default())
     }
 
-    /// Empty unless exactly one artist has this name. Other servers list "Ann feat. Bo" as an
-    /// artist, whose songs are Ann's here.
+    /// The id of an artist. It is empty unless exactly one artist has this name. Other servers list
+    /// "Ann feat. Bo" as an artist, while Jam lists those songs under Ann.
     async fn artist_named(&mut self, credit: &str) -> Result<String, Failure> {
         let name = without_guests(credit);
-        let words: String = name.chars().take(200).collect();
+        let words: String = name.chars().take(SEARCH_CHARS_MAX).collect();
         let mut found = self.catalog.search(&words, "artist", 0, 0).await?.rows;
-        let has_exact = found.iter().any(|row| letters(&row.title) == letters(&name));
-        let key = if has_exact { letters } else { artist_letters };
+
+        let has_exact = found.iter().any(|row| name_key(&row.title) == name_key(&name));
+        let key = if has_exact { name_key } else { artist_key };
         found.retain(|row| key(&row.title) == key(&name));
         Ok(if let [only] = &found[..] { only.id.clone() } else { String::new() })
     }
 
-    /// Returns how many of them the cluster does not know.
+    /// Replaces the previous import, and returns how many records name nothing that the cluster
+    /// knows.
     async fn send_records(&mut self, records: &[ImportedRecord]) -> Result<u32, Failure> {
-        let (run, mut unknown) = (rand::random::<u32>().max(1), 0);
+        // The id of a run must not be 0.
+        let run = rand::random::<u32>().max(1);
         let mut chunks = records.chunks(IMPORT_BATCH_MAX);
-        for batch in 0..chunks.len().max(1) as u32 {
-            let (records, user) = (chunks.next().unwrap_or_default().to_vec(), self.user.clone());
-            let asked = ImportRatingsRequest { run, batch, last: chunks.len() == 0, records, user };
-            unknown += loop {
-                let sending = once::send(
-                    self.options,
-                    &mut self.catalog.cluster,
-                    "the import",
-                    async |node| node.service(RatingsClient::new).import(asked.clone()).await,
-                );
-                match sending.await {
-                    Ok(reply) => break reply.unknown,
-                    Err(failure) if failure.code() == ErrorCode::TooFast => {
-                        tokio::time::sleep(THROTTLED_PAUSE).await;
-                    }
-                    Err(failure) => {
-                        if batch > 0 {
-                            self.output.warn("only a part was imported; a new import replaces it");
-                        }
-                        return Err(failure);
-                    }
-                }
-            };
+        // Without records, one empty batch is sent.
+        let batches = chunks.len().max(1) as u32;
+
+        let mut unknown = 0;
+        for batch in 0..batches {
+            let records = chunks.next().unwrap_or_default().to_vec();
+            let last = batch + 1 == batches;
+            let request =
+                ImportRatingsRequest { run, batch, last, records, user: self.user.clone() };
+            unknown += self.send_batch(&request).await?;
         }
         Ok(unknown)
     }
 
+    /// Sends one batch, waiting out the rate limit, and returns how many of its records are
+    /// unknown.
+    async fn send_batch(&mut self, request: &ImportRatingsRequest) -> Result<u32, Failure> {
+        loop {
+            let sending =
+                once::send(self.options, &mut self.catalog.cluster, "the import", async |node| {
+                    node.service(RatingsClient::new).import(request.clone()).await
+                });
+            match sending.await {
+                Ok(reply) => return Ok(reply.unknown),
+                Err(failure) if failure.code() == ErrorCode::TooFast => {
+                    tokio::time::sleep(THROTTLED_PAUSE).await;
+                }
+                Err(failure) => {
+                    if request.batch > 0 {
+                        self.output.warn("only a part was imported; a new import replaces it");
+                    }
+                    return Err(failure);
+                }
+            }
+        }
+    }
+
     fn show_summary(&self, records: &[ImportedRecord], listed: usize, is_dry_run: bool) {
-        let (found, stars) = (records.len(), records.iter().filter(|it| it.starred).count());
-        let ratings = records.iter().filter(|it| it.rating > 0).count();
-        let plays = records.iter().fold(0_usize, |sum, it| sum.saturating_add(it.plays as usize));
+        let found = records.len();
+        let stars = records.iter().filter(|record| record.starred).count();
+        let ratings = records.iter().filter(|record| record.rating > 0).count();
+        let plays =
+            records.iter().fold(0_usize, |sum, record| sum.saturating_add(record.plays as usize));
+
         self.output.show(
             || {
                 json!({"type": "import", "found": found, "not_found": listed - found,
@@ -221,34 +259,38 @@ impl Service<'_> {
             },
             || {
                 let verb = if is_dry_run { "would import" } else { "imported" };
-                let [likes, ratings, plays] =
-                    [(stars, "like"), (ratings, "rating"), (plays, "play")]
-                        .map(|(count, noun)| text::count(count, noun));
+                let likes = text::count(stars, "like");
+                let ratings = text::count(ratings, "rating");
+                let plays = text::count(plays, "play");
                 format!("found {found} of {listed}; {verb} {likes}, {ratings} and {plays}")
             },
         );
     }
 }
 
-/// In lower case, without spaces and punctuation, unless that is all that it has.
-fn letters(name: &str) -> String {
-    let letters = name.to_lowercase().replace(|it: char| !it.is_alphanumeric(), "");
+/// A name for comparisons: in lower case, without spaces and punctuation. A name that has only
+/// punctuation keeps it.
+fn name_key(name: &str) -> String {
+    let letters = name.to_lowercase().replace(|letter: char| !letter.is_alphanumeric(), "");
     if letters.is_empty() { name.trim().to_owned() } else { letters }
 }
 
-/// The library shows one spelling of names that differ only in "The" and "&".
-fn artist_letters(name: &str) -> String {
+/// A looser [`name_key`] for artists. The library shows only one spelling of names that differ in
+/// "The" and "&".
+fn artist_key(name: &str) -> String {
     let name = name.to_lowercase().replace('&', "and");
-    letters(name.strip_prefix("the ").or(name.strip_suffix(", the")).unwrap_or(&name))
+    name_key(name.strip_prefix("the ").or(name.strip_suffix(", the")).unwrap_or(&name))
 }
 
-/// A mark counts only between two names, so Little Feat stays whole.
+/// Cuts a credit off at "feat.". That word counts only between two names, so Little Feat stays
+/// whole.
 fn without_guests(credit: &str) -> String {
     let words: Vec<_> = credit.split_whitespace().collect();
-    let is_mark = |word: &str| matches!(letters(word).as_str(), "feat" | "ft" | "featuring");
-    let is_name = |word: &str| !is_mark(word) && !matches!(word, "&" | "and");
-    let last = words.windows(3).position(|it| is_mark(it[1]) && is_name(it[2]));
-    words[..last.map_or(words.len(), |at| at + 1)].join(" ")
+    let is_feat = |word: &str| matches!(name_key(word).as_str(), "feat" | "ft" | "featuring");
+    let is_name = |word: &str| !is_feat(word) && !matches!(word, "&" | "and");
+
+    let last_kept = words.windows(3).position(|three| is_feat(three[1]) && is_name(three[2]));
+    words[..last_kept.map_or(words.len(), |index| index + 1)].join(" ")
 }
 
 #[cfg(test)]
@@ -265,7 +307,7 @@ mod tests {
             ("Little Feat feat. Kit", "Little Feat"),
             ("Little Feat & Kit", "Little Feat & Kit"),
         ] {
-            assert_eq!(artist_letters(&without_guests(credit)), artist_letters(artist));
+            assert_eq!(artist_key(&without_guests(credit)), artist_key(artist));
         }
     }
 }

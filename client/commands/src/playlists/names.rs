@@ -1,4 +1,4 @@
-//! What the words of a command stand for: playlists, songs and entries.
+//! Resolves the words of a command to playlists, songs and entries.
 
 use std::path::{Path, PathBuf};
 
@@ -22,38 +22,64 @@ use crate::common::hosted;
 use crate::common::hosted::folders::MusicFolders;
 use crate::common::view::View;
 
-/// An error names so many candidates.
-const NAMED_MAX: usize = 5;
+/// How many candidates the error for an ambiguous name lists.
+const CANDIDATES_MAX: usize = 5;
+/// How many search results are read to find one that is not a playlist.
+const SEARCH_ROWS: u32 = 20;
+
+/// How well a playlist's name matches what the user typed, from best to worst.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum NameMatch {
+    WholeAndOwned,
+    Whole,
+    Partial,
+}
+
+impl NameMatch {
+    /// Returns `None` unless the name contains every word of `typed`, which is in lower case.
+    fn of(list: &Playlist, typed: &str) -> Option<Self> {
+        let name = row_of(list).title.to_lowercase();
+        if typed.is_empty() || !typed.split_whitespace().all(|word| name.contains(word)) {
+            None
+        } else if name != typed {
+            Some(Self::Partial)
+        } else if list.role == "owner" {
+            Some(Self::WholeAndOwned)
+        } else {
+            Some(Self::Whole)
+        }
+    }
+}
 
 impl Service<'_> {
     /// The playlist with this id, link or name, or the only one whose name has these words.
     pub(super) async fn find(&mut self, which: &Which) -> Result<Playlist, Failure> {
-        let typed = which.playlist.trim().to_lowercase();
         if let Some(id) = id_in(&which.playlist) {
-            return Ok(self.entries(id, Page { limit: Some(0), offset: 0 }).await?.0);
+            let (list, _) = self.entries(id, Page { limit: Some(0), offset: 0 }).await?;
+            return Ok(list);
         }
-        // The caller's own come first, so that nobody can capture a name with a public playlist.
-        let rank = |list: &Playlist| {
-            let name = row_of(list).title.to_lowercase();
-            let fits =
-                !typed.is_empty() && typed.split_whitespace().all(|word| name.contains(word));
-            fits.then_some((name != typed, list.role != "owner" && name == typed))
-        };
+
+        let typed = which.playlist.trim().to_lowercase();
+        let rank = |list: &Playlist| NameMatch::of(list, &typed);
+        // The caller's own playlists are searched first, so that nobody can capture a name with a
+        // public playlist.
         for public in [false, true] {
             let mut lists = self.playlists(public, "", Page::default()).await?;
             let Some(best) = lists.iter().filter_map(rank).min() else { continue };
             lists.retain(|list| rank(list) == Some(best));
-            return only(lists, &which.playlist, |list| {
+            return exactly_one(lists, &which.playlist, |list| {
                 format!("{} ({})", row_of(list).id, rows::name(&row_of(list)))
             });
         }
+
         Err(unknown(format!(
             "you see no playlist called '{}'; `jam playlist list --public` lists them",
             which.playlist
         )))
     }
 
-    /// For what can't be undone: a part of the name is not enough.
+    /// As [`Self::find`], but a part of the name is not enough. It is meant for changes that can't
+    /// be undone.
     pub(super) async fn find_exactly(&mut self, which: &Which) -> Result<Playlist, Failure> {
         let list = self.find(which).await?;
         let row = row_of(&list);
@@ -66,8 +92,9 @@ impl Service<'_> {
         Ok(list)
     }
 
-    /// The ids of what is to be added. Says what words were taken for.
-    pub(super) async fn ids(&mut self, words: &[String]) -> Result<Vec<String>, Failure> {
+    /// Resolves paths, ids and search words to the ids to add. It tells the user what each search
+    /// has found.
+    pub(super) async fn resolve_ids(&mut self, words: &[String]) -> Result<Vec<String>, Failure> {
         let mut ids = Vec::new();
         let folders = MusicFolders::find(self.options);
         for phrase in phrases(words) {
@@ -79,20 +106,18 @@ impl Service<'_> {
                 ids.push(id.to_owned());
                 continue;
             }
+
             // A playlist is often named after one of its songs, so it is added by id only.
-            let found = self
-                .catalog
-                .search_widely(&phrase, "", &["genre"], 0, 20)
-                .await?
-                .rows
-                .into_iter()
-                .find(|row| row.r#type != "playlist");
+            let results =
+                self.catalog.search_widely(&phrase, "", &["genre"], 0, SEARCH_ROWS).await?;
+            let found = results.rows.into_iter().find(|row| row.r#type != "playlist");
             let row = found.ok_or_else(|| {
                 unknown(format!(
                     "no song, album or artist matches '{phrase}'; look for it with `jam search`, and name a playlist by its id"
                 ))
             })?;
             let row = self.catalog.accept(row, &phrase)?;
+
             self.output.remark(&format!(
                 "found the {} {}",
                 text::clean(&row.r#type),
@@ -103,20 +128,29 @@ impl Service<'_> {
         Ok(ids)
     }
 
-    /// The songs of a file, a folder, a list or a cue sheet. Those outside the music folders are
-    /// identified as an import does.
+    /// The ids of the songs of a file, a folder, a list or a cue sheet. Songs outside the music
+    /// folders are identified as in an import.
     async fn ids_at(&mut self, path: PathBuf) -> Result<Vec<String>, Failure> {
         let mut plan = Plan::of(std::slice::from_ref(&path))?;
         report_skipped(self.options, &plan, self.output);
+
         let hosted =
             hosted::resolve(self.options, &mut self.catalog.cluster, &mut plan, true).await?;
         let others = (0..plan.files.len()).filter(|index| !hosted.contains_key(index));
         let others: Vec<ListedSong> = others.map(|index| planned_song(&plan, index)).collect();
-        let mut others = self.find_songs(&others, Path::new("")).await?.into_iter();
-        let id =
-            |index: usize| hosted.get(&index).map(|it| it.id.clone()).or_else(|| others.next());
-        let ids: Vec<String> =
-            (0..plan.files.len()).filter_map(id).filter(|id| !id.is_empty()).collect();
+        let mut other_ids = self.find_songs(&others, Path::new("")).await?.into_iter();
+
+        let mut ids = Vec::new();
+        for index in 0..plan.files.len() {
+            let id = match hosted.get(&index) {
+                Some(song) => song.id.clone(),
+                None => other_ids.next().unwrap_or_default(),
+            };
+            if !id.is_empty() {
+                ids.push(id);
+            }
+        }
+
         let advice = "`jam library add PATH` uploads music";
         let path = text::path(&path);
         if ids.is_empty() {
@@ -131,46 +165,55 @@ impl Service<'_> {
     }
 
     pub(super) async fn current_song(&mut self) -> Result<Row, Failure> {
-        let view = View::of(&mut Target::find(self.options, None).await?).await?;
+        let mut target = Target::find(self.options, None).await?;
+        let view = View::of(&mut target).await?;
         let entry = view.song_for(Ability::Like)?.entry;
         let entry = entry.ok_or_else(|| {
             Failure::refused(ErrorCode::NoSongs, "the room has no current song; name one")
         })?;
+
         let id = Selection::Track(entry.track).to_string();
         self.depend_on(&id);
         self.catalog.resolve(&id, "song").await
     }
 
-    /// Entry numbers for numbers, ranges, ids and whole titles.
+    /// Resolves numbers, ranges, ids and whole titles to entry numbers.
     pub(super) async fn entry_numbers(
         &mut self,
         playlist: &str,
         words: &[String],
     ) -> Result<Vec<u32>, Failure> {
+        // Plain numbers need no lookup.
         if let Ok(numbers) = words.iter().map(|word| word.parse::<u32>()).collect() {
             return Ok(numbers);
         }
+
         let (_, entries) = self.entries(playlist, Page::default()).await?;
         let select = |is_meant: &dyn Fn(&PlaylistEntry) -> bool| -> Vec<u32> {
-            entries.iter().filter(|it| is_meant(it)).map(|it| it.entry).collect()
+            entries.iter().filter(|entry| is_meant(entry)).map(|entry| entry.entry).collect()
         };
+
         let mut numbers = Vec::new();
         for word in words {
-            let named = select(&|it| it.song.as_ref().is_some_and(|song| is_named(song, word)));
-            let range = Entries::parse(word).ok();
-            let within =
-                select(&|it| range.is_some_and(|range| range.contains(EntryId(it.entry.into()))));
+            let named =
+                select(&|entry| entry.song.as_ref().is_some_and(|song| is_named(song, word)));
+            let in_range = match Entries::parse(word) {
+                Ok(range) => select(&|entry| range.contains(EntryId(entry.entry.into()))),
+                Err(_) => Vec::new(),
+            };
+
+            // A word that is both a title and a range means the title.
             match word.parse() {
                 Ok(number) => numbers.push(number),
-                Err(_) if named.is_empty() && !within.is_empty() => numbers.extend(within),
-                Err(_) => numbers.push(only(named, word, u32::to_string)?),
+                Err(_) if named.is_empty() && !in_range.is_empty() => numbers.extend(in_range),
+                Err(_) => numbers.push(exactly_one(named, word, u32::to_string)?),
             }
         }
         Ok(numbers)
     }
 }
 
-/// An id, or the id at the end of a link.
+/// Returns the text if it is an id or `likes`, or the id at its end if it is a link.
 pub(super) fn id_in(text: &str) -> Option<&str> {
     let last = text.split(['?', '#']).next()?.trim_end_matches('/').rsplit('/').next()?;
     (text == LIKES || is_id(last)).then_some(last)
@@ -181,7 +224,7 @@ pub(super) fn is_id_or_link(text: &str) -> bool {
     id_in(text.trim()).is_some_and(|id| id != LIKES)
 }
 
-/// Joins single words that follow each other. Ids and quoted phrases stand alone.
+/// Joins consecutive single words into phrases. Ids, paths and quoted phrases stand alone.
 pub(super) fn phrases(words: &[String]) -> Vec<String> {
     let is_word = |word: &str| {
         !word.contains([' ', '/']) && !is_id(word) && User::parse(word).is_none() && !is_file(word)
@@ -194,13 +237,14 @@ fn is_file(word: &str) -> bool {
     path.extension().is_some() && path.is_file()
 }
 
-/// A bare word may be the name of any folder by chance, so it counts only within the music.
+/// A bare word may be the name of a folder by chance, so it counts only within the music folders.
 fn is_folder(word: &str, music: &MusicFolders) -> bool {
     let path = Path::new(word);
     let is_spelled_as_path = word == "." || word.contains(std::path::is_separator);
     path.is_dir() && (is_spelled_as_path || music.source_of(path).is_some())
 }
 
+/// Describes a file of a plan so that the cluster can identify it.
 fn planned_song(plan: &Plan, index: usize) -> ListedSong {
     match plan.tracks.get(&index) {
         Some(track) => ListedSong {
@@ -225,13 +269,15 @@ pub(super) fn is_named(row: &Row, text: &str) -> bool {
         .any(|name| name.to_lowercase() == text)
 }
 
-pub(super) fn only<T>(
+/// Returns the single match for `typed`, or an error. `name` describes each candidate if there are
+/// several.
+pub(super) fn exactly_one<T>(
     mut found: Vec<T>,
     typed: &str,
     name: impl Fn(&T) -> String,
 ) -> Result<T, Failure> {
     if found.len() > 1 {
-        let named = found.iter().take(NAMED_MAX).map(name).collect::<Vec<_>>().join(", ");
+        let named = found.iter().take(CANDIDATES_MAX).map(name).collect::<Vec<_>>().join(", ");
         return Err(Failure::Usage(text::clean(&format!(
             "'{typed}' is ambiguous; give one of {named}"
         ))));

@@ -11,21 +11,35 @@ use jam_listener::print::{rows, text};
 use jam_proto::wire::v1::{self as wire, Playlist};
 use jam_world::system;
 
-use self::plan::{Candidate, Plan};
+use self::plan::{Candidate, Likeness, Plan};
 use self::record::{Record, Records};
 use super::args::Page;
-use super::service::{Service, row_of};
+use super::service::{AT_END, Service, row_of};
 
 /// The import of one file.
 pub(super) struct Import {
     file: String,
     records: Records,
     /// The user's playlists that no list of the file has taken yet.
-    owned: Vec<(Playlist, Option<Record>)>,
+    owned: Vec<OwnedPlaylist>,
     /// The request id of the whole command.
-    request: String,
+    request_id: String,
     /// How many lists of the file were begun.
     lists: usize,
+}
+
+struct OwnedPlaylist {
+    list: Playlist,
+    /// The record of its last import on this machine, if there was one.
+    record: Option<Record>,
+}
+
+/// A playlist that may be the earlier import of a list.
+struct Match {
+    likeness: Likeness,
+    /// Its index in [`Import::owned`].
+    index: usize,
+    candidate: Candidate,
 }
 
 impl Service<'_> {
@@ -35,15 +49,17 @@ impl Service<'_> {
         for list in self.playlists(false, "", Page::default()).await? {
             if list.role == "owner" && !list.smart {
                 let record = records.read(&row_of(&list).id);
-                owned.push((list, record));
+                owned.push(OwnedPlaylist { list, record });
             }
         }
+
         let file = system::real_path(file).unwrap_or_else(|_| file.to_owned());
         let file = file.to_string_lossy().into_owned();
-        Ok(Import { file, records, owned, request: self.request.clone(), lists: 0 })
+        Ok(Import { file, records, owned, request_id: self.request_id.clone(), lists: 0 })
     }
 
-    /// `is_complete`: every song of the list was found.
+    /// Stores one list of the file, in a new playlist or in that of an earlier import.
+    /// `is_complete` says that every song of the list was found.
     pub(super) async fn import_list(
         &mut self,
         import: &mut Import,
@@ -53,32 +69,21 @@ impl Service<'_> {
     ) -> Result<Playlist, Failure> {
         import.lists += 1;
         let mut record = Record { file: import.file.clone(), name, songs: ids };
+
         let list = match self.take_earlier(import, &record).await? {
             Some(earlier) => {
                 let state = format!("{} {}", row_of(&earlier.list).id, earlier.list.revision);
-                self.begin_step(&import.request, &state);
-                let plan = Plan::new(&earlier, &record, is_complete);
-                let list = self.follow_plan(&earlier, &plan).await?;
-                let removed = earlier.entries.iter().filter(|it| plan.remove.contains(&it.entry));
-                for song in removed.filter_map(|entry| entry.song.as_ref()) {
-                    self.output.remark(&format!("removed: {}", rows::name(song)));
-                }
-                self.output.remark(&describe(&plan));
-                let is_other_file = earlier.record.is_some_and(|it| it.file != record.file);
-                if is_other_file && plan.imported != record.songs {
-                    // It has the songs of two files now, so neither may remove any.
-                    record.file.clear();
-                }
-                record.songs = plan.imported;
-                list
+                self.begin_step(&import.request_id, &state);
+                self.update_playlist(earlier, &mut record, is_complete).await?
             }
             None => {
-                self.begin_step(&import.request, &import.lists.to_string());
+                self.begin_step(&import.request_id, &import.lists.to_string());
                 let name = record.name.clone();
                 let ids = record.songs.clone();
                 self.create(wire::CreatePlaylistRequest { name, ids, ..Default::default() }).await?
             }
         };
+
         if let Err(error) = import.records.write(&row_of(&list).id, &record) {
             self.output.warn(&format!(
                 "can't note what was imported ({error}); another import may add songs that you have removed"
@@ -87,41 +92,72 @@ impl Service<'_> {
         Ok(list)
     }
 
-    /// The playlist that an earlier import of this list has made.
+    /// Updates the playlist of an earlier import, and changes `record` into the record to store for
+    /// it.
+    async fn update_playlist(
+        &mut self,
+        earlier: Candidate,
+        record: &mut Record,
+        is_complete: bool,
+    ) -> Result<Playlist, Failure> {
+        let plan = Plan::new(&earlier, record, is_complete);
+        let list = self.apply_plan(&earlier, &plan).await?;
+
+        let removed = earlier.entries.iter().filter(|entry| plan.remove.contains(&entry.entry));
+        for song in removed.filter_map(|entry| entry.song.as_ref()) {
+            self.output.remark(&format!("removed: {}", rows::name(song)));
+        }
+        self.output.remark(&describe(&plan));
+
+        let is_other_file = earlier.record.is_some_and(|old| old.file != record.file);
+        if is_other_file && plan.imported != record.songs {
+            // The playlist now has the songs of two files, so neither file may remove any.
+            record.file.clear();
+        }
+        record.songs = plan.imported;
+        Ok(list)
+    }
+
+    /// Finds the playlist that an earlier import of this list has made. No other list of the file
+    /// can take it afterwards.
     async fn take_earlier(
         &mut self,
         import: &mut Import,
         new: &Record,
     ) -> Result<Option<Candidate>, Failure> {
-        let mut matching = Vec::new();
-        for (index, (list, record)) in import.owned.iter().enumerate() {
+        let mut matches = Vec::new();
+        for (index, OwnedPlaylist { list, record }) in import.owned.iter().enumerate() {
             let row = row_of(list);
-            if row.title == new.name || record.as_ref().is_some_and(|it| it.name == new.name) {
+            let had_name = record.as_ref().is_some_and(|old| old.name == new.name);
+            if row.title == new.name || had_name {
                 let (list, entries) = self.entries(&row.id, Page::default()).await?;
                 let candidate = Candidate { list, entries, record: record.clone() };
-                matching.extend(candidate.likeness(new).map(|rank| (rank, index, candidate)));
+                if let Some(likeness) = candidate.likeness(new) {
+                    matches.push(Match { likeness, index, candidate });
+                }
             }
         }
-        let best = matching.into_iter().max_by_key(|(rank, ..)| *rank);
-        Ok(best.map(|(_, index, candidate)| {
-            import.owned.remove(index);
-            candidate
-        }))
+
+        let Some(best) = matches.into_iter().max_by_key(|found| found.likeness) else {
+            return Ok(None);
+        };
+        import.owned.remove(best.index);
+        Ok(Some(best.candidate))
     }
 
-    async fn follow_plan(&mut self, earlier: &Candidate, plan: &Plan) -> Result<Playlist, Failure> {
+    async fn apply_plan(&mut self, earlier: &Candidate, plan: &Plan) -> Result<Playlist, Failure> {
         let playlist = row_of(&earlier.list).id;
         if !plan.remove.is_empty() {
-            let (request, user) = self.sender();
-            let asked = wire::RemoveFromPlaylistRequest {
+            let request = wire::RemoveFromPlaylistRequest {
                 playlist: playlist.clone(),
                 entries: plan.remove.clone(),
-                request,
-                user,
+                request: self.next_request_id(),
+                user: self.user.clone(),
             };
-            self.send(async |mut node| node.remove(asked.clone()).await).await?;
+            self.send(async |mut node| node.remove(request.clone()).await).await?;
         }
-        self.add(&playlist, &plan.add, 0).await?;
+        self.add(&playlist, &plan.add, AT_END).await?;
+
         let (list, entries) = self.entries(&playlist, Page::default()).await?;
         match plan.order(&entries) {
             Some(order) => Ok(self.put_in_order(playlist, order).await?.unwrap_or(list)),
@@ -134,9 +170,15 @@ impl Service<'_> {
         playlist: String,
         entries: Vec<u32>,
     ) -> Result<Option<Playlist>, Failure> {
-        let (request, user) = self.sender();
-        let asked = wire::MoveInPlaylistRequest { playlist, entries, before: 0, request, user };
-        Ok(self.send(async |mut node| node.r#move(asked.clone()).await).await?.playlist)
+        let request = wire::MoveInPlaylistRequest {
+            playlist,
+            entries,
+            before: AT_END,
+            request: self.next_request_id(),
+            user: self.user.clone(),
+        };
+        let edit = self.send(async |mut node| node.r#move(request.clone()).await).await?;
+        Ok(edit.playlist)
     }
 }
 

@@ -14,7 +14,7 @@ use tokio::time::timeout;
 
 use super::args::{Page, Which};
 use super::rules;
-use super::service::{Service, row_of, version};
+use super::service::{Service, Version, row_of};
 use crate::common::locations::{self, Song};
 
 const NAME_COLUMNS_MAX: usize = 56;
@@ -30,6 +30,7 @@ impl Service<'_> {
     ) -> Result<(), Failure> {
         let lists =
             self.playlists(public || owner.is_some(), owner.as_deref().unwrap_or(""), page).await?;
+
         let cells = |list: &Playlist| {
             let row = row_of(list);
             vec![row.id.clone(), row.title.clone(), rows::detail(&row), row.artist, kind(list)]
@@ -44,6 +45,7 @@ impl Service<'_> {
         Ok(())
     }
 
+    /// Prints a playlist with its entries. With `watch`, it prints them again after each change.
     pub(super) async fn print_entries(
         &mut self,
         which: &Which,
@@ -51,47 +53,43 @@ impl Service<'_> {
         watch: bool,
     ) -> Result<(), Failure> {
         let playlist = row_of(&self.find(which).await?).id;
-        let mut asked =
+        let mut request =
             WatchPlaylistsRequest { playlist, user: self.user.clone(), ..Default::default() };
-        let mut shown: Option<(u64, String)> = None;
+
+        let mut shown: Option<Version> = None;
         loop {
-            let (list, entries) = self.entries(&asked.playlist, page).await?;
-            let read = version(&list);
-            if shown.as_ref().is_none_or(|it| it.0 <= read.0 && *it != read) {
-                shown = Some(read);
+            let (list, entries) = self.entries(&request.playlist, page).await?;
+            let version = Version::of(&list);
+            // A version that is older than the one shown is skipped.
+            let is_new = shown
+                .as_ref()
+                .is_none_or(|old| old.revision <= version.revision && *old != version);
+            if is_new {
+                shown = Some(version);
                 if watch || !self.output.is_json() {
                     self.output.show(|| playlist_json(&list), || summary(&list));
                 }
-                print_table(
-                    self.output,
-                    &entries,
-                    entry_json,
-                    if list.smart { song_cells } else { entry_cells },
-                    if list.smart {
-                        "no songs match its rules"
-                    } else {
-                        "no songs; `jam playlist add` adds some"
-                    },
-                );
+                print_songs(self.output, &entries, list.smart);
             }
+
             if !watch {
                 return Ok(());
             }
-            asked.revision = self.next_revision(&asked, list.smart).await?;
+            request.revision = self.next_revision(&request, list.smart).await?;
         }
     }
 
-    /// Outlasts outages. The songs of a smart playlist change without a revision, so for one this
-    /// returns after each wait.
+    /// Waits for a later revision, and keeps retrying during an outage. The songs of a smart
+    /// playlist change without a new revision, so for such a playlist this returns after each wait.
     async fn next_revision(
         &mut self,
-        asked: &WatchPlaylistsRequest,
+        request: &WatchPlaylistsRequest,
         is_smart: bool,
     ) -> Result<u64, Failure> {
         loop {
-            match self.ask(async |mut node| node.watch(asked.clone()).await).await {
-                Ok(reply) if reply.revision > asked.revision => return Ok(reply.revision),
-                Ok(_) if is_smart => return Ok(asked.revision),
+            match self.ask(async |mut node| node.watch(request.clone()).await).await {
+                Ok(reply) if reply.revision > request.revision => return Ok(reply.revision),
+                Ok(_) if is_smart => return Ok(request.revision),
                 Ok(_) => {}
                 Err(failure) if failure.code().kind() == ErrorKind::Retryable => {
                     tokio::time::sleep(RETRY_AFTER).await
@@ -101,36 +99,39 @@ impl Service<'_> {
         }
     }
 
+    /// Prints a playlist as M3U8. Songs with a file get its path below `prefix`, and the others a
+    /// URL.
     pub(super) async fn export(&mut self, which: &Which, prefix: &Path) -> Result<(), Failure> {
         let row = row_of(&self.find(which).await?);
-        let ((_, entries), base) =
-            (self.entries(&row.id, Page::default()).await?, self.base_url().await?);
+        let (_, entries) = self.entries(&row.id, Page::default()).await?;
+        let base = self.base_url().await?;
+
         let tracks: Vec<Song> = entries.iter().filter_map(track_without_file).collect();
         let cluster = &mut self.catalog.cluster;
         let finding = locations::find(self.options, cluster, &base, &tracks, self.output);
         let mut urls = Box::pin(finding).await?.into_iter();
-        let located: Vec<_> = entries
-            .iter()
-            .filter_map(|entry| match track_without_file(entry) {
-                Some(_) => Some((entry, urls.next()?)),
-                None => Some((entry, file_location(entry, prefix)?)),
-            })
-            .collect();
+
+        let mut located = Vec::new();
+        for entry in &entries {
+            let location = if track_without_file(entry).is_some() {
+                urls.next()
+            } else {
+                file_location(entry, prefix)
+            };
+            if let Some(location) = location {
+                located.push((entry, location));
+            }
+        }
+
         if !self.output.is_json() {
             self.output.line(format!("#EXTM3U\n#PLAYLIST:{}", text::clean(&row.title)));
         }
         for (entry, location) in &located {
-            let (song, mut object) = (entry.song.clone().unwrap_or_default(), entry_json(entry));
+            let mut object = entry_json(entry);
             object["location"] = location.as_str().into();
-            let name = if song.artist.is_empty() {
-                song.title
-            } else {
-                format!("{} - {}", song.artist, song.title)
-            };
-            let secs = song.length_ms.saturating_add(500) / 1000;
-            self.output
-                .show(|| object, || format!("#EXTINF:{secs},{}\n{location}", text::clean(&name)));
+            self.output.show(|| object, || m3u_entry(entry, location));
         }
+
         if located.len() < entries.len() {
             self.output.remark(&format!(
                 "left out {} that you can't play",
@@ -140,34 +141,37 @@ impl Service<'_> {
         Ok(())
     }
 
-    /// Where browsers and other players reach the cluster.
+    /// The URL at which browsers and other players reach the cluster.
     pub(super) async fn base_url(&self) -> Result<String, Failure> {
-        let (node, status) = (self.catalog.cluster.door(), self.catalog.cluster.status());
-        let told =
-            timeout(self.options.deadline, node.page("/web/address", ADDRESS_BYTES_MAX)).await;
-        let told: Value =
-            told.ok().flatten().and_then(|it| serde_json::from_slice(&it).ok()).unwrap_or_default();
-        if let Some(url) = told["public_url"].as_str().filter(|url| !url.is_empty()) {
+        let node = self.catalog.cluster.door();
+        let fetching = node.page("/web/address", ADDRESS_BYTES_MAX);
+        if let Ok(Some(body)) = timeout(self.options.deadline, fetching).await
+            && let Ok(reply) = serde_json::from_slice::<Value>(&body)
+            && let Some(url) = reply["public_url"].as_str()
+            && !url.is_empty()
+        {
             return Ok(text::clean(url.trim_end_matches('/')));
         }
+
+        // The node has no public URL or did not send it, so its own address is used.
+        let status = self.catalog.cluster.status();
         let member = status.nodes.iter().find(|node| node.id == status.answered_by);
         let address = &member.ok_or_else(|| malformed("a node that is not a member"))?.address;
-        Ok(format!(
-            "{}://{}",
-            if self.options.reach()?.tls { "https" } else { "http" },
-            text::clean(address)
-        ))
+        let scheme = if self.options.reach()?.tls { "https" } else { "http" };
+        Ok(format!("{scheme}://{}", text::clean(address)))
     }
 }
 
 /// Adds playlists, likes and follows to the object of `jam me export`.
 pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<(), Failure> {
-    let (mut service, whole) = (Service::open(options, Output::silent()).await?, Page::default());
+    let mut service = Service::open(options, Output::silent()).await?;
+    let whole = Page::default();
     let lists = match service.playlists(false, "", whole).await {
         // A node of an earlier release stores none.
         Err(failure) if failure.code() == ErrorCode::Unimplemented => return Ok(()),
         lists => lists?,
     };
+
     let mut exported = Vec::new();
     for list in lists.iter().filter(|list| !list.role.is_empty()) {
         let (list, entries) = service.entries(&row_of(list).id, whole).await?;
@@ -176,16 +180,20 @@ pub(crate) async fn add_to_export(options: &Options, all: &mut Value) -> Result<
         exported.push(object);
     }
     all["playlists"] = exported.into();
-    all["likes"] = json!(service.likes(&["song", "album"], whole).await?);
-    all["follows"] = json!(service.likes(&["artist", "playlist", "person"], whole).await?);
+
+    let likes = service.likes(&["song", "album"], whole).await?;
+    all["likes"] = json!(likes);
+    let follows = service.likes(&["artist", "playlist", "person"], whole).await?;
+    all["follows"] = json!(follows);
     Ok(())
 }
 
-/// The fields of its row, and its own.
+/// One object with the fields of the playlist and those of its row.
 pub(super) fn playlist_json(list: &Playlist) -> Value {
     flattened(json!(list), "row")
 }
 
+/// A headline with the main facts, followed by the description and the rules.
 pub(super) fn summary(list: &Playlist) -> String {
     let row = row_of(list);
     let mut facts =
@@ -194,24 +202,29 @@ pub(super) fn summary(list: &Playlist) -> String {
         facts.push(text::count(list.followers as usize, "follower"));
     }
     if !list.editors.is_empty() {
-        facts.push(format!(
-            "editors: {}",
-            list.editors.iter().map(|it| it.name.as_str()).collect::<Vec<_>>().join(", ")
-        ));
+        let editors: Vec<&str> = list.editors.iter().map(|editor| editor.name.as_str()).collect();
+        facts.push(format!("editors: {}", editors.join(", ")));
     }
-    let head = format!("{}  {}  ({})", row.id, row.title, facts.join(", "));
-    let rules = list.rules.as_ref().map(|it| format!("rules: {}", rules::describe(it)));
-    [head.as_str()]
-        .into_iter()
-        .chain(list.description.lines())
-        .chain(rules.as_deref())
-        .map(text::clean)
-        .collect::<Vec<_>>()
-        .join("\n")
+
+    let mut lines = vec![format!("{}  {}  ({})", row.id, row.title, facts.join(", "))];
+    lines.extend(list.description.lines().map(str::to_owned));
+    if let Some(smart) = &list.rules {
+        lines.push(format!("rules: {}", rules::describe(smart)));
+    }
+    lines.iter().map(|line| text::clean(line)).collect::<Vec<_>>().join("\n")
 }
 
 fn kind(list: &Playlist) -> String {
     if list.smart { format!("{}, smart", list.visibility) } else { list.visibility.clone() }
+}
+
+fn print_songs(output: Output, entries: &[PlaylistEntry], is_smart: bool) {
+    if is_smart {
+        print_table(output, entries, entry_json, song_cells, "no songs match its rules");
+    } else {
+        let if_empty = "no songs; `jam playlist add` adds some";
+        print_table(output, entries, entry_json, entry_cells, if_empty);
+    }
 }
 
 fn entry_json(entry: &PlaylistEntry) -> Value {
@@ -234,7 +247,8 @@ fn song_cells(entry: &PlaylistEntry) -> Vec<String> {
     vec![song.id.clone(), rows::name(&song), rows::length(&song)]
 }
 
-/// Lifts the fields of an inner object. The outer ones win.
+/// Moves the fields of the object under the key `inner` to the top level. Fields that are there
+/// already keep their values.
 fn flattened(mut outer: Value, inner: &str) -> Value {
     if let Some(fields) = outer.as_object_mut()
         && let Some(Value::Object(mut lifted)) = fields.remove(inner)
@@ -245,17 +259,20 @@ fn flattened(mut outer: Value, inner: &str) -> Value {
     outer
 }
 
+/// Prints one JSON object for each item, or else a table.
 pub(super) fn print_table<T>(
     output: Output,
     all: &[T],
     json: fn(&T) -> Value,
     cells: fn(&T) -> Vec<String>,
-    none: &str,
+    if_empty: &str,
 ) {
     if all.is_empty() {
-        output.remark(none);
+        output.remark(if_empty);
     } else if output.is_json() {
-        all.iter().for_each(|one| output.show(|| json(one), String::new));
+        for item in all {
+            output.show(|| json(item), String::new);
+        }
     } else {
         let clean = |row: Vec<String>| {
             row.iter().map(|cell| text::fit(&text::clean(cell), NAME_COLUMNS_MAX)).collect()
@@ -264,21 +281,39 @@ pub(super) fn print_table<T>(
     }
 }
 
-/// It is named by its track, which an import recognizes.
+/// The track of an entry that has no path. The export names such a song by its track, which an
+/// import recognises.
 fn track_without_file(entry: &PlaylistEntry) -> Option<Song> {
-    let song = entry.song.as_ref().filter(|_| entry.path.is_empty())?;
+    if !entry.path.is_empty() {
+        return None;
+    }
+
+    let song = entry.song.as_ref()?;
     match Selection::parse(&format!("track-{}", song.track))? {
         Selection::Track(track) => Some(Song::Track(track, None)),
         _ => None,
     }
 }
 
-/// A line of M3U.
+/// The two lines of a song in an M3U file.
+fn m3u_entry(entry: &PlaylistEntry, location: &str) -> String {
+    let song = entry.song.clone().unwrap_or_default();
+    let name = if song.artist.is_empty() {
+        song.title
+    } else {
+        format!("{} - {}", song.artist, song.title)
+    };
+    let rounded_secs = song.length_ms.saturating_add(500) / 1000;
+    format!("#EXTINF:{rounded_secs},{}\n{location}", text::clean(&name))
+}
+
+/// The path of an entry's file, as a line of an M3U file.
 fn file_location(entry: &PlaylistEntry, prefix: &Path) -> Option<String> {
     if entry.path.is_empty() {
         return None;
     }
+
     let path = prefix.join(&entry.path).to_string_lossy().replace(char::is_control, "?");
-    // Players would take it for a comment, or trim it.
+    // Players take a leading `#` for a comment, and trim a leading space.
     Some(if path.starts_with(['#', ' ']) { format!("./{path}") } else { path })
 }

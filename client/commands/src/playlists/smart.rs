@@ -19,24 +19,30 @@ impl Service<'_> {
     pub(super) async fn define_smart(&mut self, args: SmartArgs) -> Result<(), Failure> {
         let typed =
             args.rules.iter().map(|rule| rules::parse(rule)).collect::<Result<Vec<_>, _>>()?;
+
         // An id never names a new playlist. The node decides whether the caller may change it.
         let earlier = if is_id_or_link(&args.name) {
             Some(self.find(&Which { playlist: args.name.trim().to_owned() }).await?)
         } else {
-            self.own_smart(&args.name).await?
+            self.find_own_smart(&args.name).await?
         };
-        let mut all = earlier.as_ref().and_then(|list| list.rules.clone()).unwrap_or_default();
+
+        // The arguments replace only their own parts of the earlier definition.
+        let mut definition =
+            earlier.as_ref().and_then(|list| list.rules.clone()).unwrap_or_default();
         if !typed.is_empty() {
-            all.rules = typed;
+            definition.rules = typed;
         }
-        all.any = args.any || (all.any && !args.match_all);
+        definition.any = args.any || (definition.any && !args.match_all);
         if let Some(order) = &args.order {
-            all.order = rules::parse_order(order);
+            definition.order = rules::parse_order(order);
         }
-        all.limit = args.limit.unwrap_or(all.limit);
+        definition.limit = args.limit.unwrap_or(definition.limit);
+
         let name = earlier.is_none().then_some(args.name);
-        let asked = SaveSmartPlaylistRequest { name, rules: Some(all), ..Default::default() };
-        self.save_smart(earlier, asked).await
+        let request =
+            SaveSmartPlaylistRequest { name, rules: Some(definition), ..Default::default() };
+        self.save_smart(earlier, request).await
     }
 
     pub(super) async fn import_nsp(&mut self, args: &ImportArgs) -> Result<(), Failure> {
@@ -44,37 +50,40 @@ impl Service<'_> {
             let usage = "a smart playlist has rules and no songs to like; leave out --likes";
             return Err(Failure::Usage(usage.to_owned()));
         }
+
         let content = read_file(&args.file)?;
         let list = nsp::parse(&content).map_err(|why| {
-            let shown = text::clean(&args.file.to_string_lossy());
-            Failure::refused(ErrorCode::Invalid, format!("can't import {shown}: {why}"))
+            let path = text::clean(&args.file.to_string_lossy());
+            Failure::refused(ErrorCode::Invalid, format!("can't import {path}: {why}"))
         })?;
         self.depend_on(&content);
         if !list.unknown_keys.is_empty() {
             let keys = list.unknown_keys.join(", ");
             self.output.warn(&format!("these keys have no effect, in Navidrome or in Jam: {keys}"));
         }
+
         let name = args.name.clone().unwrap_or_else(|| name_for(&list.name, &args.file));
-        let earlier = self.own_smart(&name).await?;
-        let all = SmartRules {
+        let earlier = self.find_own_smart(&name).await?;
+        let definition = SmartRules {
             rules: list.rules.into_iter().map(to_wire).collect(),
             any: list.is_any,
             order: list.order,
             limit: list.limit,
         };
-        let asked = SaveSmartPlaylistRequest {
+        let request = SaveSmartPlaylistRequest {
             name: Some(name),
             description: Some(list.comment).filter(|comment| !comment.is_empty()),
             // A second import must not publish what has been made private since.
             visibility: (list.is_public && earlier.is_none()).then(|| "public".to_owned()),
-            rules: Some(all),
+            rules: Some(definition),
             ..Default::default()
         };
-        self.save_smart(earlier, asked).await
+        self.save_smart(earlier, request).await
     }
 
-    /// By its whole name. Warns if a new one would share its name with another playlist.
-    async fn own_smart(&mut self, name: &str) -> Result<Option<Playlist>, Failure> {
+    /// Finds a smart playlist of the user by its whole name. It warns if a new one would share its
+    /// name with another playlist.
+    async fn find_own_smart(&mut self, name: &str) -> Result<Option<Playlist>, Failure> {
         let wanted = name.trim().to_lowercase();
         let mut lists = self.playlists(false, "", Page::default()).await?;
         lists.retain(|list| row_of(list).title.to_lowercase() == wanted);
@@ -84,6 +93,7 @@ impl Service<'_> {
                 text::clean(name)
             ));
         }
+
         lists.retain(|list| list.rules.is_some());
         if lists.len() > 1 {
             return Err(Failure::Usage(format!(
@@ -97,11 +107,12 @@ impl Service<'_> {
     async fn save_smart(
         &mut self,
         earlier: Option<Playlist>,
-        mut asked: SaveSmartPlaylistRequest,
+        mut request: SaveSmartPlaylistRequest,
     ) -> Result<(), Failure> {
-        asked.playlist = earlier.as_ref().map(|list| row_of(list).id).unwrap_or_default();
-        (asked.request, asked.user) = self.sender();
-        let edit = self.send(async |mut node| node.save_smart(asked.clone()).await).await?;
+        request.playlist = earlier.as_ref().map(|list| row_of(list).id).unwrap_or_default();
+        request.request = self.next_request_id();
+        request.user = self.user.clone();
+        let edit = self.send(async |mut node| node.save_smart(request.clone()).await).await?;
         let gone = || {
             Failure::refused(
                 ErrorCode::ItemUnknown,
@@ -109,17 +120,19 @@ impl Service<'_> {
             )
         };
         let list = edit.playlist.ok_or_else(gone)?;
-        if let Some(old) =
-            earlier.and_then(|it| it.rules).filter(|old| Some(old) != list.rules.as_ref())
+
+        if let Some(old) = earlier.and_then(|playlist| playlist.rules)
+            && Some(&old) != list.rules.as_ref()
         {
             self.output.remark(&text::clean(&format!(
                 "its earlier rules were: {}",
                 rules::describe(&old)
             )));
         }
-        if list.rules.as_ref().is_some_and(|it| uses_tempo(&it.rules)) {
+        if list.rules.as_ref().is_some_and(|definition| uses_tempo(&definition.rules)) {
             self.output.warn("a song without a BPM tag has no tempo until it has been queued and Jam has measured it");
         }
+
         self.output.show(|| playlist_json(&list), || summary(&list));
         if row_of(&list).songs == 0 {
             self.output.remark(
@@ -131,7 +144,7 @@ impl Service<'_> {
 }
 
 pub(super) fn is_nsp(file: &Path) -> bool {
-    file.extension().is_some_and(|it| it.eq_ignore_ascii_case("nsp"))
+    file.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("nsp"))
 }
 
 fn to_wire(rule: nsp::Rule) -> SmartRule {

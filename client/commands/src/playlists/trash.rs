@@ -10,7 +10,7 @@ use jam_proto::wire::v1::{self as wire, DeletedPlaylist, Playlist, Row};
 use serde_json::Value;
 
 use super::args::{Page, Which};
-use super::names::{id_in, is_named, only};
+use super::names::{exactly_one, id_in, is_named};
 use super::service::{PAGE_BYTES_MAX, Service, pages, row_of};
 use super::show::{playlist_json, print_table, summary};
 use crate::common::once;
@@ -19,14 +19,18 @@ impl Service<'_> {
     pub(super) async fn delete(&mut self, which: &Which) -> Result<(), Failure> {
         let list = self.find_exactly(which).await?;
         let row = row_of(&list);
-        let (request, user) = self.sender();
-        let asked = wire::DeletePlaylistRequest { playlist: row.id.clone(), request, user };
-        let edit = self.send(async |mut node| node.delete(asked.clone()).await).await?;
+        let request = wire::DeletePlaylistRequest {
+            playlist: row.id.clone(),
+            request: self.next_request_id(),
+            user: self.user.clone(),
+        };
+        let edit = self.send(async |mut node| node.delete(request.clone()).await).await?;
 
         let mut object = playlist_json(&list);
         object["restorable"] = edit.restorable.into();
         object["weekly_times"] = edit.weekly_times.into();
         self.output.show(|| object, || format!("deleted {}", text::clean(&row.title)));
+
         if row.songs > 0 {
             self.output.remark("a room that plays from it stops doing so after the current song");
         }
@@ -51,8 +55,8 @@ impl Service<'_> {
 
     pub(super) async fn restore(&mut self, which: &Which) -> Result<(), Failure> {
         let deleted = self.find_deleted(which).await?;
-        let asked = self.trash_request(&deleted);
-        let call = async |node: NodeClient| client(&node).restore(asked.clone()).await;
+        let request = self.trash_request(&deleted);
+        let call = async |node: NodeClient| client(&node).restore(request.clone()).await;
         let edit = once::send(self.options, &mut self.catalog.cluster, "the change", call).await?;
 
         let list = edit.playlist.unwrap_or(deleted);
@@ -62,8 +66,8 @@ impl Service<'_> {
 
     pub(super) async fn erase(&mut self, which: &Which) -> Result<(), Failure> {
         let list = self.find_deleted(which).await?;
-        let asked = self.trash_request(&list);
-        let call = async |node: NodeClient| client(&node).erase(asked.clone()).await;
+        let request = self.trash_request(&list);
+        let call = async |node: NodeClient| client(&node).erase(request.clone()).await;
         once::send(self.options, &mut self.catalog.cluster, "the change", call).await?;
 
         let name = text::clean(&row_of(&list).title);
@@ -72,11 +76,14 @@ impl Service<'_> {
     }
 
     fn trash_request(&mut self, list: &Playlist) -> wire::TrashRequest {
-        let (request, user) = self.sender();
-        wire::TrashRequest { playlist: row_of(list).id, request, user }
+        wire::TrashRequest {
+            playlist: row_of(list).id,
+            request: self.next_request_id(),
+            user: self.user.clone(),
+        }
     }
 
-    /// By its id, its link or its whole name.
+    /// Finds a deleted playlist by its id, its link or its whole name.
     async fn find_deleted(&mut self, which: &Which) -> Result<Playlist, Failure> {
         let typed = id_in(&which.playlist).unwrap_or(&which.playlist);
         let mut found = self.deleted(Page::default()).await?;
@@ -88,7 +95,7 @@ impl Service<'_> {
             return Err(Failure::refused(ErrorCode::ItemUnknown, text::clean(&message)));
         }
 
-        let deleted = only(found, typed, |deleted| {
+        let deleted = exactly_one(found, typed, |deleted| {
             let date = dates::minute(deleted.deleted_unix);
             format!("{} (deleted {date})", deleted_row(deleted).id)
         })?;
@@ -97,11 +104,11 @@ impl Service<'_> {
 
     async fn deleted(&mut self, page: Page) -> Result<Vec<DeletedPlaylist>, Failure> {
         pages(page, async |offset, limit| {
-            let asked = wire::ListTrashRequest { offset, limit, user: self.user.clone() };
+            let request = wire::ListTrashRequest { offset, limit, user: self.user.clone() };
             let cluster = &mut self.catalog.cluster;
             cluster.extend(self.options.deadline);
             let listing = cluster
-                .ask("the lookup", async |node, _| client(&node).list(asked.clone()).await)
+                .ask("the lookup", async |node, _| client(&node).list(request.clone()).await)
                 .await?;
             Ok(listing.playlists)
         })

@@ -16,15 +16,17 @@ use jam_subsonic::client::{self as subsonic, Account, Client, Listing, Named, Pe
 use super::MoveInArgs;
 use crate::playlists::import::{listed, read_file};
 
-/// An album is recognised by so many of its songs.
+/// At most this many of an album's songs are used to recognise it.
 const ALBUM_SONGS_MAX: usize = 30;
 const PASSWORD_BYTES_MAX: u64 = 4096;
 
+/// What was read from the other player.
 #[derive(Default)]
 pub(super) struct Export {
-    /// Those that are marked, or are on a marked album.
+    /// The songs that are marked, or are on a marked album.
     pub songs: Vec<ListedSong>,
     pub marked: Vec<Marked>,
+    /// How many playlists the source has. This command does not import them.
     pub playlists: usize,
 }
 
@@ -36,7 +38,7 @@ pub(super) struct Marked {
     pub record: ImportedRecord,
 }
 
-/// With indexes of [`Export::songs`].
+/// The kind of item that is marked. The numbers are indexes into [`Export::songs`].
 pub(super) enum Subject {
     Song(usize),
     Album(Vec<usize>),
@@ -44,56 +46,66 @@ pub(super) enum Subject {
 }
 
 impl Export {
+    /// Keeps a song if it is marked itself, or is needed to recognise its marked `album`.
     fn add_song(&mut self, song: ListedSong, record: ImportedRecord, album: Option<&mut Marked>) {
-        let (at, mut is_needed) = (self.songs.len(), says_something(&record));
+        let index = self.songs.len();
+        let mut is_needed = is_marked(&record);
         if is_needed {
-            let title = if song.title.is_empty() { &song.path } else { &song.title }.clone();
+            let title = if song.title.is_empty() { song.path.clone() } else { song.title.clone() };
             self.marked.push(Marked {
-                subject: Subject::Song(at),
+                subject: Subject::Song(index),
                 title,
                 artist: song.artist.clone(),
                 record,
             });
         }
+
         if let Some(Marked { subject: Subject::Album(songs), .. }) = album
             && songs.len() < ALBUM_SONGS_MAX
         {
-            songs.push(at);
+            songs.push(index);
             is_needed = true;
         }
-        self.songs.extend(is_needed.then_some(song));
+
+        if is_needed {
+            self.songs.push(song);
+        }
     }
 }
 
+/// Reads `source`, which is either the URL of a Subsonic server or an iTunes file.
 pub(super) async fn read(
     source: &Path,
     args: &MoveInArgs,
     output: Output,
 ) -> Result<Export, Failure> {
-    let is_url = |it: &&str| it.contains("://") || args.subsonic_user.is_some();
-    let Some(url) = source.to_str().filter(is_url) else {
-        let xml = read_file(source)?;
-        let library =
-            if itunes::detect(&xml) { itunes::parse(&xml) } else { Err(ListError::NotItunes) };
-        return library.map(of_itunes).map_err(|why| {
-            Failure::refused(
-                ErrorCode::Invalid,
-                format!("can't import {}: {why}", text::path(source)),
-            )
-        });
-    };
+    let is_url = |source: &&str| source.contains("://") || args.subsonic_user.is_some();
+    let Some(url) = source.to_str().filter(is_url) else { return read_itunes(source) };
+
     let account = |password| {
         Account::new(url, args.subsonic_user.as_deref(), password)
             .map_err(|why| Failure::Usage(why.to_owned()))
     };
+    // The URL is validated before the user is asked for the password.
     let host = account(String::new())?.host().to_owned();
-    let client = Client::new(account(password(args, &host)?)?, rand::random());
+    let password = read_password(args, &host)?;
+    let client = Client::new(account(password)?, rand::random());
+
     output.remark(&format!("reading the songs of {host}"));
     let export = of_subsonic(&client).await;
     export.map_err(|error| Failure::local("nothing was imported", io::Error::other(error)))
 }
 
-fn password(args: &MoveInArgs, host: &str) -> Result<String, Failure> {
+fn read_itunes(path: &Path) -> Result<Export, Failure> {
+    let xml = read_file(path)?;
+    let library =
+        if itunes::detect(&xml) { itunes::parse(&xml) } else { Err(ListError::NotItunes) };
+    library.map(of_itunes).map_err(|why| {
+        Failure::refused(ErrorCode::Invalid, format!("can't import {}: {why}", text::path(path)))
+    })
+}
+
+fn read_password(args: &MoveInArgs, host: &str) -> Result<String, Failure> {
     let read = match &args.subsonic_password_file {
         Some(path) => jam_files::settings::read(path)
             .map_err(|error| io::Error::other(format!("{}: {error}", text::path(path)))),
@@ -103,71 +115,81 @@ fn password(args: &MoveInArgs, host: &str) -> Result<String, Failure> {
         None => stdin().lock().take(PASSWORD_BYTES_MAX).lines().next().unwrap_or(Ok(String::new())),
     };
     let read = read.map_err(|error| Failure::local("can't read the password", error))?;
+
+    // A file may begin with a byte order mark.
     let line = read.trim_start_matches('\u{feff}').lines().next().filter(|line| !line.is_empty());
     let missing = "the password is missing; type it, or pass it by standard input or --subsonic-password-file";
     line.map(str::to_owned).ok_or_else(|| Failure::Usage(missing.to_owned()))
 }
 
 fn of_itunes(library: itunes::Library) -> Export {
-    let record = |it: Opinion| ImportedRecord {
-        starred: it.is_loved,
-        rating: it.stars,
+    let record = |opinion: Opinion| ImportedRecord {
+        starred: opinion.is_loved,
+        rating: opinion.stars,
         ..Default::default()
     };
+
     let mut export = Export { playlists: library.playlists.len(), ..Export::default() };
     let mut albums = BTreeMap::new();
     for track in library.tracks {
-        let album = Some(record(track.album_opinion)).filter(says_something).map(|record| {
+        let album_record = record(track.album_opinion);
+        let mut album = None;
+        if is_marked(&album_record) {
+            let title = track.entry.album.clone();
             let artist = if track.album_artist.is_empty() {
-                &track.entry.artist
+                track.entry.artist.clone()
             } else {
-                &track.album_artist
+                track.album_artist.clone()
             };
-            let (title, artist) = (track.entry.album.clone(), artist.clone());
+            let key = (title.clone(), artist.clone());
             let subject = Subject::Album(Vec::new());
-            albums.entry((title.clone(), artist.clone())).or_insert(Marked {
-                subject,
-                title,
-                artist,
-                record,
-            })
-        });
-        let (plays, played_unix) = (track.plays, track.played_unix);
-        export.add_song(
-            listed(track.entry),
-            ImportedRecord { plays, played_unix, ..record(track.opinion) },
-            album,
-        );
+            let new_album = Marked { subject, title, artist, record: album_record };
+            album = Some(albums.entry(key).or_insert(new_album));
+        }
+
+        let song_record = ImportedRecord {
+            plays: track.plays,
+            played_unix: track.played_unix,
+            ..record(track.opinion)
+        };
+        export.add_song(listed(track.entry), song_record, album);
     }
+
     export.marked.extend(albums.into_values());
     export
 }
 
 async fn of_subsonic(client: &Client) -> Result<Export, subsonic::Error> {
     client.ping().await?;
-    let (mut listing, mut songs, mut export) = (Listing::default(), Vec::new(), Export::default());
+    let mut listing = Listing::default();
+    let mut songs = Vec::new();
     while let Some(page) = listing.advance(client).await? {
         songs.extend(page);
     }
-    let album = |it: &Named| Some((it.id.clone(), marked(Subject::Album(Vec::new()), it)?));
-    let mut albums: BTreeMap<_, _> = listing.personal_albums().iter().filter_map(album).collect();
+
+    let mut export = Export::default();
+    let by_id =
+        |album: &Named| Some((album.id.clone(), marked(Subject::Album(Vec::new()), album)?));
+    let mut albums: BTreeMap<_, _> = listing.personal_albums().iter().filter_map(by_id).collect();
     for subsonic::Song { path, isrc, artist, title, album, album_id, secs, personal, .. } in songs {
         let song =
             ListedSong { path, isrc, artist, title, album, length_ms: u64::from(secs) * 1000 };
         export.add_song(song, record_of(&personal), albums.get_mut(&album_id));
     }
     export.marked.extend(albums.into_values());
-    export.marked.extend(
-        client.personal_artists().await?.iter().filter_map(|it| marked(Subject::Artist, it)),
-    );
+
+    let artists = client.personal_artists().await?;
+    export.marked.extend(artists.iter().filter_map(|artist| marked(Subject::Artist, artist)));
     Ok(export)
 }
 
-/// The plays of an album or an artist are those of its songs.
+/// Returns an album or an artist if it is starred or rated. Its plays are left out, since they are
+/// those of its songs.
 fn marked(subject: Subject, named: &Named) -> Option<Marked> {
     let record = ImportedRecord { plays: 0, played_unix: 0, ..record_of(&named.personal) };
-    let (title, artist) = (named.name.clone(), named.artist.clone());
-    says_something(&record).then_some(Marked { subject, title, artist, record })
+    let title = named.name.clone();
+    let artist = named.artist.clone();
+    is_marked(&record).then_some(Marked { subject, title, artist, record })
 }
 
 fn record_of(personal: &Personal) -> ImportedRecord {
@@ -175,6 +197,6 @@ fn record_of(personal: &Personal) -> ImportedRecord {
     ImportedRecord { id: String::new(), starred, starred_unix, rating, plays, played_unix }
 }
 
-fn says_something(record: &ImportedRecord) -> bool {
+fn is_marked(record: &ImportedRecord) -> bool {
     record.starred || record.rating > 0 || record.plays > 0
 }

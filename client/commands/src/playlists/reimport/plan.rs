@@ -1,8 +1,8 @@
-//! Which playlist a list was imported into before, and what importing it again changes.
+//! Decides which playlist a list was imported into before, and what importing it again changes.
 //!
-//! A playlist that nobody has edited becomes what its file is now. Any other only gains, at its
-//! end, the songs that no import has brought before. So what the user added, removed or moved stays
-//! that way.
+//! A playlist that nobody has edited becomes a mirror of its file. Any other playlist only gains,
+//! at its end, the songs that no import has brought before. So the user's additions, removals and
+//! moves are kept.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -14,34 +14,49 @@ use super::record::Record;
 pub(super) struct Candidate {
     pub list: Playlist,
     pub entries: Vec<PlaylistEntry>,
-    /// `None`: it was made by hand, on another machine, or by an earlier release.
+    /// The record of its last import. It is `None` if the playlist was made by hand, on another
+    /// machine, or by an earlier release.
     pub record: Option<Record>,
 }
 
+/// How much a playlist resembles a list. The fields are compared in this order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Likeness {
+    is_same_file: bool,
+    shared_songs: usize,
+}
+
+/// The changes that a repeated import makes to a playlist.
 pub(super) struct Plan {
-    /// Entry numbers.
+    /// The numbers of the entries to remove.
     pub remove: Vec<u32>,
-    /// Song ids.
+    /// The ids of the songs to add.
     pub add: Vec<String>,
     /// The songs for the new record.
     pub imported: Vec<String>,
+    /// Whether the playlist is to have exactly the songs of the file, in their order.
     is_mirror: bool,
 }
 
 impl Candidate {
-    /// `None` if it is another playlist of the same name. Of several, the highest is the one.
-    pub fn likeness(&self, new: &Record) -> Option<(bool, usize)> {
-        let songs = self.record.as_ref().map_or_else(|| self.songs(), |it| it.songs.clone());
+    /// Returns `None` if this is an unrelated playlist of the same name. Of several candidates, the
+    /// one with the greatest likeness is chosen.
+    pub fn likeness(&self, new: &Record) -> Option<Likeness> {
+        let songs =
+            self.record.as_ref().map_or_else(|| self.songs(), |record| record.songs.clone());
         let old: BTreeSet<&String> = songs.iter().collect();
         let listed: BTreeSet<&String> = new.songs.iter().collect();
         let shared = old.intersection(&listed).count();
         let has_grown = shared > 0 && shared == old.len();
-        let is_similar = has_grown || 2 * shared > old.len().max(listed.len());
-        let is_same_file = self.record.as_ref().is_some_and(|it| it.file == new.file);
+        let shares_most = 2 * shared > old.len().max(listed.len());
+
+        let is_same_file = self.record.as_ref().is_some_and(|record| record.file == new.file);
         // Some programs export every list under one file name, and the user then renames the
         // playlists.
         let has_name = self.list.row.as_ref().is_some_and(|row| row.title == new.name);
-        (is_similar || is_same_file && has_name).then_some((is_same_file, shared))
+
+        let is_related = has_grown || shares_most || (is_same_file && has_name);
+        is_related.then_some(Likeness { is_same_file, shared_songs: shared })
     }
 
     fn songs(&self) -> Vec<String> {
@@ -55,40 +70,49 @@ impl Plan {
     pub fn new(earlier: &Candidate, new: &Record, is_complete: bool) -> Self {
         let present = earlier.songs();
         let record = earlier.record.as_ref();
-        let is_unedited = record.is_some_and(|it| it.file == new.file && it.songs == present);
+        let is_unedited = record.is_some_and(|old| old.file == new.file && old.songs == present);
         let dropped: Vec<_> =
-            surplus(&present, &new.songs).map(|at| &earlier.entries[at]).collect();
-        let beyond = |songs: &[String], known: &[String]| -> Vec<String> {
-            surplus(songs, known).map(|at| songs[at].clone()).collect()
-        };
+            surplus(&present, &new.songs).map(|index| &earlier.entries[index]).collect();
+
         if is_unedited && dropped.iter().all(|entry| is_complete && is_available(entry)) {
             return Self {
                 remove: dropped.iter().map(|entry| entry.entry).collect(),
-                add: beyond(&new.songs, &present),
+                add: without(&new.songs, &present),
                 imported: new.songs.clone(),
                 is_mirror: true,
             };
         }
-        let mut imported = record.map(|it| it.songs.clone()).unwrap_or_default();
-        let fresh = beyond(&new.songs, &imported);
-        let add = beyond(&fresh, &beyond(&present, &imported));
-        imported.extend(fresh);
+
+        // A song is added only if no import has brought it, and the user has not added it either.
+        let mut imported = record.map(|old| old.songs.clone()).unwrap_or_default();
+        let new_in_file = without(&new.songs, &imported);
+        let added_by_user = without(&present, &imported);
+        let add = without(&new_in_file, &added_by_user);
+        imported.extend(new_in_file);
         Self { remove: Vec::new(), add, imported, is_mirror: false }
     }
 
-    /// The entries in the order of the file, if they are to have that and do not.
+    /// The entry numbers in the order of the file. It is `None` if the playlist is no mirror, or
+    /// has that order already.
     pub fn order(&self, entries: &[PlaylistEntry]) -> Option<Vec<u32>> {
         if !self.is_mirror {
             return None;
         }
+
         let mut by_song = BTreeMap::<&str, VecDeque<u32>>::new();
         for entry in entries {
             by_song.entry(song_of(entry)).or_default().push_back(entry.entry);
         }
-        let songs = self.imported.iter();
-        let order: Vec<u32> =
-            songs.filter_map(|id| by_song.get_mut(id.as_str())?.pop_front()).collect();
-        (!entries.iter().map(|entry| &entry.entry).eq(&order)).then_some(order)
+
+        let mut order = Vec::new();
+        for id in &self.imported {
+            if let Some(numbers) = by_song.get_mut(id.as_str()) {
+                order.extend(numbers.pop_front());
+            }
+        }
+
+        let is_in_order = entries.iter().map(|entry| &entry.entry).eq(&order);
+        (!is_in_order).then_some(order)
     }
 }
 
@@ -102,12 +126,18 @@ fn is_available(entry: &PlaylistEntry) -> bool {
     !matches!(state, None | Some("missing" | "offline" | "restricted"))
 }
 
+/// The songs that `known` lacks, or has less often.
+fn without(songs: &[String], known: &[String]) -> Vec<String> {
+    surplus(songs, known).map(|index| songs[index].clone()).collect()
+}
+
 /// The indexes of the songs that `known` lacks, or has less often.
 fn surplus(songs: &[String], known: &[String]) -> impl Iterator<Item = usize> + use<> {
     let mut counts = BTreeMap::<&str, usize>::new();
     for id in known {
         *counts.entry(id).or_default() += 1;
     }
+
     let mut indexes = Vec::new();
     for (index, id) in songs.iter().enumerate() {
         match counts.get_mut(id.as_str()) {
@@ -151,6 +181,7 @@ mod tests {
         let earlier = candidate("mix", earlier, present);
         let found = listed.replace('!', "");
         let plan = Plan::new(&earlier, &record("mix.m3u", &found), found == listed);
+
         let kept = earlier.entries.iter().filter(|entry| !plan.remove.contains(&entry.entry));
         let mut songs = kept.map(song_of).collect::<String>() + plan.add.concat().as_str();
         if let Some(order) = plan.order(&entries(&songs)) {
@@ -175,10 +206,12 @@ mod tests {
             (Some("aba"), "ab", "abaa", "aba"),
             (None, "bxa", "abc", "bxac"),
         ] {
-            let (songs, noted) = import(before.map(|it| record("mix.m3u", it)), present, listed);
+            let earlier = before.map(|songs| record("mix.m3u", songs));
+            let (songs, new_record) = import(earlier, present, listed);
             assert_eq!(songs, expected);
-            assert_eq!(import(Some(noted), &songs, listed).0, expected, "once more");
+            assert_eq!(import(Some(new_record), &songs, listed).0, expected, "once more");
         }
+
         assert_eq!(import(Some(record("other/mix.m3u", "abc")), "abc", "abd").0, "abcd");
     }
 

@@ -1,5 +1,5 @@
-//! What this machine has imported into each playlist. With that, a later import tells the user's
-//! edits from those of the file.
+//! Records of what this machine has imported into each playlist. They let a later import
+//! distinguish the user's edits from changes of the file.
 
 use std::fs;
 use std::io::{self, Write};
@@ -13,21 +13,23 @@ use tempfile::NamedTempFile;
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Record {
-    /// The file's whole path; empty if several files have added songs.
+    /// The file's absolute path. It is empty if several files have added songs.
     pub file: String,
-    /// The playlist may have been renamed since.
+    /// The name of the list at the import. The playlist may have been renamed since.
     pub name: String,
-    /// Their ids, in order.
+    /// The ids of the imported songs, in order.
     pub songs: Vec<String>,
 }
 
-/// A file for each playlist. Ids of playlists are random, so all clusters and users can share the
-/// folder.
-pub(super) struct Records(PathBuf);
+/// The folder of records, with one file for each playlist. Ids of playlists are random, so all
+/// clusters and users can share it.
+pub(super) struct Records {
+    folder: PathBuf,
+}
 
 impl Records {
     pub fn of(options: &Options) -> Result<Self, Failure> {
-        Ok(Self(options.state_dir()?.join("imports")))
+        Ok(Self { folder: options.state_dir()?.join("imports") })
     }
 
     /// An unreadable record counts as none, and an import then only adds songs.
@@ -36,16 +38,16 @@ impl Records {
     }
 
     pub fn write(&self, playlist: &str, record: &Record) -> io::Result<()> {
-        system::create_private_folder(&self.0)?;
-        let mut file = NamedTempFile::new_in(&self.0)?;
+        system::create_private_folder(&self.folder)?;
+        let mut file = NamedTempFile::new_in(&self.folder)?;
         file.write_all(&serde_json::to_vec(record)?)?;
         file.as_file().sync_all()?;
         file.persist(self.path(playlist))?;
         Ok(())
     }
 
-    /// The id comes from a node, so it is not used as a path.
+    /// The file is named by a hash, since an id from a node is not trusted as a path.
     fn path(&self, playlist: &str) -> PathBuf {
-        self.0.join(format!("{}.json", &blake3::hash(playlist.as_bytes()).to_hex()[..32]))
+        self.folder.join(format!("{}.json", &blake3::hash(playlist.as_bytes()).to_hex()[..32]))
     }
 }
