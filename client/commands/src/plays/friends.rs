@@ -19,12 +19,14 @@ impl Run for FriendsArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
 
-        let (mut cluster, asked) = (options.find().await?, wire::ListeningNowRequest {});
+        let mut cluster = options.find().await?;
+        let request = wire::ListeningNowRequest {};
         let now = cluster
-            .ask("the listeners", async |node, _| node.plays().listening_now(asked).await)
+            .ask("the listeners", async |node, _| node.plays().listening_now(request).await)
             .await?;
-        let row = |it: &wire::ListeningPerson| vec![it.name.clone(), title(&it.song)];
-        show_rows(options.output(), &[], &now.people, |it| flat(json!(it), "song"), row);
+
+        let cells = |person: &wire::ListeningPerson| vec![person.name.clone(), title(&person.song)];
+        show_rows(options.output(), &[], &now.people, |person| flat(json!(person), "song"), cells);
         if now.people.is_empty() {
             options.output().remark(
                 "nobody who shares it is listening; `jam privacy listening-now on` shares yours",

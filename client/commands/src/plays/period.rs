@@ -9,8 +9,14 @@ use jam_proto::plays::Month;
 use jiff::tz::TimeZone;
 
 const DAY_SECS: i64 = 24 * 3600;
-/// What a date leaves out is taken from this.
+/// The parts that a date leaves out are taken from this.
 const FIRST_SECOND: &str = "0000-01-01T00:00:00";
+
+const YEAR_LEN: usize = "2026".len();
+const MONTH_LEN: usize = "2026-12".len();
+const DAY_LEN: usize = "2026-12-24".len();
+const MINUTE_LEN: usize = "2026-12-24T20:00".len();
+const SECOND_LEN: usize = FIRST_SECOND.len();
 
 #[derive(Args, Debug)]
 pub(crate) struct PeriodArgs {
@@ -27,11 +33,12 @@ pub(crate) struct PeriodArgs {
 }
 
 impl PeriodArgs {
-    /// Without --time-zone, dates are local if `is_local`, and else UTC, which gives the same
-    /// result on every machine.
+    /// Resolves the flags to a period. Without `--time-zone`, dates are local if `is_local`, and
+    /// otherwise in UTC, which gives the same result on every machine.
     pub fn read(&self, is_local: bool) -> dates::Period {
         let default = || if is_local { dates::local() } else { TimeZone::UTC };
         let zone = self.time_zone.clone().unwrap_or_else(default);
+
         let range = |text: &Option<String>| range(text.as_deref()?, &zone);
         let from_unix = range(&self.from).map_or(0, |from| from.start);
         let to_unix = range(&self.to).map_or(0, |to| to.end);
@@ -57,24 +64,31 @@ fn when(text: &str) -> Result<String, String> {
 
 /// The seconds of Unix time that a date stands for.
 fn range(text: &str, zone: &TimeZone) -> Option<Range<i64>> {
-    when_in(text, unix(SystemTime::now()), zone)
+    range_in_zone(text, unix(SystemTime::now()), zone)
 }
 
-fn when_in(text: &str, now: i64, zone: &TimeZone) -> Option<Range<i64>> {
+/// The range of Unix time that a date stands for in `zone`.
+fn range_in_zone(text: &str, now: i64, zone: &TimeZone) -> Option<Range<i64>> {
     let is_relative = text == "now" || humantime::parse_duration(text).is_ok();
     if is_relative || text.ends_with('Z') || text.ends_with("+00:00") {
-        return when_at(text, now);
+        return range_in_utc(text, now);
     }
-    // Each end has its own offset, since the clocks may change in between.
-    let civil = when_at(text, now + i64::from(zoned(now, zone).offset().seconds()))?;
-    let [start, end] = [civil.start, civil.end].map(|secs| {
+
+    // The date is first read as if the local clock showed UTC. Each end is then converted with its
+    // own offset, since the clocks may change in between.
+    let local_now = now + i64::from(zoned(now, zone).offset().seconds());
+    let civil = range_in_utc(text, local_now)?;
+    let to_unix = |secs: i64| {
         let instant = zone.to_timestamp(zoned(secs, &TimeZone::UTC).datetime());
-        instant.map_or(secs, |it| it.as_second().max(0))
-    });
+        instant.map_or(secs, |instant| instant.as_second().max(0))
+    };
+
+    let start = to_unix(civil.start);
+    let end = to_unix(civil.end);
     Some(start..end.max(start + 1))
 }
 
-fn when_at(text: &str, now: i64) -> Option<Range<i64>> {
+fn range_in_utc(text: &str, now: i64) -> Option<Range<i64>> {
     let midnight = now / DAY_SECS * DAY_SECS;
     match (text, humantime::parse_duration(text)) {
         ("now", _) => Some(now..now + 1),
@@ -88,17 +102,22 @@ fn when_at(text: &str, now: i64) -> Option<Range<i64>> {
     }
 }
 
+/// The range that a date in UTC stands for: a whole year, month or day, or one second if it has a
+/// time.
 fn date(text: &str) -> Option<Range<i64>> {
     let whole = format!("{text}{}", FIRST_SECOND.get(text.len()..).unwrap_or_default());
     let start = unix(humantime::parse_rfc3339_weak(&whole).ok()?);
-    let after = |months: u32| Month(Month::of(start).0 + months).start_unix().max(start + 1);
-    match text.len() {
-        4 => Some(start..after(12)),
-        7 => Some(start..after(1)),
-        10 => Some(start..start + DAY_SECS),
-        16 | 19.. => Some(start..start + 1),
-        _ => None,
-    }
+    let months_later = |months: u32| Month(Month::of(start).0 + months).start_unix().max(start + 1);
+
+    // The length shows how precise the date is.
+    let end = match text.len() {
+        YEAR_LEN => months_later(12),
+        MONTH_LEN => months_later(1),
+        DAY_LEN => start + DAY_SECS,
+        MINUTE_LEN | SECOND_LEN.. => start + 1,
+        _ => return None,
+    };
+    Some(start..end)
 }
 
 fn unix(time: SystemTime) -> i64 {
@@ -110,23 +129,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_date_stands_for_all_of_its_time() {
+    fn a_date_covers_its_whole_year_month_or_day() {
         let new_year = 1_798_761_600;
         for (text, days) in [("2026", 365), ("2026-12", 31), ("2026-12-31", 1), ("yesterday", 1)] {
-            assert_eq!(when_at(text, new_year + 5), Some(new_year - days * DAY_SECS..new_year));
+            assert_eq!(
+                range_in_utc(text, new_year + 5),
+                Some(new_year - days * DAY_SECS..new_year)
+            );
         }
         for text in ["2026-12-31 23:00", "2026-12-31T23:00:00Z", "1h"] {
-            assert_eq!(when_at(text, new_year).map(|it| it.start), Some(new_year - 3600));
+            assert_eq!(range_in_utc(text, new_year).map(|it| it.start), Some(new_year - 3600));
         }
         for text in
             ["", "2026-02-30", "2026-1", "24.12.2026", "2026-12-31T23:00:00+02:00", "２０２６"]
         {
-            assert_eq!(when_at(text, new_year), None, "{text}");
+            assert_eq!(range_in_utc(text, new_year), None, "{text}");
         }
     }
 
     #[test]
-    fn a_date_in_a_zone_follows_its_clocks() {
+    fn a_date_in_a_zone_follows_daylight_saving_time() {
         let zone = TimeZone::posix("PST8PDT,M3.2.0,M11.1.0").expect("a zone");
         let utc = |text| date(text).expect("a date").start;
         for (text, from, secs) in [
@@ -138,7 +160,7 @@ mod tests {
             ("1h", "2026-12-31T23:00", 1),
         ] {
             assert_eq!(
-                when_in(text, utc("2027"), &zone),
+                range_in_zone(text, utc("2027"), &zone),
                 Some(utc(from)..utc(from) + secs),
                 "{text}"
             );
@@ -156,7 +178,7 @@ mod tests {
             ("yesterday", "2026-03-09T04:30", "2026-03-08T05:00", 23),
         ] {
             let day = utc(from)..utc(from) + hours * 3600;
-            assert_eq!(when_in(text, utc(now), &havana), Some(day), "{text}");
+            assert_eq!(range_in_zone(text, utc(now), &havana), Some(day), "{text}");
         }
     }
 }

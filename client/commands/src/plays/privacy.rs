@@ -28,18 +28,24 @@ impl Run for PrivacyArgs {
         let options = &context.logged_in();
 
         let change = self.setting.zip(self.value);
-        let new = |name: &str| change.as_ref().filter(|it| it.0 == name).map(|it| it.1 == "on");
-        let asked = wire::PrivacyRequest {
-            history: new("history"),
-            listening_now: new("listening-now"),
+        // A setting that the command line does not name is sent as `None`, and stays as it is.
+        let new_value = |name: &str| match &change {
+            Some((setting, value)) if setting == name => Some(value == "on"),
+            _ => None,
+        };
+        let request = wire::PrivacyRequest {
+            history: new_value("history"),
+            listening_now: new_value("listening-now"),
             user: options.user()?,
         };
+
         let mut cluster = options.find().await?;
         let now = cluster
             .edit("the settings", &mut false, async |node, _| {
-                node.plays().privacy(asked.clone()).await
+                node.plays().privacy(request.clone()).await
             })
             .await?;
+
         let row = |name, is_on, if_on, if_off| {
             let cells = if is_on { [name, "on", if_on] } else { [name, "off", if_off] };
             cells.map(str::to_owned).to_vec()

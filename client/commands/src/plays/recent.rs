@@ -29,16 +29,18 @@ impl Run for RecentArgs {
 
         let Self { room, limit } = self;
         let (mut cluster, room) = connect(options, room).await?;
-        let mut asked =
+        let mut request =
             wire::RecentPlaysRequest { room, user: options.user()?, ..Default::default() };
+
         let mut plays = Vec::new();
         while plays.len() < limit {
-            asked.offset = plays.len() as u32;
-            asked.limit = u32::try_from(limit - plays.len()).unwrap_or(u32::MAX);
+            request.offset = plays.len() as u32;
+            request.limit = u32::try_from(limit - plays.len()).unwrap_or(u32::MAX);
             cluster.extend(options.deadline);
             let page = cluster
-                .ask("the history", async |node, _| node.plays().recent(asked.clone()).await)
+                .ask("the history", async |node, _| node.plays().recent(request.clone()).await)
                 .await?;
+
             let is_last =
                 page.plays.is_empty() || plays.len() + page.plays.len() >= page.total as usize;
             plays.extend(page.plays);
@@ -46,17 +48,20 @@ impl Run for RecentArgs {
                 break;
             }
         }
+
         show_rows(
             options.output(),
             &[],
             &plays,
             |play| flat(json!(play), "song"),
             |play| {
-                let place = match asked.room.is_empty() {
-                    true => play.room_name.clone(),
-                    false => text::count(play.listeners as usize, "listener"),
+                // A room's plays show their listeners, and the user's own plays their room.
+                let detail = if request.room.is_empty() {
+                    play.room_name.clone()
+                } else {
+                    text::count(play.listeners as usize, "listener")
                 };
-                vec![dates::minute(play.played_unix), title(&play.song), place]
+                vec![dates::minute(play.played_unix), title(&play.song), detail]
             },
         );
         if plays.is_empty() {

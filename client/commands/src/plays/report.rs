@@ -41,14 +41,14 @@ const TABLE_COLUMNS: [&str; 6] = ["played", "room", "song", "ISRC", "seconds", "
 const SHARE_COLUMNS: [&str; 3] = ["holder", "plays", "amount"];
 const PAYOUT_COLUMNS: [&str; 4] = ["holder", "plays", "left_out", "amount"];
 const SONG_COLUMNS: [&str; 5] = ["title", "artist", "isrc", "plays", "left_out"];
-/// What spreadsheets take for the start of a formula.
+/// The characters that spreadsheets take for the start of a formula.
 const FORMULA_MARKS: [char; 8] = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
 
 impl Run for ReportArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
         let ReportVerb::Plays(args) = self.verb;
-        plays(options, args).await
+        report_plays(options, args).await
     }
 
     fn changes_something(&self) -> bool {
@@ -60,18 +60,21 @@ impl Run for ReportArgs {
     }
 }
 
-async fn plays(options: &Options, args: PlaysArgs) -> Result<(), Failure> {
+async fn report_plays(options: &Options, args: PlaysArgs) -> Result<(), Failure> {
     let output = options.output();
     let is_for_payment = args.pool.is_some() || args.royalties.is_given();
-    let period = args.period.read(!output.is_json() && !args.csv && !is_for_payment);
+    // Reports for programs and for payments use UTC, so that every machine gets the same result.
+    let is_local = !output.is_json() && !args.csv && !is_for_payment;
+    let period = args.period.read(is_local);
     let table = args.royalties.shares.as_deref().map(royalties::read_shares).transpose()?;
     let counting = args.royalties.is_given().then(|| wire::PlayCounting {
         daily_cap: args.royalties.daily_cap.unwrap_or(0),
         per_listener: args.royalties.per_listener,
         utc_offsets: royalties::utc_offsets(&period),
     });
+
     let (mut cluster, room) = connect(options, args.room.clone()).await?;
-    let asked = wire::PlayReportRequest {
+    let request = wire::PlayReportRequest {
         room,
         from_unix: period.from_unix,
         to_unix: period.to_unix,
@@ -79,13 +82,15 @@ async fn plays(options: &Options, args: PlaysArgs) -> Result<(), Failure> {
         user: options.user()?,
         counting,
     };
-    let wire::PlayReport { mut lines, shares, months, counted } =
-        cluster.ask("the report", async |node, _| node.plays().report(asked.clone()).await).await?;
+    let wire::PlayReport { mut lines, shares, months, counted } = cluster
+        .ask("the report", async |node, _| node.plays().report(request.clone()).await)
+        .await?;
     if args.royalties.is_given() && counted.is_none() {
         let message =
             "this node is too old for --daily-cap, --per-listener and --shares; upgrade it";
         return Err(Failure::refused(ErrorCode::Unimplemented, message));
     }
+
     if args.csv {
         output.remark(&period.to_string());
     } else if !output.is_json() {
@@ -94,6 +99,7 @@ async fn plays(options: &Options, args: PlaysArgs) -> Result<(), Failure> {
     if let Some(counted) = counted {
         return show_counted(output, &args, counted.songs, &table.unwrap_or_default(), &months);
     }
+
     if !output.is_json() || args.csv {
         number_namesakes(&mut lines);
     }
@@ -108,11 +114,12 @@ async fn plays(options: &Options, args: PlaysArgs) -> Result<(), Failure> {
                 output,
                 &SHARE_COLUMNS,
                 &shares,
-                |it| with_months(share_json(it), &months),
+                |share| with_months(share_json(share), &months),
                 share_cells,
             );
         }
     }
+
     if lines.is_empty() && shares.is_empty() {
         output.remark(NO_PLAYS);
     }
@@ -120,23 +127,24 @@ async fn plays(options: &Options, args: PlaysArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Tells apart rooms with one name, such as personal rooms. A room's code would let the report's
-/// readers in.
+/// Numbers rooms that have the same name, such as personal rooms. Their codes are not used for
+/// this, since a code would let the report's readers into the room.
 fn number_namesakes(lines: &mut [PlayLine]) {
     let mut rooms_by_name = BTreeMap::<String, Vec<String>>::new();
     for line in lines {
         let rooms = rooms_by_name.entry(line.room_name.clone()).or_default();
-        let earlier = rooms.iter().take_while(|room| **room != line.room).count();
-        if earlier == rooms.len() {
+        let index = rooms.iter().position(|room| *room == line.room).unwrap_or(rooms.len());
+        if index == rooms.len() {
             rooms.push(line.room.clone());
         }
-        if earlier > 0 {
-            line.room_name = format!("{} ({})", line.room_name, earlier + 1);
+        if index > 0 {
+            line.room_name = format!("{} ({})", line.room_name, index + 1);
         }
     }
 }
 
-/// With a pool: the holders, and then the songs that lost plays. Without one: all songs.
+/// Prints a report with royalty options. With a pool, it lists the holders and then the songs that
+/// lost plays to the cap. Without one, it lists all songs.
 fn show_counted(
     output: Output,
     args: &PlaysArgs,
@@ -147,6 +155,7 @@ fn show_counted(
     let payouts = args.pool.map(|cents| royalties::payouts(&songs, table, cents));
     songs.sort_by_key(|song| Reverse((song.left_out, song.plays)));
     let capped = &songs[..songs.partition_point(|song| song.left_out > 0)];
+
     let song_object = |song: &CountedSong| with_months(song_json(song), months);
     match (args.csv, &payouts) {
         (true, None) => output.line(to_csv(&SONG_COLUMNS, songs.iter().map(song_cells))?),
@@ -161,20 +170,24 @@ fn show_counted(
             show_rows(output, &SONG_COLUMNS, capped, song_object, song_cells);
         }
     }
+
     remark_on_counts(output, args, &songs, table);
     remark_months(output, months);
     Ok(())
 }
 
+/// Tells the user how many plays the cap has left out, and how many songs lack shares.
 fn remark_on_counts(output: Output, args: &PlaysArgs, songs: &[CountedSong], table: &Shares) {
     if songs.is_empty() {
         return output.remark(NO_PLAYS);
     }
+
     if let Some(cap) = args.royalties.daily_cap {
         let left_out: u64 = songs.iter().map(|song| song.left_out).sum();
         let all: u64 = songs.iter().map(|song| song.plays + song.left_out).sum();
         let all = text::count(all as usize, "play");
         output.remark(&format!("the daily cap of {cap} left out {left_out} of {all}"));
+
         let late: u64 = songs.iter().map(|song| song.left_out_late).sum();
         if late > 0 {
             output.remark(&format!(
@@ -182,6 +195,7 @@ fn remark_on_counts(output: Output, args: &PlaysArgs, songs: &[CountedSong], tab
             ));
         }
     }
+
     let unlisted = songs.iter().filter(|song| royalties::shares_of(song, table).is_none()).count();
     if args.royalties.shares.is_some() && unlisted > 0 {
         let all = text::count(songs.len(), "song");
@@ -197,8 +211,8 @@ fn song_json(song: &CountedSong) -> Value {
 }
 
 fn song_cells(song: &CountedSong) -> Vec<String> {
-    let texts = [&song.title, &song.artist, &song.isrc].map(String::clone);
-    texts.into_iter().chain([song.plays, song.left_out].map(|it| it.to_string())).collect()
+    let CountedSong { title, artist, isrc, plays, left_out, .. } = song;
+    vec![title.clone(), artist.clone(), isrc.clone(), plays.to_string(), left_out.to_string()]
 }
 
 fn payout_json(payout: &Payout) -> Value {
@@ -219,18 +233,29 @@ fn line_json(line: &PlayLine) -> Value {
     object
 }
 
+/// The cells for [`LINE_COLUMNS`]. A line is either one play or the count of a month.
 fn line_cells(line: &PlayLine, zone: Option<&TimeZone>) -> Vec<String> {
-    let (played, kind) = match line.month.is_empty() {
-        true => (dates::timestamp(line.played_unix, zone), "play"),
-        false => (line.month.clone(), "monthly count"),
-    };
-    let texts =
-        [&played, &line.room_name, &line.title, &line.artist, &line.album, &line.isrc, &line.label];
-    let numbers =
-        [line.seconds, line.listeners.into(), line.listener_seconds].map(|it| it.to_string());
-    texts.into_iter().cloned().chain(numbers).chain([kind.to_owned()]).collect()
+    let is_play = line.month.is_empty();
+    let played =
+        if is_play { dates::timestamp(line.played_unix, zone) } else { line.month.clone() };
+    let kind = if is_play { "play" } else { "monthly count" };
+
+    vec![
+        played,
+        line.room_name.clone(),
+        line.title.clone(),
+        line.artist.clone(),
+        line.album.clone(),
+        line.isrc.clone(),
+        line.label.clone(),
+        line.seconds.to_string(),
+        line.listeners.to_string(),
+        line.listener_seconds.to_string(),
+        kind.to_owned(),
+    ]
 }
 
+/// The cells for [`TABLE_COLUMNS`].
 fn table_cells(line: &PlayLine, zone: &TimeZone) -> Vec<String> {
     vec![
         if line.month.is_empty() {
@@ -259,26 +284,28 @@ fn amount(cents: u64) -> String {
     format!("{}.{:02}", cents / 100, cents % 100)
 }
 
-/// Without the last line's end. Excel needs a byte order mark to read more than ASCII as UTF-8.
+/// Formats rows as CSV, without a final line break. Text that is not ASCII gets a byte order mark,
+/// which Excel needs to read it as UTF-8.
 fn to_csv(columns: &[&str], rows: impl Iterator<Item = Vec<String>>) -> Result<String, Failure> {
     let write = || -> std::io::Result<Vec<u8>> {
         let mut writer = csv::Writer::from_writer(Vec::new());
         writer.write_record(columns)?;
         for row in rows {
-            writer.write_record(row.iter().map(|cell| as_text(cell)))?;
+            writer.write_record(row.iter().map(|cell| escape_formulas(cell)))?;
         }
         writer.into_inner().map_err(|error| error.into_error())
     };
     let bytes = write().map_err(|error| Failure::local("can't write CSV", error))?;
+
     let mark = if bytes.is_ascii() { "" } else { "\u{feff}" };
     Ok(format!("{mark}{}", String::from_utf8_lossy(&bytes).trim_end_matches('\n')))
 }
 
-/// Puts an apostrophe before what would be a formula, also where a spreadsheet splits cells at
-/// semicolons.
-fn as_text(cell: &str) -> String {
+/// Puts an apostrophe before text that would be a formula. It does so after each semicolon too,
+/// since some spreadsheets split cells there.
+fn escape_formulas(cell: &str) -> String {
     let guard = |part: &str| {
-        let start = part.trim_start_matches(|it: char| it.is_whitespace() || it == '"');
+        let start = part.trim_start_matches(|letter: char| letter.is_whitespace() || letter == '"');
         format!("{}{part}", if start.starts_with(FORMULA_MARKS) { "'" } else { "" })
     };
     text::clean(cell).split(';').map(guard).collect::<Vec<_>>().join(";")

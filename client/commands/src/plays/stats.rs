@@ -34,11 +34,14 @@ impl Run for StatsArgs {
         let period = self.period.read(!options.json);
         let limit = self.limit;
         let dates::Period { from_unix, to_unix, .. } = period;
-        let asked = wire::PlayStatsRequest { from_unix, to_unix, limit, user: options.user()? };
-        let (mut cluster, output) = (options.find().await?, options.output());
+        let request = wire::PlayStatsRequest { from_unix, to_unix, limit, user: options.user()? };
+
+        let mut cluster = options.find().await?;
         let stats = cluster
-            .ask("the statistics", async |node, _| node.plays().stats(asked.clone()).await)
+            .ask("the statistics", async |node, _| node.plays().stats(request.clone()).await)
             .await?;
+
+        let output = options.output();
         let count = |plays: u64| text::count(plays as usize, "play");
         if stats.plays == 0 {
             output.remark(&format!("{period}: {NO_PLAYS}"));
@@ -46,14 +49,15 @@ impl Run for StatsArgs {
             let time = humantime::format_duration(Duration::from_secs(stats.seconds));
             output.line(format!("{period}: {}, {time}", count(stats.plays)));
         }
+
         for (heading, top) in
             [("songs", stats.songs), ("artists", stats.artists), ("genres", stats.genres)]
         {
             if !top.is_empty() && !output.is_json() {
                 output.line(format!("\nTop {heading}"));
             }
-            let object = |it: &wire::TopRow| with_months(flat(json!(it), "row"), &stats.months);
-            show_rows(output, &[], &top, object, |it| vec![count(it.plays), title(&it.row)]);
+            let object = |item: &wire::TopRow| with_months(flat(json!(item), "row"), &stats.months);
+            show_rows(output, &[], &top, object, |item| vec![count(item.plays), title(&item.row)]);
         }
         remark_months(output, &stats.months);
         Ok(())

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 
 use crate::plays::period::PeriodArgs;
 
-/// Every sum of so many digits is exact in JSON.
+/// A sum with this many digits is still exact as a JSON number.
 const AMOUNT_DIGITS_MAX: usize = 13;
 
 /// Report what was played, for a room's owner or an operator
@@ -43,7 +43,7 @@ pub(crate) struct PlaysArgs {
     pub royalties: RoyaltyArgs,
 }
 
-// Which plays count, and who is paid for them.
+// The options that decide which plays count, and who is paid for them.
 #[derive(Args, Debug)]
 pub(crate) struct RoyaltyArgs {
     /// Count at most this many plays for one person, song and day, and show what is left out
@@ -64,13 +64,18 @@ impl RoyaltyArgs {
     }
 }
 
+/// Parses a sum of money into cents.
 fn cents(text: &str) -> Result<u64, String> {
     let (whole, decimals) = text.split_once(['.', ',']).unwrap_or((text, ""));
-    let fits =
+    let is_well_formed =
         (1..=AMOUNT_DIGITS_MAX).contains(&whole.len()) && whole != "+" && decimals.len() <= 2;
-    format!("{whole}{decimals:0<2}").parse().ok().filter(|_| fits).ok_or_else(|| {
-        format!("must be a sum such as 250 or 99.95, with at most {AMOUNT_DIGITS_MAX} digits and 2 decimals")
-    })
+
+    match format!("{whole}{decimals:0<2}").parse::<u64>() {
+        Ok(cents) if is_well_formed => Ok(cents),
+        _ => Err(format!(
+            "must be a sum such as 250 or 99.95, with at most {AMOUNT_DIGITS_MAX} digits and 2 decimals"
+        )),
+    }
 }
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
-//! What `--daily-cap`, `--per-listener` and `--shares` need. A node counts the songs, and the sum
-//! is split here, because a table of shares can be larger than a request.
+//! The calculations for `--daily-cap`, `--per-listener` and `--shares`. A node counts the songs,
+//! but the sum is split here, because a table of shares can be larger than a request.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,14 +13,16 @@ use jam_proto::plays::split;
 use jam_proto::wire::v1::{CountedSong, UtcOffset};
 use jiff::Timestamp;
 
-/// What one holder gets.
+/// The payment to one rights holder.
 #[derive(Debug, Default)]
 pub(super) struct Payout {
     pub holder: String,
-    /// Of all songs in which it has a share, as is `left_out`.
+    /// The plays of all songs in which the holder has a share.
     pub plays: u64,
+    /// The plays of those songs that the daily cap has left out.
     pub left_out: u64,
     pub cents: u64,
+    /// The pool is split in proportion to this.
     weight: u64,
 }
 
@@ -37,10 +39,14 @@ pub(super) fn read_shares(path: &Path) -> Result<Shares, Failure> {
 pub(super) fn utc_offsets(period: &dates::Period) -> Vec<UtcOffset> {
     let start = dates::zoned(period.from_unix, &period.zone);
     let first = UtcOffset { from_unix: 0, secs: start.offset().seconds() };
+
     let now = Timestamp::now();
-    let changes = period.zone.following(start.timestamp()).take_while(|it| it.timestamp() <= now);
-    let later = changes
-        .map(|it| UtcOffset { from_unix: it.timestamp().as_second(), secs: it.offset().seconds() });
+    let changes =
+        period.zone.following(start.timestamp()).take_while(|change| change.timestamp() <= now);
+    let later = changes.map(|change| UtcOffset {
+        from_unix: change.timestamp().as_second(),
+        secs: change.offset().seconds(),
+    });
     std::iter::once(first).chain(later).collect()
 }
 
@@ -48,7 +54,8 @@ pub(super) fn shares_of<'a>(song: &CountedSong, shares: &'a Shares) -> Option<&'
     shares.get(&shares::isrc(&song.isrc)?).map(Vec::as_slice)
 }
 
-/// Largest first. Cents are rounded only once, so a holder of many songs is off by less than one.
+/// Splits a pool of `cents` among the holders, with the largest payout first. Cents are rounded
+/// only once, so even a holder of many songs is off by less than one.
 pub(super) fn payouts(songs: &[CountedSong], shares: &Shares, cents: u64) -> Vec<Payout> {
     let mut by_holder = BTreeMap::<String, Payout>::new();
     for song in songs {
@@ -56,6 +63,8 @@ pub(super) fn payouts(songs: &[CountedSong], shares: &Shares, cents: u64) -> Vec
             Some(own) => own.iter().map(|share| (&share.holder, share.parts)).unzip(),
             None => (vec![&song.holder], vec![1]),
         };
+
+        // A holder with several shares in a song gets its plays only once.
         let mut credited = BTreeSet::new();
         for (holder, weight) in holders.into_iter().zip(split(song.weight, &parts)) {
             let key = holder.to_lowercase();
@@ -68,6 +77,7 @@ pub(super) fn payouts(songs: &[CountedSong], shares: &Shares, cents: u64) -> Vec
             }
         }
     }
+
     let mut payouts: Vec<Payout> = by_holder.into_values().collect();
     payouts.sort_by_key(|payout| Reverse(payout.weight));
     let weights: Vec<u64> = payouts.iter().map(|payout| payout.weight).collect();
@@ -97,6 +107,7 @@ mod tests {
         }
     }
 
+    /// The holder, plays and cents of each payout.
     fn paid(songs: &[CountedSong], cents: u64) -> Vec<(String, u64, u64)> {
         let payouts = payouts(songs, &shares::parse(TABLE).expect("shares"), cents);
         payouts.into_iter().map(|it| (it.holder, it.plays, it.cents)).collect()
@@ -112,14 +123,20 @@ mod tests {
     fn amounts_add_up_to_the_pool() {
         let songs = [song("DEA120600001", 7), song("DEA120600002", 3), song("other", 1)];
         for cents in (0..1_000).chain([999_999_999_999_999]) {
-            assert_eq!(paid(&songs, cents).iter().map(|it| it.2).sum::<u64>(), cents);
+            assert_eq!(
+                paid(&songs, cents).iter().map(|(_, _, amount)| *amount).sum::<u64>(),
+                cents
+            );
         }
     }
 
     #[test]
     fn odd_cents_of_many_songs_favor_no_holder() {
         let songs = vec![song("DEA120600002", 1); 1_000];
-        assert_eq!(Vec::from_iter(paid(&songs, 1_000).iter().map(|it| it.2)), [500, 500]);
+        assert_eq!(
+            Vec::from_iter(paid(&songs, 1_000).iter().map(|(_, _, amount)| *amount)),
+            [500, 500]
+        );
     }
 
     #[test]
