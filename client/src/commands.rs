@@ -90,7 +90,7 @@ commands! {
     Likes(playlists::likes::LikesArgs) in Playlist at 4,
     Follow(playlists::follow::FollowArgs) in Playlist at 5,
     Unfollow(playlists::follow::UnfollowArgs) in Playlist at 6,
-    Import(playlists::moving::MoveInArgs) in Playlist at 7,
+    Import(playlists::import_ratings::MoveInArgs) in Playlist at 7,
     Podcast(podcasts::args::PodcastArgs) in Podcast at 1,
     Station(stations::StationArgs) in Station at 1,
     Listen(speakers::listen::ListenArgs) in Listening at 2,
