@@ -1,5 +1,5 @@
-//! What a player borrows from the commands of `jam`. They are handed in, since `jam join` is one of
-//! them.
+//! The commands of `jam` that a player can run. The caller passes them in, because `jam join` is
+//! itself one of those commands.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -13,36 +13,36 @@ use crate::controls::{Edit, Submit};
 
 #[derive(Clone, Copy)]
 pub struct Commands {
-    /// For the keys of the live line.
+    /// Creates the handler for the keys of the live block that edit the room.
     pub keys: fn(&Options, Target) -> Edit<'_>,
-    /// For the edits of the full screen.
+    /// Creates the function that sends the edits of the full screen.
     pub submit: fn(&Options, Target) -> Submit<'_>,
     pub line: CommandLine,
 }
 
-/// Makes the jobs of the full screen.
+/// Creates the jobs of the full screen.
 #[derive(Clone, Copy)]
 pub struct CommandLine {
-    /// Reads what is typed behind `:`. The error is a sentence about what is wrong with it.
+    /// Parses a line that was typed after `:`. The error is a message for the user.
     pub read: fn(&str) -> Result<Asked, String>,
-    /// Extends the last word. Returns the line, and the candidates for that word.
+    /// Completes the last word. Returns the new line, and the candidates for that word.
     pub complete: fn(&str) -> (String, Vec<String>),
-    /// `jam add` for files and folders. The flag is `--next`.
+    /// Creates the job of `jam add` for files and folders. The flag is `--next`.
     pub add_files: fn(Vec<PathBuf>, bool) -> Job,
-    /// The same for ids of the library.
+    /// Creates the job of `jam add` for library ids. The flag is `--next`.
     pub add_items: fn(Vec<String>, bool) -> Job,
 }
 
-/// What a line asks for.
+/// The result of parsing a typed line.
 #[derive(Debug)]
 pub enum Asked {
     Run(Job),
-    /// To read this help.
+    /// The line asks for this help text.
     Help(String),
     Quit,
 }
 
-/// A command that is ready to run beside the screen.
+/// A command that is ready to run while the screen is shown.
 pub struct Job {
     pub kind: JobKind,
     pub changes_something: bool,
@@ -62,7 +62,7 @@ impl fmt::Debug for Job {
 pub enum JobKind {
     AddFiles,
     AddItems,
-    /// It may add songs of the library, and prints what it has done.
+    /// A command that may add library songs, and prints what it has done.
     MayAdd,
     Remove,
     Clear,
@@ -70,8 +70,8 @@ pub enum JobKind {
     Back,
     /// Any other command whose events show all that it does.
     Control,
-    /// Its only line is a link.
+    /// A command that prints a link to the room.
     Invite,
-    /// It has no undo.
+    /// A command that cannot be undone.
     Other,
 }

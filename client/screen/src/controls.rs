@@ -16,13 +16,13 @@ use jam_proto::wire::v1::SubmitReply;
 
 use crate::keys::RoomKey;
 
-/// More keys than this are not waited for: somebody leans on the keyboard.
+/// Further key presses are dropped, because they come from a key that is held down.
 const WAITING_MAX: usize = 8;
 
-/// Does what a key asks for.
+/// Sends the edit for a key press.
 pub type Edit<'a> = Box<dyn Fn(Pressed) -> LocalBoxFuture<'a, Result<(), Failure>> + 'a>;
 
-/// Sends one command until it is settled. The next one may be sent after that.
+/// Sends one command, and retries until it is settled. Only then may the next one be sent.
 pub type Submit<'a> = Box<dyn Fn(Command, Option<Seen>) -> Submitting<'a> + 'a>;
 
 pub type Submitting<'a> = LocalBoxFuture<'a, Result<SubmitReply, Failure>>;
@@ -30,32 +30,32 @@ pub type Submitting<'a> = LocalBoxFuture<'a, Result<SubmitReply, Failure>>;
 /// A key that was pressed.
 #[derive(Clone, Debug)]
 pub struct Pressed {
-    /// Which one.
     pub key: RoomKey,
-    /// The song that is meant by a skip.
+    /// The song that a skip refers to.
     pub skips: Option<EntryId>,
     /// What the listener knew at that moment, if it was up to date.
     pub seen: Option<Seen>,
 }
 
-/// What a listener knows that an edit needs.
+/// The part of a listener's state that an edit needs.
 #[derive(Clone, Debug)]
 pub struct Seen {
-    /// The room.
     pub room: Arc<Room>,
-    /// Shared time.
+    /// The shared time at that moment.
     pub now: SharedTime,
 }
 
 impl Seen {
-    /// `None`: the room may be old, or the time is not known.
-    pub(crate) fn of(look: &ListenerSnapshot) -> Option<Self> {
-        look.followed.filter(|followed| followed.outdated.is_none())?;
-        Some(Self { room: look.room.clone()?, now: look.now? })
+    /// Returns `None` if the room may be outdated, or if the shared time is unknown.
+    pub(crate) fn of(snapshot: &ListenerSnapshot) -> Option<Self> {
+        if snapshot.followed?.outdated.is_some() {
+            return None;
+        }
+        Some(Self { room: snapshot.room.clone()?, now: snapshot.now? })
     }
 }
 
-/// The edits that wait, one after the other.
+/// A queue of key presses, whose edits are sent one at a time.
 pub(crate) struct Controls<'a> {
     edit: Edit<'a>,
     waiting: VecDeque<Pressed>,
@@ -67,7 +67,7 @@ impl<'a> Controls<'a> {
         Self { edit, waiting: VecDeque::new(), running: None }
     }
 
-    /// Takes a key. Steps within a song add up while they wait, and a song is skipped once.
+    /// Queues a key press. Consecutive seeks are merged, and a song is skipped only once.
     pub fn press(&mut self, pressed: Pressed) {
         if let Some(last) = self.waiting.back_mut() {
             if let (RoomKey::Seek { secs }, RoomKey::Seek { secs: more }) = (last.key, pressed.key)
@@ -75,18 +75,20 @@ impl<'a> Controls<'a> {
                 last.key = RoomKey::Seek { secs: secs + more };
                 return;
             }
-            if pressed.key == RoomKey::Skip
-                && (last.key, last.skips) == (pressed.key, pressed.skips)
-            {
+            let is_same_skip = pressed.key == RoomKey::Skip
+                && last.key == RoomKey::Skip
+                && last.skips == pressed.skips;
+            if is_same_skip {
                 return;
             }
         }
+
         if self.waiting.len() < WAITING_MAX {
             self.waiting.push_back(pressed);
         }
     }
 
-    /// Sends all that waits: whoever leaves wants the last key to count.
+    /// Sends all waiting edits, so that the last key before quitting still takes effect.
     pub async fn finish(&mut self) -> Result<(), Failure> {
         while self.running.is_some() || !self.waiting.is_empty() {
             self.next().await?;
@@ -94,7 +96,7 @@ impl<'a> Controls<'a> {
         Ok(())
     }
 
-    /// Sends what waits, and returns when an edit has ended. May be called off at any time.
+    /// Starts the next edit unless one is running, and returns its result. Cancel safe.
     pub async fn next(&mut self) -> Result<(), Failure> {
         if self.running.is_none()
             && let Some(pressed) = self.waiting.pop_front()
@@ -102,9 +104,10 @@ impl<'a> Controls<'a> {
             self.running = Some((self.edit)(pressed));
         }
         let Some(running) = &mut self.running else { return pending().await };
-        let ended = running.await;
+
+        let result = running.await;
         self.running = None;
-        ended
+        result
     }
 }
 
@@ -115,22 +118,23 @@ mod tests {
 
     use super::*;
 
-    /// Says what it was asked for, as an error.
-    fn told(pressed: Pressed) -> LocalBoxFuture<'static, Result<(), Failure>> {
-        let told = format!("{:?}", pressed.key);
-        async move { Err(Failure::refused(ErrorCode::NotCurrent, told)) }.boxed_local()
+    /// Fails with the key's name, so that the test can see which edit was sent.
+    fn fail_with_key(pressed: Pressed) -> LocalBoxFuture<'static, Result<(), Failure>> {
+        let key = format!("{:?}", pressed.key);
+        async move { Err(Failure::refused(ErrorCode::NotCurrent, key)) }.boxed_local()
     }
 
     #[tokio::test]
-    async fn steps_add_up_and_a_song_is_skipped_once() {
-        let mut controls = Controls::new(Box::new(told));
+    async fn seeks_are_merged_and_a_song_is_skipped_once() {
+        let mut controls = Controls::new(Box::new(fail_with_key));
         let step = |secs| RoomKey::Seek { secs };
         for key in [step(10), step(10), step(-10), RoomKey::Skip, RoomKey::Skip, RoomKey::Toggle] {
             controls.press(Pressed { key, skips: Some(EntryId(1)), seen: None });
         }
         controls.press(Pressed { key: RoomKey::Skip, skips: Some(EntryId(2)), seen: None });
+
         for want in ["Seek { secs: 10 }", "Skip", "Toggle", "Skip"] {
-            let refused = controls.next().await.expect_err("it is told");
+            let refused = controls.next().await.expect_err("every edit fails with its key");
             assert_eq!(refused.to_string(), want);
         }
         assert!(controls.next().now_or_never().is_none(), "nothing waits");

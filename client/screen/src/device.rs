@@ -1,5 +1,5 @@
-//! This process as one of a person's devices: its place among their speakers, its volume keys, and
-//! its plays.
+//! This process as one of a person's devices: its entry in their list of speakers, its volume, and
+//! the plays that it reports.
 
 use std::future::pending;
 use std::time::Duration;
@@ -21,32 +21,41 @@ use tokio::time::timeout;
 use crate::memory::{DeviceMemory, Remembered};
 use crate::volume::Volume;
 
-/// How long the end waits for the last plays, and for leaving the list of speakers.
-const FAREWELL_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long stopping waits to report the last plays and to leave the list of speakers.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Who a player is among an account's speakers. It stays the same from room to room.
+/// Identifies a player among an account's speakers. It stays the same from room to room.
 pub struct Identity {
     pub id: u64,
-    /// Empty: the name of the login.
+    /// If this is empty, the name of the login is used.
     pub name: String,
     pub start: Start,
-    /// It is the player of `jam host`.
+    /// Whether this is the player of `jam host`.
     pub is_host: bool,
     /// Whether it starts even if its output is not there yet.
     pub waits_for_output: bool,
-    /// It can be shared, and outlives its rooms.
+    /// Whether this is a house speaker, which can be shared and outlives its rooms.
     pub is_house: bool,
-    /// It never sounds on one output with another room.
+    /// Whether it claims its output, so that it never plays there together with another room.
     pub claims_output: bool,
 }
 
 /// Why a speaker leaves its room and stays listed.
 #[derive(Clone)]
 pub(crate) enum Move {
-    /// It was sent the sound of another room.
+    /// It was asked to play another room.
     To(RoomCode),
     /// A house speaker asks the cluster where it belongs now.
     Ask,
+}
+
+/// Which of the account's speakers play the room.
+#[derive(PartialEq)]
+struct SoundLocation {
+    /// Whether this device plays it.
+    is_here: bool,
+    /// The names of the other speakers that play it.
+    others: Vec<String>,
 }
 
 pub(crate) struct Device {
@@ -56,18 +65,20 @@ pub(crate) struct Device {
     /// `None` without an output.
     plays: Option<PlayReporter>,
     positions: Option<PositionReporter>,
-    /// Counts only without a speaker.
+    /// Used only without a speaker, which has its own volume.
     volume: Volume,
     memory: DeviceMemory,
-    /// It began as it was remembered. Otherwise only the list knows its state.
+    /// Whether the saved state was applied at the start. If not, the list of speakers is the only
+    /// source of this device's state.
     is_restored: bool,
-    /// What was last said: whether it sounds, and which others do.
-    told: (bool, Vec<String>),
-    /// When the last known takeover happened, or 0. `None` before the first list, whose takeover is
-    /// no news.
+    /// The location that the user was last notified of.
+    announced: SoundLocation,
+    /// When the last known takeover happened, or 0 if there was none. It is `None` before the first
+    /// list arrives, whose takeover is not reported.
     takeover_ms: Option<i64>,
     /// Whether another room had the output at the last step.
     was_displaced: bool,
+    /// The notices that have not been printed yet.
     lines: Vec<String>,
     is_json: bool,
 }
@@ -104,8 +115,9 @@ impl Device {
         memory: DeviceMemory,
         is_json: bool,
     ) -> Self {
+        let is_here = speaker.as_ref().is_none_or(Speaker::sounds);
         Self {
-            told: (speaker.as_ref().is_none_or(Speaker::sounds), Vec::new()),
+            announced: SoundLocation { is_here, others: Vec::new() },
             speaker,
             moves_to: watch::Sender::default(),
             plays: has_output.then(PlayReporter::default),
@@ -120,11 +132,15 @@ impl Device {
         }
     }
 
-    /// Mutes a device that was muted. One that `stays_silent` says so, since nobody has asked for
-    /// that in this run.
+    /// Mutes the device if it was muted in its last run. If it `stays_silent`, the user gets a
+    /// notice, because nobody has asked for silence in this run.
     pub fn restore(&mut self, listener: &Listener, stays_silent: bool) {
         self.is_restored = true;
-        self.told.0 |= stays_silent;
+        if stays_silent {
+            // The next step then finds that the location has changed, and reports it.
+            self.announced.is_here = true;
+        }
+
         if self.memory.get().is_muted {
             self.volume.is_muted = true;
             self.volume.apply_to(listener.player());
@@ -134,7 +150,7 @@ impl Device {
         }
     }
 
-    /// This device's own volume, as it is remembered.
+    /// This device's own saved volume, even while its keys control another speaker.
     pub fn own_volume(&self) -> u8 {
         self.memory.get().volume
     }
@@ -143,7 +159,7 @@ impl Device {
         self.memory.get().channel
     }
 
-    /// The channel may be that of a run long ago.
+    /// Reminds the user of a channel other than stereo, which may have been chosen long ago.
     pub fn mention_channel(&mut self) {
         let what = match self.channel() {
             Channel::Stereo => return,
@@ -159,9 +175,11 @@ impl Device {
         self.lines.push(if self.is_json { event.to_string() } else { message.to_owned() });
     }
 
+    /// Notifies the user when another room takes or releases this device's output.
     fn follow_claim(&mut self, listener: &Listener) {
         let is_displaced = listener.claim.as_ref().is_some_and(OutputClaim::is_displaced);
-        match (std::mem::replace(&mut self.was_displaced, is_displaced), is_displaced) {
+        let was_displaced = std::mem::replace(&mut self.was_displaced, is_displaced);
+        match (was_displaced, is_displaced) {
             (false, true) => {
                 self.notify("output_taken", "silent here while another room has this output");
             }
@@ -170,7 +188,8 @@ impl Device {
         }
     }
 
-    /// Saves nothing while a speaker is between rooms, so that a loan leaves no trace.
+    /// Saves the volume and the channel. It saves nothing while a speaker is between rooms, so that
+    /// a loan does not change the owner's settings.
     fn remember(&self) {
         if let Some(speaker) = &self.speaker {
             let is_arriving = !self.is_restored && speaker.list().revision == 0;
@@ -179,9 +198,12 @@ impl Device {
             }
         }
 
-        let own = (self.volume.percent, self.volume.is_muted);
-        let (volume, is_muted) = self.speaker.as_ref().map_or(own, |it| it.level(it.id()));
-        let is_silent = self.speaker.as_ref().is_some_and(|it| !it.sounds() && !it.is_taking());
+        let (volume, is_muted) = match &self.speaker {
+            Some(speaker) => speaker.level(speaker.id()),
+            None => (self.volume.percent, self.volume.is_muted),
+        };
+        let is_silent =
+            self.speaker.as_ref().is_some_and(|speaker| !speaker.sounds() && !speaker.is_taking());
         self.memory.note(Remembered { volume, is_muted, is_silent, channel: self.channel() });
     }
 
@@ -199,16 +221,25 @@ impl Device {
         self.remember();
     }
 
+    /// Reports plays and positions, steps the speaker, and collects notices about both.
     fn follow(&mut self, listener: &Listener) {
-        let look = listener.look();
-        self.plays.iter_mut().for_each(|plays| plays.step(listener, &look));
-        self.positions.iter_mut().for_each(|positions| positions.step(listener, &look));
+        let snapshot = listener.look();
+        if let Some(plays) = &mut self.plays {
+            plays.step(listener, &snapshot);
+        }
+        if let Some(positions) = &mut self.positions {
+            positions.step(listener, &snapshot);
+        }
         if let Some(notice) = self.plays.as_mut().and_then(PlayReporter::take_notice) {
             let event = json!({"event": "notice", "message": notice});
             self.lines.push(if self.is_json { event.to_string() } else { text::clean(&notice) });
         }
-        let Some(speaker) = &mut self.speaker else { return listener.update_claim(&look, 0) };
-        if let Err(failure) = speaker.step(listener, &look) {
+
+        let Some(speaker) = &mut self.speaker else {
+            let handoffs = 0;
+            return listener.update_claim(&snapshot, handoffs);
+        };
+        if let Err(failure) = speaker.step(listener, &snapshot) {
             let line = if self.is_json {
                 error_json(&failure).to_string()
             } else {
@@ -220,10 +251,14 @@ impl Device {
             self.moves_to.send_replace(Some(Move::Ask));
             return;
         }
+
         if speaker.list().revision > 0 {
             let takeover = speaker.list().takeover.as_ref();
-            let known_ms = self.takeover_ms.replace(takeover.map_or(0, |it| it.at_ms));
-            if let Some(new) = takeover.filter(|it| known_ms.is_some_and(|ms| ms != it.at_ms)) {
+            let latest_ms = takeover.map_or(0, |takeover| takeover.at_ms);
+            let known_ms = self.takeover_ms.replace(latest_ms);
+            if let Some(new) = takeover
+                && known_ms.is_some_and(|known_ms| known_ms != latest_ms)
+            {
                 let event = json!({"event": "takeover", "speaker": new.speaker, "by": new.by});
                 self.lines.push(if self.is_json {
                     event.to_string()
@@ -232,43 +267,52 @@ impl Device {
                 });
             }
         }
-        if let Some((asked, room)) = speaker.asked_room().zip(look.room)
+
+        if let Some((asked, room)) = speaker.asked_room().zip(snapshot.room)
             && asked != *room.code()
         {
             self.moves_to.send_replace(Some(Move::To(asked)));
         }
-        let now = (speaker.sounds(), speaker.others().map(|it| it.name.clone()).collect());
-        if now != self.told && !speaker.is_taking() {
-            self.told = now;
-            let event = json!({"event": "speakers", "sounds": self.told.0, "others": self.told.1});
-            self.lines.push(if self.is_json { event.to_string() } else { self.whereabouts() });
+
+        let others = speaker.others().map(|other| other.name.clone()).collect();
+        let location = SoundLocation { is_here: speaker.sounds(), others };
+        if location != self.announced && !speaker.is_taking() {
+            let event =
+                json!({"event": "speakers", "sounds": location.is_here, "others": location.others});
+            self.announced = location;
+            self.lines.push(if self.is_json {
+                event.to_string()
+            } else {
+                self.describe_location()
+            });
         }
     }
 
-    /// Adds a refusal to what there is to tell.
+    /// Adds a refusal to the pending notices.
     pub fn refuse(&mut self, why: &str) {
         self.lines.push(format!("! {why}"));
     }
 
-    /// What there is to tell since the last call.
+    /// Returns the notices that were collected since the last call.
     pub fn take_lines(&mut self) -> Vec<String> {
         std::mem::take(&mut self.lines)
     }
 
-    /// Where the sound is, in words.
-    pub fn whereabouts(&self) -> String {
-        match (self.told.0, text::clean(&self.told.1.join(", "))) {
-            (true, others) if others.is_empty() => "the sound is on this device".to_owned(),
-            (true, others) => format!("the sound is on this device and on {others}"),
-            (false, others) if others.is_empty() => "none of your devices has the sound".to_owned(),
-            (false, others) => format!("the sound is on {others}"),
+    /// Describes which devices play the room.
+    pub fn describe_location(&self) -> String {
+        let others = text::clean(&self.announced.others.join(", "));
+        match (self.announced.is_here, others.is_empty()) {
+            (true, true) => "the sound is on this device".to_owned(),
+            (true, false) => format!("the sound is on this device and on {others}"),
+            (false, true) => "none of your devices has the sound".to_owned(),
+            (false, false) => format!("the sound is on {others}"),
         }
     }
 
-    /// What the volume keys change.
+    /// The volume of the speaker that the volume keys control.
     pub fn volume(&self) -> Volume {
         let Some(speaker) = &self.speaker else { return self.volume };
-        let (percent, is_muted) = speaker.level(controlled(speaker));
+        let (percent, is_muted) = speaker.level(controlled_id(speaker));
         Volume { percent, is_muted }
     }
 
@@ -276,7 +320,7 @@ impl Device {
         self.volume = volume;
         match &mut self.speaker {
             Some(speaker) => {
-                speaker.set_level(controlled(speaker).into(), (volume.percent, volume.is_muted))
+                speaker.set_level(controlled_id(speaker).into(), (volume.percent, volume.is_muted))
             }
             None => volume.apply_to(listener.player()),
         }
@@ -290,24 +334,38 @@ impl Device {
         }
     }
 
-    /// Stops the listener, and tells the cluster.
+    /// Stops the listener, reports the last plays, and leaves the list of speakers unless this
+    /// speaker moves to another room.
     pub async fn stop(self, listener: Listener) -> PlayerStatus {
         self.remember();
+
         let plays = OptionFuture::from(self.plays.map(|plays| plays.finish(&listener)));
-        let positions = OptionFuture::from(self.positions.map(|it| it.finish(&listener)));
-        let leaving = self.speaker.filter(|_| self.moves_to.borrow().is_none());
-        let farewell =
-            join(join(plays, positions), OptionFuture::from(leaving.map(Speaker::detach)));
-        let farewell = join(farewell, self.memory.close());
-        let (told, status) = join(timeout(FAREWELL_TIMEOUT, farewell), listener.stop()).await;
-        if told.is_err() {
+        let positions =
+            OptionFuture::from(self.positions.map(|positions| positions.finish(&listener)));
+        let is_moving = self.moves_to.borrow().is_some();
+        let detach = match self.speaker {
+            Some(speaker) if !is_moving => Some(speaker.detach()),
+            staying_listed => {
+                drop(staying_listed);
+                None
+            }
+        };
+        let reports = join(join(plays, positions), OptionFuture::from(detach));
+        let shutdown = timeout(SHUTDOWN_TIMEOUT, join(reports, self.memory.close()));
+
+        let (confirmed, status) = join(shutdown, listener.stop()).await;
+        if confirmed.is_err() {
             tracing::warn!("no node has confirmed the end of this listening");
         }
         status
     }
 }
 
-/// A silent device is a remote control for the one that sounds.
-fn controlled(speaker: &Speaker) -> &str {
-    speaker.others().next().filter(|_| !speaker.sounds()).map_or(speaker.id(), |other| &other.id)
+/// The id of the speaker that the volume keys control. A silent device is a remote control for the
+/// one that plays.
+fn controlled_id(speaker: &Speaker) -> &str {
+    match speaker.others().next() {
+        Some(other) if !speaker.sounds() => other.id.as_str(),
+        _ => speaker.id(),
+    }
 }

@@ -1,6 +1,6 @@
-//! A listener who was kicked or banned leaves.
+//! Stops a listener whose user was kicked or banned.
 //!
-//! Nodes end the streams of whoever may not enter. In an open room that is not enough: a kicked
+//! Nodes end the streams of users who may not enter. In an open room that is not enough: a kicked
 //! person may still enter, and a stream without a login has no name.
 
 use jam_listener::error::Failure;
@@ -12,7 +12,7 @@ use jam_proto::event::{Event, EventKind};
 use jam_proto::room::Room;
 use jam_proto::rules::{Access, MemberChange};
 
-/// Fails if the news puts the user out of the room. `room` has that news folded in.
+/// Fails if the news removes the user from the room. `room` already includes that news.
 pub fn check(user: &Author, news: &News, room: Option<&Room>) -> Result<(), Failure> {
     let why = match news {
         News::Happened(Event {
@@ -29,14 +29,18 @@ pub fn check(user: &Author, news: &News, room: Option<&Room>) -> Result<(), Fail
     Err(Failure::refused(ErrorCode::NotMember, why))
 }
 
-/// A node ends a kicked member's stream before the event, with the refusal that a stranger gets.
-/// `room` is the last known state.
+/// Replaces a "not invited" failure with its likely cause. A node ends a kicked member's stream
+/// before it sends the event, with the same refusal that any non-member gets. `room` is the last
+/// known state.
 pub fn explain(failure: Failure, room: Option<&Room>) -> Failure {
-    let is_outside = failure.to_string().contains(&Denial::NotInvited.to_string());
-    let why = match room.filter(|_| is_outside).map(|room| room.settings().access) {
-        None => return failure,
-        Some(Access::Private) => "you were kicked from this room",
-        Some(_) => "you were kicked from this room, or it became private",
+    let Some(room) = room else { return failure };
+    if !failure.to_string().contains(&Denial::NotInvited.to_string()) {
+        return failure;
+    }
+
+    let why = match room.settings().access {
+        Access::Private => "you were kicked from this room",
+        _ => "you were kicked from this room, or it became private",
     };
     Failure::refused(failure.code(), why)
 }

@@ -17,7 +17,8 @@ use crate::signals::EndSignals;
 
 const DETACH_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Returns the next room of its owner, or `None` if the time is over or a signal has come.
+/// Waits for the next room of the speaker's owner, and meanwhile plays for borrowers. Returns
+/// `None` at `leave_at`, or when a signal ends the player.
 pub(crate) async fn stand_by(
     standby: &Standby,
     start: impl Fn(&Assignment) -> Result<Listener, Failure>,
@@ -32,13 +33,17 @@ pub(crate) async fn stand_by(
         Some(()) = OptionFuture::from(leave_at.map(sleep_until)) => Ok(None),
         () = end.recv() => Ok(None),
     };
+
     OptionFuture::from(away.map(Away::stop)).await;
     if !matches!(next, Ok(Some(_))) {
+        // The player ends whether or not a node confirms that it has left the list.
         let _ = timeout(DETACH_TIMEOUT, standby.detach()).await;
     }
     next
 }
 
+/// Plays each borrower's room until the speaker is assigned a room of its owner. `away` holds the
+/// running loan, so that the caller can stop it after cancelling this future.
 async fn follow(
     standby: &Standby,
     start: impl Fn(&Assignment) -> Result<Listener, Failure>,
@@ -52,7 +57,10 @@ async fn follow(
         if !assignment.row.is_borrowed {
             return Ok(assignment);
         }
-        away.insert(Away::new(start(&assignment)?, standby, &assignment)).run(|_| true).await;
+
+        let listener = start(&assignment)?;
+        let loan = away.insert(Away::new(listener, standby, &assignment));
+        loan.run(|_| true).await;
         OptionFuture::from(away.take().map(Away::stop)).await;
     }
 }
@@ -73,8 +81,11 @@ impl LoanNotices {
         if !row.is_borrowed {
             return self.returned();
         }
-        if self.borrower.replace(user.clone()).as_ref() != Some(user) {
+
+        let previous = self.borrower.replace(user.clone());
+        if previous.as_ref() != Some(user) {
             let name = text::clean(&row.name);
+            // Quoting fails only for a NUL character, which cleaning has removed.
             let name = shlex::try_quote(&name).unwrap_or_default();
             let user = text::clean(user);
             let message =

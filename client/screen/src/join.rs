@@ -1,7 +1,7 @@
-//! `jam join`: listen, in a terminal.
+//! `jam join`: listens to a room in a terminal.
 //!
-//! A [`Listener`] does it. It has one of two faces: the full screen ([`tui`]), or lines
-//! ([`plain`](crate::plain)).
+//! A [`Listener`] plays the room. One of two frontends shows it: the full screen ([`tui`]), or
+//! scrolling lines ([`plain`](crate::plain)).
 
 use futures_util::future::OptionFuture;
 use jam_audio::{Channel, OutputSpec, PlayerConfig, Trims};
@@ -34,19 +34,20 @@ use crate::signals::EndSignals;
 use crate::tui::{self, Tui};
 use crate::{house, presence, screen};
 
-/// Under this name `jam host` remembers its volume. No speaker's name has a control character.
-const HOST: &str = "\0host";
+/// The device name under which `jam host` saves its volume. It cannot collide with a speaker's
+/// name, which has no control characters.
+const HOST_DEVICE_NAME: &str = "\0host";
 
 /// The room in which a player begins.
 #[allow(clippy::large_enum_variant, reason = "a player has one")]
 pub enum FirstRoom<'a> {
     Found(Target),
-    /// The one that this word names; without one, the default.
+    /// The room that this word names, or the default room if there is no word.
     Named(Option<&'a str>),
 }
 
-/// Listens until the time is over, or a key or a signal ends it. It goes on in each room whose
-/// sound it is sent.
+/// Listens until the time of `--for` is over, or until a key or a signal ends the player. When the
+/// speaker is asked to play another room, it continues there.
 pub async fn join_as(
     options: &Options,
     room: FirstRoom<'_>,
@@ -57,8 +58,8 @@ pub async fn join_as(
 ) -> Result<(), Failure> {
     let spec = OutputSpec::parse(args.output.as_deref().unwrap_or("default"));
     let spec = spec.map_err(|error| Failure::Usage(error.to_string()))?;
-    let (user, leave_at) = (options.author()?, args.stay.map(|stay| Instant::now() + stay));
-    let has_moved = false;
+    let user = options.author()?;
+    let leave_at = args.stay.map(|stay| Instant::now() + stay);
     let mut session = Session {
         options,
         args,
@@ -68,10 +69,11 @@ pub async fn join_as(
         user,
         identity,
         leave_at,
-        has_moved,
+        has_moved: false,
         is_returning: false,
         is_back_in_silence: false,
     };
+
     let mut departure = session.listen(room).await?;
     while let Some(Departure { cluster, from, to, volume, channel }) = departure {
         // After a loan, a house speaker still takes the sound when its owner starts the music and
@@ -81,6 +83,7 @@ pub async fn join_as(
         session.has_moved = true;
         session.is_returning = false;
         session.is_back_in_silence = false;
+
         let room = match to {
             Move::To(room) => room,
             Move::Ask => {
@@ -110,29 +113,36 @@ pub async fn play_offline(
     let spec = spec.map_err(|error| Failure::Usage(error.to_string()))?;
     let mut end =
         EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
+
     let memory = DeviceMemory::open(options, "", args)?;
     let args = &PlayerArgs { volume: memory.get().volume, ..args.clone() };
     let config = player_config(spec.clone(), args, options.trims()?);
     let output = options.output();
+
     let mut player = OfflinePlayer::start(options.author()?, config, downloaded, queue)?;
     player.player.set_channel(memory.get().channel);
     player.claim =
         OutputClaim::start(&options.state_dir()?, &spec, &RoomCode::OUTSIDE, &player.player, false);
-    let showing = async {
-        match !args.headless && !args.plain && screen::can_be_full(output) {
-            true => tui::offline::run(&mut player, args, line, output).await,
-            false => offline::lines::run(&mut player, args, output).await,
+
+    let wants_full_screen = !args.headless && !args.plain;
+    let frontend = async {
+        if wants_full_screen && screen::can_be_full(output) {
+            tui::offline::run(&mut player, args, line, output).await
+        } else {
+            offline::lines::run(&mut player, args, output).await
         }
     };
     let ended = tokio::select! {
-        ended = showing => ended,
+        ended = frontend => ended,
         Some(()) = OptionFuture::from(args.stay.map(sleep)) => player.expect_output(),
         () = end.recv() => Ok(()),
     };
-    ended.and(player.stop())
+
+    let stopped = player.stop();
+    ended.and(stopped)
 }
 
-/// What stays the same from room to room.
+/// The state of a player that lasts from room to room.
 struct Session<'a> {
     options: &'a Options,
     args: &'a PlayerArgs,
@@ -142,16 +152,17 @@ struct Session<'a> {
     user: Author,
     identity: Identity,
     leave_at: Option<Instant>,
+    /// Whether the player has left its first room.
     has_moved: bool,
-    /// A loan has ended, so it takes neither the output nor the default room from the user's other
-    /// players.
+    /// Set after a loan has ended. The player then takes neither the output nor the default room
+    /// from the user's other players.
     is_returning: bool,
-    /// A loan has ended and left it silent. The default room stays, but a later hand-off gives it
-    /// the output.
+    /// Set after a loan has ended and left the player silent. The default room does not change, but
+    /// a later hand-off gives the player the output.
     is_back_in_silence: bool,
 }
 
-/// How a player has left a room, if it goes on.
+/// The state in which a player has left a room, and where it continues.
 struct Departure {
     cluster: ClusterConnection,
     from: RoomCode,
@@ -163,10 +174,11 @@ struct Departure {
 impl Session<'_> {
     /// Listens to one room. Returns where the player goes next, unless it ends.
     async fn listen(&self, room: FirstRoom<'_>) -> Result<Option<Departure>, Failure> {
-        let &Self { options, args, commands, output, leave_at, .. } = self;
+        let &Self { options, args, output, leave_at, .. } = self;
         let is_full = !args.headless && !args.plain && screen::can_be_full(output);
-        let settings = is_full.then(|| tui::Settings::read(args)).transpose()?;
+        let settings = if is_full { Some(tui::Settings::read(args)?) } else { None };
         let cache = self.open_cache()?;
+
         let mut target = match room {
             FirstRoom::Found(target) => target,
             FirstRoom::Named(word) => Target::find(options, word).await?,
@@ -176,45 +188,46 @@ impl Session<'_> {
         }
         let Identity { claims_output, is_host, .. } = self.identity;
         let _registered = claims_output.then(|| target.register_player(options, is_host));
+
         let mut tasks = JoinSet::new();
         let mut listening = self.start(&target, cache, &mut tasks)?;
         let cluster = target.cluster.with_directory(listening.listener.nodes().clone());
         target.cluster = cluster.clone();
+
         let edited = Target::new(options, cluster.clone(), target.room.clone());
-        let ended = match settings {
-            Some(settings) => {
-                let tui = Tui::open(options, args, settings, commands, edited, &listening);
-                listening.attend(tui, leave_at).await
-            }
-            None => {
-                let plain = Plain::open(output, args, (commands.keys)(options, edited));
-                listening.attend(plain, leave_at).await
-            }
-        };
+        let ended = self.show(&mut listening, settings, edited).await;
+
         let Listening { listener, summary, device, .. } = listening;
         let is_called_away = matches!(*device.moves_to.borrow(), Some(Move::Ask));
         if ended.as_ref().is_err_and(|failure| failure.code() == ErrorCode::RoomClosed) {
             target.closed();
-        } else if let Some(room) = listener.room().filter(|_| !is_called_away) {
+        } else if !is_called_away && let Some(room) = listener.room() {
             target.used(Some(room.name()));
         }
+
         let outlives = ended.as_ref().is_err_and(|failure| self.outlive(&device, failure));
-        let next = device.moves_to.borrow().clone().or(outlives.then_some(Move::Ask));
+        let mut next = device.moves_to.borrow().clone();
+        if outlives && next.is_none() {
+            next = Some(Move::Ask);
+        }
         let volume = device.own_volume();
         let channel = device.channel();
         let has_opened = listener.player().has_opened();
         let status = device.stop(listener).await;
         tasks.shutdown().await;
+
         if !outlives {
             ended?;
         }
         // A script must learn that nothing was played in the time of `--for`.
         let has_failed = !has_opened && leave_at.is_some_and(|at| at <= Instant::now());
-        if let Some(trouble) =
-            status.trouble.clone().filter(|_| has_failed && !self.identity.is_host)
+        if has_failed
+            && !self.identity.is_host
+            && let Some(trouble) = status.trouble.clone()
         {
             return Err(Failure::refused(ErrorCode::Audio, trouble));
         }
+
         // `jam host` ends by saying what becomes of the party.
         if !self.identity.is_host || output.is_json() || options.verbose {
             output.show_last(|| summary.to_json(&status), || summary.to_text(&status));
@@ -223,18 +236,45 @@ impl Session<'_> {
         Ok(next.map(|to| Departure { cluster, from, to, volume, channel }))
     }
 
-    /// Keeps a house speaker running after its room is closed, or after it is put out of a room
-    /// that it was sent to. Returns whether it does.
+    /// Runs the full screen if there are `settings` for it, and otherwise the plain frontend. Edits
+    /// are sent to `edited`.
+    async fn show(
+        &self,
+        listening: &mut Listening,
+        settings: Option<tui::Settings>,
+        edited: Target,
+    ) -> Result<(), Failure> {
+        let &Self { options, args, commands, output, leave_at, .. } = self;
+        match settings {
+            Some(settings) => {
+                let tui = Tui::open(options, args, settings, commands, edited, listening);
+                listening.run_frontend(tui, leave_at).await
+            }
+            None => {
+                let plain = Plain::open(output, args, (commands.keys)(options, edited));
+                listening.run_frontend(plain, leave_at).await
+            }
+        }
+    }
+
+    /// Keeps a house speaker running after its room is closed, or after it is removed from a room
+    /// that it was sent to. Returns whether the speaker keeps running.
     fn outlive(&self, device: &Device, failure: &Failure) -> bool {
         let is_host = self.identity.is_host;
+        if !device.speaker.as_ref().is_some_and(Speaker::is_in_house) {
+            return false;
+        }
+
         match failure.code() {
-            _ if !device.speaker.as_ref().is_some_and(Speaker::is_in_house) => return false,
             // It stays listed, since the next room may be sent at any moment.
-            ErrorCode::RoomClosed => _ = device.moves_to.send_replace(Some(Move::Ask)),
-            // It is listed anew, or it would return to an open room.
+            ErrorCode::RoomClosed => {
+                device.moves_to.send_replace(Some(Move::Ask));
+            }
+            // It leaves the list and is added again. Otherwise it would return to an open room.
             ErrorCode::NotMember if self.has_moved && !is_host => {}
             _ => return false,
         }
+
         if !is_host {
             house::notify_closed(self.output.is_json());
         }
@@ -253,8 +293,11 @@ impl Session<'_> {
         let start = |assignment: &Assignment| {
             let cluster = assignment.connection(cluster);
             let room = &assignment.room;
-            let config = self.config(&cluster, room, self.open_cache()?, assignment.volume())?;
-            self.start_listener(config, &cluster, channel, true, false)
+            let cache = self.open_cache()?;
+            let config = self.config(&cluster, room, cache, assignment.volume())?;
+            let waits_for_output = true;
+            let is_returning = false;
+            self.start_listener(config, &cluster, channel, waits_for_output, is_returning)
         };
         house::stand_by(&standby, start, self.leave_at, self.output.is_json()).await
     }
@@ -271,6 +314,7 @@ impl Session<'_> {
         let mut listener =
             Listener::start_with_output(config, cluster.directory(), waits_for_output)?;
         listener.player().set_channel(channel);
+
         // A claim has a real thread, for which simulated time would not wait.
         if self.identity.claims_output && !is_simulated() {
             let state_dir = self.options.state_dir()?;
@@ -305,23 +349,27 @@ impl Session<'_> {
 
     fn open_cache(&self) -> Result<DiskCache, Failure> {
         let dir = self.options.cache_dir()?.join("songs");
-        let cannot =
+        let to_failure =
             |error| Failure::local(format!("can't use the song cache in {}", dir.display()), error);
         let world = self.options.dialer()?.world().clone();
         let mb = self.args.choices.cache_mb;
         let limit = CacheLimit { mb, is_beside_node: self.identity.is_host };
-        DiskCache::for_player(&world, dir.clone(), limit).map_err(cannot)
+        DiskCache::for_player(&world, dir.clone(), limit).map_err(to_failure)
     }
 
+    /// Starts the listener for a room, and the speaker that represents it in the account's list.
     fn start(
         &self,
         target: &Target,
         cache: DiskCache,
         tasks: &mut JoinSet<()>,
     ) -> Result<Listening, Failure> {
-        let (Target { cluster, room, .. }, Self { options, args, spec, user, .. }) = (target, self);
+        let Target { cluster, room, .. } = target;
+        let Self { options, args, spec, user, .. } = self;
         let Identity { id, name, start, is_host, waits_for_output, is_house, .. } = &self.identity;
-        let memory = DeviceMemory::open(options, if *is_host { HOST } else { name }, args)?;
+
+        let memory =
+            DeviceMemory::open(options, if *is_host { HOST_DEVICE_NAME } else { name }, args)?;
         let remembered = memory.get();
         let config = self.config(cluster, room, cache, remembered.volume)?;
         let listener = self.start_listener(
@@ -331,23 +379,29 @@ impl Session<'_> {
             *waits_for_output,
             self.is_returning,
         )?;
-        let is_json = self.output.is_json();
+
         // People start the other players in order to hear them. `jam host` is also started by a
-        // reboot.
+        // reboot, so it stays silent if it was silent before.
         let was_silent = *is_host && remembered.is_silent && *start == Start::Sounding;
         let start = if was_silent { Start::Remote } else { *start };
         let account = options.login.as_ref().filter(|login| !login.saved().reach.as_guest);
         let mut speaker =
             account.map(|_| Speaker::new(&listener, *id, name, remembered.volume, start));
-        speaker.iter_mut().filter(|_| *is_house).for_each(Speaker::join_house);
-        let mut device = Device::new(speaker, *spec != OutputSpec::None, memory, is_json);
-        // The list has the volume of a house speaker that was sent here.
+        if *is_house && let Some(speaker) = &mut speaker {
+            speaker.join_house();
+        }
+
+        let is_json = self.output.is_json();
+        let has_output = *spec != OutputSpec::None;
+        let mut device = Device::new(speaker, has_output, memory, is_json);
+        // A house speaker that was sent here takes its volume from the list of speakers.
         if !(*is_house && self.has_moved) {
             device.restore(&listener, was_silent);
         }
         if !self.has_moved {
             device.mention_channel();
         }
+
         let here = presence::watch(listener.nodes().clone(), room.clone(), tasks);
         let mut listening = Listening::new(listener, device, user.clone(), here, is_json);
         if *is_host {

@@ -1,4 +1,4 @@
-//! Keys while the live line is up.
+//! Reads keys from the terminal, and maps them to the actions of the live block.
 
 use std::time::Duration;
 
@@ -6,33 +6,34 @@ use crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifier
 use jam_world::system::is_in_foreground;
 use tokio::sync::mpsc;
 
-/// How long one look at the keyboard takes at most, and so the thread's end.
-const LOOK: Duration = Duration::from_millis(250);
-/// How far an arrow moves within the song.
+/// The timeout of one poll of the keyboard. The thread notices within this time that it should end.
+const POLL_TIMEOUT: Duration = Duration::from_millis(250);
+/// How far an arrow key seeks.
+const BUFFERED_KEYS: usize = 16;
 pub(crate) const STEP_SECS: i64 = 10;
 
 /// What a key means.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Key {
-    /// It changes the room, for everybody.
+    /// Changes the room for everybody.
     Room(RoomKey),
     Louder,
     Softer,
     Mute,
     /// Moves the account's sound to this device.
     Here,
-    /// How well it is in time, in full, or no more.
+    /// Shows or hides the synchronisation details.
     Detail,
-    /// Which keys there are, or no more.
+    /// Shows or hides the list of keys.
     Help,
-    /// Back to the shell, which can go on with it later.
+    /// Suspends the process and returns to the shell.
     Suspend,
     Quit,
-    /// The window has another size.
+    /// The window was resized.
     Redraw,
 }
 
-/// What a key changes for everybody.
+/// A key that changes the room for everybody.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RoomKey {
     /// Pauses the music, or starts it.
@@ -41,11 +42,11 @@ pub enum RoomKey {
     Skip,
     /// Goes back to the previous song.
     Back,
-    /// A vote to skip the current song.
+    /// Votes to skip the current song.
     Vote,
     /// Moves within the song, ahead or back.
     Seek {
-        /// How far.
+        /// The distance, which is negative for seeking back.
         secs: i64,
     },
 }
@@ -56,48 +57,54 @@ pub(crate) const HELP: [&str; 2] = [
     "  for you: + - volume · m mute · i details · o here · Ctrl-Z suspend · q quit",
 ];
 
-/// Reads keys on a thread of its own if `live`; otherwise there are none, ever. `quit` is what a
-/// terminal that goes away means.
+/// Reads keys on a separate thread, and maps them with `meaning`. Unless `live` is set, the channel
+/// never yields a key. `quit` gives the key to send when the terminal goes away.
 pub fn read<K: Send + 'static>(
     live: bool,
     meaning: fn(&Event) -> Option<K>,
     quit: fn() -> K,
 ) -> mpsc::Receiver<K> {
-    let (sender, receiver) = mpsc::channel(16);
+    let (sender, receiver) = mpsc::channel(BUFFERED_KEYS);
     if live {
-        let reading = std::thread::Builder::new().name("jam-keys".into()).spawn(move || {
-            while !sender.is_closed() {
-                // Keys are for another program then, and a terminal stops whoever reads them all
-                // the same.
-                if !is_in_foreground() {
-                    std::thread::sleep(LOOK);
-                    continue;
-                }
-                let key = match event::poll(LOOK) {
-                    Ok(false) => continue,
-                    Ok(true) => event::read().ok().and_then(|event| meaning(&event)),
-                    // The terminal has gone: so does the listener, as at a hang-up.
-                    Err(_) => Some(quit()),
-                };
-                if let Some(key) = key
-                    && sender.blocking_send(key).is_err()
-                {
-                    break;
-                }
-            }
-        });
-        // Without the thread there are no keys, and music all the same.
-        drop(reading);
+        let thread = std::thread::Builder::new().name("jam-keys".into());
+        // If the thread cannot start, the music still plays, only without keys.
+        let _ = thread.spawn(move || forward_keys(&sender, meaning, quit));
     }
     receiver
 }
 
-/// Whether a terminal in raw mode sent the key instead of a signal.
+/// Sends keys until the receiver is dropped. Blocks.
+fn forward_keys<K>(sender: &mpsc::Sender<K>, meaning: fn(&Event) -> Option<K>, quit: fn() -> K) {
+    while !sender.is_closed() {
+        // In the background the keys belong to another program, and the terminal would stop this
+        // process for reading them.
+        if !is_in_foreground() {
+            std::thread::sleep(POLL_TIMEOUT);
+            continue;
+        }
+
+        let key = match event::poll(POLL_TIMEOUT) {
+            Ok(false) => continue,
+            // An event that cannot be read is ignored, like a key without a meaning.
+            Ok(true) => event::read().ok().and_then(|event| meaning(&event)),
+            // The terminal has gone, so the listener ends as it does on a hang-up.
+            Err(_) => Some(quit()),
+        };
+        if let Some(key) = key
+            && sender.blocking_send(key).is_err()
+        {
+            break;
+        }
+    }
+}
+
+/// Whether the key is Ctrl-C or Ctrl-D. A terminal in raw mode sends these as keys instead of
+/// acting on them.
 pub fn is_interrupt(key: &KeyEvent) -> bool {
     matches!(key.code, KeyCode::Char('c' | 'd')) && key.modifiers.contains(KeyModifiers::CONTROL)
 }
 
-/// What a key means while somebody listens.
+/// Maps a terminal event to its action in the live block.
 pub(crate) fn meaning(event: &Event) -> Option<Key> {
     let key = match event {
         Event::Resize(..) => return Some(Key::Redraw),
@@ -105,12 +112,14 @@ pub(crate) fn meaning(event: &Event) -> Option<Key> {
         Event::Key(key) => key,
         _ => return None,
     };
+
     if is_interrupt(key) {
         return Some(Key::Quit);
     }
     if key.modifiers.contains(KeyModifiers::CONTROL) {
         return (key.code == KeyCode::Char('z')).then_some(Key::Suspend);
     }
+
     Some(match key.code {
         KeyCode::Char(' ' | 'p' | 'P') => Key::Room(RoomKey::Toggle),
         KeyCode::Char('n' | 'N' | '>') => Key::Room(RoomKey::Skip),
@@ -155,6 +164,7 @@ mod tests {
         ] {
             assert_eq!(press(code, plain), Some(want));
         }
+
         assert_eq!(press(KeyCode::Char('c'), KeyModifiers::CONTROL), Some(Key::Quit));
         assert_eq!(press(KeyCode::Char('z'), KeyModifiers::CONTROL), Some(Key::Suspend));
         assert_eq!(press(KeyCode::Char('n'), KeyModifiers::CONTROL), None);

@@ -1,9 +1,10 @@
 //! A player in a terminal, as `jam join` shows it: on the full screen, or in lines.
 //!
-//! It knows no command. Those that its keys and its prompt run are handed in, through `commands`.
+//! It implements no command. The caller passes in those that its keys and its prompt run, through
+//! `commands`.
 //!
-//! **This crate is internal.** It is no interface for other programs, and any release may change
-//! it. Use `jam_client` instead.
+//! **This crate is internal.** It is not an interface for other programs, and any release may
+//! change it. Use `jam_client` instead.
 //!
 //! # Layers
 //!
@@ -16,22 +17,23 @@
 //! | `plain` | Lines that scroll by, with the live block below them |
 //! | `offline` | A player of downloaded songs, without a node |
 //! | `house` | A house speaker while it is in none of its owner's rooms |
-//! | `listening` | What both displays share: the listener, its news, and what ends it |
+//! | `listening` | The state that both frontends share: the listener, its notices, its end |
 //! | `device` | This process as one of a person's speakers |
 //! | `memory` | What a device remembers from one run to the next |
 //! | `volume` | The volume on this machine |
-//! | `commands` | The commands that a player is handed |
+//! | `commands` | The commands that are passed to a player |
 //! | `controls` | The keys that edit the room |
 //! | `line` | The live block |
 //! | `order` | The visible part of the room's play order |
-//! | `notices` | What happens, in words or as JSON lines |
+//! | `notices` | Turns events into lines of text or JSON |
 //! | `summary` | The summary at the end |
 //! | `presence` | Who else is listening |
 //! | `expelled` | Ends a listener who was kicked or banned |
 //! | `followed` | Which node sends the room's events |
 //! | `outage` | Which outages of nodes are worth a notice |
-//! | `unheard` | The notice that no leader's clock is heard |
-//! | `sync` | How well this listener is in time |
+//! | `unheard` | The notice that no leader's clock is reachable |
+//! | `notice` | One notice as text and as JSON |
+//! | `sync` | How accurately this listener is synchronised |
 //! | `pinned` | Keeps the QR code of `jam host` in the live block |
 //! | `screen` | Writes to the terminal |
 //! | `keys` | Reads keys |
@@ -49,6 +51,7 @@ pub mod keys;
 mod line;
 mod listening;
 mod memory;
+mod notice;
 pub mod notices;
 mod offline;
 mod order;

@@ -1,9 +1,9 @@
-//! The live block: what sounds, how far it is, what comes next, who is here, and how well it is in
-//! time.
+//! The live block: the current song and its progress, the next songs, the listeners, and the sync
+//! accuracy.
 //!
-//! It fits its terminal. Where the width is short, what matters least gives way first: the
-//! precision of others' clocks, then their names, then the progress bar. Where there is more, the
-//! bar grows, and more songs and people are named.
+//! The block adapts to the terminal's width. In a narrow terminal, the least important parts are
+//! dropped first: the accuracy of other listeners' clocks, then their names, then the progress bar.
+//! In a wide one, the bar grows, and more songs and people are named.
 
 use jam_audio::{PlayerState, PlayerStatus};
 use jam_listener::listener::follow::Followed;
@@ -25,36 +25,40 @@ use crate::order::{OrderWindow, origin};
 use crate::sync::Sync;
 use crate::{followed, keys};
 
-/// The least columns of the progress bar.
+/// The minimum width of the progress bar.
 const BAR_MIN: usize = 10;
-/// The least columns of a terminal that has one.
+/// The minimum width of a terminal that shows a progress bar.
 const WIDTH_WITH_BAR: usize = 60;
-/// The least columns that a song's name has, if it is as long.
+/// A song's name is never cut to less than this width.
 const SONG_MIN: usize = 12;
-/// Songs that are named as next ones.
+/// The three spaces around a song's name: one after the play mark, and two before the times.
+const SONG_PADDING: usize = 3;
+/// The play mark, [`SONG_PADDING`], and two spaces between the times and the reason for silence.
+const SILENT_LINE_PADDING: usize = 1 + SONG_PADDING + 2;
+/// How many of the next songs are named.
 const NEXT_MAX: usize = 4;
-/// People who are named; more are counted.
+/// How many people are named. The others are only counted.
 const NAMES_MAX: usize = 12;
-/// The same where the width is short.
+/// How many people are named in a narrow terminal.
 const NAMES_FEW: usize = 3;
 
-/// All that the block shows.
+/// The state that the block shows.
 pub(crate) struct LineView<'a> {
     pub room: Option<&'a Room>,
     pub order: Option<&'a OrderWindow>,
     /// Shared time, if it is known.
     pub now: Option<SharedTime>,
-    /// Who sends the room's events.
+    /// The node that sends the room's events.
     pub followed: Option<Followed>,
-    /// Why no leader's clock is heard, if it is known.
+    /// Why no leader's clock is reachable, if that is the case.
     pub unheard: Option<&'a Unheard>,
     pub sync: Sync<'a>,
-    /// Whether that is shown in full.
+    /// Whether the details of `sync` are shown.
     pub in_detail: bool,
     /// Whether the keys are explained.
     pub with_keys: bool,
     pub status: &'a PlayerStatus,
-    /// All of the current song is on this machine.
+    /// Whether the audio that is due next is on this machine.
     pub song_here: bool,
     pub live: &'a LiveDetails,
     pub here: &'a [wire::Listener],
@@ -74,20 +78,22 @@ impl LineView<'_> {
             (Some(_), None) => vec!["waiting for the leader's clock".to_owned()],
             (Some(room), Some(now)) => self.playing(room, now, width),
         };
-        lines.push(self.state(width));
-        let long = |line: String| text::wrap(&line, width);
+        lines.push(self.status_line(width));
+
+        let wrap = |line: String| text::wrap(&line, width);
         if let Some(why) = self.unheard {
-            lines.extend(long(format!("! {}", text::clean(&why.to_string()))));
+            lines.extend(wrap(format!("! {}", text::clean(&why.to_string()))));
         }
         if self.in_detail {
-            lines.extend(self.sync.in_detail().into_iter().flat_map(long));
+            lines.extend(self.sync.in_detail().into_iter().flat_map(wrap));
         }
         if self.with_keys {
-            lines.extend(keys::HELP.into_iter().map(str::to_owned).flat_map(long));
+            lines.extend(keys::HELP.into_iter().map(str::to_owned).flat_map(wrap));
         }
         if let Some(trouble) = &self.status.trouble {
-            lines.extend(long(format!("! {}", text::clean(trouble))));
+            lines.extend(wrap(format!("! {}", text::clean(trouble))));
         }
+
         lines.into_iter().map(|line| text::fit(&line, width)).collect()
     }
 
@@ -96,8 +102,8 @@ impl LineView<'_> {
         let playing = Playing::at(room, now);
         match playing.sound {
             Sound::Nothing | Sound::Entry(_) => {
-                let mut lines = self.sounding(room, playing.queue, width);
-                lines.push(next(self.order, room, now, width));
+                let mut lines = self.current_song(room, playing.queue, width);
+                lines.push(next_songs(self.order, room, now, width));
                 lines
             }
             Sound::Live(live) => {
@@ -119,56 +125,75 @@ impl LineView<'_> {
         lines
     }
 
-    /// The current song and how far it is, or why nothing sounds.
-    fn sounding(&self, room: &Room, sounding: Sounding, width: usize) -> Vec<String> {
-        let why = match self.status.state {
-            PlayerState::Starved if !self.song_here => {
-                Some("the song is still downloading".to_owned())
-            }
-            _ => text::ran_out(self.order.map(|it| &it.head), sounding.playing).or_else(|| {
-                text::silence(sounding.playing, sounding.entry.is_some(), room.stopped())
-            }),
-        };
+    /// The current song and its progress, and the reason if it is silent.
+    fn current_song(&self, room: &Room, sounding: Sounding, width: usize) -> Vec<String> {
+        let why_silent = self.why_silent(room, &sounding);
         let Some(entry) = sounding.entry else {
-            return text::wrap(&format!("⏸ {}", why.unwrap_or_default()), width);
+            return text::wrap(&format!("⏸ {}", why_silent.unwrap_or_default()), width);
         };
+
         let mark = mark(sounding.playing);
-        let (at, length) = (text::clock(sounding.position), text::clock(entry.length()));
-        let whole = with_origin(self.order, room, &entry);
-        let at_of = format!("{at} / {length}");
-        match why {
-            Some(why) if width >= SONG_MIN + at_of.width() + why.width() + 6 => {
-                vec![beside(mark, &entry, &whole, &format!("{at_of}  {why}"), width)]
+        let elapsed = text::clock(sounding.position);
+        let length = text::clock(entry.length());
+        let times = format!("{elapsed} / {length}");
+        let full_name = with_origin(self.order, room, &entry);
+
+        match why_silent {
+            Some(why) if width >= SONG_MIN + times.width() + why.width() + SILENT_LINE_PADDING => {
+                vec![song_line(mark, &entry, &full_name, &format!("{times}  {why}"), width)]
             }
-            Some(why) => vec![beside(mark, &entry, &whole, &at_of, width), format!("  {why}")],
-            None if width < WIDTH_WITH_BAR => vec![beside(mark, &entry, &whole, &at_of, width)],
+            Some(why) => {
+                vec![song_line(mark, &entry, &full_name, &times, width), format!("  {why}")]
+            }
+            None if width < WIDTH_WITH_BAR => {
+                vec![song_line(mark, &entry, &full_name, &times, width)]
+            }
             None => {
-                let times = at.width() + length.width() + 2;
-                let song = beside(mark, &entry, &whole, "", width - times - BAR_MIN);
-                let bar = width - times - song.width();
-                vec![format!(
-                    "{song}{at} {} {length}",
-                    progress(sounding.position, entry.length(), bar)
-                )]
+                // A space separates each time from the bar.
+                let times_width = elapsed.width() + length.width() + 2;
+                let song = song_line(mark, &entry, &full_name, "", width - times_width - BAR_MIN);
+                let bar_width = width - times_width - song.width();
+                let bar = progress(sounding.position, entry.length(), bar_width);
+                vec![format!("{song}{elapsed} {bar} {length}")]
             }
         }
     }
 
-    /// The room, who is here, and how this listener does.
-    fn state(&self, width: usize) -> String {
+    fn why_silent(&self, room: &Room, sounding: &Sounding) -> Option<String> {
+        if self.status.state == PlayerState::Starved && !self.song_here {
+            return Some("the song is still downloading".to_owned());
+        }
+
+        let first_page = self.order.map(|order| &order.head);
+        let has_song = sounding.entry.is_some();
+        text::ran_out(first_page, sounding.playing)
+            .or_else(|| text::silence(sounding.playing, has_song, room.stopped()))
+    }
+
+    /// The room's name, its listeners, and this listener's state.
+    fn status_line(&self, width: usize) -> String {
+        // The indices in `parts` of those that can be shortened.
+        const NAME: usize = 0;
+        const PEOPLE: usize = 1;
+        const SYNC: usize = 3;
+        const QUALITY: usize = 4;
+        const VOLUME: usize = 5;
+        const KEYS: usize = 6;
+        const SHORTENING_ORDER: [usize; 11] =
+            [PEOPLE, KEYS, PEOPLE, PEOPLE, NAME, QUALITY, VOLUME, PEOPLE, SYNC, VOLUME, KEYS];
+
         let name = self.room.map(|room| text::clean(room.name())).unwrap_or_default();
-        let sync = self.sync.in_words().map(|words| {
-            // Without how exactly that is known.
-            let short = words.split(" ±").next().unwrap_or_default().to_owned();
-            vec![words, short]
+        let sync = self.sync.in_words().map(|full| {
+            let without_bound = full.split(" ±").next().unwrap_or_default().to_owned();
+            vec![full, without_bound]
         });
         let quality = self.status.quality.filter(|quality| *quality != Quality::Original);
-        let volume = match self.muted {
-            true => vec!["muted".to_owned()],
-            false => {
-                vec![format!("volume {}%", self.volume), format!("{}%", self.volume), String::new()]
-            }
+        let volume = if self.muted {
+            vec!["muted".to_owned()]
+        } else {
+            vec![format!("volume {}%", self.volume), format!("{}%", self.volume), String::new()]
         };
+
         let parts = [
             Part(vec![name.clone(), text::fit(&name, SONG_MIN)]),
             Part(people(&one_each(self.here), self.unlisted)),
@@ -180,15 +205,11 @@ impl LineView<'_> {
             Part(volume),
             Part(vec!["? for keys".to_owned(), "?".to_owned(), String::new()]),
         ];
-        // The places of the parts above, in the order in which they become shorter.
-        let [name, people, sync, quality, volume, keys] = [0, 1, 3, 4, 5, 6];
-        let yielding =
-            [people, keys, people, people, name, quality, volume, people, sync, volume, keys];
-        format!("  {}", shortened(parts, &yielding, width.saturating_sub(2)))
+        format!("  {}", shortened(parts, &SHORTENING_ORDER, width.saturating_sub(2)))
     }
 }
 
-/// A part of a line, from its longest form to its shortest.
+/// A part of a line, with its forms from the longest to the shortest.
 struct Part(Vec<String>);
 
 impl Part {
@@ -197,17 +218,19 @@ impl Part {
     }
 }
 
-/// The parts in one line. As long as that is too long, they take a shorter form in this order.
-fn shortened<const N: usize>(mut parts: [Part; N], yielding: &[usize], width: usize) -> String {
+/// Joins the parts into one line. While that is too wide, the next part in `order` is replaced by
+/// its shorter form.
+fn shortened<const N: usize>(mut parts: [Part; N], order: &[usize], width: usize) -> String {
     let joined = |parts: &[Part; N]| {
         let texts = parts.iter().map(Part::text).filter(|text| !text.is_empty());
         texts.collect::<Vec<_>>().join(" · ")
     };
-    for place in yielding {
+
+    for index in order {
         if joined(&parts).width() <= width {
             break;
         }
-        let Part(forms) = &mut parts[*place];
+        let Part(forms) = &mut parts[*index];
         if forms.len() > 1 {
             forms.remove(0);
         }
@@ -215,11 +238,13 @@ fn shortened<const N: usize>(mut parts: [Part; N], yielding: &[usize], width: us
     joined(&parts)
 }
 
-/// Who is here: with how well each is in time, by name, some by name, counted, or not at all.
+/// The forms of the list of listeners, from the longest: names with sync accuracy, names, a few
+/// names, a count, and nothing.
 fn people(here: &[wire::Listener], unlisted: usize) -> Vec<String> {
     if here.is_empty() {
         return Vec::new();
     }
+
     let named = |most: usize, name: &dyn Fn(&wire::Listener) -> String| {
         let names: Vec<String> = here.iter().take(most).map(name).collect();
         let more = match here.len().saturating_sub(most) + unlisted {
@@ -229,11 +254,12 @@ fn people(here: &[wire::Listener], unlisted: usize) -> Vec<String> {
         format!("here: {}{more}", names.join(", "))
     };
     let name = |listener: &wire::Listener| text::clean(&listener.user);
-    let in_time = |listener: &wire::Listener| {
+    let with_accuracy = |listener: &wire::Listener| {
         format!("{} {}", name(listener), text::error(listener.offset_error_ns))
     };
+
     vec![
-        named(NAMES_MAX, &in_time),
+        named(NAMES_MAX, &with_accuracy),
         named(NAMES_MAX, &name),
         named(NAMES_FEW, &name),
         format!("{} here", here.len() + unlisted),
@@ -247,37 +273,43 @@ fn with_origin(order: Option<&OrderWindow>, room: &Room, entry: &Entry) -> Strin
     text::entry_song(entry) + &origin.unwrap_or_default()
 }
 
-/// A song, `whole` if that fits, in front of what stands at the right: the song is cut where it has
-/// to be.
-fn beside(mark: &str, entry: &Entry, whole: &str, right: &str, width: usize) -> String {
-    let song = text::entry_song(entry);
-    let left = width.saturating_sub(mark.width() + right.width() + 3).max(SONG_MIN);
-    let song = if whole.width() <= left { whole.to_owned() } else { text::fit(&song, left) };
+/// The play mark, a song, and the text `right`. It uses `full_name` if that fits, and otherwise the
+/// plain name, cut to fit.
+fn song_line(mark: &str, entry: &Entry, full_name: &str, right: &str, width: usize) -> String {
+    let song_width =
+        width.saturating_sub(mark.width() + right.width() + SONG_PADDING).max(SONG_MIN);
+    let song = if full_name.width() <= song_width {
+        full_name.to_owned()
+    } else {
+        text::fit(&text::entry_song(entry), song_width)
+    };
     format!("{mark} {song}  {right}")
 }
 
-/// The next songs, as many as have their place.
-fn next(order: Option<&OrderWindow>, room: &Room, now: SharedTime, width: usize) -> String {
+/// As many of the next songs as fit into one line.
+fn next_songs(order: Option<&OrderWindow>, room: &Room, now: SharedTime, width: usize) -> String {
     let following = room.next_after(now, NEXT_MAX);
-    let songs = |count: usize| {
+    let Some((_, first)) = following.first() else {
+        if order.is_some_and(|order| order.head.requests_closed) {
+            return "  next: nothing; requests are closed".to_owned();
+        }
+        return "  next: nothing yet; `jam add` puts songs into the queue".to_owned();
+    };
+
+    let line_with = |count: usize| {
         let songs = following.iter().take(count).map(|(_, entry)| with_origin(order, room, entry));
         format!("  next: {}", songs.collect::<Vec<_>>().join(" · "))
     };
-    let Some((_, first)) = following.first() else {
-        return match order.is_some_and(|it| it.head.requests_closed) {
-            true => "  next: nothing; requests are closed".to_owned(),
-            false => "  next: nothing yet; `jam add` puts songs into the queue".to_owned(),
-        };
-    };
-    let fitting = (1..=following.len()).rev().map(songs).find(|line| line.width() <= width);
+    let fitting = (1..=following.len()).rev().map(line_with).find(|line| line.width() <= width);
     fitting.unwrap_or_else(|| format!("  next: {}", text::entry_song(first)))
 }
 
-/// `━━━━╸───`, `width` columns.
+/// A progress bar such as `━━━━╸───`, which is `width` columns wide and advances by half columns.
 pub(crate) fn progress(position: Flicks, length: Flicks, width: usize) -> String {
     let share = if length.0 > 0 { position.0 as f64 / length.0 as f64 } else { 0.0 };
     let halves = (share.clamp(0.0, 1.0) * 2.0 * width as f64) as usize;
-    let (full, half) = (halves / 2, halves % 2);
+    let full = halves / 2;
+    let half = halves % 2;
     format!("{}{}{}", "━".repeat(full), "╸".repeat(half), "─".repeat(width - full - half))
 }
 

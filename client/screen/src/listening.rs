@@ -1,4 +1,5 @@
-//! What both faces of `jam join` share: the listener, its news in words, and what ends it.
+//! The state that both frontends of `jam join` share: the listener, its notices, and the conditions
+//! that end it.
 
 use std::future::pending;
 use std::ops::Range;
@@ -22,36 +23,36 @@ use crate::presence::Here;
 use crate::signals::EndSignals;
 use crate::summary::Summary;
 
-/// How long the end waits for the last keys that change the room.
+/// How long quitting waits for the edits that are still pending.
 pub(crate) const LAST_EDIT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Shows a listener, and takes keys.
-pub(crate) trait Face {
-    /// Returns when the user quits, or the room ends for them. May be called off at any time.
+/// Shows a listener's state, and handles keys.
+pub(crate) trait Frontend {
+    /// Returns when the user quits, or can no longer listen to the room. Cancel safe.
     async fn run(&mut self, listening: &mut Listening) -> Result<(), Failure>;
 
-    /// Sends the last edits, and leaves the terminal as it was.
+    /// Sends the last edits, and restores the terminal.
     async fn close(self, listening: &mut Listening);
 }
 
-/// Somebody who listens.
+/// A listener in one room, with the state that a frontend needs.
 pub(crate) struct Listening {
     pub listener: Listener,
     pub device: Device,
-    /// Who presses the keys.
+    /// The author of the edits that keys make.
     pub user: Author,
     pub here: watch::Receiver<Here>,
     pub summary: Summary,
-    /// Why no leader's clock is heard, while none is.
+    /// Why no leader's clock is reachable, while that is the case.
     pub unheard: Option<Unheard>,
     pub order: OrderReader,
     notices: Notices,
-    /// `None`: programs get every event, at once.
+    /// `None` with JSON output, which reports every event at once.
     order_notices: Option<OrderNotices>,
     removals: Removals,
-    /// The last room whose events were all heard. The listener's may be ahead, and lack the songs
-    /// that are removed.
-    heard_room: Option<Arc<Room>>,
+    /// The last room whose events have all been handled. The listener's room may be ahead of it,
+    /// and then lacks the songs that those events remove.
+    handled_room: Option<Arc<Room>>,
 }
 
 impl Listening {
@@ -62,7 +63,6 @@ impl Listening {
         here: watch::Receiver<Here>,
         is_json: bool,
     ) -> Self {
-        let (summary, notices) = (Summary::default(), Notices::new(is_json));
         let order = OrderReader::new(listener.nodes().clone(), user.name().to_owned());
         let order_notices = (!is_json).then(OrderNotices::default);
         let removals = Removals::default();
@@ -71,13 +71,13 @@ impl Listening {
             device,
             user,
             here,
-            summary,
+            summary: Summary::default(),
             unheard: None,
             order,
-            notices,
+            notices: Notices::new(is_json),
             order_notices,
             removals,
-            heard_room: None,
+            handled_room: None,
         }
     }
 
@@ -86,32 +86,35 @@ impl Listening {
         self.notices.omit_start();
     }
 
-    /// Runs a face until it ends, the time is over or a signal comes.
-    pub async fn attend(
+    /// Runs a frontend until it returns, `leave_at` is reached, the speaker is moved, or a signal
+    /// arrives.
+    pub async fn run_frontend(
         &mut self,
-        mut face: impl Face,
+        mut frontend: impl Frontend,
         leave_at: Option<Instant>,
     ) -> Result<(), Failure> {
         let no_signals = |error| Failure::local("can't listen for signals", error);
         let mut end = EndSignals::listen().map_err(no_signals)?;
         let mut moves_to = self.device.moves_to.subscribe();
-        let over = async {
+        let deadline = async {
             match leave_at {
                 Some(at) => sleep_until(at).await,
                 None => pending().await,
             }
         };
+
         let ended = tokio::select! {
-            ended = face.run(self) => ended,
-            () = over => Ok(()),
+            ended = frontend.run(self) => ended,
+            () = deadline => Ok(()),
             Ok(()) = moves_to.changed() => Ok(()),
             () = end.recv() => Ok(()),
         };
-        face.close(self).await;
+
+        frontend.close(self).await;
         ended.map_err(|failure| expelled::explain(failure, self.listener.room().as_deref()))
     }
 
-    /// As [`Listener::next`]. It also returns when the device or the order has something new.
+    /// Like [`Listener::next`], but it also returns when the device or the order has changed.
     pub async fn next(&mut self, within: Duration) -> Result<Option<News>, Failure> {
         let news = tokio::select! {
             news = self.listener.next(within) => news?,
@@ -122,47 +125,55 @@ impl Listening {
         Ok(news)
     }
 
-    /// The lines for one piece of news.
-    pub fn hear(&mut self, news: &News) -> Vec<String> {
+    /// Takes one piece of news, and returns the lines that are due.
+    pub fn handle_news(&mut self, news: &News) -> Vec<String> {
         match news {
             News::Unheard { why, .. } => self.unheard = Some(why.clone()),
             News::Leader { .. } => self.unheard = None,
             _ => {}
         }
+
+        // Only the room before the event can name a song that the event removes.
         let room = self.listener.room();
         let earlier = match news {
             News::Happened(Event { kind: EventKind::Removed { entry }, .. }) => {
-                self.heard_room.as_deref().filter(|room| room.entry(*entry).is_some())
+                self.handled_room.as_deref().filter(|room| room.entry(*entry).is_some())
             }
             // The last vote ends live sound.
             News::Happened(Event { kind: EventKind::Voted { entry, .. }, .. }) => {
-                let has_it = |room: &&Room| room.live().is_some_and(|live| live.stream == *entry);
-                self.heard_room.as_deref().filter(has_it)
+                let has_stream =
+                    |room: &&Room| room.live().is_some_and(|live| live.stream == *entry);
+                self.handled_room.as_deref().filter(has_stream)
             }
             _ => None,
         };
         let lines = self.notices.of(news, earlier.or(room.as_deref()));
-        let is_all_heard = match news {
+
+        let has_caught_up = match news {
             News::Happened(event) => {
-                room.as_ref().is_some_and(|it| it.revision() <= event.revision)
+                room.as_ref().is_some_and(|room| room.revision() <= event.revision)
             }
             _ => matches!(news, News::Snapshot { .. }),
         };
-        if is_all_heard {
-            self.heard_room = room;
+        if has_caught_up {
+            self.handled_room = room;
         }
+
         let (News::Happened(event), Some(notices)) = (news, &mut self.order_notices) else {
             return lines;
         };
         let now_ns = self.listener.nodes().dialer().world().clock.raw_ns();
-        lines.into_iter().for_each(|words| notices.push(event, words, now_ns));
+        for line in lines {
+            notices.push(event, line, now_ns);
+        }
         self.due_lines(now_ns)
     }
 
-    /// Keeps the first rows of the order and the `visible` ones up to date. Programs need none.
-    pub fn follow_order(&mut self, look: &ListenerSnapshot, visible: Range<usize>) {
+    /// Keeps the first rows of the order and the `visible` ones up to date. JSON output does not
+    /// need them.
+    pub fn follow_order(&mut self, snapshot: &ListenerSnapshot, visible: Range<usize>) {
         if self.order_notices.is_some() {
-            self.order.follow(look, visible);
+            self.order.follow(snapshot, visible);
         }
     }
 
@@ -171,32 +182,33 @@ impl Listening {
         let Some(notices) = &mut self.order_notices else { return Vec::new() };
         notices.awaits_order = self.order.is_starting;
         let due = notices.take(self.order.window.as_ref(), now_ns);
-        due.into_iter().map(|(_, words)| words).collect()
+        due.into_iter().map(|notice| notice.message).collect()
     }
 
-    /// Fails if the news puts the user out of the room.
-    pub fn expect_welcome(&self, news: &News) -> Result<(), Failure> {
+    /// Fails if the news removes the user from the room.
+    pub fn check_not_expelled(&self, news: &News) -> Result<(), Failure> {
         expelled::check(&self.user, news, self.listener.room().as_deref())
     }
 
-    /// How it goes, and the lines for what has changed without news. To be called a few times a
-    /// second. `tells_all`: short outages are news too.
-    pub fn look(&mut self, tells_all: bool) -> (ListenerSnapshot, Vec<String>) {
-        self.notices.tell_all(tells_all);
+    /// Takes a snapshot of the listener, and returns it with the lines for what has changed without
+    /// news. Call it a few times a second.
+    pub fn poll(&mut self, reports_short_outages: bool) -> (ListenerSnapshot, Vec<String>) {
+        self.notices.set_reports_short_outages(reports_short_outages);
         self.notices.requests_closed =
-            self.order.window.as_ref().is_some_and(|it| it.head.requests_closed);
-        let look = self.listener.look();
-        self.summary.look(&look.status, look.clock.as_ref().map(|view| view.bound_ns));
-        let mut lines = self.due_lines(look.raw_ns);
-        lines.extend(self.notices.of_status(&look.status, look.song_here, look.room.as_deref()));
+            self.order.window.as_ref().is_some_and(|window| window.head.requests_closed);
+
+        let snapshot = self.listener.look();
+        self.summary.record(&snapshot.status, snapshot.clock.as_ref().map(|view| view.bound_ns));
+
+        let room = snapshot.room.as_deref();
+        let mut lines = self.due_lines(snapshot.raw_ns);
+        lines.extend(self.notices.of_status(&snapshot.status, snapshot.song_here, room));
         let details = self.listener.live_details();
-        lines.extend(self.notices.of_live(
-            look.room.as_deref(),
-            details,
-            &self.here.borrow().listeners,
-        ));
-        lines.extend(self.order.window.as_ref().and_then(|it| self.removals.news(&it.head)));
-        lines.extend(self.notices.overdue(look.raw_ns));
-        (look, lines)
+        lines.extend(self.notices.of_live(room, details, &self.here.borrow().listeners));
+        if let Some(window) = &self.order.window {
+            lines.extend(self.removals.news(&window.head));
+        }
+        lines.extend(self.notices.overdue(snapshot.raw_ns));
+        (snapshot, lines)
     }
 }

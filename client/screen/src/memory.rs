@@ -1,5 +1,5 @@
-//! What a device remembers from one run to the next: its volume, its channel, and whether it was
-//! silent.
+//! The settings that a device keeps from one run to the next: its volume, its channel, and whether
+//! it was silent.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -30,7 +30,7 @@ pub(crate) struct DeviceMemory {
 }
 
 impl DeviceMemory {
-    /// For the device of this `name` among the user's players.
+    /// Loads the settings of the user's device with this `name`. Flags override the saved values.
     pub fn open(options: &Options, name: &str, args: &PlayerArgs) -> Result<Self, Failure> {
         let channel = args.choices.channel.unwrap_or_default();
         let given = Remembered { volume: args.volume, is_muted: false, is_silent: false, channel };
@@ -53,18 +53,20 @@ impl DeviceMemory {
         *self.latest.borrow()
     }
 
-    pub fn note(&self, now: Remembered) {
-        self.latest.send_if_modified(|known| std::mem::replace(known, now) != now);
+    /// Replaces the settings, and has them saved if they differ.
+    pub fn note(&self, settings: Remembered) {
+        self.latest.send_if_modified(|known| std::mem::replace(known, settings) != settings);
     }
 
     /// Waits until the last change is saved.
     pub async fn close(self) {
         drop(self.latest);
+        // The writer logs its own errors.
         let _ = self.writer.await;
     }
 }
 
-/// A damaged file is as good as none.
+/// A damaged file is treated as missing.
 fn read(path: &Path) -> Option<Remembered> {
     let saved: Remembered = serde_json::from_slice(&std::fs::read(path).ok()?).ok()?;
     (saved.volume <= 100).then_some(saved)
@@ -73,12 +75,15 @@ fn read(path: &Path) -> Option<Remembered> {
 async fn write_changes(path: PathBuf, mut changes: watch::Receiver<Remembered>) {
     let world = World::real();
     while changes.changed().await.is_ok() {
-        let now = *changes.borrow_and_update();
+        let settings = *changes.borrow_and_update();
         let disk = world.disk.clone();
         let path = path.clone();
         let write = move || -> io::Result<()> {
-            path.parent().map_or(Ok(()), |folder| make_lasting_folder(disk.as_ref(), folder))?;
-            replace_secret(disk.as_ref(), &path, &serde_json::to_vec(&now)?)
+            if let Some(folder) = path.parent() {
+                make_lasting_folder(disk.as_ref(), folder)?;
+            }
+            let json = serde_json::to_vec(&settings)?;
+            replace_secret(disk.as_ref(), &path, &json)
         };
         if let Err(error) = world.try_blocking(write).await {
             tracing::warn!(%error, "could not save this device's volume");

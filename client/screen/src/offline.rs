@@ -33,9 +33,10 @@ use crate::volume::Volume;
 
 use plays::PlayCounter;
 
-const TIME: SharedMap = SharedMap { raw_ns: 0, shared: SharedTime(0), drift: 0.0 };
-/// A command takes effect so much later, so that the output's buffer does not cut off the start of
-/// a song.
+/// Maps the raw clock to an equal shared time.
+const IDENTITY_MAP: SharedMap = SharedMap { raw_ns: 0, shared: SharedTime(0), drift: 0.0 };
+/// A command takes effect after this delay, so that the output's buffer does not cut off the start
+/// of a song.
 const LEAD: Flicks = Flicks::from_millis(150);
 
 pub(crate) struct OfflinePlayer {
@@ -61,21 +62,24 @@ impl OfflinePlayer {
         downloaded: Downloaded,
         queue: &[TrackId],
     ) -> Result<Self, Failure> {
-        let (world, downloaded) = (World::real(), Arc::new(downloaded));
-        let now = TIME.at(world.clock.raw_ns());
+        let world = World::real();
+        let downloaded = Arc::new(downloaded);
+        let now = IDENTITY_MAP.at(world.clock.raw_ns());
         let kind = EventKind::Created { code: RoomCode::OUTSIDE, name: "Downloads".into() };
         let created =
             Event { revision: Revision(1), stamp: now, effective_at: now, by: user.clone(), kind };
         let room = Arc::new(Room::begin(&created).expect("this event begins a room"));
+
         let inputs = PlayerInputs {
             room: Arc::default(),
             clock: Arc::new(ArcSwapOption::from_pointee(clock_view(&world))),
             songs: downloaded.clone(),
         };
         let has_output = config.output != OutputSpec::None;
-        let plays = has_output.then(|| PlayCounter::new(&downloaded.store)).transpose()?;
+        let plays = if has_output { Some(PlayCounter::new(&downloaded.store)?) } else { None };
         let player = Player::start_or_wait(&world, config, inputs.clone())
             .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?;
+
         let mut this = Self {
             user,
             player,
@@ -88,8 +92,10 @@ impl OfflinePlayer {
             has_started: false,
             lacked_output: false,
         };
+
         for &track in queue.iter().take(QUEUE_ENTRIES_MAX) {
-            this.fold(&Command::Enqueue { track, next: false, title: String::new() }, now, now)?;
+            let enqueue = Command::Enqueue { track, next: false, title: String::new() };
+            this.execute(&enqueue, now, now)?;
         }
         this.inputs.room.store(Some(this.room.clone()));
         Ok(this)
@@ -97,7 +103,7 @@ impl OfflinePlayer {
 
     /// Applies a command as a node would. Returns its event, if it changes anything.
     pub fn apply(&mut self, command: &Command) -> Result<Option<Event>, Failure> {
-        let event = self.fold(command, self.now(), self.settled())?;
+        let event = self.execute(command, self.now(), self.effective_at())?;
         self.inputs.room.store(Some(self.room.clone()));
         self.player.wake();
         Ok(event)
@@ -109,29 +115,40 @@ impl OfflinePlayer {
 
     /// When a command that is applied now takes effect. A released output needs longer than
     /// [`LEAD`].
-    pub fn settled(&self) -> SharedTime {
+    pub fn effective_at(&self) -> SharedTime {
         let reach = Flicks::from_nanos(self.player.status().response.reach_ns.unwrap_or(0));
         (self.now() + LEAD.max(reach)).max(self.room.last_effective())
     }
 
-    /// Fails if the output has never come.
+    /// Fails if the output could never be opened.
     pub fn expect_output(&self) -> Result<(), Failure> {
-        let trouble = self.player.status().trouble.filter(|_| !self.player.has_opened());
-        trouble.map_or(Ok(()), |why| Err(Failure::refused(ErrorCode::Audio, why)))
+        match self.player.status().trouble {
+            Some(why) if !self.player.has_opened() => Err(Failure::refused(ErrorCode::Audio, why)),
+            _ => Ok(()),
+        }
     }
 
-    pub fn look(&self) -> ListenerSnapshot {
-        let (raw_ns, status) = (self.world.clock.raw_ns(), self.player.status());
-        let (room, now) = (Some(self.room.clone()), Some(TIME.at(raw_ns)));
-        ListenerSnapshot { room, followed: None, clock: None, now, raw_ns, status, song_here: true }
+    pub fn snapshot(&self) -> ListenerSnapshot {
+        let raw_ns = self.world.clock.raw_ns();
+        ListenerSnapshot {
+            room: Some(self.room.clone()),
+            followed: None,
+            clock: None,
+            now: Some(IDENTITY_MAP.at(raw_ns)),
+            raw_ns,
+            status: self.player.status(),
+            song_here: true,
+        }
     }
 
-    /// To be called a few times a second. Returns the problems that the music goes on after.
+    /// Advances the player, and returns the problems that do not stop the music. Call it a few
+    /// times a second.
     pub fn step(&mut self, volume: Volume) -> Result<Vec<Failure>, Failure> {
         if !Store::exists(self.downloaded.store.folder()) {
             let why = "this device was logged out, and its downloads were removed; run `jam login`";
             return Err(Failure::refused(ErrorCode::LoggedOut, why));
         }
+
         // The raw clock stops while the machine sleeps, so the song goes on where it was.
         if self.inputs.clock.load_full().is_some_and(|view| !view.holds(self.world.clock.as_ref()))
         {
@@ -141,21 +158,29 @@ impl OfflinePlayer {
             let is_room_playing = self.room.is_playing();
             claim.update(&self.player, Demand { has_sound: true, is_room_playing, takes: 0 });
         }
+
         let status = self.player.status();
-        // An output that has just come gets one step to learn its timing.
+        // An output that has just appeared gets one step to learn its timing.
         let has_output = status.trouble.is_none() && !self.lacked_output;
         self.lacked_output = status.trouble.is_some();
         if !self.has_started && has_output && status.state != PlayerState::Joining {
             self.has_started = true;
-            let entry = self.room.at(self.settled()).entry.map(|entry| entry.id);
+            let entry = self.room.at(self.effective_at()).entry.map(|entry| entry.id);
             self.apply(&Command::Play { entry })?;
         }
-        let mut problems = Vec::from_iter(self.skip_damaged().err());
+
+        let mut problems = Vec::new();
+        if let Err(problem) = self.skip_damaged() {
+            problems.push(problem);
+        }
         if let Some(plays) = &mut self.plays {
             let entry = status.entry.and_then(|entry| self.room.entry(entry));
             let song = entry.and_then(|entry| self.downloaded.songs.get(&entry.track));
-            let song = song.filter(|_| !volume.is_muted && volume.percent > 0);
-            problems.extend(plays.step(&status, song.map(|song| song.id.as_str())).err());
+            let is_audible = !volume.is_muted && volume.percent > 0;
+            let heard_id = if is_audible { song.map(|song| song.id.as_str()) } else { None };
+            if let Err(problem) = plays.step(&status, heard_id) {
+                problems.push(problem);
+            }
         }
         Ok(problems)
     }
@@ -165,14 +190,16 @@ impl OfflinePlayer {
         self.plays.as_mut().map_or(Ok(()), PlayCounter::close)
     }
 
-    /// Removes the current song if it can't be read, and says so as an error.
+    /// Removes the current song if it cannot be read, and returns that as an error.
     fn skip_damaged(&mut self) -> Result<(), Failure> {
-        let current = self.room.at(self.settled()).entry;
-        let Some(entry) = current.filter(|it| self.downloaded.has_failed(&it.track)) else {
+        let current = self.room.at(self.effective_at()).entry;
+        let Some(entry) = current.filter(|entry| self.downloaded.has_failed(&entry.track)) else {
             return Ok(());
         };
+
         self.apply(&Command::Remove { entry: entry.id })?;
         self.downloaded.mark_incomplete(&entry.track)?;
+
         let song = text::entry_song(&entry);
         let why =
             format!("skipped {song}: its file is damaged or gone; `jam download` fetches it again");
@@ -180,10 +207,12 @@ impl OfflinePlayer {
     }
 
     fn now(&self) -> SharedTime {
-        TIME.at(self.world.clock.raw_ns())
+        IDENTITY_MAP.at(self.world.clock.raw_ns())
     }
 
-    fn fold(
+    /// Validates a command, and applies its event to the room. The player does not see the new room
+    /// yet.
+    fn execute(
         &mut self,
         command: &Command,
         stamp: SharedTime,
@@ -193,8 +222,10 @@ impl OfflinePlayer {
             Command::Enqueue { track, .. } => self.downloaded.songs.get(track),
             _ => None,
         };
-        let (song, by) = (song.map(|it| it.song.clone()), self.user.clone());
+        let song = song.map(|download| download.song.clone());
+        let by = self.user.clone();
         let kind = self.room.judge(FeatureLevel::CURRENT, command, &by, song, effective_at)?;
+
         let revision = Revision(self.room.revision().0 + 1);
         let event = kind.map(|kind| Event { revision, stamp, effective_at, by, kind });
         if let Some(event) = &event {
@@ -205,6 +236,7 @@ impl OfflinePlayer {
 }
 
 fn clock_view(world: &World) -> ClockView {
-    let (slept_ns, standing) = (slept_ns(world.clock.as_ref()), ClockStanding::default());
-    ClockView { map: TIME, bound_ns: 0, leader: 0, term: 0, epoch: 0, slept_ns, standing }
+    let slept_ns = slept_ns(world.clock.as_ref());
+    let standing = ClockStanding::default();
+    ClockView { map: IDENTITY_MAP, bound_ns: 0, leader: 0, term: 0, epoch: 0, slept_ns, standing }
 }

@@ -16,33 +16,37 @@ use jam_proto::ids::EntryId;
 use jam_proto::room::Room;
 use jam_proto::wire::v1::{OrderPage, OrderRow, PlayingList};
 
-pub(crate) use self::notices::{OrderNotices, playing_from};
+pub(crate) use self::notices::{DueNotice, OrderNotices, playing_from};
 pub(crate) use self::reader::OrderReader;
 pub(crate) use self::removals::Removals;
 
 /// Values of [`OrderRow::section`].
 pub(crate) const REQUEST: &str = "request";
 pub(crate) const LIST: &str = "list";
+/// The value of [`OrderRow::entry`] for a row that has no queue entry yet.
+pub(crate) const NO_ENTRY: u64 = 0;
+/// The value of [`OrderRow::group`] for a song that was not requested with an album or a playlist.
+pub(crate) const NO_GROUP: u64 = 0;
 
 /// The first rows of an order, and those around the cursor.
 #[derive(Debug, Default)]
 pub(crate) struct OrderWindow {
     /// The first page, without its rows.
     pub head: OrderPage,
-    /// By position. The current song is at 0.
+    /// The rows that have been read, by position. The current song is at 0.
     pub rows: BTreeMap<usize, OrderRow>,
 }
 
 impl OrderWindow {
-    /// From the page at offset 0.
+    /// Creates a window from the page at offset 0.
     pub fn new(mut head: OrderPage) -> Self {
         let rows = head.current.clone().into_iter().chain(std::mem::take(&mut head.rows));
         Self { rows: rows.enumerate().collect(), head }
     }
 
-    /// The position of the first song that waits.
+    /// The position of the first song after the current one.
     pub fn first_waiting(&self) -> usize {
-        usize::from(self.head.current.is_some())
+        if self.head.current.is_some() { 1 } else { 0 }
     }
 
     /// The length of the whole order, with the current song.
@@ -50,6 +54,7 @@ impl OrderWindow {
         self.first_waiting() + self.section_lengths().iter().sum::<usize>()
     }
 
+    /// The numbers of requests, of songs from the list, and of automatic picks.
     pub fn section_lengths(&self) -> [usize; 3] {
         [self.head.requests, self.head.from_list, self.head.picks].map(|rows| rows as usize)
     }
@@ -59,8 +64,9 @@ impl OrderWindow {
     }
 
     pub fn has_same_list(&self, other: &Self) -> bool {
-        let [own, other] = [self, other].map(|it| it.list().map(|list| (&list.id, &list.title)));
-        own == other
+        let own_list = self.list().map(|list| (&list.id, &list.title));
+        let other_list = other.list().map(|list| (&list.id, &list.title));
+        own_list == other_list
     }
 
     /// The title of the section that has this position. The current song is in none.
@@ -91,24 +97,34 @@ impl OrderWindow {
     /// The list that an entry comes from. On repeat a song has several entries, and its row names
     /// only the first.
     fn list_of(&self, entry: &Entry) -> Option<&PlayingList> {
-        let requests = 0..self.first_waiting() + self.head.requests as usize;
-        self.list().filter(|list| match self.row_of(entry.id) {
+        let list = self.list()?;
+        let is_from_list = match self.row_of(entry.id) {
             Some(row) => row.section == LIST,
-            None => list.by == entry.added_by.name() && self.first_missing(requests).is_none(),
-        })
+            None => {
+                // The entry is not a request if all requests have been read and none is its row.
+                let requests = 0..self.first_waiting() + self.head.requests as usize;
+                list.by == entry.added_by.name() && self.first_missing(requests).is_none()
+            }
+        };
+        is_from_list.then_some(list)
     }
 
+    /// The first of these positions that is in the order but has not been read.
     fn first_missing(&self, positions: Range<usize>) -> Option<usize> {
         (positions.start..positions.end.min(self.len())).find(|at| !self.rows.contains_key(at))
     }
 }
 
-/// `from Blue Hour` or `added by ann`. `None`: the entry is newer than what was read of the order.
+/// Says where an entry comes from, such as `from Blue Hour` or `added by ann`. Returns `None` if
+/// the entry is newer than the rows that have been read.
 pub(crate) fn origin(order: Option<&OrderWindow>, room: &Room, entry: &Entry) -> Option<String> {
-    if order.is_some_and(|it| it.head.revision < room.revision().0 && it.row_of(entry.id).is_none())
+    if let Some(order) = order
+        && order.head.revision < room.revision().0
+        && order.row_of(entry.id).is_none()
     {
         return None;
     }
+
     Some(match order.and_then(|order| order.list_of(entry)) {
         Some(list) => format!("from {}", text::clean(&list.title)),
         None => format!("added by {}", text::clean(&entry.added_by)),

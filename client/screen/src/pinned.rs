@@ -15,22 +15,33 @@ const TEXT_COLUMNS_MIN: usize = 20;
 /// The usual height of the rest of the block.
 const STATUS_ROWS: usize = 3;
 
-/// A process has one terminal.
+/// This is global because a process has only one terminal.
 static PINNED: Mutex<Option<Pinned>> = Mutex::new(None);
 
-/// Stays beside the code until it is replaced.
+/// A status that is shown beside the code until it is replaced.
 static STATUS: Mutex<Option<String>> = Mutex::new(None);
 
-/// Stays above the caption until it is withdrawn.
+/// A warning that is shown above the caption until it is withdrawn.
 static WARNING: Mutex<Option<String>> = Mutex::new(None);
 
 struct Pinned {
     code: Vec<String>,
     caption: String,
-    notices: Vec<(Instant, String)>,
+    notices: Vec<RecentNotice>,
 }
 
-/// Replaces the code. False: it can't be shown at the moment.
+struct RecentNotice {
+    added_at: Instant,
+    message: String,
+}
+
+impl RecentNotice {
+    fn new(message: String) -> Self {
+        Self { added_at: Instant::now(), message }
+    }
+}
+
+/// Replaces the code. Returns whether it can be shown at the moment.
 pub fn pin(code: &str, caption: String) -> bool {
     *lock() = Some(Pinned::new(code, caption));
     system::is_in_foreground() && !lines(STATUS_ROWS).is_empty()
@@ -39,7 +50,7 @@ pub fn pin(code: &str, caption: String) -> bool {
 /// Shows a notice beside the code for a while.
 pub fn add_notice(notice: &str) {
     if let Some(pinned) = lock().as_mut() {
-        pinned.notices.push((Instant::now(), notice.to_owned()));
+        pinned.notices.push(RecentNotice::new(notice.to_owned()));
     }
 }
 
@@ -51,11 +62,12 @@ pub fn set_warning(warning: Option<String>) {
     *WARNING.lock().unwrap_or_else(PoisonError::into_inner) = warning;
 }
 
-/// What to draw above so many other rows.
+/// The lines to draw above the `other_rows` of the live block.
 pub(crate) fn lines(other_rows: usize) -> Vec<String> {
     let mut guard = lock();
     let Some(pinned) = guard.as_mut() else { return Vec::new() };
-    pinned.notices.retain(|(at, _)| at.elapsed() < NOTICE_LIFETIME);
+    pinned.notices.retain(|notice| notice.added_at.elapsed() < NOTICE_LIFETIME);
+
     let area = screen::area();
     pinned.lines(usize::from(area.width), usize::from(area.height).saturating_sub(other_rows))
 }
@@ -72,7 +84,7 @@ impl Pinned {
         Self { code, caption, notices: Vec::new() }
     }
 
-    /// Empty unless the whole code fits.
+    /// The code with its text beside it, or nothing unless the whole code fits.
     fn lines(&self, columns: usize, rows: usize) -> Vec<String> {
         // The first row is margin: spaces between two escape sequences.
         let code_columns = self.code.first().map_or(0, |row| row.matches(' ').count());
@@ -80,17 +92,19 @@ impl Pinned {
         if self.code.len() > rows || width < TEXT_COLUMNS_MIN {
             return Vec::new();
         }
-        let mut beside = Vec::<String>::new();
-        let newest_first = self.notices.iter().rev().map(|(_, notice)| notice);
+
+        let newest_first = self.notices.iter().rev().map(|notice| &notice.message);
         let status = STATUS.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let warning = WARNING.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let standing = warning.iter().chain([&self.caption]).chain(&status);
-        for paragraph in standing.chain(newest_first) {
+        let permanent = warning.iter().chain([&self.caption]).chain(&status);
+        let mut beside = Vec::<String>::new();
+        for paragraph in permanent.chain(newest_first) {
             beside.push(String::new());
             beside.extend(paragraph.lines().flat_map(|line| text::wrap(line, width)));
         }
+
         beside.resize(self.code.len(), String::new());
-        self.code.iter().zip(beside).map(|(row, words)| format!("{row} {words}")).collect()
+        self.code.iter().zip(beside).map(|(row, line)| format!("{row} {line}")).collect()
     }
 }
 
@@ -102,13 +116,15 @@ mod tests {
     fn the_code_is_shown_whole_with_its_notices_or_not_at_all() {
         let row = format!("\x1b[30;107m{}\x1b[0m", " ".repeat(41));
         let mut pinned = Pinned::new(&format!("{row}\n").repeat(21), "Scan".to_owned());
-        pinned.notices.push((Instant::now(), "old\n".repeat(30)));
-        pinned.notices.push((Instant::now(), "new ".repeat(10)));
+        pinned.notices.push(RecentNotice::new("old\n".repeat(30)));
+        pinned.notices.push(RecentNotice::new("new ".repeat(10)));
+
         let lines = pinned.lines(80, 24 - STATUS_ROWS);
         assert_eq!(lines.len(), 19);
         for (at, words) in [(1, "Scan"), (4, "  new"), (18, "old")] {
             assert_eq!(lines[at], format!("{row} {words}"));
         }
+
         assert!(pinned.lines(80, 18).is_empty());
         assert!(pinned.lines(50, 40).is_empty());
     }

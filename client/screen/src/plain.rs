@@ -11,28 +11,28 @@ use tokio::time::{Instant, timeout};
 use crate::controls::{Controls, Edit, Pressed, Seen};
 use crate::keys::{self, Key};
 use crate::line::LineView;
-use crate::listening::{Face, LAST_EDIT_TIMEOUT, Listening};
+use crate::listening::{Frontend, LAST_EDIT_TIMEOUT, Listening};
 use crate::screen::{self, Screen};
 use crate::sync::Sync;
 use crate::{followed, pinned};
 
-/// How often the line is drawn.
+/// How often the live block is drawn.
 const DRAW_EVERY: Duration = Duration::from_millis(200);
-/// How often programs are told how well it is in time.
+/// How often JSON output gets a `sync` event.
 const SYNC_EVERY: Duration = Duration::from_secs(1);
 
-/// The lines, and the keys of the live block.
+/// The frontend that prints lines, and handles the keys of the live block.
 pub(crate) struct Plain<'a> {
     controls: Controls<'a>,
     screen: Screen,
     in_detail: bool,
     with_keys: bool,
     is_json: bool,
-    /// When programs were told last how well it is in time.
+    /// When the last `sync` event was printed.
     synced_at: Option<Instant>,
 }
 
-impl Face for Plain<'_> {
+impl Frontend for Plain<'_> {
     async fn run(&mut self, listening: &mut Listening) -> Result<(), Failure> {
         let mut keys = keys::read(self.screen.may_be_live(), keys::meaning, || Key::Quit);
         loop {
@@ -41,10 +41,10 @@ impl Face for Plain<'_> {
             tokio::select! {
                 happened = listening.next(within) => {
                     if let Some(news) = happened? {
-                        self.tell(listening.hear(&news));
-                        listening.expect_welcome(&news)?;
+                        self.print_lines(listening.handle_news(&news));
+                        listening.check_not_expelled(&news)?;
                     }
-                    self.look(listening);
+                    self.refresh(listening);
                 }
                 Some(key) = keys.recv() => match key {
                     Key::Quit => return Ok(()),
@@ -52,9 +52,9 @@ impl Face for Plain<'_> {
                     key => self.press(key, listening),
                 },
                 edited = self.controls.next() => {
-                    // What was done is told as an event of the room.
+                    // A successful edit is reported through its event.
                     if let Err(failure) = edited {
-                        self.screen.tell(format!("! {failure}"));
+                        self.screen.print_line(format!("! {failure}"));
                     }
                 }
             }
@@ -63,17 +63,18 @@ impl Face for Plain<'_> {
 
     async fn close(mut self, listening: &mut Listening) {
         while let Some(news) = listening.listener.waiting_news() {
-            self.tell(listening.hear(&news));
+            self.print_lines(listening.handle_news(&news));
         }
-        self.tell(listening.due_lines(i64::MAX));
+        self.print_lines(listening.due_lines(i64::MAX));
+
         if let Ok(Err(failure)) = timeout(LAST_EDIT_TIMEOUT, self.controls.finish()).await {
-            self.screen.tell(format!("! {failure}"));
+            self.screen.print_line(format!("! {failure}"));
         }
     }
 }
 
 impl<'a> Plain<'a> {
-    /// `edit` does what keys ask of the room.
+    /// `edit` sends the edits that keys make.
     pub fn open(output: Output, args: &PlayerArgs, edit: Edit<'a>) -> Self {
         Self {
             controls: Controls::new(edit),
@@ -85,61 +86,71 @@ impl<'a> Plain<'a> {
         }
     }
 
-    fn tell(&self, lines: Vec<String>) {
-        lines.into_iter().for_each(|line| self.screen.tell(line));
+    fn print_lines(&self, lines: Vec<String>) {
+        for line in lines {
+            self.screen.print_line(line);
+        }
     }
 
-    /// Shows how it goes.
-    fn look(&mut self, listening: &mut Listening) {
-        // In the background there is none, and a shell may have brought this process back.
-        let is_live = self.screen.come_alive();
-        let (look, lines) = listening.look(!is_live || self.in_detail);
-        listening.follow_order(&look, 0..0);
-        self.tell(lines);
-        self.tell(listening.device.take_lines());
-        let sync = Sync { clock: look.clock.as_deref(), raw_ns: look.raw_ns, status: &look.status };
+    /// Prints the new notices, and draws the live block.
+    fn refresh(&mut self, listening: &mut Listening) {
+        // There is no live block in the background, but the shell may have brought this process
+        // back to the foreground.
+        let is_live = self.screen.try_go_live();
+        let (snapshot, lines) = listening.poll(!is_live || self.in_detail);
+        listening.follow_order(&snapshot, 0..0);
+        self.print_lines(lines);
+        self.print_lines(listening.device.take_lines());
+
+        let sync = Sync {
+            clock: snapshot.clock.as_deref(),
+            raw_ns: snapshot.raw_ns,
+            status: &snapshot.status,
+        };
         if self.is_json && self.synced_at.is_none_or(|at| at.elapsed() >= SYNC_EVERY) {
             self.synced_at = Some(Instant::now());
             let mut line = sync.to_json();
-            followed::put_into(&mut line, look.followed);
-            self.screen.tell(line.to_string());
+            followed::put_into(&mut line, snapshot.followed);
+            self.screen.print_line(line.to_string());
         }
+
         if is_live {
             let details = listening.listener.live_details();
             let here = listening.here.borrow();
             let line = LineView {
-                room: look.room.as_deref(),
+                room: snapshot.room.as_deref(),
                 order: listening.order.window.as_deref(),
-                now: look.now,
-                followed: look.followed,
+                now: snapshot.now,
+                followed: snapshot.followed,
                 unheard: listening.unheard.as_ref(),
                 sync,
                 in_detail: self.in_detail,
                 with_keys: self.with_keys,
-                status: &look.status,
-                song_here: look.song_here,
+                status: &snapshot.status,
+                song_here: snapshot.song_here,
                 live: &details,
                 here: &here.listeners,
                 unlisted: here.unlisted,
                 volume: listening.device.volume().percent,
                 muted: listening.device.volume().is_muted,
             };
+
             let status = line.lines(screen::width());
             let code = pinned::lines(status.len());
             self.screen.draw([code, status].concat());
         }
     }
 
-    /// Does what a key says, save for those that end or suspend it.
+    /// Handles any key other than those that quit or suspend.
     fn press(&mut self, key: Key, listening: &mut Listening) {
         let mut volume = listening.device.volume();
         match key {
             Key::Room(key) => {
-                let look = listening.listener.look();
-                let seen = Seen::of(&look);
-                let meant = look.room.zip(look.now);
-                let skips =
-                    meant.and_then(|(room, now)| id_meant_by_skip(&room, &listening.user, now));
+                let snapshot = listening.listener.look();
+                let seen = Seen::of(&snapshot);
+                let room_and_time = snapshot.room.zip(snapshot.now);
+                let skips = room_and_time
+                    .and_then(|(room, now)| id_meant_by_skip(&room, &listening.user, now));
                 self.controls.press(Pressed { key, skips, seen });
             }
             Key::Louder => volume.raise(),
@@ -150,9 +161,10 @@ impl<'a> Plain<'a> {
             Key::Help => self.with_keys = !self.with_keys,
             Key::Redraw | Key::Suspend | Key::Quit => {}
         }
+
         if volume != listening.device.volume() {
             listening.device.set_volume(volume, &listening.listener);
         }
-        self.look(listening);
+        self.refresh(listening);
     }
 }

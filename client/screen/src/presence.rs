@@ -1,5 +1,5 @@
-//! Who else is here. The node pushes a count and a page of names; an older one is polled. Playback
-//! does not depend on it.
+//! Tracks who else listens to the room. A node pushes a count and a page of names, and an older
+//! node is polled. Playback does not depend on this.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,34 +14,37 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tonic::Code;
 
-/// Before each attempt. The first answer should have this listener's own report.
+/// The pause before each attempt, so that the first answer includes this listener's own report.
 const PAUSE: Duration = Duration::from_millis(1500);
-/// Added to that after a poll.
+/// The additional pause after a poll.
 const POLL_PAUSE: Duration = Duration::from_millis(3500);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 /// A node sends a message about every 5 s.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(12);
 
-/// Who listens to the room.
+/// The room's listeners.
 #[derive(Clone, Default)]
 pub(crate) struct Here {
     pub listeners: Vec<wire::Listener>,
-    /// How many more people there are.
+    /// How many people listen without being in `listeners`.
     pub unlisted: usize,
 }
 
 impl From<wire::Here> for Here {
     fn from(wire::Here { devices, people, listeners }: wire::Here) -> Self {
-        let unlisted = match (devices as usize).saturating_sub(listeners.len()) {
-            // An older leader counts only devices.
-            more if more == 0 || people == 0 => more,
-            _ => (people as usize).saturating_sub(one_each(&listeners).len()),
+        let unlisted_devices = (devices as usize).saturating_sub(listeners.len());
+        // An older leader counts only devices.
+        let unlisted = if unlisted_devices == 0 || people == 0 {
+            unlisted_devices
+        } else {
+            (people as usize).saturating_sub(one_each(&listeners).len())
         };
         Self { listeners, unlisted }
     }
 }
 
-/// Follows for as long as `tasks` live. Without a node, the last list stays.
+/// Keeps the list up to date until `tasks` is dropped. While no node is reachable, the last list
+/// stays.
 pub(crate) fn watch(
     nodes: Arc<NodeDirectory>,
     room: RoomCode,
@@ -63,11 +66,16 @@ pub(crate) fn watch(
     receiver
 }
 
-/// Follows one stream to its end, or polls once.
+/// Follows one stream to its end, or polls once. It ignores failures, because the caller tries
+/// again.
 async fn follow(node: &NodeClient, room: &RoomCode, here: &watch::Sender<Here>) {
     let request = wire::StatusRequest { room: room.as_str().to_owned() };
-    let (mut pushed, mut rooms) = (node.listeners(), node.rooms());
-    let Ok(opened) = timeout(ANSWER_TIMEOUT, pushed.watch(request.clone())).await else { return };
+    let mut listeners = node.listeners();
+    let mut rooms = node.rooms();
+
+    let Ok(opened) = timeout(ANSWER_TIMEOUT, listeners.watch(request.clone())).await else {
+        return;
+    };
     match opened {
         Ok(stream) => {
             let mut stream = stream.into_inner();

@@ -5,25 +5,25 @@ use std::task::Poll;
 
 use jam_world::system::{Signal, end_signals};
 
-/// Interrupt, termination and hang-up, save those that this process was started to ignore: by
-/// `nohup`, or by a shell that starts it in the background.
+/// Interrupt, termination and hang-up. Signals that the process was started to ignore, by `nohup`
+/// or by a shell that starts it in the background, are left out.
 pub struct EndSignals(Vec<Signal>);
 
 impl EndSignals {
-    /// Listens for them from now on. To be called once: afterwards none is ignored by the process
-    /// any more.
+    /// Starts listening. Call it only once, because afterwards the process no longer ignores any of
+    /// them.
     ///
     /// # Errors
-    /// If the system refuses.
+    /// Fails if the system refuses to install a handler.
     pub fn listen() -> io::Result<Self> {
         end_signals().map(Self)
     }
 
-    /// Waits for one. May be called off at any time.
+    /// Waits for one of the signals. Cancel safe.
     pub async fn recv(&mut self) {
         std::future::poll_fn(|context| {
-            let came = self.0.iter_mut().any(|signal| signal.poll_recv(context).is_ready());
-            if came { Poll::Ready(()) } else { Poll::Pending }
+            let has_arrived = self.0.iter_mut().any(|signal| signal.poll_recv(context).is_ready());
+            if has_arrived { Poll::Ready(()) } else { Poll::Pending }
         })
         .await;
     }

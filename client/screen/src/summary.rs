@@ -1,38 +1,38 @@
-//! What is said at the end: how well it was heard.
+//! The summary of playback quality that is printed when the listener leaves.
 
 use jam_audio::{PlayerState, PlayerStatus};
 use jam_listener::print::text;
 use serde_json::{Value, json};
 
-/// Looks during which a start is still being steered in: a second.
-const SETTLING_LOOKS: u32 = 5;
+/// The number of samples, about a second, during which the player still corrects its start.
+const SETTLING_SAMPLES: u32 = 5;
 
-/// How it went, from looking on.
+/// The worst errors among the samples of the player's status.
 #[derive(Debug, Default)]
 pub(crate) struct Summary {
-    playing_looks: u32,
-    /// Playing for long enough to tell how well.
+    playing_samples: u32,
+    /// Whether the player has played long enough for its errors to count.
     settled: bool,
     worst_error_ns: i64,
     worst_bound_ns: i64,
 }
 
 impl Summary {
-    /// Takes one look.
-    pub fn look(&mut self, status: &PlayerStatus, bound_ns: Option<i64>) {
+    /// Takes one sample of the player's status and the clock's error bound.
+    pub fn record(&mut self, status: &PlayerStatus, bound_ns: Option<i64>) {
         if status.state != PlayerState::Playing {
-            self.playing_looks = 0;
+            self.playing_samples = 0;
             return;
         }
-        self.playing_looks += 1;
-        if self.playing_looks > SETTLING_LOOKS {
+
+        self.playing_samples += 1;
+        if self.playing_samples > SETTLING_SAMPLES {
             self.settled = true;
             self.worst_error_ns = self.worst_error_ns.max(status.error_ns.saturating_abs());
             self.worst_bound_ns = self.worst_bound_ns.max(bound_ns.unwrap_or(0));
         }
     }
 
-    /// For people.
     pub fn to_text(&self, status: &PlayerStatus) -> String {
         let underruns = text::count(status.underruns as usize, "underrun");
         let jumps = text::count(status.jumps as usize, "jump");
@@ -40,6 +40,7 @@ impl Summary {
         if !self.settled {
             return format!("left the room: {underruns}, {jumps}, {silence}");
         }
+
         let error = text::error_bound(self.worst_error_ns);
         let bound = text::error_bound(self.worst_bound_ns);
         format!(
@@ -47,7 +48,6 @@ impl Summary {
         )
     }
 
-    /// For programs.
     pub fn to_json(&self, status: &PlayerStatus) -> Value {
         json!({
             "event": "left",
@@ -66,17 +66,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_start_does_not_count() {
+    fn errors_during_the_start_do_not_count() {
         let mut summary = Summary::default();
         let status = |error_ns| PlayerStatus {
             state: PlayerState::Playing,
             error_ns,
             ..PlayerStatus::default()
         };
-        for _ in 0..SETTLING_LOOKS {
-            summary.look(&status(5_000_000), Some(9_000_000));
+        for _ in 0..SETTLING_SAMPLES {
+            summary.record(&status(5_000_000), Some(9_000_000));
         }
-        summary.look(&status(-30_000), Some(80_000));
+
+        summary.record(&status(-30_000), Some(80_000));
         let text = summary.to_text(&PlayerStatus { underruns: 1, ..PlayerStatus::default() });
         assert_eq!(
             text,

@@ -1,28 +1,26 @@
-//! How well this listener is in time: the clock's part and the output's part, apart from each
-//! other.
+//! Describes how accurately this listener is synchronised, separately for the clock and the output.
 
 use jam_audio::{ClockView, PlayerState, PlayerStatus};
 use jam_listener::print::text;
 use jam_proto::place;
 use serde_json::{Value, json};
 
-/// A leader answers every second; after so long without, time is held over: ns.
+/// A leader answers every second. After this long without an answer, the clock is in holdover.
 const HELD_OVER_AFTER_NS: i64 = 3_000_000_000;
-/// Being further off than this by one's own account is not being in sync: ns.
+/// A player whose own estimate of its error is larger than this does not count as in sync.
 const IN_SYNC_NS: i64 = 2_000_000;
 
-/// What is known of it at one moment.
+/// The state of the clock and the player at one moment.
 pub(crate) struct Sync<'a> {
-    /// Shared time as it is known, if it is.
+    /// The estimate of shared time, if there is one.
     pub clock: Option<&'a ClockView>,
-    /// The raw clock of this moment, ns.
+    /// The raw clock at that moment.
     pub raw_ns: i64,
-    /// What the player does.
     pub status: &'a PlayerStatus,
 }
 
 impl Sync<'_> {
-    /// In a few words.
+    /// A short description for the status line, or `None` without a clock.
     pub fn in_words(&self) -> Option<String> {
         let clock = self.clock?;
         let bound = text::error_bound(clock.bound_ns);
@@ -38,7 +36,7 @@ impl Sync<'_> {
         })
     }
 
-    /// All of it, for people: the clock's part, and the output's.
+    /// The details for people: a line about the clock, and one about the output.
     pub fn in_detail(&self) -> Vec<String> {
         let status = self.status;
         let mut lines = Vec::new();
@@ -53,6 +51,7 @@ impl Sync<'_> {
                 text::signed(standing.left_ns),
             ));
         }
+
         lines.push(format!(
             "  output: {} off, card {}, corrected by {}, stamps {}{}, {}, {}, {}",
             text::signed(status.error_ns),
@@ -67,14 +66,16 @@ impl Sync<'_> {
         lines
     }
 
-    /// All of it, for programs.
+    /// The details as a `sync` event.
     pub fn to_json(&self) -> Value {
-        let (status, standing) = (self.status, self.clock.map(|clock| clock.standing));
+        let status = self.status;
+        let standing = self.clock.map(|clock| clock.standing);
         let state = match self.unheard_ns() {
             None => "unknown",
             Some(HELD_OVER_AFTER_NS..) => "holdover",
             Some(_) => "locked",
         };
+
         json!({
             "event": "sync",
             "state": state,
@@ -100,12 +101,13 @@ impl Sync<'_> {
         })
     }
 
+    /// The time since the leader's last answer.
     fn unheard_ns(&self) -> Option<i64> {
         self.clock.map(|clock| (self.raw_ns - clock.standing.heard_raw_ns).max(0))
     }
 }
 
-/// To a thousandth of a ppm.
+/// Rounds to a thousandth of a ppm.
 fn round(ppm: f64) -> f64 {
     (ppm * 1e3).round() / 1e3
 }
@@ -136,21 +138,24 @@ mod tests {
     }
 
     #[test]
-    fn words_say_what_is_true() {
-        let (clock, playing) = (view(), PlayerState::Playing);
+    fn the_short_description_distinguishes_sync_holdover_and_correction() {
+        let clock = view();
+        let playing = PlayerState::Playing;
         let words = |after_ns: i64, error_ns: i64| {
             let status = PlayerStatus { state: playing, error_ns, ..PlayerStatus::default() };
             Sync { clock: Some(&clock), raw_ns: 1_000 + after_ns, status: &status }.in_words()
         };
+
         assert_eq!(words(1_000_000_000, 4_000).as_deref(), Some("in sync ±85 µs"));
         assert_eq!(words(12_400_000_000, 4_000).as_deref(), Some("free-running for 12 s ±85 µs"));
         assert_eq!(words(0, -8_000_000).as_deref(), Some("−8.0 ms off, correcting"));
+
         let status = PlayerStatus::default();
         assert_eq!(Sync { clock: None, raw_ns: 5, status: &status }.in_words(), None);
     }
 
     #[test]
-    fn the_clock_and_the_output_are_told_apart() {
+    fn the_details_separate_the_clock_from_the_output() {
         let status = PlayerStatus {
             error_ns: 3_000,
             device_ppm: -31.25,
@@ -161,6 +166,7 @@ mod tests {
         };
         let clock = view();
         let sync = Sync { clock: Some(&clock), raw_ns: 400_001_000, status: &status };
+
         assert_eq!(
             sync.in_detail(),
             [
@@ -168,11 +174,13 @@ mod tests {
                 "  output: +3 µs off, card −31.2 ppm, corrected by +44.0 ppm, stamps ±12 µs, 1 underrun, 0 jumps, no silence",
             ]
         );
+
         let json = sync.to_json();
         assert_eq!(
             (json["state"].as_str(), json["half_rtt_ns"].as_i64()),
             (Some("locked"), Some(200_000))
         );
+
         let unknown = Sync { clock: None, ..sync }.to_json();
         assert_eq!(
             (unknown["state"].as_str(), unknown["bound_ns"].as_i64()),

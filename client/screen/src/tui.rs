@@ -61,17 +61,17 @@ use self::theme::{Depth, Theme};
 use crate::commands::Commands;
 use crate::controls::{Seen, Submit, Submitting};
 use crate::keys;
-use crate::listening::{Face, LAST_EDIT_TIMEOUT, Listening};
+use crate::listening::{Frontend, LAST_EDIT_TIMEOUT, Listening};
 use crate::screen::{self, Frame, Screen};
 use crate::volume::Volume;
 
-/// The least time between two frames. It leaves each key of a keyboard that repeats at 60 Hz a
-/// frame of its own.
+/// The minimum time between two frames. It is short enough to give its own frame to each key of a
+/// keyboard that repeats at 60 Hz.
 const FRAME_GAP: Duration = Duration::from_millis(12);
-/// Between two looks while nothing happens. The listener needs them no more often, and the clock
-/// shows seconds.
+/// The interval between two polls while nothing happens. The listener needs them no more often, and
+/// the clock shows only seconds.
 const TICK: Duration = Duration::from_millis(500);
-/// How long a terminal that is behind is left alone.
+/// How long drawing pauses for a terminal that has fallen behind.
 const BUSY_PAUSE: Duration = Duration::from_millis(50);
 
 /// The keys and the colours that the user has chosen.
@@ -83,21 +83,22 @@ pub(crate) struct Settings {
 impl Settings {
     pub fn read(args: &PlayerArgs) -> Result<Self, Failure> {
         let tables = ScreenTables::read()?;
-        let wrong = |why| Failure::Usage(format!("config.toml: {why}"));
+        let invalid_config = |why| Failure::Usage(format!("config.toml: {why}"));
         let depth = Depth::of(|name| std::env::var(name).unwrap_or_default());
         Ok(Self {
-            keymap: Keymap::new(&tables.keys).map_err(wrong)?,
+            keymap: Keymap::new(&tables.keys).map_err(invalid_config)?,
             theme: Theme::named(&args.theme, &tables.themes, depth).map_err(Failure::Usage)?,
         })
     }
 }
 
-/// The full screen, and all that works for it.
+/// The full-screen frontend: the model, and everything that does I/O for it.
 pub(crate) struct Tui<'a> {
     model: Model,
     screen: Screen,
     output: Output,
     submit: Submit<'a>,
+    /// The command that is being sent.
     sending: Option<Submitting<'a>>,
     sender: Sender,
     /// The change of the order that is being sent.
@@ -105,29 +106,31 @@ pub(crate) struct Tui<'a> {
     fetches: Fetches,
     jobs: Jobs,
     desktop: Desktop,
-    /// As the player has it.
+    /// The volume that the player has. The model's may be newer.
     volume: Volume,
     tick_at: Instant,
     /// No frame is drawn before this.
     draw_at: Instant,
-    /// The terminal may show something else than the last frame.
+    /// Whether the terminal may no longer show the last frame, so that the next one is written in
+    /// full.
     is_garbled: bool,
 }
 
-impl Face for Tui<'_> {
+impl Frontend for Tui<'_> {
     async fn run(&mut self, listening: &mut Listening) -> Result<(), Failure> {
-        let mut events = keys::read(true, wanted, || None);
+        let mut events = keys::read(true, unless_hovering, || None);
         loop {
             let wake_at = self.show(listening)?;
             // Keys that waited for the order may just have become edits.
             self.send_next(listening);
             self.model.notices.awaits_order = listening.order.is_starting;
-            listening.follow_order(&self.model.look, self.model.order.visible());
+            listening.follow_order(&self.model.snapshot, self.model.order.visible());
+
             let within = wake_at.saturating_duration_since(Instant::now());
             tokio::select! {
                 happened = listening.next(within) => {
                     if let Some(news) = happened? {
-                        self.hear(&news, listening)?;
+                        self.handle_news(&news, listening)?;
                     }
                 }
                 Some(event) = events.recv() => {
@@ -138,7 +141,7 @@ impl Face for Tui<'_> {
                 }
                 Some(request) = self.desktop.next() => {
                     self.catch_up(listening)?;
-                    self.model.grant(request);
+                    self.model.handle_desktop_request(request);
                 }
                 Some(sent) = OptionFuture::from(self.sending.as_mut()) => {
                     self.sending = None;
@@ -148,10 +151,11 @@ impl Face for Tui<'_> {
                     self.changing = None;
                     self.model.settle_change(outcome);
                 }
-                Some(fetched) = self.fetches.next() => self.model.take(fetched),
+                Some(fetched) = self.fetches.next() => self.model.handle_fetched(fetched),
                 Some(ended) = self.jobs.next() => self.model.end_job(ended),
             }
-            if self.carry_out(listening).await.is_break() {
+
+            if self.run_effects(listening).await.is_break() {
                 return Ok(());
             }
         }
@@ -169,7 +173,7 @@ impl Face for Tui<'_> {
 }
 
 impl<'a> Tui<'a> {
-    /// Takes the terminal. Edits go over the connection of `target`.
+    /// Opens the full screen. Edits are sent over the connection of `target`.
     pub fn open(
         options: &'a Options,
         args: &PlayerArgs,
@@ -179,20 +183,22 @@ impl<'a> Tui<'a> {
         listening: &Listening,
     ) -> Self {
         let Listening { listener, user, .. } = listening;
-        let (volume, output) = (Volume::new(args.volume), options.output());
-        let folder = std::env::current_dir().unwrap_or_else(|_| "/".into());
-        let covers = options.cache_dir().ok().filter(|_| !args.no_media_keys);
         let Settings { keymap, theme } = settings;
+        let volume = Volume::new(args.volume);
+        let output = options.output();
+
+        // The file browser can start anywhere, and without a cache the desktop only lacks covers.
+        let folder = std::env::current_dir().unwrap_or_else(|_| "/".into());
+        let cache_dir = options.cache_dir().ok();
+        let covers =
+            if args.no_media_keys { None } else { cache_dir.map(|dir| dir.join("covers")) };
+
+        let snapshot = listener.look();
+        let model =
+            Model::new(user.clone(), keymap, theme, volume, folder, snapshot, commands.line);
+
         Self {
-            model: Model::new(
-                user.clone(),
-                keymap,
-                theme,
-                volume,
-                folder,
-                listener.look(),
-                commands.line,
-            ),
+            model,
             screen: Screen::open_full(output),
             output,
             jobs: Jobs::new(options, &target.room),
@@ -206,11 +212,7 @@ impl<'a> Tui<'a> {
             changing: None,
             submit: (commands.submit)(options, target),
             sending: None,
-            fetches: Fetches::new(
-                listener.nodes().clone(),
-                covers.map(|it| it.join("covers")),
-                user.name().to_owned(),
-            ),
+            fetches: Fetches::new(listener.nodes().clone(), covers, user.name().to_owned()),
             desktop: Desktop::new(!args.no_media_keys, args.notify),
             volume,
             tick_at: Instant::now(),
@@ -219,90 +221,117 @@ impl<'a> Tui<'a> {
         }
     }
 
-    fn hear(&mut self, news: &News, listening: &mut Listening) -> Result<(), Failure> {
-        let lines = listening.hear(news);
-        self.model.hear(news, &lines, listening.listener.room().as_deref());
-        lines.into_iter().for_each(|line| self.screen.tell(line));
-        listening.expect_welcome(news)
+    fn handle_news(&mut self, news: &News, listening: &mut Listening) -> Result<(), Failure> {
+        let lines = listening.handle_news(news);
+        self.model.handle_news(news, &lines, listening.listener.room().as_deref());
+        for line in lines {
+            self.screen.print_line(line);
+        }
+        listening.check_not_expelled(news)
     }
 
-    /// Brings the model up to date. It gets each event before the room that has it, so no pending
-    /// edit shows twice.
+    /// Brings the model up to date. The model gets each event before the room that includes it, so
+    /// that no pending edit is shown twice.
     fn catch_up(&mut self, listening: &mut Listening) -> Result<(), Failure> {
         while let Some(news) = listening.listener.waiting_news() {
-            self.hear(&news, listening)?;
+            self.handle_news(&news, listening)?;
         }
-        self.model.see(listening.listener.look());
+
+        self.model.update(listening.listener.look());
         self.model.live_details = listening.listener.live_details();
         self.model.notices.awaits_order = listening.order.is_starting;
-        self.model.see_order(listening.order.window.as_ref());
+        self.model.update_order(listening.order.window.as_ref());
+
         self.model.speakers.exchange(&mut listening.device);
-        self.model.hear_device(listening.device.take_lines());
+        self.model.handle_device_lines(listening.device.take_lines());
         self.volume = listening.device.volume();
         self.model.volume = self.volume;
         Ok(())
     }
 
-    /// Draws, unless the last frame is too young. Returns when to come back at the latest.
+    /// Draws a frame, unless the last one is too recent. Returns the latest time at which to call
+    /// this again.
     fn show(&mut self, listening: &mut Listening) -> Result<Instant, Failure> {
         let now = Instant::now();
         if now < self.draw_at {
             return Ok(self.draw_at);
         }
+
         self.catch_up(listening)?;
         if now >= self.tick_at {
             self.tick(listening);
             self.tick_at = now + self.model.until_tick(TICK);
         }
+
         self.model.uploads = self.jobs.uploads();
         self.model.changes.preparing =
-            self.sender.preparing.borrow().clone().filter(|_| self.changing.is_some());
+            if self.changing.is_some() { self.sender.preparing.borrow().clone() } else { None };
         if let Some(entry) = self.model.sounding().entry {
             self.fetches.details(entry.track);
         }
         self.fetches.watch_nodes(self.model.view == View::Health);
-        self.desktop.tell(self.model.desktop_state());
-        // In the background there is no screen, and a shell may have brought this process back.
-        let is_behind = self.screen.come_alive() && !self.draw();
-        self.draw_at = now + if is_behind { BUSY_PAUSE } else { FRAME_GAP };
-        let line_at =
-            now + self.model.lyrics.until_next_line(&self.model.sounding()).unwrap_or(TICK);
-        Ok(if is_behind { self.draw_at } else { self.tick_at.min(line_at) })
+        self.desktop.publish(self.model.desktop_state());
+
+        // There is no screen in the background, but the shell may have brought this process back to
+        // the foreground.
+        let is_live = self.screen.try_go_live();
+        if is_live && !self.draw() {
+            self.draw_at = now + BUSY_PAUSE;
+            return Ok(self.draw_at);
+        }
+
+        self.draw_at = now + FRAME_GAP;
+        let until_lyrics_change = self.model.lyrics.until_next_line(&self.model.sounding());
+        Ok(self.tick_at.min(now + until_lyrics_change.unwrap_or(TICK)))
     }
 
     fn tick(&mut self, listening: &mut Listening) {
-        let (_, lines) = listening.look(true);
+        let reports_short_outages = true;
+        let (_, lines) = listening.poll(reports_short_outages);
+
+        // If the task that tracks the listeners has ended, the last list stays.
         if listening.here.has_changed().unwrap_or(false) {
             let here = listening.here.borrow_and_update().clone();
-            (self.model.here, self.model.unlisted) = (here.listeners, here.unlisted);
+            self.model.here = here.listeners;
+            self.model.unlisted = here.unlisted;
         }
         self.model.unheard = listening.unheard.clone();
         self.model.tick(&lines);
-        lines.into_iter().for_each(|line| self.screen.tell(line));
+
+        for line in lines {
+            self.screen.print_line(line);
+        }
     }
 
-    /// False: the terminal does not take the frame yet.
+    /// Returns false if the terminal is too busy to accept the frame.
     fn draw(&mut self) -> bool {
         let mut cells = Buffer::empty(screen::area());
-        let (cursor, targets) = draw::draw(&self.model, &mut cells);
-        self.model.targets = targets;
-        let (title, is_fresh) = (self.model.title(), self.is_garbled);
-        let is_taken = self.screen.show(Frame { cells, cursor, title, is_fresh });
-        self.is_garbled &= !is_taken;
-        is_taken
+        let drawn = draw::draw(&self.model, &mut cells);
+        self.model.targets = drawn.targets;
+
+        let title = self.model.title();
+        let frame = Frame { cells, cursor: drawn.cursor, title, is_fresh: self.is_garbled };
+        let is_accepted = self.screen.show(frame);
+        if is_accepted {
+            self.is_garbled = false;
+        }
+        is_accepted
     }
 
-    /// Does what the model asks for.
-    async fn carry_out(&mut self, listening: &mut Listening) -> ControlFlow<()> {
+    /// Performs the I/O that the model's state and its effects ask for.
+    async fn run_effects(&mut self, listening: &mut Listening) -> ControlFlow<()> {
         if self.volume != self.model.volume {
             self.volume = self.model.volume;
             listening.device.set_volume(self.volume, &listening.listener);
         }
         self.send_next(listening);
+
         if let Some(room) = self.model.room() {
             self.fetches.page(room, self.model.library.wanted());
         }
-        self.fetches.watch_collection(self.model.library.collection().and_then(|it| it.watched()));
+        self.fetches
+            .watch_collection(self.model.library.collection().and_then(|list| list.watched()));
+
         for effect in self.model.take_effects() {
             match effect {
                 Effect::Quit => return ControlFlow::Break(()),
@@ -318,6 +347,8 @@ impl<'a> Tui<'a> {
         ControlFlow::Continue(())
     }
 
+    /// Starts sending the next change of the order and the next command, unless one of the same
+    /// kind is in flight.
     fn send_next(&mut self, listening: &Listening) {
         if self.changing.is_none()
             && let Some(change) = self.model.changes.pending.front()
@@ -331,24 +362,30 @@ impl<'a> Tui<'a> {
         }
     }
 
-    /// Sends all that waits: whoever leaves wants the last key to count.
+    /// Sends all pending edits, so that the last key before quitting still takes effect.
     async fn finish_edits(&mut self, listening: &Listening) -> Result<(), Failure> {
         loop {
             self.send_next(listening);
             if let Some(changing) = self.changing.take() {
-                self.model.settle_change(Ok(changing.await?));
+                let outcome = changing.await?;
+                self.model.settle_change(Ok(outcome));
                 continue;
             }
+
             let Some(sending) = self.sending.take() else { return Ok(()) };
-            self.model.edits.done(&sending.await?);
+            let reply = sending.await?;
+            self.model.edits.done(&reply);
         }
     }
 }
 
-/// Every event but those of a mouse that only hovers.
-fn wanted(event: &Event) -> Option<Option<Event>> {
-    let hovers = matches!(event, Event::Mouse(mouse) if mouse.kind == MouseEventKind::Moved);
-    (!hovers).then(|| Some(event.clone()))
+/// Passes on every event except the movements of a mouse that only hovers. The inner `Option`
+/// leaves `None` free to mean that the terminal has gone.
+fn unless_hovering(event: &Event) -> Option<Option<Event>> {
+    match event {
+        Event::Mouse(mouse) if mouse.kind == MouseEventKind::Moved => None,
+        _ => Some(Some(event.clone())),
+    }
 }
 
 #[cfg(test)]

@@ -1,12 +1,14 @@
-//! That no leader's clock is heard: in words and as JSON.
+//! The notice that no leader's clock is reachable.
 
 use jam_link::NoAnswer;
 use jam_listener::net::news::Unheard;
 use jam_listener::print::text;
 use serde_json::{Value, json};
 
-/// What is told of it once.
-pub(crate) fn unheard(why: &Unheard, has_time: bool) -> (Value, String) {
+use crate::notice::Notice;
+
+/// Says which nodes do not answer, and what that means for playback.
+pub(crate) fn unheard(why: &Unheard, has_time: bool) -> Notice {
     let (what, node, silent) = match why {
         Unheard::Leader { node, at } => ("leader", Some(*node), std::slice::from_ref(at)),
         Unheard::NoLeader { silent } => ("no_leader", None, &silent[..]),
@@ -16,15 +18,16 @@ pub(crate) fn unheard(why: &Unheard, has_time: bool) -> (Value, String) {
         .iter()
         .map(|NoAnswer { address, why, .. }| json!({"address": address.to_string(), "why": why}))
         .collect();
-    let value = json!({"event": "unheard", "why": what, "node": node, "silent": silent, "has_time": has_time});
-    let meaning = match (has_time, why) {
+    let json = json!({"event": "unheard", "why": what, "node": node, "silent": silent, "has_time": has_time});
+
+    let consequence = match (has_time, why) {
         (true, _) => "playback continues with the last known clock",
         (false, Unheard::Leader { .. }) => {
             "playback can't start without its clock; check that the address is reachable from here"
         }
         (false, _) => "playback can't start without a leader's clock",
     };
-    (value, text::clean(&format!("{why}; {meaning}")))
+    Notice { json, message: text::clean(&format!("{why}; {consequence}")) }
 }
 
 #[cfg(test)]
@@ -39,24 +42,25 @@ mod tests {
     }
 
     #[test]
-    fn it_is_said_who_does_not_answer_where_and_what_that_means() {
+    fn the_notice_names_the_unreachable_addresses_and_the_consequence() {
         let leader = Unheard::Leader { node: 2, at: no_answer("10.0.0.2:7702", "no answer") };
-        let (value, words) = unheard(&leader, false);
+        let Notice { json: value, message } = unheard(&leader, false);
         assert_eq!(
-            words,
+            message,
             "node 2 leads but does not answer at 10.0.0.2:7702: no answer; playback can't start without its clock; check that the address is reachable from here"
         );
         assert_eq!(
             (value["node"].as_u64(), &value["silent"][0]["address"]),
             (Some(2), &json!("10.0.0.2:7702"))
         );
+
         let silent = vec![
             no_answer("b:7702", "nothing listens there"),
             no_answer("c:7703", "nothing listens there"),
         ];
-        let (_, words) = unheard(&Unheard::NoLeader { silent }, true);
+        let Notice { message, .. } = unheard(&Unheard::NoLeader { silent }, true);
         assert_eq!(
-            words,
+            message,
             "no node leads: a majority has to run (b:7702, c:7703: nothing listens there); playback continues with the last known clock"
         );
     }

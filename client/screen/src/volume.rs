@@ -1,8 +1,8 @@
-//! How loud it is on this machine.
+//! The volume on this machine.
 
 use jam_audio::Player;
 
-const STEP: u8 = 5;
+const STEP_PERCENT: u8 = 5;
 
 /// The volume, and whether it is muted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,11 +17,11 @@ impl Volume {
     }
 
     pub fn raise(&mut self) {
-        self.percent = self.percent.saturating_add(STEP).min(100);
+        self.percent = self.percent.saturating_add(STEP_PERCENT).min(100);
     }
 
     pub fn lower(&mut self) {
-        self.percent = self.percent.saturating_sub(STEP);
+        self.percent = self.percent.saturating_sub(STEP_PERCENT);
     }
 
     pub fn toggle_mute(&mut self) {

@@ -36,7 +36,9 @@ fn room(events: &[Event]) -> Room {
     let created =
         event(1, EventKind::Created { code: RoomCode::from_random(7), name: "Friday".into() });
     let mut room = Room::begin(&created).expect("a created event");
-    events.iter().for_each(|event| room.fold(event).expect("in order"));
+    for event in events {
+        room.fold(event).expect("in order");
+    }
     room
 }
 
@@ -44,7 +46,7 @@ fn lines(room: Option<&Room>, now_secs: i64, status: &PlayerStatus, width: usize
     lines_among(&["ann"], room, now_secs, status, width)
 }
 
-/// What is shown while these people listen.
+/// The block's lines while these people listen.
 fn lines_among(
     people: &[&str],
     room: Option<&Room>,
@@ -58,6 +60,7 @@ fn lines_among(
         ..wire::Listener::default()
     };
     let here: Vec<wire::Listener> = people.iter().map(listener).collect();
+
     let now = Some(SharedTime(Flicks::from_secs(now_secs).0));
     let clock = ClockView {
         map: SharedMap { raw_ns: 0, shared: SharedTime(0), drift: 0.0 },
@@ -68,6 +71,7 @@ fn lines_among(
         slept_ns: 0,
         standing: ClockStanding::default(),
     };
+
     LineView {
         order: None,
         room,
@@ -93,12 +97,13 @@ fn two_songs() -> Room {
 }
 
 #[test]
-fn live_sound_takes_the_place_of_the_song() {
+fn live_sound_is_shown_instead_of_the_song() {
     let mut room = two_songs();
     crate::live_room::start_station(&mut room);
     let shown = lines(Some(&room), 20, &playing(), 80);
     assert_eq!(shown[0], "▶ Radio One  live, started by bob");
     assert_eq!(shown[1], "  after the live sound: The Band — First");
+
     let waiting = lines(Some(&room), 20, &PlayerStatus::default(), 80);
     assert_eq!(waiting[1], "  waiting for the live sound");
 }
@@ -108,7 +113,7 @@ fn playing() -> PlayerStatus {
 }
 
 #[test]
-fn at_80_columns_all_is_there() {
+fn at_80_columns_every_part_is_shown() {
     assert_eq!(
         lines(Some(&two_songs()), 14 + 15, &playing(), 80),
         [
@@ -117,13 +122,14 @@ fn at_80_columns_all_is_there() {
             "  Friday · here: ann ±80 µs · in sync ±85 µs · volume 80% · ? for keys",
         ]
     );
-    // After the song's end, without any message: the next one.
+
+    // After the song's end, the next one is shown without any event.
     let later = lines(Some(&two_songs()), 14 + 61, &playing(), 80);
     assert!(later[0].starts_with("▶ The Band — Second"));
 }
 
 #[test]
-fn what_matters_least_gives_way_first() {
+fn the_least_important_parts_are_dropped_first() {
     let among = |people: &[&str], width| {
         lines_among(people, Some(&two_songs()), 14 + 15, &playing(), width).remove(2)
     };
@@ -132,6 +138,7 @@ fn what_matters_least_gives_way_first() {
         among(&four, 80),
         "  Friday · here: ann, ben, cat, dan · in sync ±85 µs · volume 80% · ? for keys"
     );
+
     let eight = ["ann", "ben", "cat", "dan", "eve", "fay", "gus", "hal"];
     assert_eq!(
         among(&eight, 80),
@@ -151,33 +158,38 @@ fn at_40_columns_there_is_no_bar() {
 }
 
 #[test]
-fn columns_that_are_there_are_used() {
+fn a_wide_terminal_shows_more_songs_and_details() {
     let songs: Vec<Event> = (1..=4).map(|id| enqueued(id + 1, id, &format!("Song {id}"))).collect();
     let room = room(&[songs, vec![event(6, EventKind::Played)]].concat());
     let wide = lines_among(&["ann", "ben", "cat", "dan"], Some(&room), 20, &playing(), 200);
+
     assert_eq!(wide[0].width(), 199, "{}", wide[0]);
     assert!(wide[1].contains("Song 2 (added by bob) · The Band — Song 3 (added by bob) · "));
     assert!(wide[2].contains("dan ±80 µs"), "{}", wide[2]);
 }
 
 #[test]
-fn silent_for_a_reason() {
+fn the_block_says_why_it_is_silent() {
     let idle = PlayerStatus::default();
     let never = room(&[enqueued(2, 1, "First")]);
     assert!(
         lines(Some(&never), 20, &idle, 100)[0]
             .ends_with("0:00 / 1:00  nobody has pressed play yet")
     );
+
     let paused = [
         enqueued(2, 1, "First"),
         event(3, EventKind::Played),
         event(4, EventKind::Paused { nobody_listening: false }),
     ];
+
     assert!(lines(Some(&room(&paused)), 20, &idle, 100)[0].ends_with("paused by ann"));
-    let dry = room(&[enqueued(2, 1, "First"), event(3, EventKind::Played)]);
-    assert!(lines(Some(&dry), 13 + 61, &idle, 100)[0].contains("the queue is empty"));
+
+    let one_song = room(&[enqueued(2, 1, "First"), event(3, EventKind::Played)]);
+    assert!(lines(Some(&one_song), 13 + 61, &idle, 100)[0].contains("the queue is empty"));
     let starved = PlayerStatus { state: PlayerState::Starved, ..PlayerStatus::default() };
-    assert!(lines(Some(&dry), 20, &starved, 100)[0].contains("still downloading"));
+    assert!(lines(Some(&one_song), 20, &starved, 100)[0].contains("still downloading"));
+
     assert_eq!(lines(None, 0, &idle, 100)[0], "joining: waiting for the room");
 }
 
@@ -193,7 +205,7 @@ fn nothing_is_wider_than_the_terminal() {
 }
 
 #[test]
-fn the_name_of_the_room_is_there_before_its_time_is_known() {
+fn a_long_room_name_is_shown_before_the_music_starts() {
     let long = event(2, EventKind::Renamed { name: "夜に駆ける".repeat(17) });
     let room = room(&[long]);
     for width in [40, 80] {

@@ -1,4 +1,4 @@
-//! The events of a room, in words and for programs.
+//! Formats the events of a room as text and as JSON.
 
 use jam_listener::print::{live, text};
 use jam_proto::event::{Event, EventKind};
@@ -9,10 +9,10 @@ use jam_proto::rules::MemberChange;
 use jam_proto::time::Flicks;
 use serde_json::{Value, json};
 
-/// A room that is set back by more has been through an outage.
+/// If a new clock epoch sets a room back by more than this, the cluster has had an outage.
 const OUTAGE_MIN: Flicks = Flicks::from_secs(3);
 
-/// An event in words.
+/// Describes an event in a sentence. `room` supplies the names of songs.
 pub fn event_text(event: &Event, room: Option<&Room>) -> String {
     let who = if event.by.is_empty() { "the cluster".to_owned() } else { text::clean(&event.by) };
     let song = |id: &EntryId| {
@@ -22,6 +22,7 @@ pub fn event_text(event: &Event, room: Option<&Room>) -> String {
         let entry = room.and_then(|room| room.entry(*id));
         entry.as_ref().map_or_else(|| format!("entry {id}"), text::entry_song)
     };
+
     match &event.kind {
         EventKind::Created { name, .. } => format!("{who} made the room {}", text::clean(name)),
         EventKind::Enqueued { entry, .. } => format!("{who} added {}", text::entry_song(entry)),
@@ -75,7 +76,7 @@ pub fn event_text(event: &Event, room: Option<&Room>) -> String {
     }
 }
 
-/// An event for programs.
+/// The JSON object for an event.
 pub fn event_json(event: &Event) -> Value {
     let (what, entry) = match &event.kind {
         EventKind::Created { .. } => ("created", None),
@@ -104,6 +105,7 @@ pub fn event_json(event: &Event) -> Value {
         EventKind::OrderChanged => ("order_changed", None),
         EventKind::VoteWithdrawn { entry } => ("vote_withdrawn", Some(*entry)),
     };
+
     let mut value = json!({
         "event": what,
         "by": event.by.name(),

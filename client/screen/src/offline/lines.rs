@@ -33,26 +33,32 @@ pub(crate) async fn run(
     let mut keys = keys::read(screen.may_be_live(), keys::meaning, || Key::Quit);
     let mut notices = Notices::new(output.is_json());
     notices.omit_start();
-    let (mut volume, mut with_keys) = (Volume::new(args.volume), false);
-    let line = |problem: Failure| match output.is_json() {
-        true => error_json(&problem).to_string(),
-        false => format!("! {problem}"),
+    let mut volume = Volume::new(args.volume);
+    let mut with_keys = false;
+    let problem_line = |problem: Failure| {
+        if output.is_json() { error_json(&problem).to_string() } else { format!("! {problem}") }
     };
+
     loop {
-        offline.step(volume)?.into_iter().for_each(|problem| screen.tell(line(problem)));
-        let look = offline.look();
-        if look.status.state == PlayerState::Ended {
+        for problem in offline.step(volume)? {
+            screen.print_line(problem_line(problem));
+        }
+        let snapshot = offline.snapshot();
+        if snapshot.status.state == PlayerState::Ended {
             return Ok(());
         }
+
         // Until the first song begins, the room is paused, though nobody has paused it.
-        let has_begun = look.status.state != PlayerState::Paused || look.status.frame > 0;
-        if has_begun || look.status.trouble.is_some() {
-            let news = notices.of_status(&look.status, true, look.room.as_deref());
-            news.into_iter().for_each(|line| screen.tell(line));
+        let has_begun = snapshot.status.state != PlayerState::Paused || snapshot.status.frame > 0;
+        if has_begun || snapshot.status.trouble.is_some() {
+            for line in notices.of_status(&snapshot.status, true, snapshot.room.as_deref()) {
+                screen.print_line(line);
+            }
         }
-        if screen.come_alive() {
-            screen.draw(block(&look, volume, with_keys));
+        if screen.try_go_live() {
+            screen.draw(block(&snapshot, volume, with_keys));
         }
+
         let key = tokio::select! {
             Some(key) = keys.recv() => key,
             () = sleep(TICK) => continue,
@@ -60,7 +66,11 @@ pub(crate) async fn run(
         match key {
             Key::Quit => return Ok(()),
             Key::Suspend => screen.suspend().await,
-            Key::Room(key) => press(offline, key).unwrap_or_else(|why| screen.tell(line(why))),
+            Key::Room(key) => {
+                if let Err(problem) = press(offline, key) {
+                    screen.print_line(problem_line(problem));
+                }
+            }
             Key::Louder => volume.raise(),
             Key::Softer => volume.lower(),
             Key::Mute => volume.toggle_mute(),
@@ -71,12 +81,14 @@ pub(crate) async fn run(
     }
 }
 
+/// Applies the command for a key. Without a current song, keys do nothing.
 fn press(offline: &mut OfflinePlayer, key: RoomKey) -> Result<(), Failure> {
     let Sounding { entry: Some(entry), position, playing, .. } =
-        offline.room().at(offline.settled())
+        offline.room().at(offline.effective_at())
     else {
         return Ok(());
     };
+
     let command = match key {
         RoomKey::Toggle if playing => Command::Pause { entry: Some(entry.id) },
         RoomKey::Toggle => Command::Play { entry: Some(entry.id) },
@@ -87,21 +99,23 @@ fn press(offline: &mut OfflinePlayer, key: RoomKey) -> Result<(), Failure> {
             Command::Seek { entry: entry.id, position }
         }
     };
-    offline.apply(&command).map(drop)
+    offline.apply(&command)?;
+    Ok(())
 }
 
-fn block(look: &ListenerSnapshot, volume: Volume, with_keys: bool) -> Vec<String> {
+/// The lines of the live block.
+fn block(snapshot: &ListenerSnapshot, volume: Volume, with_keys: bool) -> Vec<String> {
     let view = LineView {
         live: &Default::default(),
         order: None,
-        room: look.room.as_deref(),
-        now: look.now,
+        room: snapshot.room.as_deref(),
+        now: snapshot.now,
         followed: None,
         unheard: None,
-        sync: Sync { clock: None, raw_ns: look.raw_ns, status: &look.status },
+        sync: Sync { clock: None, raw_ns: snapshot.raw_ns, status: &snapshot.status },
         in_detail: false,
         with_keys,
-        status: &look.status,
+        status: &snapshot.status,
         song_here: true,
         here: &[],
         unlisted: 0,

@@ -12,16 +12,23 @@ use jam_proto::ids::EntryId;
 use jam_proto::wire::v1::ReportedPlay;
 use tokio::time::Instant;
 
-/// Divides the time after which a play counts, so a play is saved as soon as it counts.
+/// This divides the time after which a play counts, so a play is saved as soon as it counts.
 const SAVE_EVERY_MS: u32 = 10_000;
-/// After a longer time between two steps, the process may have been stopped.
+/// At most this much of the time between two steps counts as heard. After a longer gap, the process
+/// may have been stopped.
 const STEP_MAX: Duration = Duration::from_secs(1);
 
 pub(super) struct PlayCounter {
     store: Store,
-    current: Option<(EntryId, Heard)>,
+    current: Option<CurrentPlay>,
     stepped_at: Instant,
+    /// The ledger holds back open plays until this file is closed.
     _playing: File,
+}
+
+struct CurrentPlay {
+    entry: EntryId,
+    heard: Heard,
 }
 
 impl PlayCounter {
@@ -30,18 +37,23 @@ impl PlayCounter {
         Ok(Self { store: store.clone(), current: None, stepped_at: Instant::now(), _playing })
     }
 
-    /// `song`: the library's id of the current entry; `None` while it is muted.
+    /// Adds the time since the last step to the current play. `song` is the library id of the
+    /// current entry, or `None` while the player is muted.
     pub fn step(&mut self, status: &PlayerStatus, song: Option<&str>) -> Result<(), Failure> {
         let passed = std::mem::replace(&mut self.stepped_at, Instant::now()).elapsed();
-        if self.current.as_ref().map(|it| it.0) != status.entry {
+        if self.current.as_ref().map(|current| current.entry) != status.entry {
             self.close()?;
         }
-        let sounds = status.state == PlayerState::Playing && status.trouble.is_none();
-        let Some((entry, song)) = status.entry.zip(song).filter(|_| sounds) else { return Ok(()) };
-        let (_, heard) = self.current.get_or_insert_with(|| {
+
+        if status.state != PlayerState::Playing || status.trouble.is_some() {
+            return Ok(());
+        }
+        let Some((entry, song)) = status.entry.zip(song) else { return Ok(()) };
+        let CurrentPlay { heard, .. } = self.current.get_or_insert_with(|| {
             let play = ReportedPlay { id: song.to_owned(), at_unix: now_unix(), heard_ms: 0 };
-            (entry, Heard { serial: rand::random(), is_open: true, play })
+            CurrentPlay { entry, heard: Heard { serial: rand::random(), is_open: true, play } }
         });
+
         let before = heard.play.heard_ms;
         heard.play.heard_ms = before.saturating_add(passed.min(STEP_MAX).as_millis() as u32);
         if heard.play.heard_ms / SAVE_EVERY_MS > before / SAVE_EVERY_MS {
@@ -52,9 +64,11 @@ impl PlayCounter {
 
     /// Ends the current play.
     pub fn close(&mut self) -> Result<(), Failure> {
-        match self.current.take().filter(|(_, heard)| heard.play.heard_ms > 0) {
-            Some((_, heard)) => Ledger::note(&self.store, &Heard { is_open: false, ..heard }),
-            None => Ok(()),
+        match self.current.take() {
+            Some(CurrentPlay { heard, .. }) if heard.play.heard_ms > 0 => {
+                Ledger::note(&self.store, &Heard { is_open: false, ..heard })
+            }
+            _ => Ok(()),
         }
     }
 }
@@ -91,7 +105,7 @@ mod tests {
         listen(&mut counter, Some("song-1"), 30).await;
         assert_eq!(saved_ms(&store), [COUNTS_AFTER_MS]);
 
-        // It is muted for a while.
+        // The player is muted for a while.
         listen(&mut counter, None, 20).await;
         listen(&mut counter, Some("song-1"), 5).await;
         counter.close().expect("the play is saved");

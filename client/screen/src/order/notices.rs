@@ -1,9 +1,9 @@
-//! Decides which events are news to people.
+//! Decides which events people are notified of.
 //!
 //! A list or an album gets its entries one by one, with the same event as a song that somebody
-//! adds. Only the order tells them apart, so such an event waits until the order was read again,
-//! and later events wait behind it. Likewise, only the order tells the last song from a clear, and
-//! its cancellation from new requests.
+//! adds. Only the order distinguishes them, so such an event waits until the order has been read
+//! again, and later events wait behind it. Likewise, only the order distinguishes calling the last
+//! song from clearing the queue, and cancelling that call from new requests.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -12,114 +12,161 @@ use jam_listener::print::{schedule, text};
 use jam_proto::event::{Event, EventKind};
 use jam_proto::playing::Kind;
 
-use super::OrderWindow;
+use super::{NO_GROUP, OrderWindow};
 
 /// The longest that a slow node delays a notice.
 const WAIT_NS_MAX: i64 = 3_000_000_000;
 
 #[derive(Default)]
 pub(crate) struct OrderNotices {
-    /// The order is being read for the first time. Until then, a refill of the list would look like
-    /// a request.
+    /// Whether the order is being read for the first time. Until that read ends, a refill of the
+    /// list would look like a request.
     pub awaits_order: bool,
-    /// Each with its text, and the raw time at which it came.
-    waiting: VecDeque<(Event, String, i64)>,
+    waiting: VecDeque<WaitingNotice>,
     /// The order as of the last notices.
     known: Option<Arc<OrderWindow>>,
     /// The albums and playlists that were announced, or were there from the start.
     groups: BTreeSet<u64>,
 }
 
+struct WaitingNotice {
+    event: Event,
+    message: String,
+    /// The raw time at which the event arrived.
+    since_ns: i64,
+}
+
+pub(crate) struct DueNotice {
+    /// `None` for a change of the order that has no event.
+    pub event: Option<Event>,
+    pub message: String,
+}
+
 impl OrderNotices {
-    pub fn push(&mut self, event: &Event, words: String, now_ns: i64) {
+    /// Queues the notice for an event, unless the event is routine.
+    pub fn push(&mut self, event: &Event, message: String, now_ns: i64) {
         // Autoplay and radios note the reason for each pick, and replace picks as people come and
         // go.
         let is_routine = event.by.is_automatic()
             && matches!(event.kind, EventKind::Noted { .. } | EventKind::Removed { .. });
         if !event.by.is_upkeep() && !is_routine {
-            self.waiting.push_back((event.clone(), words, now_ns));
+            self.waiting.push_back(WaitingNotice {
+                event: event.clone(),
+                message,
+                since_ns: now_ns,
+            });
         }
     }
 
-    /// The notices that are due, each with its event if it has one.
-    pub fn take(
-        &mut self,
-        order: Option<&Arc<OrderWindow>>,
-        now_ns: i64,
-    ) -> Vec<(Option<Event>, String)> {
-        let is_due = |(event, _, since_ns): &&(Event, String, i64)| {
-            !matches!(event.kind, EventKind::Enqueued { .. } | EventKind::Cleared)
-                || order.map_or(!self.awaits_order, |order| order.head.revision >= event.revision.0)
-                || now_ns.saturating_sub(*since_ns) >= WAIT_NS_MAX
+    /// Removes and returns the notices that are due.
+    pub fn take(&mut self, order: Option<&Arc<OrderWindow>>, now_ns: i64) -> Vec<DueNotice> {
+        let mut notices = self.take_events(order, now_ns);
+        if let Some(order) = order {
+            for message in self.follow_order(order) {
+                notices.push(DueNotice { event: None, message });
+            }
+        }
+        notices
+    }
+
+    fn take_events(&mut self, order: Option<&Arc<OrderWindow>>, now_ns: i64) -> Vec<DueNotice> {
+        let is_due = |waiting: &&WaitingNotice| {
+            let needs_order =
+                matches!(waiting.event.kind, EventKind::Enqueued { .. } | EventKind::Cleared);
+            let is_order_ready = match order {
+                Some(order) => order.head.revision >= waiting.event.revision.0,
+                None => !self.awaits_order,
+            };
+            let has_timed_out = now_ns.saturating_sub(waiting.since_ns) >= WAIT_NS_MAX;
+            !needs_order || is_order_ready || has_timed_out
         };
         let due = self.waiting.iter().take_while(is_due).count();
+        let was_closed = self.known.as_ref().is_some_and(|known| known.head.requests_closed);
+        let is_closed = order.is_some_and(|order| order.head.requests_closed);
+
         let mut notices = Vec::new();
-        let [was_closed, is_closed] =
-            [self.known.as_ref(), order].map(|it| it.is_some_and(|it| it.head.requests_closed));
-        for (event, mut words, _) in self.waiting.drain(..due) {
+        for WaitingNotice { event, mut message, .. } in self.waiting.drain(..due) {
             match event.kind {
                 EventKind::Cleared if is_closed => continue,
                 // A last song that follows an announcement gets a new entry.
                 EventKind::Enqueued { .. } if was_closed || is_closed => continue,
                 _ => {}
             }
+
             if let EventKind::Enqueued { entry, .. } = &event.kind {
-                words = match Kind::of(entry) {
+                message = match Kind::of(entry) {
                     Kind::Announcement => text::clean(&format!("announcement: {}", entry.title)),
-                    Kind::Song | Kind::Episode | Kind::Live => words,
+                    Kind::Song | Kind::Episode | Kind::Live => message,
                 };
             }
+
+            // A refill of the list gets no notice, and an album gets one for all of its songs.
             if let (EventKind::Enqueued { entry, .. }, Some(order)) = (&event.kind, order) {
-                let album = order.row_of(entry.id).filter(|row| row.group != 0);
-                if order.list_of(entry).is_some()
-                    || album.is_some_and(|it| !self.groups.insert(it.group))
-                {
+                if order.list_of(entry).is_some() {
                     continue;
                 }
-                if let Some(row) = album.filter(|row| !row.group_title.is_empty()) {
-                    words = text::clean(&format!("{} added {}", row.by, row.group_title));
+                if let Some(row) = order.row_of(entry.id)
+                    && row.group != NO_GROUP
+                {
+                    let is_new_group = self.groups.insert(row.group);
+                    if !is_new_group {
+                        continue;
+                    }
+                    if !row.group_title.is_empty() {
+                        message = text::clean(&format!("{} added {}", row.by, row.group_title));
+                    }
                 }
             }
-            notices.push((Some(event), words));
-        }
-        if let Some(order) = order {
-            if order.head.missed_times > self.known.as_ref().map_or(0, |it| it.head.missed_times) {
-                let words = match &order.head.last_miss {
-                    Some(miss) => format!("the schedule's {}", schedule::miss(miss)),
-                    // An older node sends only the count.
-                    None => text::MISSED_TIME.to_owned(),
-                };
-                notices.push((None, words));
-            }
-            match self.known.replace(order.clone()) {
-                Some(before) => notices.extend(change(&before, order).map(|words| (None, words))),
-                None => self.groups.extend(order.rows.values().map(|row| row.group)),
-            }
+            notices.push(DueNotice { event: Some(event), message });
         }
         notices
+    }
+
+    /// Remembers the order, and returns the messages for its changes that have no event.
+    fn follow_order(&mut self, order: &Arc<OrderWindow>) -> Vec<String> {
+        let mut messages = Vec::new();
+        let known_misses = self.known.as_ref().map_or(0, |known| known.head.missed_times);
+        if order.head.missed_times > known_misses {
+            messages.push(match &order.head.last_miss {
+                Some(miss) => format!("the schedule's {}", schedule::miss(miss)),
+                // An older node sends only the count.
+                None => text::MISSED_TIME.to_owned(),
+            });
+        }
+
+        match self.known.replace(order.clone()) {
+            Some(before) => messages.extend(describe_change(&before, order)),
+            None => self.groups.extend(order.rows.values().map(|row| row.group)),
+        }
+        messages
     }
 }
 
 /// Announces a list or a radio. `replaced` may be empty.
 pub(crate) fn playing_from(title: &str, replaced: &str) -> String {
-    text::clean(&match replaced.is_empty() || replaced == title {
-        true => format!("playing from {title}"),
-        false => format!("playing from {title} instead of {replaced}"),
-    })
+    let message = if replaced.is_empty() || replaced == title {
+        format!("playing from {title}")
+    } else {
+        format!("playing from {title} instead of {replaced}")
+    };
+    text::clean(&message)
 }
 
-/// What has changed without an event of its own.
-fn change(before: &OrderWindow, now: &OrderWindow) -> Option<String> {
+/// Describes a change of the order that has no event of its own.
+fn describe_change(before: &OrderWindow, now: &OrderWindow) -> Option<String> {
     match (before.head.requests_closed, now.head.requests_closed) {
         (false, true) => return Some("the last song was called; requests are closed".to_owned()),
         (true, false) => return Some("requests are open again".to_owned()),
         _ => {}
     }
+
     if before.has_same_list(now) && before.head.radio == now.head.radio {
-        return (before.list()?.shuffle && !now.list()?.shuffle)
-            .then(|| "shuffle is off".to_owned());
+        let has_stopped_shuffling = before.list()?.shuffle && !now.list()?.shuffle;
+        return has_stopped_shuffling.then(|| "shuffle is off".to_owned());
     }
-    let title = |it: &OrderWindow| it.radio().or_else(|| Some(it.list()?.title.clone()));
+
+    let title =
+        |window: &OrderWindow| window.radio().or_else(|| Some(window.list()?.title.clone()));
     Some(playing_from(&title(now)?, &title(before).unwrap_or_default()))
 }
 
@@ -137,39 +184,43 @@ mod tests {
         let take = |notices: &mut OrderNotices, revision, requests_closed| {
             let page = OrderPage { revision, requests_closed, ..OrderPage::default() };
             let due = notices.take(Some(&Arc::new(OrderWindow::new(page))), 0);
-            Vec::from_iter(due.into_iter().map(|(_, words)| words))
+            Vec::from_iter(due.into_iter().map(|notice| notice.message))
         };
         let clear = |notices: &mut OrderNotices, revision| {
-            let (revision, at, by) = (Revision(revision), SharedTime(1), "ann".into());
+            let revision = Revision(revision);
+            let at = SharedTime(1);
+            let by = "ann".into();
             let event =
                 Event { revision, stamp: at, effective_at: at, by, kind: EventKind::Cleared };
             notices.push(&event, "cleared".to_owned(), 0);
         };
+
         clear(&mut notices, 2);
         assert!(take(&mut notices, 1, false).is_empty());
         assert_eq!(take(&mut notices, 3, true), ["the last song was called; requests are closed"]);
         assert_eq!(take(&mut notices, 4, false), ["requests are open again"]);
+
         clear(&mut notices, 5);
         assert_eq!(take(&mut notices, 5, false), ["cleared"]);
     }
 
     #[test]
-    fn the_owner_is_told_once_of_each_missed_time() {
+    fn each_missed_time_is_reported_once() {
         let mut notices = OrderNotices::default();
-        let told = [1, 1, 2, 0].map(|missed_times| {
+        let reported = [1, 1, 2, 0].map(|missed_times| {
             let page = OrderPage { missed_times, ..OrderPage::default() };
             notices.take(Some(&Arc::new(OrderWindow::new(page))), 0).len()
         });
-        assert_eq!(told, [1, 0, 1, 0]);
+        assert_eq!(reported, [1, 0, 1, 0]);
 
         let miss = MissedTime { time: 3, action: "start".into(), ..MissedTime::default() };
         let page = OrderPage { missed_times: 1, last_miss: Some(miss), ..OrderPage::default() };
-        let (_, words) = notices.take(Some(&Arc::new(OrderWindow::new(page))), 0).remove(0);
-        assert!(words.starts_with("the schedule's time 3 (start) did not fire at "), "{words}");
+        let message = notices.take(Some(&Arc::new(OrderWindow::new(page))), 0).remove(0).message;
+        assert!(message.starts_with("the schedule's time 3 (start) did not fire at "), "{message}");
     }
 
     #[test]
-    fn notes_and_removals_are_news_only_from_people() {
+    fn notes_and_removals_are_reported_only_if_a_person_made_them() {
         let entry = jam_proto::ids::EntryId(3);
         let mut notices = OrderNotices::default();
         for by in ["autoplay", "radio", "ann"] {
@@ -187,8 +238,10 @@ mod tests {
                 notices.push(&event, by.to_owned(), 0);
             }
         }
-        let told = Vec::from_iter(notices.take(None, 0).into_iter().map(|(_, words)| words));
-        assert_eq!(told, ["ann", "ann"]);
+
+        let reported =
+            Vec::from_iter(notices.take(None, 0).into_iter().map(|notice| notice.message));
+        assert_eq!(reported, ["ann", "ann"]);
     }
 
     #[test]

@@ -13,33 +13,33 @@ use jam_proto::wire::v1::{OrderPage, ShowOrderRequest};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::OrderWindow;
+use super::{NO_ENTRY, OrderWindow};
 
 /// Rows that are read from the start, and on each side of the visible ones.
 const MARGIN_ROWS: usize = 40;
-/// The most that a node sends at once.
+/// The maximum number of rows that a node sends at once.
 const PAGE_ROWS_MAX: usize = 500;
 const PAGE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often a read starts again because the order changed between two pages.
 const RESTARTS_MAX: usize = 5;
-/// Between the starts of two reads, so that a burst of events causes few.
+/// The minimum time between the starts of two reads, so that a burst of events causes few reads.
 const GAP: Duration = Duration::from_millis(50);
 /// The wait doubles up to this while reads fail, or return an outdated order.
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
 
-/// What a read has to cover.
+/// The state of the room and the rows that a read has to cover.
 #[derive(Clone, Default, PartialEq)]
 struct Need {
     revision: u64,
-    /// The current entry, or 0. `None`: the time is not known.
+    /// The current entry, or [`NO_ENTRY`]. It is `None` while the shared time is unknown.
     current: Option<u64>,
     visible: Range<usize>,
 }
 
 pub(crate) struct OrderReader {
-    /// `None`: no node serves the order at the moment.
+    /// `None` while no node serves the order.
     pub window: Option<Arc<OrderWindow>>,
-    /// The first read has not ended yet.
+    /// Whether the first read has yet to end.
     pub is_starting: bool,
     nodes: Arc<NodeDirectory>,
     user: String,
@@ -51,44 +51,59 @@ pub(crate) struct OrderReader {
 
 impl OrderReader {
     pub fn new(nodes: Arc<NodeDirectory>, user: String) -> Self {
-        let (window, reading, last, backoff) = Default::default();
         Self {
-            window,
+            window: None,
             is_starting: true,
             nodes,
             user,
-            reading,
-            last,
+            reading: JoinSet::new(),
+            last: Need::default(),
             started: Instant::now() - GAP,
-            backoff,
+            backoff: Duration::ZERO,
         }
     }
 
     /// Starts a read if the window is outdated, or lacks one of the `visible` positions.
-    pub fn follow(&mut self, look: &ListenerSnapshot, visible: Range<usize>) {
-        let Some(room) = look.room.as_ref().filter(|_| self.reading.is_empty()) else { return };
-        let sounding = look.now.map(|now| room.at(now.max(room.last_effective())));
-        let current = sounding.map(|it| it.entry.map_or(0, |entry| entry.id.0));
+    pub fn follow(&mut self, snapshot: &ListenerSnapshot, visible: Range<usize>) {
+        let Some(room) = &snapshot.room else { return };
+        if !self.reading.is_empty() {
+            return;
+        }
+
+        let sounding = snapshot.now.map(|now| room.at(now.max(room.last_effective())));
+        let current = sounding.map(|sounding| sounding.entry.map_or(NO_ENTRY, |entry| entry.id.0));
         let need = Need { revision: room.revision().0, current, visible };
+        if self.window.as_ref().is_some_and(|window| need.is_met_by(window)) {
+            return;
+        }
+
         let is_retry = self.window.is_none() || need == self.last;
-        if self.window.as_ref().is_some_and(|window| need.is_met_by(window))
-            || is_retry && self.started.elapsed() < self.backoff
-        {
+        if is_retry && self.started.elapsed() < self.backoff {
             return;
         }
         self.backoff = if is_retry { (2 * self.backoff).clamp(GAP, BACKOFF_MAX) } else { GAP };
         self.started = Instant::now().max(self.started + GAP);
-        let (room, user) = (room.code().to_string(), self.user.clone());
-        let request = ShowOrderRequest { room, user, ..ShowOrderRequest::default() };
+
+        let request = ShowOrderRequest {
+            room: room.code().to_string(),
+            user: self.user.clone(),
+            ..ShowOrderRequest::default()
+        };
         let wanted = need.visible.start.saturating_sub(MARGIN_ROWS)..need.visible.end + MARGIN_ROWS;
-        let (nodes, start, had_answer) = (self.nodes.clone(), self.started, self.window.is_some());
+        let nodes = self.nodes.clone();
+        let start = self.started;
+        let had_answer = self.window.is_some();
         self.last = need;
+
         self.reading.spawn(async move {
             sleep_until(start).await;
-            match read(nodes.dial_next().await?, &request, &wanted).await {
-                None if had_answer => read(nodes.dial_other().await?, &request, &wanted).await,
-                window => window,
+            let node = nodes.dial_next().await?;
+            let window = read(node, &request, &wanted).await;
+            if window.is_none() && had_answer {
+                let other_node = nodes.dial_other().await?;
+                return read(other_node, &request, &wanted).await;
             }
+            window
         });
     }
 
@@ -96,56 +111,66 @@ impl OrderReader {
     pub async fn changed(&mut self) {
         let Some(read) = self.reading.join_next().await else { return pending().await };
         self.is_starting = false;
+        // A failed read leaves no window, so `follow` tries again.
         self.window = read.ok().flatten().map(Arc::new);
     }
 }
 
 impl Need {
     fn is_met_by(&self, window: &OrderWindow) -> bool {
-        let (revision, entry) =
-            (window.head.revision, window.head.current.as_ref().map(|it| it.entry));
+        let shown_entry = window.head.current.as_ref().map(|row| row.entry);
         // While the order's current song is being copied, the room plays another.
-        let is_same_song =
-            entry == Some(0) || self.current.is_none_or(|it| it == entry.unwrap_or(0));
-        (revision > self.revision || revision == self.revision && is_same_song)
-            && window.first_missing(self.visible.clone()).is_none()
+        let is_copying = shown_entry == Some(NO_ENTRY);
+        let is_same_song = is_copying
+            || self.current.is_none_or(|current| current == shown_entry.unwrap_or(NO_ENTRY));
+
+        let revision = window.head.revision;
+        let is_up_to_date = revision > self.revision || (revision == self.revision && is_same_song);
+        is_up_to_date && window.first_missing(self.visible.clone()).is_none()
     }
 }
 
+/// Reads the first rows and the `wanted` ones from one node. Returns `None` if a call fails.
 async fn read(
     node: NodeClient,
     request: &ShowOrderRequest,
     wanted: &Range<usize>,
 ) -> Option<OrderWindow> {
     let show = |offset: usize, limit: usize| {
-        let (offset, limit) = (offset as u32, limit.min(PAGE_ROWS_MAX) as u32);
+        let offset = offset as u32;
+        let limit = limit.min(PAGE_ROWS_MAX) as u32;
         let request = ShowOrderRequest { offset, limit, ..request.clone() };
         let mut order = node.service(OrderClient::new);
         async move {
-            let reply = timeout(PAGE_TIMEOUT, order.show(request)).await.ok()?;
-            let reply =
-                reply.inspect_err(|it| tracing::debug!(code = ?it.code(), "can't read the order"));
-            Some(reply.ok()?.into_inner())
+            match timeout(PAGE_TIMEOUT, order.show(request)).await.ok()? {
+                Ok(reply) => Some(reply.into_inner()),
+                Err(status) => {
+                    tracing::debug!(code = ?status.code(), "can't read the order");
+                    None
+                }
+            }
         }
     };
     join_pages(show, wanted).await
 }
 
-/// Pages of two orders would drop or repeat rows, and the cursor would lose its song.
-/// If the order keeps changing, the window has the older revision, and so is read again.
+/// Reads pages until the window has the `wanted` rows, and starts again if the order changes
+/// meanwhile. Mixing pages of two orders would drop or repeat rows, and the cursor would lose its
+/// song. If the order keeps changing, the window gets the older revision, and so is read again.
 async fn join_pages<F: Future<Output = Option<OrderPage>>>(
     mut show: impl FnMut(usize, usize) -> F,
     wanted: &Range<usize>,
 ) -> Option<OrderWindow> {
     let version = |page: &OrderPage| (page.revision, page.requests, page.from_list, page.picks);
     let head_rows = if wanted.start <= MARGIN_ROWS { wanted.end } else { MARGIN_ROWS };
-    let mut window = OrderWindow::new(show(0, head_rows).await?);
+
+    let mut window = show(0, head_rows).await.map(OrderWindow::new)?;
     let mut restarts = 0;
     while let Some(from) = window.first_missing(wanted.clone()) {
         let page = show(from - window.first_waiting(), wanted.end - from).await?;
         if version(&page) != version(&window.head) && restarts < RESTARTS_MAX {
             restarts += 1;
-            window = OrderWindow::new(show(0, head_rows).await?);
+            window = show(0, head_rows).await.map(OrderWindow::new)?;
         } else if page.rows.is_empty() {
             break;
         } else {
@@ -180,7 +205,7 @@ mod tests {
 
         let window = join_pages(show, &(950..1050)).await.expect("every page is answered");
 
-        let rows: Vec<&str> = window.rows.values().map(|it| it.row.as_str()).collect();
+        let rows: Vec<&str> = window.rows.values().map(|row| row.row.as_str()).collect();
         assert_eq!(rows, ["l997", "l998", "l999"]);
     }
 }

@@ -14,40 +14,44 @@ use ratatui::buffer::{Buffer, Cell};
 use ratatui::layout::Position;
 use ratatui::style::Modifier;
 
-/// XTWINOPS: puts the window's title on the terminal's stack, and takes it back.
+/// The XTWINOPS sequences that save the window's title on the terminal's stack, and restore it.
 const PUSH_TITLE: &str = "\x1b[22;0t";
 const POP_TITLE: &str = "\x1b[23;0t";
 
-/// All that the terminal shows at one moment.
+/// Everything that the terminal shows at one moment.
 pub(crate) struct Frame {
     pub cells: Buffer,
-    /// Where text is typed, if it is.
+    /// The cursor's position while text is being typed.
     pub cursor: Option<Position>,
-    /// Of the terminal's window. It has no control characters.
+    /// The title of the terminal's window. It has no control characters.
     pub title: String,
-    /// The terminal may show something else than the frame before, as after a resize.
+    /// Whether every cell must be written, because the terminal may no longer show the previous
+    /// frame, as after a resize.
     pub is_fresh: bool,
 }
 
-/// Paints until no more frames come, and leaves the terminal as it was.
+/// Paints until the channel is closed, and then restores the terminal.
 pub(super) fn paint_all(frames: &Receiver<Frame>) -> io::Result<()> {
     let mut out = io::stdout();
     execute!(out, Print(PUSH_TITLE), terminal::EnterAlternateScreen, cursor::Hide)?;
     // A frame for a window that has just become smaller is cut off, and scrolls nothing.
     execute!(out, terminal::DisableLineWrap)?;
     execute!(out, event::EnableBracketedPaste, event::EnableMouseCapture)?;
+
     let mut shown = None;
     while let Ok(frame) = frames.recv() {
-        out.write_all(&changes(shown.as_ref(), &frame)?)?;
+        let bytes = changes(shown.as_ref(), &frame)?;
+        out.write_all(&bytes)?;
         out.flush()?;
         shown = Some(frame);
     }
+
     execute!(out, event::DisableMouseCapture, event::DisableBracketedPaste)?;
     execute!(out, terminal::EnableLineWrap, terminal::LeaveAlternateScreen)?;
     execute!(out, cursor::Show, Print(POP_TITLE))
 }
 
-/// What makes a terminal that shows one frame show the next one.
+/// The bytes that turn the frame on the terminal into the next one.
 fn changes(shown: Option<&Frame>, next: &Frame) -> io::Result<Vec<u8>> {
     let shown = shown.filter(|shown| !next.is_fresh && shown.cells.area == next.cells.area);
     let cells = match shown {
@@ -59,6 +63,7 @@ fn changes(shown: Option<&Frame>, next: &Frame) -> io::Result<Vec<u8>> {
             Buffer::filled(next.cells.area, unknown).diff(&next.cells)
         }
     };
+
     let mut bytes = Vec::new();
     if shown.is_none_or(|shown| shown.title != next.title) {
         queue!(bytes, terminal::SetTitle(&next.title))?;
@@ -66,6 +71,7 @@ fn changes(shown: Option<&Frame>, next: &Frame) -> io::Result<Vec<u8>> {
     if cells.is_empty() && shown.is_some_and(|shown| shown.cursor == next.cursor) {
         return Ok(bytes);
     }
+
     queue!(bytes, terminal::BeginSynchronizedUpdate, cursor::Hide)?;
     CrosstermBackend::new(&mut bytes).draw(cells.into_iter())?;
     if let Some(Position { x, y }) = next.cursor {
@@ -96,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_resize_all_is_written_over_and_nothing_is_cleared() {
+    fn after_a_resize_every_cell_is_overwritten_and_nothing_is_cleared() {
         for next in [frame("at 0:01 ", true), frame("at 0:01  ", false)] {
             let all = written(&frame("at 0:01 ", false), &next);
             assert!(all.contains("at 0:01 ") && !all.contains("2J"), "{all:?}");

@@ -1,4 +1,5 @@
-//! All that a key can do: one table for the default keys, the names in `config.toml`, and the help.
+//! The actions that keys can trigger. One table gives their default keys, their names in
+//! `config.toml`, and their help.
 
 /// One of the five views.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +19,7 @@ impl View {
         ["Now", "Queue", "People", "Library", "Health"][self as usize]
     }
 
-    /// The one so many tabs to the right. After the last one comes the first.
+    /// The view that is `tabs` tabs to the right. It wraps around after the last one.
     pub fn ahead(self, tabs: usize) -> Self {
         Self::ALL[(self as usize + tabs) % Self::ALL.len()]
     }
@@ -35,16 +36,16 @@ pub(super) enum Motion {
     Last,
 }
 
-/// Where songs go in the queue.
+/// A move of songs within the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Shift {
     Up,
     Down,
-    /// Right behind the current song.
+    /// To the position right after the current song.
     Next,
 }
 
-/// A change of what sounds, for everybody.
+/// A playback control, which affects everybody in the room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Control {
     Toggle,
@@ -105,103 +106,131 @@ pub(super) enum Action {
 impl Action {
     /// Whether its effect depends on the rows of the view's list.
     pub fn needs_rows(self) -> bool {
-        matches!(self, Self::Go(_) | Self::Mark | Self::Choose | Self::Add | Self::AddNext)
-            || matches!(self, Self::Radio | Self::Similar | Self::Upvote | Self::RemoveGroup)
-            || matches!(
-                self,
-                Self::Download
-                    | Self::Remove
-                    | Self::Shift(_)
-                    | Self::Notes
-                    | Self::Like
-                    | Self::Unlike
-                    | Self::ToPlaylist
-            )
+        matches!(
+            self,
+            Self::Go(_)
+                | Self::Mark
+                | Self::Choose
+                | Self::Add
+                | Self::AddNext
+                | Self::Radio
+                | Self::Similar
+                | Self::Upvote
+                | Self::RemoveGroup
+                | Self::Download
+                | Self::Remove
+                | Self::Shift(_)
+                | Self::Notes
+                | Self::Like
+                | Self::Unlike
+                | Self::ToPlaylist
+        )
     }
 }
 
-/// An action, its name in `config.toml`, its default keys, and what the help says of it.
-pub(super) type Binding = (Action, &'static str, &'static [&'static str], &'static str);
+pub(super) struct Binding {
+    pub action: Action,
+    /// The action's name in `config.toml`.
+    pub name: &'static str,
+    pub default_keys: &'static [&'static str],
+    /// The action's description in the help.
+    pub help: &'static str,
+}
+
+/// A section of the help.
+pub(super) struct Group {
+    pub heading: &'static str,
+    pub bindings: &'static [Binding],
+}
 
 /// All actions, under the headings of the help.
-pub(super) const GROUPS: [(&str, &[Binding]); 4] = [
-    ("The music, for everybody", MUSIC),
-    ("The queue, for everybody", QUEUE),
-    ("Lists", LISTS),
-    ("For you", OWN),
+pub(super) const GROUPS: [Group; 4] = [
+    Group { heading: "The music, for everybody", bindings: MUSIC },
+    Group { heading: "The queue, for everybody", bindings: QUEUE },
+    Group { heading: "Lists", bindings: LISTS },
+    Group { heading: "For you", bindings: OWN },
 ];
 
 const MUSIC: &[Binding] = &[
-    (Action::Control(Control::Toggle), "toggle", &["space", "p"], "pause or play"),
-    (Action::Control(Control::Skip), "skip", &["n", ">"], "next song"),
-    (Action::Control(Control::Back), "back", &["b", "<"], "previous song"),
-    (Action::Control(Control::Vote), "vote", &["v"], "vote to skip"),
-    (Action::WithdrawVote, "withdraw-vote", &["V"], "withdraw that vote"),
-    (Action::Control(Control::Rewind), "rewind", &["left"], "10 s back"),
-    (Action::Control(Control::Forward), "forward", &["right"], "10 s ahead"),
-    (Action::PreviousChapter, "previous-chapter", &["["], "previous chapter"),
-    (Action::NextChapter, "next-chapter", &["]"], "next chapter"),
-    (Action::Control(Control::Repeat), "repeat", &["r"], "repeat all, one, off"),
+    bind(Action::Control(Control::Toggle), "toggle", &["space", "p"], "pause or play"),
+    bind(Action::Control(Control::Skip), "skip", &["n", ">"], "next song"),
+    bind(Action::Control(Control::Back), "back", &["b", "<"], "previous song"),
+    bind(Action::Control(Control::Vote), "vote", &["v"], "vote to skip"),
+    bind(Action::WithdrawVote, "withdraw-vote", &["V"], "withdraw that vote"),
+    bind(Action::Control(Control::Rewind), "rewind", &["left"], "10 s back"),
+    bind(Action::Control(Control::Forward), "forward", &["right"], "10 s ahead"),
+    bind(Action::PreviousChapter, "previous-chapter", &["["], "previous chapter"),
+    bind(Action::NextChapter, "next-chapter", &["]"], "next chapter"),
+    bind(Action::Control(Control::Repeat), "repeat", &["r"], "repeat all, one, off"),
 ];
 
 const QUEUE: &[Binding] = &[
-    (Action::Add, "add", &["a"], "add"),
-    (Action::AddNext, "add-next", &["A"], "add as the next song"),
-    (Action::Remove, "remove", &["d", "delete"], "remove"),
-    (Action::RemoveGroup, "remove-group", &["X"], "take back its album"),
-    (Action::Upvote, "upvote", &["U"], "upvote, or withdraw it"),
-    (Action::Shift(Shift::Up), "move-up", &["K"], "move up"),
-    (Action::Shift(Shift::Down), "move-down", &["J"], "move down"),
-    (Action::Shift(Shift::Next), "move-next", &["t"], "move to the top"),
-    (Action::Choose, "choose", &["enter"], "play now, add, or open"),
-    (Action::Control(Control::Shuffle), "shuffle", &["S"], "shuffle on or off"),
-    (Action::Radio, "radio", &["R"], "start a radio"),
-    (Action::Undo, "undo", &["u"], "undo your last edit"),
-    (Action::Invite, "invite", &["i"], "invite guests"),
+    bind(Action::Add, "add", &["a"], "add"),
+    bind(Action::AddNext, "add-next", &["A"], "add as the next song"),
+    bind(Action::Remove, "remove", &["d", "delete"], "remove"),
+    bind(Action::RemoveGroup, "remove-group", &["X"], "take back its album"),
+    bind(Action::Upvote, "upvote", &["U"], "upvote, or withdraw it"),
+    bind(Action::Shift(Shift::Up), "move-up", &["K"], "move up"),
+    bind(Action::Shift(Shift::Down), "move-down", &["J"], "move down"),
+    bind(Action::Shift(Shift::Next), "move-next", &["t"], "move to the top"),
+    bind(Action::Choose, "choose", &["enter"], "play now, add, or open"),
+    bind(Action::Control(Control::Shuffle), "shuffle", &["S"], "shuffle on or off"),
+    bind(Action::Radio, "radio", &["R"], "start a radio"),
+    bind(Action::Undo, "undo", &["u"], "undo your last edit"),
+    bind(Action::Invite, "invite", &["i"], "invite guests"),
 ];
 
 const LISTS: &[Binding] = &[
-    (Action::Go(Motion::Up), "up", &["up", "k"], "up"),
-    (Action::Go(Motion::Down), "down", &["down", "j"], "down"),
-    (Action::Go(Motion::PageUp), "page-up", &["pageup", "ctrl-u"], "a page up"),
-    (Action::Go(Motion::PageDown), "page-down", &["pagedown", "ctrl-d"], "a page down"),
-    (Action::Go(Motion::First), "first", &["g", "home"], "to the start"),
-    (Action::Go(Motion::Last), "last", &["G", "end"], "to the end"),
-    (Action::Mark, "mark", &["x"], "mark, to edit several"),
-    (Action::Search, "search", &["/"], "search"),
-    (Action::Cancel, "cancel", &["esc"], "clear marks and search"),
-    (Action::Files, "files", &["f"], "files, or the cluster"),
-    (Action::Parent, "parent", &["backspace"], "parent folder"),
-    (Action::Download, "download", &["D"], "download"),
-    (Action::Similar, "similar", &["~"], "similar music"),
-    (Action::Mixes, "mixes", &["M"], "your mixes"),
-    (Action::Notes, "notes", &["N"], "show notes"),
-    (Action::Like, "like", &["l"], "like or follow"),
-    (Action::Unlike, "unlike", &["L"], "unlike or unfollow"),
-    (Action::ToPlaylist, "to-playlist", &["P"], "add to a playlist"),
+    bind(Action::Go(Motion::Up), "up", &["up", "k"], "up"),
+    bind(Action::Go(Motion::Down), "down", &["down", "j"], "down"),
+    bind(Action::Go(Motion::PageUp), "page-up", &["pageup", "ctrl-u"], "a page up"),
+    bind(Action::Go(Motion::PageDown), "page-down", &["pagedown", "ctrl-d"], "a page down"),
+    bind(Action::Go(Motion::First), "first", &["g", "home"], "to the start"),
+    bind(Action::Go(Motion::Last), "last", &["G", "end"], "to the end"),
+    bind(Action::Mark, "mark", &["x"], "mark, to edit several"),
+    bind(Action::Search, "search", &["/"], "search"),
+    bind(Action::Cancel, "cancel", &["esc"], "clear marks and search"),
+    bind(Action::Files, "files", &["f"], "files, or the cluster"),
+    bind(Action::Parent, "parent", &["backspace"], "parent folder"),
+    bind(Action::Download, "download", &["D"], "download"),
+    bind(Action::Similar, "similar", &["~"], "similar music"),
+    bind(Action::Mixes, "mixes", &["M"], "your mixes"),
+    bind(Action::Notes, "notes", &["N"], "show notes"),
+    bind(Action::Like, "like", &["l"], "like or follow"),
+    bind(Action::Unlike, "unlike", &["L"], "unlike or unfollow"),
+    bind(Action::ToPlaylist, "to-playlist", &["P"], "add to a playlist"),
 ];
 
 const OWN: &[Binding] = &[
-    (Action::Show(View::Now), "now", &["1"], "Now"),
-    (Action::Show(View::Queue), "queue", &["2"], "Queue"),
-    (Action::Show(View::People), "people", &["3"], "People"),
-    (Action::Show(View::Library), "library", &["4"], "Library"),
-    (Action::Show(View::Health), "health", &["5"], "Health"),
-    (Action::NextView, "next-view", &["tab"], "next view"),
-    (Action::PreviousView, "previous-view", &["backtab"], "previous view"),
-    (Action::Louder, "louder", &["+", "="], "louder"),
-    (Action::Softer, "softer", &["-", "_"], "softer"),
-    (Action::Mute, "mute", &["m"], "mute"),
-    (Action::Speakers, "speakers", &["o"], "choose the speaker"),
-    (Action::Lyrics, "lyrics", &["y"], "enlarge the lyrics"),
-    (Action::Command, "command", &[":"], "run a jam command"),
-    (Action::Help, "help", &["?"], "these keys"),
-    (Action::Redraw, "redraw", &["ctrl-l"], "redraw the screen"),
-    (Action::Suspend, "suspend", &["ctrl-z"], "suspend"),
-    (Action::Quit, "quit", &["q"], "quit"),
+    bind(Action::Show(View::Now), "now", &["1"], "Now"),
+    bind(Action::Show(View::Queue), "queue", &["2"], "Queue"),
+    bind(Action::Show(View::People), "people", &["3"], "People"),
+    bind(Action::Show(View::Library), "library", &["4"], "Library"),
+    bind(Action::Show(View::Health), "health", &["5"], "Health"),
+    bind(Action::NextView, "next-view", &["tab"], "next view"),
+    bind(Action::PreviousView, "previous-view", &["backtab"], "previous view"),
+    bind(Action::Louder, "louder", &["+", "="], "louder"),
+    bind(Action::Softer, "softer", &["-", "_"], "softer"),
+    bind(Action::Mute, "mute", &["m"], "mute"),
+    bind(Action::Speakers, "speakers", &["o"], "choose the speaker"),
+    bind(Action::Lyrics, "lyrics", &["y"], "enlarge the lyrics"),
+    bind(Action::Command, "command", &[":"], "run a jam command"),
+    bind(Action::Help, "help", &["?"], "these keys"),
+    bind(Action::Redraw, "redraw", &["ctrl-l"], "redraw the screen"),
+    bind(Action::Suspend, "suspend", &["ctrl-z"], "suspend"),
+    bind(Action::Quit, "quit", &["q"], "quit"),
 ];
 
-/// All of them, in the order of the help.
+/// All bindings, in the order of the help.
 pub(super) fn bindings() -> impl Iterator<Item = &'static Binding> {
-    GROUPS.into_iter().flat_map(|(_, bindings)| bindings)
+    GROUPS.into_iter().flat_map(|group| group.bindings)
+}
+
+const fn bind(
+    action: Action,
+    name: &'static str,
+    default_keys: &'static [&'static str],
+    help: &'static str,
+) -> Binding {
+    Binding { action, name, default_keys, help }
 }

@@ -1,6 +1,7 @@
 //! The desktop's media keys and widgets (MPRIS), and its notifications, over the session's D-Bus.
 //!
-//! Without a bus there is none of it, and nothing is said: many listeners have no desktop.
+//! Without a bus these features are off, and there is no warning, because many listeners have no
+//! desktop.
 #![cfg_attr(windows, allow(dead_code, unused_variables, reason = "Windows has no D-Bus"))]
 
 #[cfg(unix)]
@@ -18,16 +19,16 @@ use tokio::sync::{mpsc, watch};
 
 use super::action::Control;
 
-/// Requests that wait. More are dropped.
+/// How many requests may wait. Further ones are dropped.
 const WAITING_MAX: usize = 16;
 
-/// What the desktop is told.
+/// The state that is published to the desktop.
 #[derive(Clone, Default, PartialEq)]
 pub(super) struct DesktopState {
     /// `None` if the room has no sound.
     pub caption: Option<Caption>,
     pub cover: Option<PathBuf>,
-    /// Who added the song, or which list it is from. `None`: that is not known yet.
+    /// Who added the song, or which list it is from. It is `None` until that is known.
     pub origin: Option<String>,
     pub is_playing: bool,
     pub is_shuffled: bool,
@@ -39,7 +40,7 @@ pub(super) struct DesktopState {
     pub may_seek: bool,
 }
 
-/// What the desktop asks for.
+/// A request from a media key or a widget.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Request {
     Control(Control),
@@ -47,34 +48,35 @@ pub(super) enum Request {
     Pause,
     Seek(SeekTo),
     Shuffle(bool),
-    /// In percent.
+    /// Sets the volume, in percent.
     Volume(u8),
 }
 
-/// The connection to the desktop. It works while [`Desktop::next`] is waited for.
+/// The connection to the desktop. It makes progress only while [`Desktop::next`] is awaited.
 pub(super) struct Desktop {
-    playing: watch::Sender<DesktopState>,
+    state: watch::Sender<DesktopState>,
     requests: mpsc::Receiver<Request>,
     serving: LocalBoxFuture<'static, ()>,
 }
 
 impl Desktop {
     pub fn new(has_media_keys: bool, notifies: bool) -> Self {
-        let (playing, told) = watch::channel(DesktopState::default());
-        let (asked, requests) = mpsc::channel(WAITING_MAX);
+        let (state, state_receiver) = watch::channel(DesktopState::default());
+        let (request_sender, requests) = mpsc::channel(WAITING_MAX);
         let serving = async move {
             #[cfg(unix)]
-            dbus::run(has_media_keys, notifies, told, &asked).await;
+            dbus::run(has_media_keys, notifies, state_receiver, &request_sender).await;
             pending().await
         };
-        Self { playing, requests, serving: serving.boxed_local() }
+        Self { state, requests, serving: serving.boxed_local() }
     }
 
-    pub fn tell(&self, now: DesktopState) {
-        self.playing.send_if_modified(|before| std::mem::replace(before, now.clone()) != now);
+    pub fn publish(&self, state: DesktopState) {
+        self.state
+            .send_if_modified(|published| std::mem::replace(published, state.clone()) != state);
     }
 
-    /// Waits for a request. May be called off at any time.
+    /// Waits for a request. Cancel safe.
     pub async fn next(&mut self) -> Option<Request> {
         tokio::select! {
             () = &mut self.serving => None,

@@ -1,5 +1,5 @@
-//! What the nodes know of a song beyond its entry: its format, its loudness, its waveform and its
-//! cover.
+//! Fetches the details of a song that its entry lacks: its format, loudness, waveform, cover and
+//! chapters.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -10,7 +10,7 @@ use jam_proto::ids::TrackId;
 use jam_proto::wire::v1 as wire;
 use tokio::time::{sleep, timeout};
 
-/// Pixels of a cover's side: twice what the largest cover on the screen has.
+/// The side of a cover in pixels. It is twice that of the largest cover on the screen.
 pub(super) const COVER_SIDE: usize = 80;
 /// A waveform has at most 1,000 points of a byte each.
 const WAVEFORM_BYTES_MAX: usize = 1000;
@@ -23,7 +23,7 @@ const PAUSE: Duration = Duration::from_secs(2);
 pub(super) struct Details {
     pub id: TrackId,
     pub track: wire::Track,
-    /// Peaks from 0 to 255; empty: there is none.
+    /// Peaks from 0 to 255. It is empty if there is no waveform.
     pub waveform: Vec<u8>,
     /// [`COVER_SIDE`] rows of as many pixels.
     pub cover: Option<Vec<[u8; 3]>>,
@@ -31,32 +31,36 @@ pub(super) struct Details {
     pub chapters: Vec<wire::Chapter>,
 }
 
-/// A cover on this machine, for the desktop, which has no token to ask a node with. It is removed
-/// when this is dropped.
-pub(super) struct CoverFile(pub PathBuf);
+/// A cover in a local file, for the desktop, which has no token to fetch it from a node. The file
+/// is removed when this is dropped.
+pub(super) struct CoverFile {
+    pub path: PathBuf,
+}
 
 impl CoverFile {
-    /// Blocks.
+    /// Returns `None` on any error, and the desktop then shows no cover. Blocks.
     fn write(folder: &Path, id: TrackId, bytes: &[u8]) -> Option<Self> {
         std::fs::create_dir_all(folder).ok()?;
-        // Desktops keep pictures by their paths, and two listeners may share the folder.
-        let file = Self(
-            std::path::absolute(folder).ok()?.join(format!("{:016x}-{id}", rand::random::<u64>())),
-        );
-        std::fs::write(&file.0, bytes).ok()?;
+        let folder = std::path::absolute(folder).ok()?;
+
+        // The name is unique because desktops cache pictures by their paths, and because two
+        // listeners may share the folder.
+        let name = format!("{:016x}-{id}", rand::random::<u64>());
+        let file = Self { path: folder.join(name) };
+        std::fs::write(&file.path, bytes).ok()?;
         Some(file)
     }
 }
 
 impl Drop for CoverFile {
     fn drop(&mut self) {
-        // One that stays takes some space in a cache.
-        let _ = std::fs::remove_file(&self.0);
+        // A file that is left behind only takes some space in the cache.
+        let _ = std::fs::remove_file(&self.path);
     }
 }
 
-/// Asks the nodes, and keeps what they give. With `covers`, the cover is also written into that
-/// folder.
+/// Passes each answer to `found`, and tries again until the details are complete. If `covers` is
+/// set, the cover is also written into that folder.
 pub(super) async fn fetch(
     nodes: &NodeDirectory,
     id: TrackId,
@@ -65,12 +69,13 @@ pub(super) async fn fetch(
     found: impl Fn(Details),
 ) {
     for _ in 0..TRIES {
-        if let Ok(Some(details)) = timeout(TRY_TIMEOUT, ask(nodes, id, user, covers.clone())).await
-        {
-            let is_whole = details.waveform.is_empty() != has(&details.track, "waveform")
-                && details.cover.is_some() == has(&details.track, "cover");
+        let attempt = timeout(TRY_TIMEOUT, fetch_once(nodes, id, user, covers.clone()));
+        if let Ok(Some(details)) = attempt.await {
+            let has_waveform = !details.waveform.is_empty();
+            let is_complete = has_waveform == has_derived(&details.track, "waveform")
+                && details.cover.is_some() == has_derived(&details.track, "cover");
             found(details);
-            if is_whole {
+            if is_complete {
                 return;
             }
         }
@@ -78,7 +83,8 @@ pub(super) async fn fetch(
     }
 }
 
-async fn ask(
+/// Asks the next node. Returns `None` if it does not answer, or does not have the track.
+async fn fetch_once(
     nodes: &NodeDirectory,
     id: TrackId,
     user: &str,
@@ -87,22 +93,28 @@ async fn ask(
     let node = nodes.dial_next().await?;
     let reply = node.songs().have(wire::HaveRequest { id: id.to_wire() }).await.ok()?;
     let track = reply.into_inner().track?;
+
     let waveform = node.page(&format!("/audio/{id}/waveform"), WAVEFORM_BYTES_MAX).await;
-    let picture = match has(&track, "cover") {
-        true => node.page(&format!("/audio/{id}/cover"), COVER_BYTES_MAX).await,
-        false => None,
+    let picture = if has_derived(&track, "cover") {
+        node.page(&format!("/audio/{id}/cover"), COVER_BYTES_MAX).await
+    } else {
+        None
     };
+
     let decoding = tokio::task::spawn_blocking(move || {
         let picture = picture?;
         let pixels = square_pixels(&picture, COVER_SIDE as u32)?;
-        Some((pixels, covers.and_then(|folder| CoverFile::write(&folder, id, &picture))))
+        let file = covers.and_then(|folder| CoverFile::write(&folder, id, &picture));
+        Some((pixels, file))
     });
     let (cover, cover_file) = decoding.await.ok()?.unzip();
+
     let waveform = waveform.unwrap_or_default().to_vec();
     let chapters = super::podcasts::chapters(&node, id, user).await.unwrap_or_default();
     Some(Details { id, track, chapters, waveform, cover, cover_file: cover_file.flatten() })
 }
 
-fn has(track: &wire::Track, name: &str) -> bool {
+/// Whether the cluster has derived a file of this name from the track.
+fn has_derived(track: &wire::Track, name: &str) -> bool {
     track.derived.iter().any(|derived| derived.name == name)
 }

@@ -1,5 +1,5 @@
-//! Draws the model: the tabs, one view, and the footer. Where space is short, what matters least is
-//! left out.
+//! Draws the model: the tabs, one view, and the footer. In a small window, the least important
+//! parts are left out.
 
 mod canvas;
 mod cover;
@@ -21,25 +21,37 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Position, Rect};
 
 use super::action::{Action, View};
-use super::model::{Model, Target};
+use super::model::{Model, Target, TargetArea};
 
 use canvas::{Canvas, columns, take_left, take_top};
 
-/// A window of this size has space between its parts.
-const ROOMY: (u16, u16) = (60, 16);
+/// A window of at least this size has space between its parts.
+const ROOMY_WIDTH: u16 = 60;
+const ROOMY_HEIGHT: u16 = 16;
 
-/// Fills the cells. Returns where text is typed, and what the mouse finds where.
-pub(super) fn draw(model: &Model, cells: &mut Buffer) -> (Option<Position>, Vec<(Rect, Target)>) {
+/// The results of drawing other than the cells.
+pub(super) struct Drawn {
+    /// The cursor's position while text is being typed.
+    pub cursor: Option<Position>,
+    /// The areas that respond to the mouse.
+    pub targets: Vec<TargetArea>,
+}
+
+/// Draws one frame into `cells`.
+pub(super) fn draw(model: &Model, cells: &mut Buffer) -> Drawn {
     let mut area = cells.area;
     let mut canvas = Canvas::new(cells, model.theme);
-    let is_roomy = area.width >= ROOMY.0 && area.height >= ROOMY.1;
     if let Some(overlay) = &model.overlay {
         overlay::draw(&mut canvas, model, overlay, area);
         return canvas.finish();
     }
-    tabs(&mut canvas, model, take_top(&mut area, 1 + u16::from(is_roomy)));
-    area = area.inner(Margin::new(u16::from(is_roomy), 0));
+
+    let is_roomy = area.width >= ROOMY_WIDTH && area.height >= ROOMY_HEIGHT;
+    let spacing = if is_roomy { 1 } else { 0 };
+    tabs(&mut canvas, model, take_top(&mut area, 1 + spacing));
+    area = area.inner(Margin::new(spacing, 0));
     footer::draw(&mut canvas, model, &mut area, is_roomy);
+
     match (model.view, model.room()) {
         (View::Health, _) => health::draw(&mut canvas, model, area),
         (View::Library, _) => library::draw(&mut canvas, model, area),
@@ -59,20 +71,23 @@ pub(super) fn draw(model: &Model, cells: &mut Buffer) -> (Option<Position>, Vec<
 
 fn tabs(canvas: &mut Canvas, model: &Model, mut area: Rect) {
     area.height = area.height.min(1);
-    let with_keys = area.width >= ROOMY.0;
+    let is_wide = area.width >= ROOMY_WIDTH;
+
     for view in View::ALL {
         let action = Action::Show(view);
-        let label = model.keymap.hint(action, view.name()).filter(|_| with_keys);
-        let label = format!(" {} ", label.as_deref().unwrap_or(view.name()));
+        let with_key = if is_wide { model.keymap.hint(action, view.name()) } else { None };
+        let label = format!(" {} ", with_key.as_deref().unwrap_or(view.name()));
         let tab = take_left(&mut area, columns(&label));
-        let style = match view == model.view {
-            true => model.theme.accent.reversed().bold(),
-            false => model.theme.muted,
+        let style = if view == model.view {
+            model.theme.accent.reversed().bold()
+        } else {
+            model.theme.muted
         };
         canvas.text(tab, &label, style);
         canvas.target(tab, Target::Button(action));
     }
-    if let Some(room) = model.room().filter(|_| with_keys) {
+
+    if is_wide && let Some(room) = model.room() {
         area = area.inner(Margin::new(1, 0));
         canvas.right(&mut area, &text::clean(room.name()), model.theme.accent.bold());
     }

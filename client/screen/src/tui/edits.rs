@@ -1,8 +1,9 @@
-//! The user's edits, from the key until the cluster has answered.
+//! Tracks the user's edits from the key press until the cluster has answered.
 //!
-//! The screen shows the committed room with all pending edits folded in, by the code that the nodes
-//! judge and fold with. So an edit shows at once, the edits of others show beneath it, and an edit
-//! that fails needs no rollback: it is left out.
+//! The screen shows the committed room with all pending edits applied, using the same code with
+//! which the nodes validate and apply commands. So an edit shows at once, the edits of others
+//! appear beneath it, and an edit that fails needs no rollback: it is left out of the next
+//! prediction.
 
 mod commands;
 
@@ -19,24 +20,27 @@ use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 use jam_proto::wire::v1::SubmitReply;
 
-use self::commands::{named, replaces, why_not};
+use self::commands::{explain_rejection, named_entries, supersedes};
 use super::rights;
 
-/// Each event has all pending edits folded in anew, and each edit takes a round trip.
+/// The limit on pending edits. All of them are applied again after each event, and each takes a
+/// round trip.
 pub(super) const PENDING_MAX: usize = 200;
 pub(super) const CURRENT_STAYS: &str = "the current song stays first; skip it, or move others";
 pub(super) const STILL_PENDING: &str =
     "your last edit is still pending; undo it when it is confirmed";
 const NO_ROOM: &str = "the room is not known yet; try again in a moment";
 
-/// One command, and what belongs to it.
+/// One command, with the data needed to predict it and to undo it.
 #[derive(Clone, Debug)]
 pub(super) struct Edit {
     pub command: Command,
-    /// Of a song that is added: the song, and the entry that it is then moved in front of.
+    /// The song, if the command adds one.
     song: Option<Arc<Song>>,
+    /// The entry in front of which the added song is then moved.
     before: Option<EntryId>,
-    /// What takes it back. For a song that is added, the reply says which entry to remove.
+    /// The edit that undoes this one. An added song has none, because only the reply says which
+    /// entry to remove.
     undo: Option<Box<Edit>>,
 }
 
@@ -70,9 +74,9 @@ impl Edit {
 enum Stage {
     Waiting,
     Sent,
-    /// Its event has come before its reply.
+    /// Its event has arrived before its reply.
     Seen,
-    /// Its reply has come before its event.
+    /// Its reply has arrived, and it stays pending until the room has reached this revision.
     Done(Revision),
 }
 
@@ -80,8 +84,8 @@ struct Pending {
     edit: Edit,
     /// When it was made.
     at: SharedTime,
-    /// The edits of one key have the same number, and are undone together. `None`: it undoes
-    /// another edit.
+    /// The edits of one key press have the same number, and are undone together. It is `None` for
+    /// an edit that is not undone on its own, such as an undo.
     batch: Option<u64>,
     stage: Stage,
 }
@@ -91,7 +95,8 @@ pub(super) struct Prediction {
     pub room: Arc<Room>,
     /// The entries that pending edits add or move.
     pub pending: BTreeSet<EntryId>,
-    /// Those that are added. Another song may get such an id first.
+    /// The entries that pending edits add. Their ids are provisional, because another song may get
+    /// such an id first.
     provisional: BTreeSet<EntryId>,
 }
 
@@ -101,45 +106,45 @@ pub(super) struct Edits {
     committed: Option<Arc<Room>>,
     shown: Option<Prediction>,
     pending: VecDeque<Pending>,
-    /// A move that the mouse still holds. It is shown, and not sent.
+    /// The move that the user is still dragging with the mouse. It is shown, but not sent.
     dragged: Option<Edit>,
+    /// The number of the last batch.
     batch: u64,
     /// The revision of the last reply.
     answered: Revision,
-    /// What takes the last batch back, from its end on.
+    /// The edits that undo the last batch. They are sent in reverse order.
     undo: Vec<Edit>,
-    /// The nodes derive the queue from an order, of which the room holds only a part.
+    /// Whether the nodes derive the queue from an order, of which the room holds only a part.
     is_ordered: bool,
 }
 
 impl Edits {
     pub fn new(user: Author) -> Self {
-        let (pending, answered, undo) = Default::default();
         Self {
             user,
             committed: None,
             shown: None,
-            pending,
+            pending: VecDeque::new(),
             dragged: None,
             batch: 0,
-            answered,
-            undo,
+            answered: Revision::default(),
+            undo: Vec::new(),
             is_ordered: false,
         }
     }
 
-    /// Says whether the queue is derived from an order.
+    /// Sets whether the queue is derived from an order.
     pub fn set_ordered(&mut self, is_ordered: bool) {
         self.is_ordered = is_ordered;
     }
 
-    /// Also that of the edits which are still pending.
+    /// Forgets how to undo the last batch, even if some of its edits are still pending.
     pub fn forget_undo(&mut self) {
         self.batch += 1;
         self.undo.clear();
     }
 
-    /// For what a command line has done.
+    /// Adds an edit that undoes part of a typed command.
     pub fn push_undo(&mut self, undo: Edit) {
         self.undo.push(undo);
     }
@@ -159,12 +164,12 @@ impl Edits {
 
     /// The commands that are not settled, the oldest first.
     pub fn unsettled(&self) -> impl Iterator<Item = &Command> {
-        let open =
-            self.pending.iter().filter(|it| matches!(it.stage, Stage::Waiting | Stage::Sent));
-        open.map(|pending| &pending.edit.command)
+        let is_unsettled =
+            |pending: &&Pending| matches!(pending.stage, Stage::Waiting | Stage::Sent);
+        self.pending.iter().filter(is_unsettled).map(|pending| &pending.edit.command)
     }
 
-    /// Takes the room as it is committed.
+    /// Takes the committed room, and predicts from it if it has changed.
     pub fn follow(&mut self, room: &Arc<Room>) {
         if self.committed.as_ref().is_none_or(|known| !Arc::ptr_eq(known, room)) {
             self.committed = Some(room.clone());
@@ -172,40 +177,52 @@ impl Edits {
         }
     }
 
-    /// Takes an event, before the room that has it.
-    pub fn hear(&mut self, event: &Event) {
-        // A list is refilled in the name of who started it.
+    /// Takes an event. Call this before [`Self::follow`] gets the room that includes the event.
+    pub fn handle_event(&mut self, event: &Event) {
+        // A list is refilled in the name of the user who started it.
         let is_adding = self.in_flight().is_some_and(|at| self.pending[at].edit.song.is_some());
         let may_be_refill =
             self.is_ordered && !is_adding && matches!(event.kind, EventKind::Enqueued { .. });
         if event.revision <= self.answered || may_be_refill {
             return;
         }
-        if event.by != self.user {
-            // Whoever moved a song last has the last word.
-            if let EventKind::Moved { entry, .. } | EventKind::Removed { entry } = event.kind {
-                let is_of_it = |undo: &Edit| named(&undo.command)[0] == Some(entry);
-                self.undo.retain(|undo| !is_of_it(undo));
-                for seen in self.pending.iter_mut().filter(|it| it.stage == Stage::Seen) {
-                    seen.edit.undo.take_if(|undo| is_of_it(undo));
-                }
+
+        if event.by == self.user {
+            if let Some(sent) = self.pending.iter_mut().find(|pending| pending.stage == Stage::Sent)
+            {
+                sent.stage = Stage::Seen;
             }
-        } else if let Some(sent) = self.pending.iter_mut().find(|it| it.stage == Stage::Sent) {
-            sent.stage = Stage::Seen;
+        } else if let EventKind::Moved { entry, .. } | EventKind::Removed { entry } = event.kind {
+            self.drop_undo_for(entry);
         }
     }
 
-    /// Takes the edits of one key: all of them, or none.
+    /// Keeps an undo from overriding somebody else's later move or removal of the same song.
+    fn drop_undo_for(&mut self, entry: EntryId) {
+        let is_about_entry = |undo: &Edit| {
+            let [subject, _] = named_entries(&undo.command);
+            subject == Some(entry)
+        };
+
+        self.undo.retain(|undo| !is_about_entry(undo));
+        for seen in self.pending.iter_mut().filter(|pending| pending.stage == Stage::Seen) {
+            seen.edit.undo.take_if(|undo| is_about_entry(undo));
+        }
+    }
+
+    /// Queues the edits of one key press, either all of them or none.
     ///
     /// # Errors
     /// A sentence that says why the room would refuse one of them.
     pub fn submit(&mut self, mut edits: Vec<Edit>, at: SharedTime) -> Result<(), String> {
         self.check(&edits, at)?;
+
         if let ([edit], Some(last)) = (&mut edits[..], self.pending.back_mut())
             && last.stage == Stage::Waiting
-            && replaces(&edit.command, &last.edit.command)
+            && supersedes(&edit.command, &last.edit.command)
         {
-            (last.edit.command, last.at) = (edit.command.clone(), at);
+            last.edit.command = edit.command.clone();
+            last.at = at;
         } else if !edits.is_empty() {
             self.forget_undo();
             self.queue(edits, at, Some(self.batch));
@@ -214,10 +231,10 @@ impl Edits {
         Ok(())
     }
 
-    /// Takes the last edit back.
+    /// Queues the edits that undo the last batch.
     ///
     /// # Errors
-    /// A sentence that says why that makes no sense.
+    /// A sentence that says why the batch cannot be undone.
     pub fn undo(&mut self, at: SharedTime) -> Result<(), String> {
         if self.pending.iter().any(|pending| !matches!(pending.stage, Stage::Done(_))) {
             return Err(STILL_PENDING.to_owned());
@@ -225,6 +242,7 @@ impl Edits {
         if self.undo.is_empty() {
             return Err("there is no edit of yours that can still be undone".to_owned());
         }
+
         let edits: Vec<Edit> = self.undo.iter().rev().cloned().collect();
         self.check(&edits, at).map_err(|why| format!("can't undo that: {why}"))?;
         self.undo.clear();
@@ -233,50 +251,59 @@ impl Edits {
         Ok(())
     }
 
-    /// Shows a move while the mouse holds it, or none any more. Returns the move that was held
-    /// before.
+    /// Sets or clears the move that is being dragged. Returns the previous one.
     pub fn drag(&mut self, edit: Option<Edit>) -> Option<Edit> {
         let before = std::mem::replace(&mut self.dragged, edit);
         self.predict();
         before
     }
 
-    /// The next command to send. To be called when the one before is settled.
+    /// Marks the next command as sent, and returns it. Call this once the previous one is settled.
     pub fn send(&mut self) -> Option<Command> {
         let next = self.pending.iter_mut().find(|pending| pending.stage == Stage::Waiting)?;
         next.stage = Stage::Sent;
         Some(next.edit.command.clone())
     }
 
-    /// The command that was sent is committed.
+    /// Records that the command in flight is committed.
     pub fn done(&mut self, reply: &SubmitReply) {
-        let Some(place) = self.in_flight() else { return };
+        let Some(index) = self.in_flight() else { return };
         self.answered = Revision(reply.revision);
-        let sent = &mut self.pending[place];
+        let sent = &mut self.pending[index];
         sent.stage = Stage::Done(self.answered);
-        let (entry, at, before) = (EntryId(reply.entry), sent.at, sent.edit.before.take());
+
+        let entry = EntryId(reply.entry);
         if sent.batch == Some(self.batch) {
-            let removal = sent.edit.song.as_ref().map(|_| Edit::new(Command::Remove { entry }));
-            self.undo.extend(removal.or(sent.edit.undo.take().map(|undo| *undo)));
+            let own_undo = sent.edit.undo.take();
+            if sent.edit.song.is_some() {
+                self.undo.push(Edit::new(Command::Remove { entry }));
+            } else if let Some(undo) = own_undo {
+                self.undo.push(*undo);
+            }
         }
-        if let Some(command) = before.map(|_| Command::Move { entry, before })
-            && self.expect_right(&command, at).is_ok()
-        {
-            let moving =
-                Pending { edit: Edit::new(command), at, batch: None, stage: Stage::Waiting };
-            self.pending.insert(place + 1, moving);
+
+        // An added song can be moved only now that its entry is known.
+        let at = sent.at;
+        if let Some(before) = sent.edit.before.take() {
+            let command = Command::Move { entry, before: Some(before) };
+            if self.expect_right(&command, at).is_ok() {
+                let moving =
+                    Pending { edit: Edit::new(command), at, batch: None, stage: Stage::Waiting };
+                self.pending.insert(index + 1, moving);
+            }
         }
         self.predict();
     }
 
-    /// The command that was sent is refused, or its outcome is unknown. Returns it.
+    /// Drops the command in flight, which was refused or has an unknown outcome, and returns it.
     pub fn failed(&mut self) -> Option<Command> {
-        let failed = self.pending.remove(self.in_flight()?)?;
+        let index = self.in_flight()?;
+        let failed = self.pending.remove(index)?;
         self.predict();
         Some(failed.edit.command)
     }
 
-    /// Drops the edits that wait, and counts them.
+    /// Drops the edits that have not been sent, and returns their number.
     pub fn give_up(&mut self) -> usize {
         let before = self.pending.len();
         self.pending.retain(|pending| pending.stage != Stage::Waiting);
@@ -292,7 +319,8 @@ impl Edits {
 
     /// Fails with the reason if the user's role does not allow a command.
     pub fn expect_right(&self, command: &Command, at: SharedTime) -> Result<(), String> {
-        self.expect_right_in(&self.shown().ok_or(NO_ROOM)?.room, command, at)
+        let shown = self.shown().ok_or(NO_ROOM)?;
+        self.expect_right_in(&shown.room, command, at)
     }
 
     fn expect_right_in(
@@ -305,8 +333,9 @@ impl Edits {
             .map_err(|denial| format!("{denial}{}", text::whom_to_ask(room, command, at)))
     }
 
+    /// The index of the edit that waits for its reply.
     fn in_flight(&self) -> Option<usize> {
-        self.pending.iter().position(|it| matches!(it.stage, Stage::Sent | Stage::Seen))
+        self.pending.iter().position(|pending| matches!(pending.stage, Stage::Sent | Stage::Seen))
     }
 
     fn queue(&mut self, edits: Vec<Edit>, at: SharedTime, batch: Option<u64>) {
@@ -314,6 +343,7 @@ impl Edits {
         self.pending.extend(edits.into_iter().map(waiting));
     }
 
+    /// Tries the edits on a copy of the shown room, and fails if one of them would be refused.
     fn check(&self, edits: &[Edit], at: SharedTime) -> Result<(), String> {
         let shown = self.shown().ok_or(NO_ROOM)?;
         if self.pending.len() + edits.len() > PENDING_MAX {
@@ -321,40 +351,57 @@ impl Edits {
                 "at most {PENDING_MAX} edits can be pending; select fewer songs at a time"
             ));
         }
+
         let mut room = Room::clone(&shown.room);
         for edit in edits {
-            if named(&edit.command).iter().flatten().any(|id| shown.provisional.contains(id)) {
+            if named_entries(&edit.command)
+                .iter()
+                .flatten()
+                .any(|id| shown.provisional.contains(id))
+            {
                 return Err("that song is still being added; try again in a moment".to_owned());
             }
             self.expect_right_in(&room, &edit.command, at)?;
             if self.can_predict(edit) {
-                apply(&mut room, &self.user, edit, at).map_err(|rejection| why_not(&rejection))?;
+                apply(&mut room, &self.user, edit, at)
+                    .map_err(|rejection| explain_rejection(&rejection))?;
             }
         }
         Ok(())
     }
 
+    /// With an order, going back and shuffling depend on rows that the room does not hold.
     fn can_predict(&self, edit: &Edit) -> bool {
         !(self.is_ordered && matches!(edit.command, Command::Back { .. } | Command::Shuffle { .. }))
     }
 
+    /// Rebuilds the shown room from the committed one and the edits that it does not include yet.
     fn predict(&mut self) {
         let Some(committed) = &self.committed else { return };
-        self.pending
-            .retain(|it| !matches!(it.stage, Stage::Done(at) if at <= committed.revision()));
-        let (pending, provisional) = Default::default();
-        let mut shown = Prediction { room: committed.clone(), pending, provisional };
-        let open =
-            self.pending.iter().filter(|it| it.stage != Stage::Seen && self.can_predict(&it.edit));
+        self.pending.retain(
+            |pending| !matches!(pending.stage, Stage::Done(at) if at <= committed.revision()),
+        );
+
+        let uncommitted = self
+            .pending
+            .iter()
+            .filter(|pending| pending.stage != Stage::Seen && self.can_predict(&pending.edit));
         let dragged = self.dragged.iter().map(|edit| (edit, committed.last_effective()));
-        for (edit, at) in open.map(|pending| (&pending.edit, pending.at)).chain(dragged) {
-            // What the room refuses by now is not shown. The cluster's answer will say why.
+        let mut shown = Prediction {
+            room: committed.clone(),
+            pending: BTreeSet::new(),
+            provisional: BTreeSet::new(),
+        };
+        for (edit, at) in uncommitted.map(|pending| (&pending.edit, pending.at)).chain(dragged) {
+            // An edit that the room now refuses is not shown. The cluster's answer will say why.
             match apply(Arc::make_mut(&mut shown.room), &self.user, edit, at) {
                 Ok(Some(EventKind::Enqueued { entry, .. })) => {
                     shown.pending.insert(entry.id);
                     shown.provisional.insert(entry.id);
                 }
-                Ok(Some(EventKind::Moved { entry, .. })) => drop(shown.pending.insert(entry)),
+                Ok(Some(EventKind::Moved { entry, .. })) => {
+                    shown.pending.insert(entry);
+                }
                 _ => {}
             }
         }
@@ -362,7 +409,8 @@ impl Edits {
     }
 }
 
-/// Does to a room what the nodes will do.
+/// Validates an edit and applies it to a room, as the nodes will. Returns its event, if it changes
+/// anything.
 fn apply(
     room: &mut Room,
     by: &Author,
@@ -370,11 +418,11 @@ fn apply(
     at: SharedTime,
 ) -> Result<Option<EventKind>, Rejection> {
     let at = at.max(room.last_effective());
-    let judged = room.judge(FeatureLevel::CURRENT, &edit.command, by, edit.song.clone(), at)?;
-    if let Some(kind) = judged.clone() {
+    let outcome = room.judge(FeatureLevel::CURRENT, &edit.command, by, edit.song.clone(), at)?;
+    if let Some(kind) = outcome.clone() {
         let revision = Revision(room.revision().0 + 1);
         let event = Event { revision, stamp: at, effective_at: at, by: by.clone(), kind };
         room.fold(&event).expect("the event carries the next revision");
     }
-    Ok(judged)
+    Ok(outcome)
 }

@@ -1,4 +1,4 @@
-//! How well this listener was in step in the last minutes, and what the nodes say of each other.
+//! The data of the Health view: the sync errors of the last minutes, and the status of the nodes.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -10,19 +10,22 @@ use jam_proto::wire::v1 as wire;
 /// How far back the plot goes.
 pub(super) const PLOTTED_NS: i64 = 120_000_000_000;
 
-/// One look at the clock and the output.
+/// The errors of the clock and the output at one moment.
 #[derive(Clone, Copy)]
 pub(super) struct Sample {
     pub raw_ns: i64,
     pub bound_ns: i64,
-    /// `None`: nothing sounded.
+    /// `None` if nothing was playing.
     pub error_ns: Option<i64>,
 }
 
-/// A node, and how long it took to answer this machine; `None`: it did not.
-pub(super) type Node = (wire::NodeStatus, Option<Duration>);
+pub(super) struct Node {
+    pub status: wire::NodeStatus,
+    /// How long the node took to answer this machine, or `None` if it did not answer.
+    pub round_trip: Option<Duration>,
+}
 
-/// What the Health view shows beyond the present moment.
+/// The data that the Health view needs in addition to the listener's snapshot.
 #[derive(Default)]
 pub(super) struct Health {
     pub samples: VecDeque<Sample>,
@@ -32,13 +35,15 @@ pub(super) struct Health {
 }
 
 impl Health {
-    /// Takes a look, and forgets what has left the plot.
-    pub fn sample(&mut self, look: &ListenerSnapshot) {
-        let (raw_ns, status) = (look.raw_ns, &look.status);
-        let error_ns = (status.state == PlayerState::Playing).then_some(status.error_ns);
-        let sample =
-            look.clock.as_ref().map(|it| Sample { raw_ns, bound_ns: it.bound_ns, error_ns });
-        self.samples.extend(sample);
+    /// Adds a sample, and drops those that are too old for the plot.
+    pub fn sample(&mut self, snapshot: &ListenerSnapshot) {
+        let raw_ns = snapshot.raw_ns;
+        if let Some(clock) = &snapshot.clock {
+            let status = &snapshot.status;
+            let error_ns = (status.state == PlayerState::Playing).then_some(status.error_ns);
+            self.samples.push_back(Sample { raw_ns, bound_ns: clock.bound_ns, error_ns });
+        }
+
         self.samples.retain(|sample| raw_ns - sample.raw_ns <= PLOTTED_NS);
         self.failovers_ns.retain(|at_ns| raw_ns - at_ns <= PLOTTED_NS);
     }

@@ -1,4 +1,4 @@
-//! Runs commands of `jam` beside the screen: what is typed behind `:`, uploads and invites.
+//! Runs commands of `jam` while the screen is shown: lines typed after `:`, uploads and invites.
 //!
 //! Each has a thread of its own, since a command may wait for a disk. Several run at a time.
 
@@ -14,20 +14,21 @@ use tokio::task::JoinSet;
 
 use crate::commands::{Job, JobKind};
 
-/// The commands that run. They are called off when this is dropped.
+/// The running commands. They are cancelled when this is dropped.
 pub(super) struct Jobs {
     options: Options,
     running: JoinSet<Option<Ended>>,
     captures: Vec<Weak<Capture>>,
+    /// Dropping this sender cancels the commands.
     alive: watch::Sender<()>,
 }
 
-/// What a command was for.
+/// Decides how a command's output is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Purpose {
-    /// Its only line is a link.
+    /// The command prints a link to the room.
     Invite,
-    /// The room's events tell what came of it.
+    /// The room's events show the command's result.
     Edit,
     Other,
 }
@@ -39,7 +40,7 @@ pub(super) struct Ended {
     pub result: Result<(), Failure>,
 }
 
-/// How far the song is that a command sends.
+/// The progress of a song that a command transfers.
 pub(super) struct Upload {
     pub name: String,
     pub sent_bytes: u64,
@@ -47,12 +48,16 @@ pub(super) struct Upload {
 }
 
 impl Jobs {
-    /// Commands that name no room are for this one.
+    /// Commands that name no room apply to `room`.
     pub fn new(options: &Options, room: &RoomCode) -> Self {
         let default_room = Some(room.to_string());
         let options = Options { default_room, is_room_typed: false, ..options.clone() };
-        let (running, captures, alive) = Default::default();
-        Self { options, running, captures, alive }
+        Self {
+            options,
+            running: JoinSet::new(),
+            captures: Vec::new(),
+            alive: watch::Sender::default(),
+        }
     }
 
     pub fn start(&mut self, job: Job) {
@@ -63,13 +68,16 @@ impl Jobs {
         };
         let options = Options { quiet: purpose == Purpose::Invite, ..self.options.clone() };
         let mut alive = self.alive.subscribe();
+
         let capture = Arc::<Capture>::default();
         self.captures.retain(|capture| capture.strong_count() > 0);
         self.captures.push(Arc::downgrade(&capture));
+
         self.running.spawn_blocking(move || {
             Handle::current().block_on(async {
                 tokio::select! {
                     biased;
+                    // Nothing is ever sent, so this returns only when the screen has closed.
                     _ = alive.changed() => None,
                     result = capture.clone().of((job.run)(&options)) => {
                         Some(Ended { purpose, lines: capture.take_lines(), result })
@@ -79,11 +87,12 @@ impl Jobs {
         });
     }
 
-    /// Waits until a command ends. `None` at once if none runs. May be called off at any time.
+    /// Waits until a command ends. Returns `None` at once if none is running. Cancel safe.
     pub async fn next(&mut self) -> Option<Ended> {
         self.running.join_next().await?.ok()?
     }
 
+    /// Reads the progress bars of the running commands.
     pub fn uploads(&self) -> Vec<Upload> {
         let bars = self.captures.iter().filter_map(|capture| capture.upgrade()?.bar());
         let upload = |bar: indicatif::ProgressBar| Upload {

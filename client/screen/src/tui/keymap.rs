@@ -1,4 +1,4 @@
-//! Which key does what: the defaults, and the `[keys]` of `config.toml` over them.
+//! Maps keys to actions. The `[keys]` table of `config.toml` overrides the defaults.
 
 use std::collections::BTreeMap;
 
@@ -7,27 +7,36 @@ use jam_listener::options::Keys;
 
 use super::action::{Action, bindings};
 
-/// Ends `jam` whatever is bound, also while text is typed.
+/// This key always quits, regardless of the bindings, and also while text is being typed.
 pub(super) const INTERRUPT: &str = "ctrl-c";
 
-/// Keys that are no character, besides `f1` to `f12`.
+/// The names of the keys that are not characters, other than `f1` to `f12`.
 const NAMED: &str = "space enter esc tab backtab backspace delete insert left right up down home end pageup pagedown";
 
-/// Keys by their names, and what each does.
-pub(super) struct Keymap(Vec<(String, Action)>);
+pub(super) struct Keymap {
+    bound: Vec<BoundKey>,
+}
+
+struct BoundKey {
+    /// The key's name, as [`name`] returns it.
+    key: String,
+    action: Action,
+}
 
 impl Keymap {
-    /// An action in `own` has those keys only, and other actions lose them.
+    /// An action that is in `overrides` gets only the keys given there, and other actions lose
+    /// those keys.
     ///
     /// # Errors
     /// A sentence about an action or a key that does not exist, or a key with two actions.
-    pub fn new(own: &BTreeMap<String, Keys>) -> Result<Self, String> {
-        let mut keymap = Self(Vec::new());
-        for (name, keys) in own {
-            let Some((action, ..)) = bindings().find(|binding| binding.1 == name) else {
-                let names: Vec<&str> = bindings().map(|binding| binding.1).collect();
+    pub fn new(overrides: &BTreeMap<String, Keys>) -> Result<Self, String> {
+        let mut keymap = Self { bound: Vec::new() };
+        for (name, keys) in overrides {
+            let Some(binding) = bindings().find(|binding| binding.name == name) else {
+                let names: Vec<&str> = bindings().map(|binding| binding.name).collect();
                 return Err(format!("there is no action '{name}'; use {}", names.join(", ")));
             };
+
             let keys = match keys {
                 Keys::One(key) => std::slice::from_ref(key),
                 Keys::Many(keys) => keys,
@@ -37,27 +46,29 @@ impl Keymap {
                 if keymap.action(key).is_some() || key == INTERRUPT {
                     return Err(format!("'{key}' is taken; give '{name}' another key"));
                 }
-                keymap.0.push((key.clone(), *action));
+                keymap.bound.push(BoundKey { key: key.clone(), action: binding.action });
             }
         }
-        for (action, _, keys, _) in bindings().filter(|binding| !own.contains_key(binding.1)) {
-            for key in *keys {
+
+        for binding in bindings().filter(|binding| !overrides.contains_key(binding.name)) {
+            for &key in binding.default_keys {
                 if keymap.action(key).is_none() {
-                    keymap.0.push(((*key).to_owned(), *action));
+                    keymap.bound.push(BoundKey { key: key.to_owned(), action: binding.action });
                 }
             }
         }
         Ok(keymap)
     }
 
-    /// What the key of this name does.
+    /// The action of the key with this name.
     pub fn action(&self, key: &str) -> Option<Action> {
-        self.0.iter().find(|(name, _)| name == key).map(|(_, action)| *action)
+        self.bound.iter().find(|bound| bound.key == key).map(|bound| bound.action)
     }
 
-    /// The keys of an action, as people are shown them.
+    /// The keys of an action, as they are shown on the screen.
     pub fn keys(&self, action: Action) -> impl Iterator<Item = &str> {
-        self.0.iter().filter(move |(_, bound)| *bound == action).map(|(key, _)| match &**key {
+        let keys = self.bound.iter().filter(move |bound| bound.action == action);
+        keys.map(|bound| match bound.key.as_str() {
             "left" => "←",
             "right" => "→",
             "up" => "↑",
@@ -66,13 +77,14 @@ impl Keymap {
         })
     }
 
-    /// The first of them, followed by `what` it does. `None`: the action has no key.
-    pub fn hint(&self, action: Action, what: &str) -> Option<String> {
-        Some(format!("{} {what}", self.keys(action).next()?))
+    /// The action's first key followed by `label`, or `None` if the action has no key.
+    pub fn hint(&self, action: Action, label: &str) -> Option<String> {
+        let key = self.keys(action).next()?;
+        Some(format!("{key} {label}"))
     }
 }
 
-/// What `config.toml` calls a key: `n`, `J`, `space`, `ctrl-n`, `alt-left`.
+/// A key's name in `config.toml`, such as `n`, `J`, `space`, `ctrl-n` or `alt-left`.
 pub(super) fn name(key: &KeyEvent) -> String {
     let held = |modifier, prefix| if key.modifiers.contains(modifier) { prefix } else { "" };
     let base = match key.code {
@@ -87,8 +99,11 @@ pub(super) fn name(key: &KeyEvent) -> String {
 fn check_name(key: &str) -> Result<(), String> {
     let base = key.strip_prefix("ctrl-").unwrap_or(key);
     let base = base.strip_prefix("alt-").unwrap_or(base);
+
     let is_function = (1..=12).any(|number| base == format!("f{number}"));
-    if is_function || base.trim().chars().count() == 1 || NAMED.split(' ').any(|it| it == base) {
+    let is_character = base.trim().chars().count() == 1;
+    let is_named = NAMED.split(' ').any(|name| name == base);
+    if is_function || is_character || is_named {
         return Ok(());
     }
     Err(format!(
@@ -101,7 +116,7 @@ mod tests {
     use expect_test::expect_file;
     use jam_listener::options::ScreenTables;
 
-    use super::super::action::{Control, GROUPS};
+    use super::super::action::{Binding, Control, GROUPS, Group};
     use super::*;
     use crate::keys::HELP;
 
@@ -112,9 +127,9 @@ mod tests {
     #[test]
     fn every_default_is_a_key_and_has_one_action() {
         let keymap = keymap("").expect("the defaults");
-        for (action, _, keys, _) in bindings() {
-            for key in *keys {
-                assert_eq!((check_name(key), keymap.action(key)), (Ok(()), Some(*action)));
+        for binding in bindings() {
+            for key in binding.default_keys {
+                assert_eq!((check_name(key), keymap.action(key)), (Ok(()), Some(binding.action)));
             }
         }
     }
@@ -122,8 +137,9 @@ mod tests {
     #[test]
     fn every_action_is_in_the_manual() {
         let manual = include_str!("../../../../docs/reference/commands.md");
-        bindings()
-            .for_each(|(_, name, ..)| assert!(manual.contains(&format!("`{name}`")), "{name}"));
+        for Binding { name, .. } in bindings() {
+            assert!(manual.contains(&format!("`{name}`")), "{name}");
+        }
     }
 
     /// The rows of the web app's list of shortcuts. Each is one line, such as
@@ -132,6 +148,7 @@ mod tests {
         let script = include_str!("../../../web/views/player/shortcuts.js");
         let (_, rest) = script.split_once("const SHORTCUTS = {\n").expect("the list");
         let (list, _) = rest.split_once("\n};").expect("its end");
+
         let mut rows = String::new();
         for line in list.lines() {
             let (key, rest) = line.split_once(": ['").expect("a key");
@@ -148,23 +165,26 @@ mod tests {
         const HEADING: &str = "### Keys of the full screen\n";
         let reference = include_str!("../../../../docs/reference/commands.md");
         let (before, _) = reference.split_once(HEADING).expect("the heading");
+
         let mut page = format!("{before}{HEADING}");
-        for (group, bindings) in GROUPS {
-            page += &format!("\n| {group} | Default keys | Name in `config.toml` |\n");
+        for Group { heading, bindings } in GROUPS {
+            page += &format!("\n| {heading} | Default keys | Name in `config.toml` |\n");
             page += "| --- | --- | --- |\n";
-            for (_, name, keys, about) in bindings {
-                page += &format!("| {about} | `{}` | `{name}` |\n", keys.join("`, `"));
+            for Binding { name, default_keys, help, .. } in bindings {
+                page += &format!("| {help} | `{}` | `{name}` |\n", default_keys.join("`, `"));
             }
         }
+
         page += "\n### Keys of `jam host` and `--plain`\n\n";
         page += &format!("```text\n{}\n```\n", HELP.join("\n"));
         page += "\n### Keys of the web app\n\n| Key | Action |\n| --- | --- |\n";
         page += &web_shortcuts();
+
         expect_file!["../../../../docs/reference/commands.md"].assert_eq(&page);
     }
 
     #[test]
-    fn own_keys_take_the_place_of_the_defaults() {
+    fn configured_keys_override_the_defaults() {
         let keymap = keymap("skip = ['d', 'ctrl-n']\nquit = []").expect("valid");
         let pressed = name(&KeyEvent::new(KeyCode::Char('n'), KeyModifiers::CONTROL));
         let skip = Some(Action::Control(Control::Skip));
@@ -176,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_named() {
+    fn an_invalid_binding_is_explained() {
         let why = |keys| keymap(keys).err().unwrap_or_default();
         assert!(why("skop = 'n'").starts_with("there is no action 'skop'; use toggle, skip"));
         assert!(why("skip = 'strg-n'").starts_with("there is no key 'strg-n'"));

@@ -1,5 +1,5 @@
-//! What can be added: songs that the cluster has, and files of this machine. Each source fills a
-//! [`Picker`].
+//! The state of the Library view, from which songs are added. It has two sources, the cluster's
+//! songs and this machine's files, and each fills a [`Picker`].
 
 mod browsing;
 
@@ -17,6 +17,7 @@ use nucleo_matcher::pattern::{CaseMatching, Normalization, Pattern};
 use nucleo_matcher::{Matcher, Utf32Str};
 
 use super::action::Motion;
+use super::collection::MenuItem;
 use super::cursor::Cursor;
 use super::shelf::Shelf;
 
@@ -25,34 +26,41 @@ pub(super) struct Library {
     pub shows_files: bool,
     pub songs: Picker,
     pub files: Picker,
-    /// Whose files these are.
+    /// The folder that `files` lists.
     pub folder: PathBuf,
+    /// The stack of open shelves, on top of `songs`.
     levels: Vec<browsing::Level>,
-    /// The shelf whose first page is on its way, with its title.
-    opening: Option<(String, Shelf)>,
-    /// A key's edit of a playlist or of the likes is under way.
+    opening: Option<Opening>,
+    /// Whether a key's edit of a playlist or of the likes is under way.
     pub is_editing: bool,
-    /// The commands that take that edit back. They hold until a key does something else.
+    /// The command lines that undo that edit. They are kept until the user makes another edit.
     pub undo: Vec<String>,
+    /// Counts the changes of the user's lists, so that an outdated page can be recognised.
     round: u64,
+}
+
+/// A shelf whose first page is being fetched.
+struct Opening {
+    title: String,
+    shelf: Shelf,
 }
 
 impl Library {
     pub fn new(folder: PathBuf) -> Self {
-        let (songs, files, levels, opening) = Default::default();
         Self {
             shows_files: false,
-            songs,
-            files,
+            songs: Picker::default(),
+            files: Picker::default(),
             folder,
-            levels,
-            opening,
+            levels: Vec::new(),
+            opening: None,
             is_editing: false,
             undo: Vec::new(),
             round: 0,
         }
     }
 
+    /// The list that is shown.
     pub fn picker(&self) -> &Picker {
         let cluster = self.levels.last().map_or(&self.songs, |level| &level.picker);
         if self.shows_files { &self.files } else { cluster }
@@ -68,6 +76,7 @@ impl Library {
             self.files = Picker::default();
         }
         self.files.fill(items);
+
         let left = Content::Folder(std::mem::replace(&mut self.folder, folder));
         self.files.select(&left);
     }
@@ -87,6 +96,7 @@ pub(super) enum Content {
 }
 
 impl Content {
+    /// The entry number, if this is a song of a playlist.
     pub fn entry(&self) -> Option<u32> {
         if let Self::Entry(entry, _) = self { Some(*entry) } else { None }
     }
@@ -97,7 +107,7 @@ impl Content {
 pub(super) struct Item {
     pub content: Content,
     pub name: String,
-    /// Of a song; else empty.
+    /// A song's album, or a remark in its place. It may be empty.
     pub album: String,
     /// A song's length, or a file's bytes.
     pub size: String,
@@ -105,7 +115,8 @@ pub(super) struct Item {
 
 impl Item {
     pub fn song(song: Arc<Song>) -> Self {
-        let (name, album) = (text::song(&song.title, &song.artist), text::clean(&song.album));
+        let name = text::song(&song.title, &song.artist);
+        let album = text::clean(&song.album);
         Self { name, album, size: text::clock(song.length()), content: Content::Song(song) }
     }
 
@@ -116,54 +127,93 @@ impl Item {
         Self { name, album, size: rows::length(&row), content: Content::Row(Arc::new(row)) }
     }
 
-    pub fn shelf((name, shelf): (&str, Shelf)) -> Self {
-        let (album, size) = Default::default();
-        Self { name: format!("{name}/"), album, size, content: Content::Shelf(shelf) }
+    pub fn shelf(link: MenuItem<Shelf>) -> Self {
+        Self {
+            content: Content::Shelf(link.target),
+            name: format!("{}/", link.name),
+            album: String::new(),
+            size: String::new(),
+        }
     }
 
-    /// The folders, songs and playlists in a folder that are not hidden, folders first. Blocks.
+    /// Lists the folders, songs and playlists in a folder, with the folders first. Entries that are
+    /// hidden or cannot be read are left out. Blocks.
     pub fn all_in(folder: &Path) -> io::Result<Vec<Self>> {
-        let item = |entry: fs::DirEntry| {
-            let (path, name) = (entry.path(), text::clean(&entry.file_name().to_string_lossy()));
-            let kind = fs::metadata(&path).ok().filter(|_| !name.starts_with('.'))?;
-            let (content, name, size) = match kind.is_dir() {
-                true => (Content::Folder(path), name + "/", String::new()),
-                false if !kind.is_file() || !is_music(&path) => return None,
-                false => (Content::File(path), name, text::bytes(kind.len())),
-            };
-            Some(Self { content, name, album: String::new(), size })
-        };
-        let mut items: Vec<Self> = fs::read_dir(folder)?.flatten().filter_map(item).collect();
-        items.sort_by_cached_key(|it| {
-            (matches!(it.content, Content::File(_)), it.name.to_lowercase())
+        let entries = fs::read_dir(folder)?.flatten();
+        let mut items: Vec<Self> = entries.filter_map(|entry| Self::of_dir_entry(&entry)).collect();
+        items.sort_by_cached_key(|item| {
+            let is_file = matches!(item.content, Content::File(_));
+            (is_file, item.name.to_lowercase())
         });
         Ok(items)
     }
+
+    fn of_dir_entry(entry: &fs::DirEntry) -> Option<Self> {
+        let path = entry.path();
+        let name = text::clean(&entry.file_name().to_string_lossy());
+        let metadata = fs::metadata(&path).ok()?;
+        if name.starts_with('.') {
+            return None;
+        }
+
+        let album = String::new();
+        if metadata.is_dir() {
+            Some(Self {
+                content: Content::Folder(path),
+                name: name + "/",
+                album,
+                size: String::new(),
+            })
+        } else if metadata.is_file() && is_music(&path) {
+            Some(Self {
+                content: Content::File(path),
+                name,
+                album,
+                size: text::bytes(metadata.len()),
+            })
+        } else {
+            None
+        }
+    }
 }
 
-/// By its extension, or else by its first bytes. Blocks.
+/// Recognises a song or a playlist by its extension, or else by its first bytes. Blocks.
 fn is_music(file: &Path) -> bool {
     const EXTENSIONS: &str = "aac aif aifc aiff ape caf cue dsf flac m3u m3u8 m4a m4b mka mp2 mp3 oga ogg opus pls wav webm wma wv xspf";
     const SIGNATURES: [&[u8]; 3] = [b"ID3", b"OggS", b"fLaC"];
-    let (extension, mut head) = (file.extension().unwrap_or_default(), [0; 4]);
-    EXTENSIONS.split(' ').any(|known| extension.eq_ignore_ascii_case(known))
-        || fs::File::open(file).and_then(|mut file| file.read_exact(&mut head)).is_ok()
-            && SIGNATURES.iter().any(|signature| head.starts_with(signature))
+
+    let extension = file.extension().unwrap_or_default();
+    if EXTENSIONS.split(' ').any(|known| extension.eq_ignore_ascii_case(known)) {
+        return true;
+    }
+
+    let mut head = [0; 4];
+    let is_read = fs::File::open(file).and_then(|mut file| file.read_exact(&mut head)).is_ok();
+    is_read && SIGNATURES.iter().any(|signature| head.starts_with(signature))
 }
 
 /// A list with a fuzzy search and marks.
 #[derive(Default)]
 pub(super) struct Picker {
-    /// `None`: they are on their way.
+    /// `None` until the items have been fetched.
     items: Option<Vec<Item>>,
-    /// The items that the search finds, the best first.
+    /// The indices of the items that match the search, with the best match first.
     rows: Vec<usize>,
-    /// Instead of those, for a shelf: how many rows it has, and those that have come.
-    paged: Option<(usize, BTreeMap<usize, Item>)>,
+    /// A shelf has this instead of `items` and `rows`.
+    paged: Option<PagedItems>,
     query: String,
-    /// In the order in which they were marked.
+    /// The marked items, in the order in which they were marked.
     marked: Vec<Content>,
     pub cursor: Cursor,
+}
+
+/// The items of a list that is fetched in pages.
+#[derive(Default)]
+struct PagedItems {
+    /// The length of the whole list.
+    len: usize,
+    /// The items that have been fetched, by row.
+    items: BTreeMap<usize, Item>,
 }
 
 impl Picker {
@@ -172,8 +222,11 @@ impl Picker {
         let selected = self.selected().cloned();
         self.items = Some(items);
         self.find_rows();
+
         self.cursor.go_to(self.cursor.at(), self.rows.len());
-        selected.inspect(|selected| self.select(selected));
+        if let Some(selected) = &selected {
+            self.select(selected);
+        }
     }
 
     pub fn search(&mut self, query: &str) {
@@ -192,12 +245,12 @@ impl Picker {
 
     /// How many rows there are.
     pub fn len(&self) -> usize {
-        self.paged.as_ref().map_or(self.rows.len(), |(len, _)| *len)
+        self.paged.as_ref().map_or(self.rows.len(), |paged| paged.len)
     }
 
     pub fn row(&self, row: usize) -> Option<&Item> {
         match &self.paged {
-            Some((_, items)) => items.get(&row),
+            Some(paged) => paged.items.get(&row),
             None => self.items.as_ref()?.get(*self.rows.get(row)?),
         }
     }
@@ -210,17 +263,19 @@ impl Picker {
         &self.marked
     }
 
-    /// Marks the selected item or takes its mark away, and goes on to the next one.
+    /// Marks or unmarks the selected item, and moves the cursor down.
     pub fn mark(&mut self) {
         let Some(selected) = self.selected().cloned() else { return };
         match self.marked.iter().position(|marked| *marked == selected) {
-            Some(place) => drop(self.marked.remove(place)),
+            Some(index) => {
+                self.marked.remove(index);
+            }
             None => self.marked.push(selected),
         }
         self.cursor.go(Motion::Down, self.len());
     }
 
-    /// The marked items, which lose their marks, or else the selected one.
+    /// Returns the marked items and unmarks them. Without marks, it returns the selected item.
     pub fn take_chosen(&mut self) -> Vec<Content> {
         match std::mem::take(&mut self.marked) {
             marked if marked.is_empty() => self.selected().cloned().into_iter().collect(),
@@ -229,19 +284,24 @@ impl Picker {
     }
 
     fn select(&mut self, content: &Content) {
-        let is_it = |row: &usize| self.row(*row).is_some_and(|item| item.content == *content);
-        if let Some(row) = (0..self.rows.len()).find(is_it) {
+        let has_content = |row: &usize| self.row(*row).is_some_and(|item| item.content == *content);
+        if let Some(row) = (0..self.rows.len()).find(has_content) {
             self.cursor.go_to(row, self.rows.len());
         }
     }
 
     fn find_rows(&mut self) {
         let pattern = Pattern::parse(&self.query, CaseMatching::Smart, Normalization::Smart);
-        let (mut matcher, mut chars) = (Matcher::default(), Vec::new());
-        let scored = self.items.iter().flatten().enumerate().filter_map(|(place, item)| {
+        let mut matcher = Matcher::default();
+        let mut chars = Vec::new();
+
+        let mut ranked = BTreeSet::new();
+        for (index, item) in self.items.iter().flatten().enumerate() {
             let text = format!("{} {}", item.name, item.album);
-            Some((Reverse(pattern.score(Utf32Str::new(&text, &mut chars), &mut matcher)?), place))
-        });
-        self.rows = scored.collect::<BTreeSet<_>>().into_iter().map(|(_, place)| place).collect();
+            if let Some(score) = pattern.score(Utf32Str::new(&text, &mut chars), &mut matcher) {
+                ranked.insert((Reverse(score), index));
+            }
+        }
+        self.rows = ranked.into_iter().map(|(_, index)| index).collect();
     }
 }

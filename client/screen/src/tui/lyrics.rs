@@ -23,24 +23,31 @@ const PAUSE_MAX: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
 pub(super) struct LyricsPane {
-    /// It fills the Now view.
+    /// Whether the lyrics fill the Now view.
     pub is_enlarged: bool,
-    song: Option<(TrackId, SongLyrics)>,
-    /// The first row in sight, and how many fit. Drawing sets them.
+    song: Option<FetchedLyrics>,
+    /// The first visible row. Drawing sets it.
     top: Cell<usize>,
+    /// How many rows fit. Drawing sets it.
     height: Cell<usize>,
+    /// The raw time at which the user last scrolled.
     scrolled_ns: Option<i64>,
+}
+
+struct FetchedLyrics {
+    track: TrackId,
+    lyrics: SongLyrics,
 }
 
 impl LyricsPane {
     pub fn fill(&mut self, track: TrackId, lyrics: SongLyrics) {
-        *self =
-            Self { is_enlarged: self.is_enlarged, song: Some((track, lyrics)), ..Self::default() };
+        let song = Some(FetchedLyrics { track, lyrics });
+        *self = Self { is_enlarged: self.is_enlarged, song, ..Self::default() };
     }
 
-    /// Those of the current song, once they have come.
+    /// The lyrics of the current song, once they have arrived.
     pub fn of(&self, sounding: &Sounding) -> Option<&SongLyrics> {
-        let (track, lyrics) = self.song.as_ref()?;
+        let FetchedLyrics { track, lyrics } = self.song.as_ref()?;
         (sounding.entry.as_ref()?.track == *track).then_some(lyrics)
     }
 
@@ -49,12 +56,15 @@ impl LyricsPane {
         self.scrolled_ns = Some(now_ns);
     }
 
-    /// The first row to draw, of `len`. `current` is the row to follow, if the lyrics have times.
+    /// Scrolls, and returns the first of the `len` rows to draw. `current` is the row to follow, if
+    /// the lyrics have times.
     pub fn top(&self, current: Option<usize>, len: usize, height: usize, now_ns: i64) -> usize {
         let follows = self.scrolled_ns.is_none_or(|at| now_ns - at > FOLLOW_AFTER_NS);
-        let top = current
-            .filter(|_| follows)
-            .map_or(self.top.get(), |row| row.saturating_sub(height / 3));
+        let top = match current {
+            Some(row) if follows => row.saturating_sub(height / 3),
+            _ => self.top.get(),
+        };
+
         self.top.set(top.min(len.saturating_sub(height)));
         self.height.set(height);
         self.top.get()
@@ -73,7 +83,7 @@ impl LyricsPane {
 pub(super) async fn fetch(nodes: &NodeDirectory, track: TrackId) -> SongLyrics {
     let mut pause = PAUSE_MIN;
     loop {
-        if let Ok(Some(lyrics)) = timeout(TRY_TIMEOUT, ask(nodes, track)).await {
+        if let Ok(Some(lyrics)) = timeout(TRY_TIMEOUT, fetch_once(nodes, track)).await {
             return lyrics;
         }
         sleep(pause).await;
@@ -81,11 +91,13 @@ pub(super) async fn fetch(nodes: &NodeDirectory, track: TrackId) -> SongLyrics {
     }
 }
 
-async fn ask(nodes: &NodeDirectory, track: TrackId) -> Option<SongLyrics> {
+async fn fetch_once(nodes: &NodeDirectory, track: TrackId) -> Option<SongLyrics> {
     let request = LyricsRequest { id: Selection::Track(track).to_string(), room: String::new() };
     let mut client = nodes.dial_next().await?.service(LyricsClient::new);
     match client.get(request).await {
         Ok(reply) => Some(reply.into_inner()),
-        Err(status) => (status.code() == tonic::Code::Unimplemented).then(SongLyrics::default),
+        Err(status) if status.code() == tonic::Code::Unimplemented => Some(SongLyrics::default()),
+        // The caller tries another node.
+        Err(_) => None,
     }
 }

@@ -1,27 +1,27 @@
-//! What the screen tells: one toast at a time, and logs of what happened lately.
+//! The screen's messages: one toast at a time, and logs of recent events.
 
 use std::collections::VecDeque;
 
-/// How long news stays: enough to read a line twice.
+/// How long a toast is shown, which is enough to read a line twice.
 const TOAST_NS: i64 = 4_000_000_000;
-/// More lines than a large window shows.
+/// The length of a log, which is more than a large window shows.
 const LOGGED_MAX: usize = 100;
 
-/// What kind of thing a toast tells.
+/// The kind of a toast, which decides its style and its priority.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Tone {
-    /// What others do, or the cluster.
+    /// Something that other people or the cluster did.
     News,
     /// The user's edit is committed.
     Done,
-    /// It may still be applied.
+    /// The user's edit has an unknown outcome, and may still be applied.
     Unknown,
-    /// It will never be applied.
+    /// The user's edit will never be applied.
     Refused,
 }
 
 impl Tone {
-    /// Such a toast stays until the next key, and no news takes its place.
+    /// An urgent toast stays until the next key press, and only another urgent one replaces it.
     pub fn is_urgent(self) -> bool {
         matches!(self, Self::Unknown | Self::Refused)
     }
@@ -33,7 +33,7 @@ pub(super) struct Toast {
     since_ns: i64,
 }
 
-/// The toast of the moment, if there is one.
+/// The current toast, if there is one.
 #[derive(Default)]
 pub(super) struct Toasts(Option<Toast>);
 
@@ -48,19 +48,27 @@ impl Toasts {
         self.0.as_ref().filter(|toast| toast.tone.is_urgent() || now_ns - toast.since_ns < TOAST_NS)
     }
 
-    /// The user has pressed a key, and so has seen what failed.
+    /// Dismisses an urgent toast. The user has pressed a key, and so has seen it.
     pub fn acknowledge(&mut self) {
         self.0.take_if(|toast| toast.tone.is_urgent());
     }
 }
 
-/// Lines with the raw time at which they came, the newest first.
 #[derive(Default)]
-pub(super) struct Log(pub VecDeque<(i64, String)>);
+pub(super) struct Log {
+    /// The newest line comes first.
+    pub lines: VecDeque<LogLine>,
+}
+
+pub(super) struct LogLine {
+    /// The raw time at which the line was added.
+    pub at_ns: i64,
+    pub text: String,
+}
 
 impl Log {
-    pub fn add(&mut self, line: String, now_ns: i64) {
-        self.0.truncate(LOGGED_MAX - 1);
-        self.0.push_front((now_ns, line));
+    pub fn add(&mut self, text: String, now_ns: i64) {
+        self.lines.truncate(LOGGED_MAX - 1);
+        self.lines.push_front(LogLine { at_ns: now_ns, text });
     }
 }

@@ -1,5 +1,5 @@
-//! All that the screen knows, and what each input makes of it. It reads no clock and does no I/O:
-//! it asks for [`Effect`]s.
+//! The state of the full screen, and how each input changes it. The model reads no clock and does
+//! no I/O. It asks for [`Effect`]s instead.
 
 mod actions;
 mod answers;
@@ -56,7 +56,7 @@ use crate::order::{OrderNotices, origin};
 use crate::sync::Sync;
 use crate::volume::Volume;
 
-/// What the model wants done.
+/// An action that the model leaves to the loop around it.
 #[derive(Debug)]
 pub(super) enum Effect {
     Run(Job),
@@ -69,96 +69,108 @@ pub(super) enum Effect {
 
 /// A line that is being typed.
 pub(super) struct Prompt {
-    /// False: it is a command.
+    /// Whether the line is a search rather than a command.
     pub is_search: bool,
     pub input: Input,
 }
 
-/// What covers the view until a key closes it.
+/// A page that covers the view until a key closes it.
 pub(super) struct Overlay {
     pub page: Page,
-    /// The first line in sight. Drawing keeps it within the page.
+    /// The first visible line. Drawing keeps it within the page.
     pub top: Cell<usize>,
 }
 
 pub(super) enum Page {
     Help,
     Speakers,
-    /// What a command has printed.
+    /// The output of a command.
     Text(Vec<String>),
     /// The link of an invite.
     Invite(String),
 }
 
-/// What the mouse finds at a place.
+/// The element of the screen that the mouse can point at.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Target {
-    /// A click does what a key does.
+    /// A click triggers this action.
     Button(Action),
     /// The current song from its start to its end.
     Timeline,
-    /// The rows of the view's list, from this one on.
+    /// The rows of the view's list, starting with this one.
     Rows(usize),
+}
+
+/// A target, and where it was drawn.
+#[derive(Clone, Copy)]
+pub(super) struct TargetArea {
+    pub area: Rect,
+    pub target: Target,
 }
 
 /// The state of the screen.
 pub(super) struct Model {
     pub user: Author,
-    /// It plays downloads, without a node.
+    /// Whether it plays downloads, without a node.
     pub is_offline: bool,
     command_line: CommandLine,
     pub keymap: Keymap,
     pub theme: Theme,
-    pub look: ListenerSnapshot,
+
+    pub snapshot: ListenerSnapshot,
     pub live_details: LiveDetails,
     pub here: Vec<wire::Listener>,
-    /// How many more people listen.
+    /// How many people listen without being in `here`.
     pub unlisted: usize,
     pub unheard: Option<Unheard>,
     pub volume: Volume,
     pub speakers: Speakers,
+
     pub edits: Edits,
     pub uploads: Vec<Upload>,
+
     pub view: View,
     pub prompt: Option<Prompt>,
     pub overlay: Option<Overlay>,
     pub queue: QueueList,
     pub order: OrderList,
     pub changes: Changes,
-    /// Keys for the order that wait for a change or for rows.
+    /// Actions on the order that wait until a change is settled or rows have been read.
     pub waiting_keys: VecDeque<Action>,
     pub library: Library,
     pub lyrics: LyricsPane,
     pub people_cursor: Cursor,
     pub health: Health,
+
     pub toasts: Toasts,
-    /// What people did.
+    /// Recent events of the room.
     pub room_log: Log,
-    /// What the cluster and the player did.
+    /// Recent notices about the cluster and the player.
     pub health_log: Log,
-    /// Of the last frame.
-    pub targets: Vec<(Rect, Target)>,
+    /// The mouse targets of the last frame.
+    pub targets: Vec<TargetArea>,
+
     pub notices: OrderNotices,
     last_edit: LastEdit,
     details: Option<Box<Details>>,
-    /// The song that the mouse holds.
+    /// The song that is being dragged with the mouse.
     grabbed: Option<EntryId>,
-    /// The last key asked to quit, and was warned of uploads.
+    /// Whether the last key asked to quit, and the user was warned of running uploads.
     is_quitting: bool,
-    /// What was pressed in the Library view for rows that had not come yet.
+    /// Actions in the Library view that wait for the rows that they are meant for.
     typed_ahead: Vec<Action>,
     effects: Vec<Effect>,
 }
 
 impl Model {
-    /// `folder`: where the browser of files begins.
+    /// `folder` is where the file browser starts.
     pub fn new(
         user: Author,
         keymap: Keymap,
         theme: Theme,
         volume: Volume,
         folder: PathBuf,
-        look: ListenerSnapshot,
+        snapshot: ListenerSnapshot,
         command_line: CommandLine,
     ) -> Self {
         Self {
@@ -168,14 +180,17 @@ impl Model {
             command_line,
             keymap,
             theme,
-            look,
+
+            snapshot,
             live_details: LiveDetails::default(),
             here: Vec::new(),
             unlisted: 0,
             unheard: None,
             volume,
+
             speakers: Speakers::default(),
             uploads: Vec::new(),
+
             view: View::Now,
             prompt: None,
             overlay: None,
@@ -187,10 +202,12 @@ impl Model {
             lyrics: LyricsPane::default(),
             people_cursor: Cursor::default(),
             health: Health::default(),
+
             toasts: Toasts::default(),
             room_log: Log::default(),
             health_log: Log::default(),
             targets: Vec::new(),
+
             notices: OrderNotices::default(),
             last_edit: LastEdit::default(),
             details: None,
@@ -201,14 +218,17 @@ impl Model {
         }
     }
 
-    /// Takes how the listener does.
-    pub fn see(&mut self, look: ListenerSnapshot) {
+    /// Takes a new snapshot of the listener.
+    pub fn update(&mut self, snapshot: ListenerSnapshot) {
         let is_first = self.room().is_none();
-        self.look = look;
-        if let Some(typed) = self.last_edit.typed.as_mut().filter(|_| self.last_edit.jobs == 0) {
-            typed.ended = typed.ended.or(self.look.now);
+        self.snapshot = snapshot;
+        if self.last_edit.jobs == 0
+            && let Some(typed) = &mut self.last_edit.typed
+        {
+            typed.ended = typed.ended.or(self.snapshot.now);
         }
-        if let Some(room) = &self.look.room {
+
+        if let Some(room) = &self.snapshot.room {
             self.edits.follow(room);
         }
         self.refresh_queue();
@@ -217,37 +237,40 @@ impl Model {
         }
     }
 
-    /// Takes news with its lines. `room` has the news folded in.
-    pub fn hear(&mut self, news: &News, lines: &[String], room: Option<&Room>) {
+    /// Takes news, and the lines that describe it. `room` already includes the news.
+    pub fn handle_news(&mut self, news: &News, lines: &[String], room: Option<&Room>) {
         match news {
-            News::Happened(event) => return self.hear_event(event, room),
-            News::Failover { .. } => self.health.failovers_ns.push(self.look.raw_ns),
+            News::Happened(event) => return self.handle_room_event(event, room),
+            News::Failover { .. } => self.health.failovers_ns.push(self.snapshot.raw_ns),
             _ => {}
         }
+
         for line in lines {
-            self.health_log.add(line.clone(), self.look.raw_ns);
+            self.health_log.add(line.clone(), self.snapshot.raw_ns);
             if matches!(news, News::Failover { .. } | News::Trouble(_)) {
-                self.tell(Tone::News, line.clone());
+                self.show_toast(Tone::News, line.clone());
             }
         }
     }
 
     /// Takes the lines about the user's speakers. One that begins with `!` is a refusal.
-    pub fn hear_device(&mut self, lines: Vec<String>) {
+    pub fn handle_device_lines(&mut self, lines: Vec<String>) {
         for line in lines {
-            let Some(refusal) = line.strip_prefix("! ") else {
-                self.tell(Tone::News, line);
-                continue;
-            };
-            self.overlay = None;
-            self.tell(Tone::Refused, refusal);
+            if let Some(refusal) = line.strip_prefix("! ") {
+                self.overlay = None;
+                self.show_toast(Tone::Refused, refusal);
+            } else {
+                self.show_toast(Tone::News, &line);
+            }
         }
     }
 
-    /// Takes the lines for what has changed at the player. To be called a few times a second.
+    /// Samples the sync error, and logs the lines about the player. Call it a few times a second.
     pub fn tick(&mut self, lines: &[String]) {
-        self.health.sample(&self.look);
-        lines.iter().for_each(|line| self.health_log.add(line.clone(), self.look.raw_ns));
+        self.health.sample(&self.snapshot);
+        for line in lines {
+            self.health_log.add(line.clone(), self.snapshot.raw_ns);
+        }
     }
 
     /// How long until the position is a multiple of `every`, so that the seconds on the screen pass
@@ -256,7 +279,8 @@ impl Model {
         let Sounding { entry: Some(_), playing: true, position, .. } = self.sounding() else {
             return every;
         };
-        every - Duration::from_nanos(position.as_nanos().unsigned_abs() % every.as_nanos() as u64)
+        let since_tick_ns = position.as_nanos().unsigned_abs() % every.as_nanos() as u64;
+        every - Duration::from_nanos(since_tick_ns)
     }
 
     pub fn take_effects(&mut self) -> Vec<Effect> {
@@ -270,8 +294,8 @@ impl Model {
 
     /// The instant that is shown: now, or the moment ahead at which the last edit takes effect.
     pub fn at(&self) -> SharedTime {
-        let settled = self.room().map(Room::last_effective);
-        self.look.now.max(settled).unwrap_or(SharedTime(0))
+        let last_effective = self.room().map(Room::last_effective);
+        self.snapshot.now.max(last_effective).unwrap_or(SharedTime(0))
     }
 
     /// What the room is playing at the instant that is shown.
@@ -293,7 +317,7 @@ impl Model {
         self.room().is_some_and(Room::is_sounding)
     }
 
-    /// Those of the current song, once they have come.
+    /// The details of the current song, once they have arrived.
     pub fn details(&self) -> Option<&Details> {
         let track = self.sounding().entry?.track;
         self.details.as_deref().filter(|details| details.id == track)
@@ -301,7 +325,9 @@ impl Model {
 
     /// Who added the current song, or which list it is from, once that is known.
     pub fn origin(&self) -> Option<String> {
-        origin(self.order.window.as_deref(), self.room()?, &self.sounding().entry?)
+        let room = self.room()?;
+        let entry = self.sounding().entry?;
+        origin(self.order.window.as_deref(), room, &entry)
     }
 
     pub fn people(&self) -> Vec<Person<'_>> {
@@ -310,13 +336,13 @@ impl Model {
 
     pub fn sync(&self) -> Sync<'_> {
         Sync {
-            clock: self.look.clock.as_deref(),
-            raw_ns: self.look.raw_ns,
-            status: &self.look.status,
+            clock: self.snapshot.clock.as_deref(),
+            raw_ns: self.snapshot.raw_ns,
+            status: &self.snapshot.status,
         }
     }
 
-    /// For the terminal's window.
+    /// The title of the terminal's window.
     pub fn title(&self) -> String {
         let mark = mark(self.is_playing());
         let song = self.caption().map(|caption| format!("{mark} {} · ", caption.song));
@@ -324,18 +350,23 @@ impl Model {
         format!("{}{}jam", song.unwrap_or_default(), room.unwrap_or_default())
     }
 
-    fn hear_event(&mut self, event: &Event, room: Option<&Room>) {
-        // Only the room before it knows what a song that was removed is called.
-        let is_gone = matches!(event.kind, EventKind::Removed { .. });
-        let words = event_text(event, if is_gone { self.look.room.as_deref() } else { room });
-        self.edits.hear(event);
-        if let Some(typed) = self.last_edit.typed.as_mut().filter(|it| it.may_cause(event)) {
+    fn handle_room_event(&mut self, event: &Event, room: Option<&Room>) {
+        // Only the room before a removal has the name of the removed song.
+        let is_removal = matches!(event.kind, EventKind::Removed { .. });
+        let message =
+            event_text(event, if is_removal { self.snapshot.room.as_deref() } else { room });
+
+        self.edits.handle_event(event);
+        if let Some(typed) = &mut self.last_edit.typed
+            && typed.may_cause(event)
+        {
             typed.revision = typed.revision.max(event.revision.0);
         }
         if event.kind == EventKind::OrderChanged {
             self.follow_unnamed_change(event);
         }
-        self.notices.push(event, words, self.look.raw_ns);
+
+        self.notices.push(event, message, self.snapshot.raw_ns);
         self.announce();
     }
 
@@ -347,14 +378,15 @@ impl Model {
     }
 
     fn refresh_library(&mut self) {
-        match self.library.shows_files {
-            true => self.effects.push(Effect::ReadFolder(self.library.folder.clone())),
-            false => self.effects.extend(self.look.room.clone().map(Effect::ListSongs)),
+        if self.library.shows_files {
+            self.effects.push(Effect::ReadFolder(self.library.folder.clone()));
+        } else if let Some(room) = &self.snapshot.room {
+            self.effects.push(Effect::ListSongs(room.clone()));
         }
     }
 
-    fn tell(&mut self, tone: Tone, words: impl AsRef<str>) {
-        self.toasts.show(tone, text::clean(words.as_ref()), self.look.raw_ns);
+    fn show_toast(&mut self, tone: Tone, message: impl AsRef<str>) {
+        self.toasts.show(tone, text::clean(message.as_ref()), self.snapshot.raw_ns);
     }
 
     fn open(&mut self, page: Page) {

@@ -17,7 +17,7 @@ use super::desktop::Desktop;
 use super::jobs::{Ended, Purpose};
 use super::library::Item;
 use super::model::{Effect, Model};
-use super::{BUSY_PAUSE, Settings, draw, wanted};
+use super::{BUSY_PAUSE, Settings, draw, unless_hovering};
 use crate::commands::CommandLine;
 use crate::keys;
 use crate::offline::OfflinePlayer;
@@ -35,29 +35,38 @@ pub(crate) async fn run(
 ) -> Result<(), Failure> {
     let mut model = new_model(offline, args, line)?;
     let mut desktop = Desktop::new(!args.no_media_keys, args.notify);
-    let (mut screen, mut is_fresh) = (Screen::open_full(output), true);
-    let mut events = keys::read(true, wanted, || None);
+    let mut screen = Screen::open_full(output);
+    let mut is_fresh = true;
+    let mut events = keys::read(true, unless_hovering, || None);
+
     loop {
-        offline.step(model.volume)?.into_iter().for_each(|problem| refuse(&mut model, problem));
-        model.see(offline.look());
-        desktop.tell(model.desktop_state());
-        let is_shown = screen.come_alive() && show(&mut model, &screen, is_fresh);
-        is_fresh &= !is_shown;
+        for problem in offline.step(model.volume)? {
+            show_failure(&mut model, problem);
+        }
+        model.update(offline.snapshot());
+        desktop.publish(model.desktop_state());
+        let is_shown = screen.try_go_live() && show(&mut model, &screen, is_fresh);
+        if is_shown {
+            is_fresh = false;
+        }
+
         let pause = if is_shown { model.until_tick(TICK) } else { BUSY_PAUSE };
         tokio::select! {
             Some(event) = events.recv() => {
                 let Some(event) = event else { return Ok(()) };
                 model.handle(&event);
             }
-            Some(request) = desktop.next() => model.grant(request),
+            Some(request) = desktop.next() => model.handle_desktop_request(request),
             () = sleep(pause) => continue,
         }
+
         model.volume.apply_to(&offline.player);
         apply_edits(&mut model, offline);
-        // Without a page from a node, a search filters the songs that are here.
+        // No node can send a page, so a search filters the downloaded songs.
         if let Some(request) = model.library.wanted() {
             model.library.take_page(request.offset, None);
         }
+
         for effect in model.take_effects() {
             match effect {
                 Effect::Quit => return Ok(()),
@@ -67,7 +76,7 @@ pub(crate) async fn run(
                 _ => {
                     model.library.shows_files = false;
                     let why = "that needs a node; run `jam listen` without --offline";
-                    refuse(&mut model, Failure::refused(ErrorCode::Unreachable, why));
+                    show_failure(&mut model, Failure::refused(ErrorCode::Unreachable, why));
                 }
             }
         }
@@ -79,25 +88,29 @@ fn new_model(
     args: &PlayerArgs,
     line: CommandLine,
 ) -> Result<Model, Failure> {
-    let (Settings { keymap, theme }, volume) = (Settings::read(args)?, Volume::new(args.volume));
-    let mut model =
-        Model::new(offline.user.clone(), keymap, theme, volume, "/".into(), offline.look(), line);
+    let Settings { keymap, theme } = Settings::read(args)?;
+    let volume = Volume::new(args.volume);
+    let user = offline.user.clone();
+    let mut model = Model::new(user, keymap, theme, volume, "/".into(), offline.snapshot(), line);
     model.is_offline = true;
-    let songs = offline.downloaded.songs.values();
-    let mut items: Vec<Item> = songs.map(|it| Item::song(it.song.clone())).collect();
+
+    let downloads = offline.downloaded.songs.values();
+    let mut items: Vec<Item> =
+        downloads.map(|download| Item::song(download.song.clone())).collect();
     items.sort_by_cached_key(|item| item.name.to_lowercase());
     model.library.songs.fill(items);
     Ok(model)
 }
 
-/// False: the terminal does not take the frame yet.
+/// Returns false if the terminal is too busy to accept the frame.
 fn show(model: &mut Model, screen: &Screen, is_fresh: bool) -> bool {
     let mut cells = Buffer::empty(screen::area());
-    let (cursor, targets) = draw::draw(model, &mut cells);
-    model.targets = targets;
-    screen.show(Frame { cells, cursor, title: model.title(), is_fresh })
+    let drawn = draw::draw(model, &mut cells);
+    model.targets = drawn.targets;
+    screen.show(Frame { cells, cursor: drawn.cursor, title: model.title(), is_fresh })
 }
 
+/// Applies the pending edits, and gives the model the event and the reply that a node would send.
 fn apply_edits(model: &mut Model, offline: &mut OfflinePlayer) {
     while let Some(command) = model.edits.send() {
         let applied = offline.apply(&command);
@@ -107,12 +120,12 @@ fn apply_edits(model: &mut Model, offline: &mut OfflinePlayer) {
             if let EventKind::Enqueued { entry, .. } = &event.kind {
                 reply.entry = entry.id.0;
             }
-            model.hear(&News::Happened(event.clone()), &[], Some(offline.room()));
+            model.handle_news(&News::Happened(event.clone()), &[], Some(offline.room()));
         }
         model.settle(applied.map(|_| reply));
     }
 }
 
-fn refuse(model: &mut Model, failure: Failure) {
+fn show_failure(model: &mut Model, failure: Failure) {
     model.end_job(Ended { purpose: Purpose::Other, lines: Vec::new(), result: Err(failure) });
 }

@@ -1,5 +1,5 @@
-//! The whole order as a list: the cursor, the marks and the search, over rows of which only some
-//! have been read.
+//! The play order as a list with a cursor, marks and a search. Only some of its rows have been
+//! read.
 
 pub(super) mod changes;
 pub(super) mod moves;
@@ -14,63 +14,95 @@ use jam_proto::wire::v1::OrderRow;
 use super::action::Motion;
 use super::cursor::Cursor;
 use super::queue::matcher;
-use crate::order::OrderWindow;
+use crate::order::{NO_ENTRY, NO_GROUP, OrderWindow};
 
-/// A search reads all requests, and so many of the songs after them.
+/// A search reads all requests, and this many of the songs after them.
 const SEARCHED_MAX: usize = 1_000;
 
 #[derive(Default)]
 pub(super) struct OrderList {
-    /// `None`: no node serves the order.
+    /// `None` while no node serves the order.
     pub window: Option<Arc<OrderWindow>>,
-    /// The order has had more to show than the queued entries. Until then those are shown, since
-    /// their edits can be predicted.
+    /// Whether the order has ever had more to show than the queued entries. Until then those are
+    /// shown, since their edits can be predicted.
     pub is_needed: bool,
     pub cursor: Cursor,
-    /// By row id, with the position at which each was last seen.
-    pub marked: BTreeMap<String, (usize, OrderRow)>,
-    /// The id of the row that the mouse holds.
+    /// The marked rows by id, each with the position at which it was last seen.
+    pub marked: BTreeMap<String, PlacedRow>,
+    /// The id of the row that is being dragged with the mouse.
     pub grabbed: Option<String>,
-    /// The row that is being moved, and where to. It gets another id if it becomes a request.
-    landing: Option<(String, usize)>,
+    landing: Option<Landing>,
     query: String,
-    /// The positions that the search finds.
+    /// The positions of the rows that match the search.
     found: Vec<usize>,
 }
 
+/// A row and its position in the order.
+#[derive(Clone)]
+pub(super) struct PlacedRow {
+    pub position: usize,
+    pub row: OrderRow,
+}
+
+/// Where a row is being moved to. The cursor needs this to follow the row, which gets another id if
+/// it becomes a request.
+struct Landing {
+    id: String,
+    position: usize,
+}
+
 impl OrderList {
-    /// `None`: the views show the queued entries.
+    /// The order, or `None` if the views show the queued entries instead.
     pub fn shown(&self) -> Option<&OrderWindow> {
-        self.window.as_deref().filter(|_| self.is_needed)
+        if self.is_needed { self.window.as_deref() } else { None }
     }
 
-    /// Takes what was read. The cursor stays with a waiting song, if that is among the rows.
+    /// Takes the rows that have been read. The cursor stays with a waiting song, if that is among
+    /// them.
     pub fn follow(&mut self, window: Option<Arc<OrderWindow>>) {
-        let selected = self.selected().filter(|(at, _)| *at > 0).map(|(_, row)| row.row.clone());
+        let selected_id = match self.selected() {
+            Some((position, row)) if position > 0 => Some(row.row.clone()),
+            _ => None,
+        };
         let before = std::mem::replace(&mut self.window, window);
         let Some(window) = &self.window else { return };
         self.is_needed |= window.list().is_some()
             || window.head.picks > 0
             || window.rows.values().any(is_more_than_entry);
-        // Each list numbers its rows anew.
+
+        // Row ids are valid only within one list.
         if before.is_some_and(|before| !before.has_same_list(window)) {
             self.marked.clear();
             self.grabbed = None;
             self.cursor.go(Motion::First, 0);
             return self.find_rows(None);
         }
+
+        // A mark stays if its row still waits, or if its last position has not been read.
         let mut unseen = std::mem::take(&mut self.marked);
-        for (at, row) in &window.rows {
-            if unseen.remove(&row.row).is_some() && *at >= window.first_waiting() {
-                self.marked.insert(row.row.clone(), (*at, row.clone()));
+        for (&position, row) in &window.rows {
+            let was_marked = unseen.remove(&row.row).is_some();
+            if was_marked && position >= window.first_waiting() {
+                self.marked.insert(row.row.clone(), PlacedRow { position, row: row.clone() });
             }
         }
-        unseen.retain(|_, (at, _)| *at < window.len() && !window.rows.contains_key(at));
-        self.marked.extend(unseen);
-        let position = selected.and_then(|id| {
-            self.position_of(&id).or_else(|| Some(self.landing.take().filter(|it| it.0 == id)?.1))
+        unseen.retain(|_, mark| {
+            mark.position < window.len() && !window.rows.contains_key(&mark.position)
         });
+        self.marked.extend(unseen);
+
+        let position = selected_id.and_then(|id| self.relocate(&id));
         self.find_rows(position);
+    }
+
+    /// Finds a row's new position by its id, or else by the move that has changed its id.
+    fn relocate(&mut self, id: &str) -> Option<usize> {
+        if let Some(position) = self.position_of(id) {
+            return Some(position);
+        }
+
+        let landing = self.landing.take()?;
+        (landing.id == id).then_some(landing.position)
     }
 
     /// The positions that have to be read.
@@ -99,15 +131,22 @@ impl OrderList {
         }
     }
 
-    /// The position in the order of what a line shows.
+    /// The position in the order of the row that a line shows. The two differ during a search.
     pub fn position(&self, line: usize) -> Option<usize> {
-        (line < self.len()).then(|| if self.query.is_empty() { line } else { self.found[line] })
+        if line >= self.len() {
+            return None;
+        }
+        Some(if self.query.is_empty() { line } else { self.found[line] })
     }
 
-    /// With its position.
+    /// The selected row with its position, if that row has been read.
     pub fn selected(&self) -> Option<(usize, &OrderRow)> {
         let position = self.position(self.cursor.at())?;
         Some((position, self.shown()?.rows.get(&position)?))
+    }
+
+    pub fn selected_row(&self) -> Option<&OrderRow> {
+        self.selected().map(|(_, row)| row)
     }
 
     pub fn query(&self) -> &str {
@@ -121,41 +160,49 @@ impl OrderList {
         self.find_rows(selected);
     }
 
-    /// Marks or unmarks the selected song if it waits, and goes on to the next one.
+    /// Marks or unmarks the selected song unless it is the current one, and moves the cursor down.
     pub fn mark(&mut self) {
-        if let Some((at, row)) = self.selected_waiting()
-            && self.marked.remove(&row.row).is_none()
-        {
-            self.marked.insert(row.row.clone(), (at, row));
+        if let Some(selected) = self.selected_waiting() {
+            let id = selected.row.row.clone();
+            let was_marked = self.marked.remove(&id).is_some();
+            if !was_marked {
+                self.marked.insert(id, selected);
+            }
         }
         self.cursor.go(Motion::Down, self.len());
     }
 
-    /// The marked rows in play order, or else the selected one. Never the current song.
-    pub fn chosen(&self) -> Vec<(usize, OrderRow)> {
+    /// The marked rows in play order, or else the selected one. It never includes the current song.
+    pub fn chosen(&self) -> Vec<PlacedRow> {
+        if self.marked.is_empty() {
+            return Vec::from_iter(self.selected_waiting());
+        }
+
         let mut chosen: Vec<_> = self.marked.values().cloned().collect();
-        chosen.sort_by_key(|(at, _)| *at);
-        chosen.extend(self.selected_waiting().filter(|_| self.marked.is_empty()));
+        chosen.sort_by_key(|mark| mark.position);
         chosen
     }
 
-    fn selected_waiting(&self) -> Option<(usize, OrderRow)> {
-        let (at, row) = self.selected()?;
-        (at >= self.shown()?.first_waiting()).then(|| (at, row.clone()))
+    fn selected_waiting(&self) -> Option<PlacedRow> {
+        let (position, row) = self.selected()?;
+        let is_waiting = position >= self.shown()?.first_waiting();
+        is_waiting.then(|| PlacedRow { position, row: row.clone() })
     }
 
     fn position_of(&self, id: &str) -> Option<usize> {
         self.shown()?.rows.iter().find(|(_, row)| row.row == id).map(|(at, _)| *at)
     }
 
+    /// Applies the search, and moves the cursor to the `selected` position if that is still listed.
     fn find_rows(&mut self, selected: Option<usize>) {
         let mut line = selected;
-        if let Some(window) = self.shown().filter(|_| !self.query.is_empty()) {
+        if !self.query.is_empty()
+            && let Some(window) = self.shown()
+        {
             let mut matches = matcher(&self.query);
             let found = window.rows.range(self.visible()).filter(|(_, row)| {
-                row.song
-                    .as_ref()
-                    .is_some_and(|it| matches([&it.title, &it.artist, &it.album, &row.by]))
+                let Some(song) = &row.song else { return false };
+                matches([&song.title, &song.artist, &song.album, &row.by])
             });
             self.found = found.map(|(at, _)| *at).collect();
             line = self.found.iter().position(|at| Some(*at) == selected);
@@ -170,7 +217,8 @@ pub(super) fn song_name(row: &OrderRow) -> String {
     name.unwrap_or_else(|| "a song that you can't see yet".to_owned())
 }
 
-/// The entries alone do not know the turns of a room with an order.
+/// Whether the row shows something that the queued entries lack. That includes its turn, which the
+/// entries of a room with an order do not record.
 fn is_more_than_entry(row: &OrderRow) -> bool {
-    row.entry == 0 || row.group != 0 || row.upvotes > 0 || row.round.is_some()
+    row.entry == NO_ENTRY || row.group != NO_GROUP || row.upvotes > 0 || row.round.is_some()
 }

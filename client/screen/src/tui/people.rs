@@ -11,13 +11,14 @@ use jam_proto::wire::v1 as wire;
 pub(super) struct Person<'a> {
     pub name: &'a str,
     pub role: Role,
-    /// They want the current song skipped.
+    /// Whether they have voted to skip the current song.
     pub has_voted: bool,
-    /// `None`: they are away.
+    /// `None` if they are away.
     pub device: Option<&'a wire::Listener>,
 }
 
-/// Listeners report their names only, so two members of one name both show the higher role.
+/// Lists the people. Listeners report only their names, so two members with the same name both show
+/// the higher role.
 pub(super) fn of<'a>(
     room: &'a Room,
     here: &'a [wire::Listener],
@@ -33,10 +34,13 @@ pub(super) fn of<'a>(
         has_voted: votes.voters.iter().any(|voter| voter.name() == name),
         device,
     };
-    let present: BTreeSet<&str> = here.iter().map(|listener| &*listener.user).collect();
-    let away = members.iter().map(|(member, _)| member.name()).filter(|it| !present.contains(it));
+
     let mut people: Vec<_> = here.iter().map(|device| person(&device.user, Some(device))).collect();
     people.sort_by_key(|person| (std::cmp::Reverse(person.role), person.name));
+
+    let present: BTreeSet<&str> = here.iter().map(|listener| &*listener.user).collect();
+    let away =
+        members.iter().map(|(member, _)| member.name()).filter(|name| !present.contains(name));
     people.extend(away.map(|name| person(name, None)));
     people
 }

@@ -1,4 +1,4 @@
-//! The queue as a list: its rows, the marks, the search, and the edits that keys make of them.
+//! The queue as a list with marks and a search, and the edits that keys make on it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,17 +15,16 @@ use super::action::{Motion, Shift};
 use super::cursor::Cursor;
 use super::edits::Edit;
 
-/// The queue of one room at one moment. Only a change of the room or of the search looks at all
-/// entries.
+/// The queue of one room at one moment. All entries are scanned only when the room or the search
+/// changes.
 #[derive(Default)]
 pub(super) struct QueueList {
-    /// What the rows were made of: the room, and its current song.
-    source: Option<(Arc<Room>, Option<EntryId>)>,
-    /// The current song first.
+    source: Option<Source>,
+    /// The current song comes first.
     entries: Vec<Entry>,
-    /// When each of them ends, from the start of the first one.
+    /// When each entry ends, measured from the start of the first one.
     ends: Vec<Flicks>,
-    /// The places of the entries that the search finds.
+    /// The positions of the entries that match the search.
     rows: Vec<usize>,
     query: String,
     pub turns: BTreeMap<EntryId, Turn>,
@@ -33,22 +32,34 @@ pub(super) struct QueueList {
     pub cursor: Cursor,
 }
 
+/// The state from which the rows were built.
+struct Source {
+    room: Arc<Room>,
+    current: Option<EntryId>,
+}
+
 impl QueueList {
     /// Takes the room at an instant. The cursor stays with its song, wherever that goes.
     pub fn follow(&mut self, room: &Arc<Room>, at: SharedTime) {
         let current = room.at(at).entry.map(|entry| entry.id);
-        let is_known = |(known, id): &(Arc<Room>, _)| Arc::ptr_eq(known, room) && *id == current;
+        let is_known =
+            |source: &Source| Arc::ptr_eq(&source.room, room) && source.current == current;
         if self.source.as_ref().is_some_and(is_known) {
             return;
         }
+
         let selected = self.selected().map(|entry| entry.id);
-        self.source = Some((room.clone(), current));
-        (self.entries, self.turns) = (room.queue_at(at), room.turns_at(at));
-        let ends = self.entries.iter().scan(0, |end: &mut i64, entry| {
-            *end = end.saturating_add(entry.length().0);
-            Some(Flicks(*end))
-        });
-        self.ends = ends.collect();
+        self.source = Some(Source { room: room.clone(), current });
+        self.entries = room.queue_at(at);
+        self.turns = room.turns_at(at);
+
+        self.ends.clear();
+        let mut end = 0_i64;
+        for entry in &self.entries {
+            end = end.saturating_add(entry.length().0);
+            self.ends.push(Flicks(end));
+        }
+
         if !self.marked.is_empty() {
             let queued = self.entries.iter().map(|entry| entry.id);
             self.marked = queued.filter(|id| self.marked.contains(id)).collect();
@@ -57,7 +68,7 @@ impl QueueList {
     }
 
     /// Shows only the songs that have each word in their title, artist or album, or in the name of
-    /// who added them.
+    /// the person who added them.
     pub fn search(&mut self, query: &str) {
         let selected = self.selected().map(|entry| entry.id);
         query.clone_into(&mut self.query);
@@ -79,27 +90,32 @@ impl QueueList {
         self.rows.len()
     }
 
-    /// The entry of a row, and its place in the queue.
+    /// The entry of a row, and its position in the queue.
     pub fn row(&self, row: usize) -> Option<(usize, &Entry)> {
-        let place = *self.rows.get(row)?;
-        Some((place, self.entries.get(place)?))
+        let position = *self.rows.get(row)?;
+        Some((position, self.entries.get(position)?))
     }
 
-    /// How long the entries before a place are together.
-    pub fn length_before(&self, place: usize) -> Flicks {
-        place.checked_sub(1).and_then(|last| self.ends.get(last)).copied().unwrap_or(Flicks::ZERO)
+    /// The total length of the entries before a position.
+    pub fn length_before(&self, position: usize) -> Flicks {
+        position
+            .checked_sub(1)
+            .and_then(|last| self.ends.get(last))
+            .copied()
+            .unwrap_or(Flicks::ZERO)
     }
 
     pub fn selected(&self) -> Option<&Entry> {
         self.row(self.cursor.at()).map(|(_, entry)| entry)
     }
 
-    /// Marks the selected song or takes its mark away, and goes on to the next one.
+    /// Marks or unmarks the selected song, and moves the cursor down.
     pub fn mark(&mut self) {
-        if let Some(id) = self.selected().map(|entry| entry.id)
-            && !self.marked.remove(&id)
-        {
-            self.marked.insert(id);
+        if let Some(id) = self.selected().map(|entry| entry.id) {
+            let was_marked = self.marked.remove(&id);
+            if !was_marked {
+                self.marked.insert(id);
+            }
         }
         self.cursor.go(Motion::Down, self.rows.len());
     }
@@ -108,83 +124,95 @@ impl QueueList {
     /// that stayed.
     pub fn removals(&self) -> Vec<Edit> {
         let mut order = self.order();
-        let removal = |place: usize| {
-            let entry = &self.entries[place];
-            order.remove(place);
-            // Nothing goes in front of the current song.
-            let undo = Edit::add_before(&entry.song, order.get(place.max(1)).copied());
-            Edit::new(Command::Remove { entry: entry.id }).undone_by(undo)
-        };
-        self.chosen().into_iter().rev().map(removal).collect()
-    }
-
-    /// Moves the chosen songs. They keep their order among each other.
-    pub fn moves(&self, shift: Shift) -> Vec<Edit> {
-        let (mut order, mut chosen) = (self.order(), self.chosen());
-        if shift == Shift::Down {
-            chosen.reverse();
-        }
         let mut edits = Vec::new();
-        for (moved, from) in chosen.into_iter().enumerate() {
-            let to = match shift {
-                // The room says why the current song stays.
-                _ if from == 0 => return vec![moved_in(&mut order, 0, 0)],
-                Shift::Up => (from - 1).max(moved + 1),
-                Shift::Down => (from + 1).min(order.len() - 1 - moved),
-                Shift::Next => moved + 1,
-            };
-            edits.extend((to != from).then(|| moved_in(&mut order, from, to)));
+        for position in self.chosen().into_iter().rev() {
+            let entry = &self.entries[position];
+            order.remove(position);
+            // Nothing goes in front of the current song.
+            let undo = Edit::add_before(&entry.song, order.get(position.max(1)).copied());
+            edits.push(Edit::new(Command::Remove { entry: entry.id }).undone_by(undo));
         }
         edits
     }
 
-    /// Moves a song to the place of a row. `None`: it is there already, or has left the queue.
+    /// Moves the chosen songs. They keep their order among each other.
+    pub fn moves(&self, shift: Shift) -> Vec<Edit> {
+        let mut order = self.order();
+        let mut chosen = self.chosen();
+        if shift == Shift::Down {
+            chosen.reverse();
+        }
+
+        // A song never passes the chosen songs that were handled before it.
+        let mut edits = Vec::new();
+        for (moved, from) in chosen.into_iter().enumerate() {
+            let to = match shift {
+                // The current song cannot move. Submitting this edit shows the room's reason.
+                _ if from == 0 => return vec![apply_move(&mut order, 0, 0)],
+                Shift::Up => (from - 1).max(moved + 1),
+                Shift::Down => (from + 1).min(order.len() - 1 - moved),
+                Shift::Next => moved + 1,
+            };
+            if to != from {
+                edits.push(apply_move(&mut order, from, to));
+            }
+        }
+        edits
+    }
+
+    /// Moves a song to the position of a row. Returns `None` if it is there already, or has left
+    /// the queue.
     pub fn move_to(&self, id: EntryId, row: usize) -> Option<Edit> {
         let mut order = self.order();
         let from = order.iter().position(|other| *other == id)?;
-        let to = self.row(row)?.0.max(1);
-        (to != from && to < order.len()).then(|| moved_in(&mut order, from, to))
+        let (position, _) = self.row(row)?;
+        let to = position.max(1);
+        (to != from && to < order.len()).then(|| apply_move(&mut order, from, to))
     }
 
     fn order(&self) -> Vec<EntryId> {
         self.entries.iter().map(|entry| entry.id).collect()
     }
 
-    /// The places of the marked songs, or else that of the selected one.
+    /// The positions of the marked songs, or else that of the selected one.
     fn chosen(&self) -> Vec<usize> {
         if self.marked.is_empty() {
-            return self.row(self.cursor.at()).map(|(place, _)| place).into_iter().collect();
+            return self.row(self.cursor.at()).map(|(position, _)| position).into_iter().collect();
         }
-        let places = 0..self.entries.len();
-        places.filter(|place| self.marked.contains(&self.entries[*place].id)).collect()
+        let positions = 0..self.entries.len();
+        positions.filter(|position| self.marked.contains(&self.entries[*position].id)).collect()
     }
 
+    /// Applies the search, and moves the cursor to the `selected` entry if that is still listed.
     fn find_rows(&mut self, selected: Option<EntryId>) {
         self.rows = (0..self.entries.len()).collect();
         if !self.query.is_empty() {
             let mut matches = matcher(&self.query);
-            self.rows.retain(|place| {
-                let it = &self.entries[*place];
-                matches([&it.title, &it.artist, &it.album, it.added_by.name()])
+            self.rows.retain(|position| {
+                let entry = &self.entries[*position];
+                matches([&entry.title, &entry.artist, &entry.album, entry.added_by.name()])
             });
         }
-        let found = self.rows.iter().position(|place| Some(self.entries[*place].id) == selected);
+
+        let found =
+            self.rows.iter().position(|position| Some(self.entries[*position].id) == selected);
         self.cursor.go_to(found.unwrap_or(self.cursor.at()), self.rows.len());
     }
 }
 
-/// Tells whether each word of the query is in one of a song's fields.
+/// Returns a function that checks whether each word of the query is in one of a song's fields.
 pub(super) fn matcher(query: &str) -> impl FnMut([&str; 4]) -> bool + use<> {
     let pattern =
         Pattern::new(query, CaseMatching::Smart, Normalization::Smart, AtomKind::Substring);
-    let (mut matcher, mut chars) = (Matcher::default(), Vec::new());
+    let mut matcher = Matcher::default();
+    let mut chars = Vec::new();
     move |fields| {
         pattern.score(Utf32Str::new(&fields.join(" "), &mut chars), &mut matcher).is_some()
     }
 }
 
 /// Moves an entry within `order`, and returns the edit that does the same in the room.
-fn moved_in(order: &mut Vec<EntryId>, from: usize, to: usize) -> Edit {
+fn apply_move(order: &mut Vec<EntryId>, from: usize, to: usize) -> Edit {
     let entry = order.remove(from);
     let undo = Edit::new(Command::Move { entry, before: order.get(from).copied() });
     let edit = Edit::new(Command::Move { entry, before: order.get(to).copied() });

@@ -11,13 +11,13 @@ use super::collection::Line;
 /// The type of the row that stands for a mix.
 pub(super) const MIX: &str = "mix";
 
-/// One of these lists. Each fits on one page.
+/// A list of recommendations. Each fits on one page.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Recommended {
     Mixes,
     /// The songs of the mix with this id.
     Mix(String),
-    /// What is like this id.
+    /// The songs and artists that are similar to the item with this id.
     Similar(String),
 }
 
@@ -30,14 +30,14 @@ impl Recommended {
     ) -> Result<Vec<Line>, Status> {
         let mut radio = node.service(RadioClient::new);
         if let Self::Similar(id) = self {
-            let found =
-                radio.similar(SimilarRequest { id, room, limit: 0, user }).await?.into_inner();
-            let songs = found
-                .songs
-                .into_iter()
-                .map(|it| Line::Noted(it.song.unwrap_or_default(), text::clean(&it.reason)));
+            let request = SimilarRequest { id, room, limit: 0, user };
+            let found = radio.similar(request).await?.into_inner();
+            let songs = found.songs.into_iter().map(|similar| {
+                Line::Noted(similar.song.unwrap_or_default(), text::clean(&similar.reason))
+            });
             return Ok(songs.chain(found.artists.into_iter().map(Line::Row)).collect());
         }
+
         let list = radio.mixes(MixesRequest { user, ..Default::default() }).await?.into_inner();
         let mixes = list.mixes.into_iter();
         Ok(match self {

@@ -15,24 +15,25 @@ use tokio::sync::Mutex;
 use tokio::time::timeout;
 use tonic::Status;
 
-use super::collection::{Collection, Line, Query};
+use super::collection::{Collection, Line, MenuItem, Query, ShelfPage};
 use super::recommended::{MIX, Recommended};
 
-/// More than a screen shows.
+/// The size of a page, which is more than a screen shows.
 pub(super) const PAGE_ROWS: usize = 100;
 const PAGE_TIMEOUT: Duration = Duration::from_secs(10);
-/// The open connection, and then other nodes.
+/// The first attempt uses the open connection, and the others dial further nodes.
 const ATTEMPTS: usize = 3;
 
-/// A list of rows.
+/// A list in the Library view whose rows come from a node, such as an artist's albums or the
+/// results of a search.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Shelf {
     Search(String),
     Own(Collection),
     Recommended(Recommended),
-    /// As in [`Line::Guests`].
+    /// The list that a [`Line::Guests`] opens.
     Guests(String),
-    /// As in [`ListRequest`].
+    /// The fields are those of [`ListRequest`].
     List {
         kind: &'static str,
         within: String,
@@ -41,21 +42,21 @@ pub(super) enum Shelf {
 }
 
 impl Shelf {
-    /// What the view begins with.
-    pub fn menu() -> Vec<(&'static str, Self)> {
+    /// The top menu of the Library view.
+    pub fn menu() -> Vec<MenuItem<Self>> {
         let all = |kind, order| Self::List { kind, within: String::new(), order };
         let mut menu = vec![
-            ("Artists", all("artist", "name")),
-            ("Albums", all("album", "name")),
-            ("Songs", all("song", "name")),
-            ("Genres", all("genre", "name")),
-            ("Recently added", all("album", "added")),
+            MenuItem::new("Artists", all("artist", "name")),
+            MenuItem::new("Albums", all("album", "name")),
+            MenuItem::new("Songs", all("song", "name")),
+            MenuItem::new("Genres", all("genre", "name")),
+            MenuItem::new("Recently added", all("album", "added")),
         ];
-        menu.extend(Collection::menu().map(|(name, own)| (name, Self::Own(own))));
+        menu.extend(Collection::menu().map(|link| link.map(Self::Own)));
         menu
     }
 
-    /// What a row opens. `None`: it is a song.
+    /// The shelf that a row opens, or `None` for a song.
     pub fn inside(row: &Row) -> Option<Self> {
         let (kind, order) = match row.r#type.as_str() {
             MIX => return Some(Self::Recommended(Recommended::Mix(row.id.clone()))),
@@ -67,14 +68,17 @@ impl Shelf {
         Some(Self::List { kind, within: row.id.clone(), order })
     }
 
-    /// A row above the node's. Some songs of an artist or a genre may be on no album.
-    pub fn first_row(&self) -> Option<(&'static str, Self)> {
-        if let Self::Own(own) = self {
-            return own.first_row().map(|(name, own)| (name, Self::Own(own)));
+    /// A link that is shown above the rows that the node sends. The albums of an artist or a genre
+    /// get a link to all songs, because some songs may be on no album.
+    pub fn first_row(&self) -> Option<MenuItem<Self>> {
+        match self {
+            Self::Own(own) => own.first_row().map(|link| link.map(Self::Own)),
+            Self::List { kind: "album", within, .. } if !within.is_empty() => {
+                let songs = Self::List { kind: "song", within: within.clone(), order: "" };
+                Some(MenuItem::new("All songs", songs))
+            }
+            _ => None,
         }
-        let Self::List { kind: "album", within, .. } = self else { return None };
-        let songs = Self::List { kind: "song", within: within.clone(), order: "" };
-        (!within.is_empty()).then_some(("All songs", songs))
     }
 }
 
@@ -83,12 +87,9 @@ impl Shelf {
 pub(super) struct PageRequest {
     pub shelf: Shelf,
     pub offset: usize,
-    /// Rises when lists change, so that a page from before is not taken.
+    /// Rises when lists change, so that a page that was requested before the change is ignored.
     pub round: u64,
 }
-
-/// How many lines a shelf has, and those of one page.
-pub(super) type ShelfPage = (u32, Vec<Line>);
 
 /// Fetches pages over one connection, so that a key costs one round trip.
 pub(super) struct ShelfReader {
@@ -104,15 +105,19 @@ impl ShelfReader {
 
     /// The error is a sentence for the user.
     pub async fn page(&self, room: &str, request: &PageRequest) -> Result<ShelfPage, String> {
-        let (mut open, mut why) = (self.open.lock().await, "no node answers".to_owned());
+        let mut open = self.open.lock().await;
+        let mut why = "no node answers".to_owned();
+
         for _ in 0..ATTEMPTS {
             if open.is_none() {
                 *open = self.nodes.dial_next().await;
             }
             let Some(node) = open.clone() else { break };
-            match timeout(PAGE_TIMEOUT, self.ask(node, room.to_owned(), request)).await {
+
+            match timeout(PAGE_TIMEOUT, self.fetch_once(node, room.to_owned(), request)).await {
                 Ok(Ok(listing)) => return Ok(listing),
                 Ok(Err(status)) => why = CallError::of(&status).message,
+                // A timeout has no message of its own, so the previous one stays.
                 Err(_) => {}
             }
             *open = None;
@@ -120,52 +125,71 @@ impl ShelfReader {
         Err(why)
     }
 
-    async fn ask(
+    async fn fetch_once(
         &self,
         node: NodeClient,
         room: String,
         request: &PageRequest,
     ) -> Result<ShelfPage, Status> {
-        let (offset, limit, user) = (request.offset as u32, PAGE_ROWS as u32, self.user.clone());
-        let mut catalog = node.service(CatalogClient::new);
-        let listing = match request.shelf.clone() {
+        let offset = request.offset as u32;
+        let limit = PAGE_ROWS as u32;
+        let user = self.user.clone();
+
+        match request.shelf.clone() {
             Shelf::Own(own) => {
                 let now_unix = self.nodes.dialer().world().clock.unix_secs();
-                return own.page(node, Query { user, room, offset, limit, now_unix }).await;
+                own.page(node, Query { user, room, offset, limit, now_unix }).await
             }
-            Shelf::Recommended(list) => {
-                let lines = list.lines(node, room, user).await?;
-                return Ok((lines.len() as u32, lines));
-            }
+            Shelf::Recommended(list) => list.lines(node, room, user).await.map(ShelfPage::whole),
             Shelf::Search(words) => {
                 let also = ["genre", "podcast"].map(str::to_owned).into();
-                let (r#type, close) = (String::new(), Some(true));
+                let r#type = String::new();
+                let close = Some(true);
                 let request =
                     SearchRequest { words, r#type, room, offset, limit, user, also, close };
-                return search_page(&node, request).await;
+                search_page(&node, request).await
             }
+
             Shelf::Guests(within) => {
                 let (kind, order) =
                     if within.is_empty() { ("artist", "name") } else { ("album", "year") };
-                let [r#type, order, role] = [kind, order, "guest"].map(str::to_owned);
-                let request =
-                    ListRequest { r#type, within, order, role, room, offset, limit, seed: 0 };
-                catalog.list(request).await?.into_inner()
+                let request = ListRequest {
+                    r#type: kind.to_owned(),
+                    within,
+                    order: order.to_owned(),
+                    role: "guest".to_owned(),
+                    room,
+                    offset,
+                    limit,
+                    seed: 0,
+                };
+                catalog_page(&node, request).await
             }
+
             Shelf::List { kind, within, order } => {
                 let is_of_artist =
-                    Group::parse(&within).is_some_and(|it| it.kind == GroupKind::Artist);
-                let (r#type, order) = (kind.to_owned(), order.to_owned());
+                    Group::parse(&within).is_some_and(|group| group.kind == GroupKind::Artist);
                 let page = ListRequest { room, offset, limit, ..Default::default() };
-                let request = ListRequest { r#type, within, order, ..page };
-                if kind == "artist" || kind == "album" && is_of_artist {
-                    return main_page(&node, request).await;
+                let request = ListRequest {
+                    r#type: kind.to_owned(),
+                    within,
+                    order: order.to_owned(),
+                    ..page
+                };
+                if kind == "artist" || (kind == "album" && is_of_artist) {
+                    main_page(&node, request).await
+                } else {
+                    catalog_page(&node, request).await
                 }
-                catalog.list(request).await?.into_inner()
             }
-        };
-        Ok((listing.total, listing.rows.into_iter().map(Line::Row).collect()))
+        }
     }
+}
+
+async fn catalog_page(node: &NodeClient, request: ListRequest) -> Result<ShelfPage, Status> {
+    let mut catalog = node.service(CatalogClient::new);
+    let listing = catalog.list(request).await?.into_inner();
+    Ok(ShelfPage::new(listing.total, listing.rows.into_iter().map(Line::Row)))
 }
 
 /// A page of the user's stations that match, followed by the library's matches.
@@ -176,6 +200,8 @@ async fn search_page(node: &NodeClient, request: SearchRequest) -> Result<ShelfP
     let (stations, mut found) = tokio::join!(saved.list(asked), catalog.search(request.clone()));
     // Older nodes have no stations.
     let stations = stations.map(|list| list.into_inner().stations).unwrap_or_default();
+
+    // The stations come first, so they shift the library's matches on later pages.
     let count = stations.len() as u32;
     let offset = request.offset;
     if offset > 0 && count > 0 {
@@ -183,21 +209,26 @@ async fn search_page(node: &NodeClient, request: SearchRequest) -> Result<ShelfP
             catalog.search(SearchRequest { offset: offset.saturating_sub(count), ..request }).await;
     }
     let found = found?.into_inner();
+
     let all = stations.into_iter().skip(offset as usize).map(rows::of_station).chain(found.rows);
-    Ok((count + found.total, all.take(PAGE_ROWS).map(Line::Row).collect()))
+    Ok(ShelfPage::new(count + found.total, all.take(PAGE_ROWS).map(Line::Row)))
 }
 
-/// A page of album artists, or of an artist's own albums. A last line leads to the others, if there
-/// are any.
+/// A page of album artists, or of an artist's own albums. If there are guest artists or guest
+/// appearances, a last line opens them.
 async fn main_page(node: &NodeClient, request: ListRequest) -> Result<ShelfPage, Status> {
     let mut catalog = node.service(CatalogClient::new);
     let main = ListRequest { role: "main".to_owned(), ..request.clone() };
     let all = ListRequest { limit: 1, ..request.clone() };
     let main = catalog.list(main).await?.into_inner();
-    let has_guests = catalog.list(all).await?.into_inner().total > main.total;
-    let mut lines: Vec<_> = main.rows.into_iter().map(Line::Row).collect();
-    if has_guests && lines.len() < PAGE_ROWS {
-        lines.push(Line::Guests(request.within));
+    let all = catalog.list(all).await?.into_inner();
+
+    let mut page = ShelfPage::new(main.total, main.rows.into_iter().map(Line::Row));
+    if all.total > page.total {
+        page.total += 1;
+        if page.lines.len() < PAGE_ROWS {
+            page.lines.push(Line::Guests(request.within));
+        }
     }
-    Ok((main.total + u32::from(has_guests), lines))
+    Ok(page)
 }

@@ -1,4 +1,4 @@
-//! The speaker picker: the user's running players, and what each key asks of the selected one.
+//! The speaker picker: the user's running players, and the keys that control the selected one.
 
 use jam_listener::listener::speaker::Speaker;
 use jam_listener::print::{speakers, text};
@@ -17,12 +17,17 @@ pub(super) struct Speakers {
     /// The id of this device.
     pub own: String,
     pub cursor: Cursor,
-    /// Where the sound is, while it is not here.
+    /// Describes which devices play the room, while this one does not.
     pub elsewhere: Option<String>,
-    /// Keys that were pressed on a speaker.
-    asked: Vec<(Action, String)>,
-    /// The speaker that the user was told is in use. Choosing it again takes it over.
+    pending: Vec<PendingAction>,
+    /// The speaker that the user was warned is in use. Choosing it again takes it over.
     warned: Option<String>,
+}
+
+/// A key press on a speaker that has not been passed to the device yet.
+struct PendingAction {
+    action: Action,
+    speaker_id: String,
 }
 
 impl Speakers {
@@ -36,8 +41,9 @@ impl Speakers {
             | Action::Louder
             | Action::Softer
             | Action::Mute => {
-                self.asked
-                    .extend(self.rows.get(self.cursor.at()).map(|row| (action, row.id.clone())));
+                if let Some(row) = self.rows.get(self.cursor.at()) {
+                    self.pending.push(PendingAction { action, speaker_id: row.id.clone() });
+                }
             }
             _ => return false,
         }
@@ -49,12 +55,14 @@ impl Speakers {
         self.select(self.own.clone());
     }
 
-    /// Passes the keys on, and takes the device's list. The cursor stays on its speaker.
+    /// Passes the pending key presses to the device, and takes its list of speakers. The cursor
+    /// stays on its speaker.
     pub fn exchange(&mut self, device: &mut Device) {
-        let whereabouts = device.whereabouts();
-        for (action, id) in std::mem::take(&mut self.asked) {
-            self.pass_on(device, action, id);
+        let location = device.describe_location();
+        for PendingAction { action, speaker_id } in std::mem::take(&mut self.pending) {
+            self.pass_on(device, action, speaker_id);
         }
+
         let Some(speaker) = &device.speaker else { return };
         let selected = self.rows.get(self.cursor.at()).map(|row| row.id.clone());
         self.rows = speakers::rows(speaker.list());
@@ -62,22 +70,31 @@ impl Speakers {
         self.own = speaker.id().to_owned();
         for row in &mut self.rows {
             let (percent, is_muted) = speaker.level(&row.id);
-            (row.volume, row.muted) = (percent.into(), is_muted);
+            row.volume = percent.into();
+            row.muted = is_muted;
         }
-        self.elsewhere = (!speaker.sounds() && !speaker.is_taking()).then_some(whereabouts);
+
+        self.elsewhere = (!speaker.sounds() && !speaker.is_taking()).then_some(location);
         self.select(selected.unwrap_or_default());
     }
 
+    /// Applies an action to a speaker. If somebody else is using it, the first attempt to play
+    /// there only warns.
     fn pass_on(&mut self, device: &mut Device, action: Action, id: String) {
         let take_over = self.warned.take().as_ref() == Some(&id);
-        let busy = self.house.iter().find(|it| it.id == id && it.is_busy && !take_over);
-        if let Some(busy) = busy.filter(|_| matches!(action, Action::Choose | Action::Add)) {
+        let starts_playing = matches!(action, Action::Choose | Action::Add);
+        let busy = self.house.iter().find(|speaker| speaker.id == id && speaker.is_busy);
+
+        if starts_playing
+            && !take_over
+            && let Some(busy) = busy
+        {
             let why =
                 format!("{} is using {}; choose it again to take it over", busy.user, busy.name);
             device.refuse(&text::clean(&why));
             self.warned = Some(id);
         } else if let Some(speaker) = &mut device.speaker {
-            carry_out(speaker, action, id, take_over);
+            apply_action(speaker, action, id, take_over);
         }
     }
 
@@ -87,7 +104,7 @@ impl Speakers {
     }
 }
 
-fn carry_out(speaker: &mut Speaker, action: Action, id: String, take_over: bool) {
+fn apply_action(speaker: &mut Speaker, action: Action, id: String, take_over: bool) {
     let (percent, is_muted) = speaker.level(&id);
     let mut volume = Volume { percent, is_muted };
     match action {

@@ -1,8 +1,9 @@
-//! The model and its drawing, without a terminal or a node. A [`Scene`] plays the cluster.
+//! Tests of the model and its drawing, without a terminal or a node. A [`Scene`] stands in for the
+//! cluster.
 
 mod command_line;
+mod conventions;
 mod edits;
-mod habits;
 mod live;
 mod order;
 mod undo;
@@ -50,14 +51,25 @@ impl Scene {
     fn new(titles: &[&str]) -> Self {
         let kind =
             EventKind::Created { code: RoomCode::from_random(7), name: "Friday night".into() };
-        let (revision, at) = (Revision(1), SharedTime(0));
+        let revision = Revision(1);
+        let at = SharedTime(0);
         let created = Event { revision, stamp: at, effective_at: at, by: "bob".into(), kind };
         let room = Room::begin(&created).expect("it begins a room");
+
         let keymap = Keymap::new(&BTreeMap::new()).expect("the defaults");
         let theme = Theme::named("calm", &BTreeMap::new(), Depth::Sixteen).expect("built in");
-        let (volume, look) = (Volume::new(80), look(&room, 0));
-        let model =
-            Model::new("ann".into(), keymap, theme, volume, "/music".into(), look, COMMAND_LINE);
+        let volume = Volume::new(80);
+        let snapshot = healthy_snapshot(&room, 0);
+        let model = Model::new(
+            "ann".into(),
+            keymap,
+            theme,
+            volume,
+            "/music".into(),
+            snapshot,
+            COMMAND_LINE,
+        );
+
         let mut scene = Self { model, room, now_ns: 0, songs: BTreeMap::new() };
         for title in titles {
             let song = song(title);
@@ -69,21 +81,23 @@ impl Scene {
         scene
     }
 
-    /// Time passes, and the screen gets the room as it is.
+    /// Advances the time, and gives the model the cluster's current room.
     fn pass(&mut self, ms: i64) {
         self.now_ns += ms * 1_000_000;
-        self.model.see(look(&self.room, self.now_ns));
+        self.model.update(healthy_snapshot(&self.room, self.now_ns));
     }
 
-    /// The cluster applies a command. The screen hears nothing of it yet.
+    /// Applies a command in the cluster, without notifying the model yet.
     fn apply(&mut self, by: &str, command: &Command) -> (Event, SubmitReply) {
         let song = match command {
             Command::Enqueue { track, .. } => self.songs.get(track).cloned(),
             _ => None,
         };
-        let (by, at) = (by.into(), SharedTime(Flicks::from_nanos(self.now_ns).0));
-        let judged = self.room.judge(FeatureLevel::CURRENT, command, &by, song, at);
-        let kind = judged.expect("the room takes it").expect("it changes something");
+        let by = by.into();
+        let at = SharedTime(Flicks::from_nanos(self.now_ns).0);
+        let outcome = self.room.judge(FeatureLevel::CURRENT, command, &by, song, at);
+        let kind = outcome.expect("the room takes it").expect("it changes something");
+
         let entry = if let EventKind::Enqueued { entry, .. } = &kind { entry.id.0 } else { 0 };
         let revision = Revision(self.room.revision().0 + 1);
         let event = Event { revision, stamp: at, effective_at: at, by, kind };
@@ -92,17 +106,17 @@ impl Scene {
     }
 
     fn deliver(&mut self, event: Event) {
-        self.model.hear(&News::Happened(event), &[], Some(&self.room));
+        self.model.handle_news(&News::Happened(event), &[], Some(&self.room));
         self.pass(0);
     }
 
-    /// Somebody else edits the room.
+    /// Applies a command that does not come from this screen, and delivers its event.
     fn commit(&mut self, by: &str, command: &Command) {
         let (event, _) = self.apply(by, command);
         self.deliver(event);
     }
 
-    /// The cluster commits all that Ann has pending. Returns how many commands that were.
+    /// Commits all of Ann's pending commands, and returns their number.
     fn settle(&mut self) -> usize {
         let mut count = 0;
         while let Some(command) = self.model.edits.send() {
@@ -128,7 +142,7 @@ impl Scene {
         }
     }
 
-    /// The titles of the queue that is shown, in one word.
+    /// The titles of the shown queue, concatenated.
     fn queue(&self) -> String {
         self.model.queue.entries().iter().map(|entry| &*entry.title).collect()
     }
@@ -139,8 +153,8 @@ impl Scene {
 
     fn screen(&mut self, columns: u16, rows: u16) -> String {
         let Ok(mut terminal) = Terminal::new(TestBackend::new(columns, rows));
-        let Ok(_) =
-            terminal.draw(|frame| self.model.targets = draw(&self.model, frame.buffer_mut()).1);
+        let Ok(_) = terminal
+            .draw(|frame| self.model.targets = draw(&self.model, frame.buffer_mut()).targets);
         terminal.backend().to_string()
     }
 }
@@ -159,8 +173,8 @@ fn song(title: &str) -> Arc<Song> {
     })
 }
 
-/// A listener that is well. Its error and its bound go up and down.
-fn look(room: &Room, raw_ns: i64) -> ListenerSnapshot {
+/// The snapshot of a listener without problems. Its error and its bound vary with the time.
+fn healthy_snapshot(room: &Room, raw_ns: i64) -> ListenerSnapshot {
     let step = raw_ns / 1_000_000_000 % 20;
     let clock = ClockView {
         map: SharedMap { raw_ns: 0, shared: SharedTime(0), drift: 12.3e-6 },
@@ -178,6 +192,7 @@ fn look(room: &Room, raw_ns: i64) -> ListenerSnapshot {
         buffer_ms: 95_000,
         ..PlayerStatus::default()
     };
+
     ListenerSnapshot {
         room: Some(Arc::new(room.clone())),
         followed: Some(Followed { node: 3, outdated: None }),

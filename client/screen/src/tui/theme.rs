@@ -15,7 +15,8 @@ pub(super) enum Depth {
 }
 
 impl Depth {
-    /// By the variables `NO_COLOR`, `COLORTERM` and `TERM`. One that is not set is empty.
+    /// Detects the depth from `NO_COLOR`, `COLORTERM` and `TERM`. `variable` returns an empty
+    /// string for one that is not set.
     pub fn of(variable: impl Fn(&str) -> String) -> Self {
         if !variable("NO_COLOR").is_empty() {
             Self::None
@@ -29,31 +30,32 @@ impl Depth {
     }
 }
 
-/// Styles, by what they are for. Nothing is told by colour alone.
+/// The styles, named by their purpose. No information is conveyed by colour alone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Theme {
     pub depth: Depth,
-    /// What plays, and headings.
+    /// For the current song and for headings.
     pub accent: Style,
-    /// What matters less.
+    /// For less important text.
     pub muted: Style,
     pub good: Style,
-    /// What is pending or unknown.
+    /// For edits that are pending or have an unknown outcome.
     pub warning: Style,
     pub bad: Style,
 }
 
 impl Theme {
-    /// A theme of `own`, which changes colours of `calm`, or a built-in one.
+    /// Looks the name up among the `custom` themes, which override colours of `calm`, and then
+    /// among the built-in ones.
     ///
     /// # Errors
     /// A sentence about a theme, a part or a colour that does not exist.
     pub fn named(
         name: &str,
-        own: &BTreeMap<String, BTreeMap<String, String>>,
+        custom: &BTreeMap<String, BTreeMap<String, String>>,
         depth: Depth,
     ) -> Result<Self, String> {
-        let theme = match (own.get(name), name) {
+        let theme = match (custom.get(name), name) {
             (Some(colours), _) => Self::coloured(Color::Cyan, depth).with(colours)?,
             (None, "calm") => Self::coloured(Color::Cyan, depth),
             (None, "ember") => Self::coloured(Color::LightRed, depth),
@@ -69,14 +71,26 @@ impl Theme {
 
     fn coloured(accent: Color, depth: Depth) -> Self {
         let plain = Style::new();
-        let (good, warning, bad) = (plain.green(), plain.yellow(), plain.red());
-        Self { depth, accent: plain.fg(accent), muted: plain.dim(), good, warning, bad }
+        Self {
+            depth,
+            accent: plain.fg(accent),
+            muted: plain.dim(),
+            good: plain.green(),
+            warning: plain.yellow(),
+            bad: plain.red(),
+        }
     }
 
     fn mono() -> Self {
         let plain = Style::new();
-        let (warning, bad) = (plain.italic(), plain.bold());
-        Self { depth: Depth::None, accent: plain, muted: plain.dim(), good: plain, warning, bad }
+        Self {
+            depth: Depth::None,
+            accent: plain,
+            muted: plain.dim(),
+            good: plain,
+            warning: plain.italic(),
+            bad: plain.bold(),
+        }
     }
 
     fn with(mut self, colours: &BTreeMap<String, String>) -> Result<Self, String> {
@@ -93,11 +107,13 @@ impl Theme {
                     ));
                 }
             };
-            *style = Style::new().fg(colour.parse().map_err(|_| {
-                format!(
+
+            let Ok(parsed) = colour.parse::<Color>() else {
+                return Err(format!(
                     "'{colour}' is not a colour; use a name such as light-blue, 0 to 255, or #rrggbb"
-                )
-            })?);
+                ));
+            };
+            *style = Style::new().fg(parsed);
         }
         Ok(self)
     }
@@ -116,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn an_own_theme_changes_the_colours_that_it_names() {
+    fn a_custom_theme_changes_the_colours_that_it_names() {
         let own =
             theme("own", "accent = '#ff8800'\nbad = 'light-blue'", Depth::True).expect("valid");
         let colours = [own.accent.fg, own.bad.fg, own.good.fg];
@@ -125,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_are_named() {
+    fn an_invalid_theme_is_explained() {
         let why = |name, colours| theme(name, colours, Depth::None).err().unwrap_or_default();
         assert!(why("loud", "").starts_with("there is no theme 'loud'"));
         assert!(why("own", "akzent = 'red'").starts_with("a theme has no 'akzent'"));

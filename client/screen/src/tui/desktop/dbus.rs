@@ -15,112 +15,130 @@ use tokio::time::Instant;
 
 use super::{Control, DesktopState, Request};
 
-/// Widgets count on by themselves. They are told of a position that is further than this from their
-/// count: µs.
+/// Widgets advance the position by themselves. They get a `Seeked` signal when the true position
+/// differs from theirs by more than this.
 const JUMP_US: i64 = 1_000_000;
 const NOTIFICATIONS: &str = "org.freedesktop.Notifications";
+/// The `expire_timeout` that leaves the choice to the notification server.
+const DEFAULT_EXPIRY: i32 = -1;
 const ESCAPED_IN_PATHS: &AsciiSet =
     &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_');
 
+/// Runs the enabled features until they end or fail.
 pub(super) async fn run(
     has_media_keys: bool,
     notifies: bool,
-    told: watch::Receiver<DesktopState>,
-    asked: &mpsc::Sender<Request>,
+    states: watch::Receiver<DesktopState>,
+    requests: &mpsc::Sender<Request>,
 ) {
-    let serving = async { if has_media_keys { serve(told.clone(), asked).await } else { Ok(()) } };
-    let notifying = async { if notifies { notify(told.clone()).await } else { Ok(()) } };
+    let serving =
+        async { if has_media_keys { serve(states.clone(), requests).await } else { Ok(()) } };
+    let notifying = async { if notifies { notify(states.clone()).await } else { Ok(()) } };
     let ended = tokio::join!(serving, notifying);
     if let (Err(error), _) | (_, Err(error)) = ended {
         tracing::info!(%error, "can't connect to the desktop session");
     }
 }
 
+/// Registers as an MPRIS player, and publishes each new state.
 async fn serve(
-    mut told: watch::Receiver<DesktopState>,
-    asked: &mpsc::Sender<Request>,
+    mut states: watch::Receiver<DesktopState>,
+    requests: &mpsc::Sender<Request>,
 ) -> zbus::Result<()> {
     let name = format!("jam.instance{}", std::process::id());
     let player = Player::builder(&name).identity("Jam").can_control(true).build().await?;
-    connect(&player, asked);
-    let telling = async {
-        let mut told_at = Instant::now();
+    connect(&player, requests);
+
+    let publishing = async {
+        let mut updated_at = Instant::now();
         loop {
-            let now = told.borrow_and_update().clone();
-            update(&player, &now, std::mem::replace(&mut told_at, Instant::now())).await?;
-            if told.changed().await.is_err() {
+            let state = states.borrow_and_update().clone();
+            let last_update = std::mem::replace(&mut updated_at, Instant::now());
+            update(&player, &state, last_update).await?;
+            if states.changed().await.is_err() {
                 return Ok(());
             }
         }
     };
     tokio::select! {
         () = player.run() => Ok(()),
-        ended = telling => ended,
+        ended = publishing => ended,
     }
 }
 
-fn connect(player: &Player, asked: &mpsc::Sender<Request>) {
-    let asker = || {
-        let asked = asked.clone();
-        move |request| asked.try_send(request).unwrap_or(())
+/// Forwards the player's D-Bus methods as requests.
+fn connect(player: &Player, requests: &mpsc::Sender<Request>) {
+    let new_sender = || {
+        let requests = requests.clone();
+        // A request is dropped if too many wait, or if the screen has closed.
+        move |request| requests.try_send(request).unwrap_or(())
     };
     let always = |request| {
-        let ask = asker();
-        move |_: &Player| ask(request)
+        let send = new_sender();
+        move |_: &Player| send(request)
     };
+
     player.connect_play(always(Request::Play));
     player.connect_pause(always(Request::Pause));
     player.connect_stop(always(Request::Pause));
     player.connect_play_pause(always(Request::Control(Control::Toggle)));
     player.connect_next(always(Request::Control(Control::Skip)));
     player.connect_previous(always(Request::Control(Control::Back)));
-    let ask = asker();
-    player.connect_seek(move |_, by| ask(Request::Seek(SeekTo::By(flicks(by)))));
-    let ask = asker();
+
+    let send = new_sender();
+    player.connect_seek(move |_, by| send(Request::Seek(SeekTo::By(flicks(by)))));
+
+    let send = new_sender();
     player.connect_set_position(move |player, track, to| {
         let is_inside = !to.is_negative() && Some(to) <= player.metadata().length();
         if player.metadata().trackid().as_ref() == Some(track) && is_inside {
-            ask(Request::Seek(SeekTo::At(flicks(to))));
+            send(Request::Seek(SeekTo::At(flicks(to))));
         }
     });
-    let ask = asker();
-    player.connect_set_shuffle(move |_, is_on| ask(Request::Shuffle(is_on)));
-    let ask = asker();
+
+    let send = new_sender();
+    player.connect_set_shuffle(move |_, is_on| send(Request::Shuffle(is_on)));
+
+    let send = new_sender();
     player.connect_set_volume(move |_, volume| {
-        ask(Request::Volume((volume.clamp(0.0, 1.0) * 100.0).round() as u8));
+        send(Request::Volume((volume.clamp(0.0, 1.0) * 100.0).round() as u8));
     });
 }
 
-/// The player sends a signal for each property that changes.
-async fn update(player: &Player, now: &DesktopState, told_at: Instant) -> zbus::Result<()> {
+/// Sets the player's properties. The player sends a signal for each one that changes.
+async fn update(player: &Player, state: &DesktopState, last_update: Instant) -> zbus::Result<()> {
     let was_playing = player.playback_status() == PlaybackStatus::Playing;
-    let passed_us = if was_playing { told_at.elapsed().as_micros() as i64 } else { 0 };
-    let (counted_us, position) = (player.position().as_micros() + passed_us, time(now.position));
+    let passed_us = if was_playing { last_update.elapsed().as_micros() as i64 } else { 0 };
+    let expected_us = player.position().as_micros() + passed_us;
+    let position = time(state.position);
     player.set_position(position);
-    player.set_metadata(metadata(now)).await?;
-    let has_sound = now.caption.is_some();
-    let status = match (has_sound, now.is_playing) {
+    player.set_metadata(metadata(state)).await?;
+
+    let has_sound = state.caption.is_some();
+    let status = match (has_sound, state.is_playing) {
         (false, _) => PlaybackStatus::Stopped,
         (true, true) => PlaybackStatus::Playing,
         (true, false) => PlaybackStatus::Paused,
     };
     player.set_playback_status(status).await?;
-    player.set_volume(f64::from(now.volume_percent) / 100.0).await?;
-    player.set_shuffle(now.is_shuffled).await?;
-    player.set_can_go_next(now.may_skip).await?;
-    player.set_can_go_previous(now.may_go_back).await?;
+    player.set_volume(f64::from(state.volume_percent) / 100.0).await?;
+    player.set_shuffle(state.is_shuffled).await?;
+
+    player.set_can_go_next(state.may_skip).await?;
+    player.set_can_go_previous(state.may_go_back).await?;
     // GNOME hides a player that can't play, and guests should see the song too.
-    player.set_can_play(now.may_pause || has_sound).await?;
-    player.set_can_pause(now.may_pause).await?;
-    player.set_can_seek(now.may_seek).await?;
-    if (position.as_micros() - counted_us).abs() > JUMP_US {
+    player.set_can_play(state.may_pause || has_sound).await?;
+    player.set_can_pause(state.may_pause).await?;
+    player.set_can_seek(state.may_seek).await?;
+
+    if (position.as_micros() - expected_us).abs() > JUMP_US {
         player.seeked(position).await?;
     }
     Ok(())
 }
 
-fn metadata(now: &DesktopState) -> Metadata {
-    let Some(caption) = &now.caption else {
+fn metadata(state: &DesktopState) -> Metadata {
+    let Some(caption) = &state.caption else {
         return Metadata::builder().trackid(TrackId::NO_TRACK).build();
     };
     let tag = |tag: &str| (!tag.is_empty()).then(|| tag.to_owned());
@@ -131,7 +149,7 @@ fn metadata(now: &DesktopState) -> Metadata {
     metadata.set_title(tag(&caption.title));
     metadata.set_artist(tag(&caption.artist).map(|artist| [artist]));
     metadata.set_album(tag(&caption.album));
-    metadata.set_art_url(now.cover.as_deref().map(url));
+    metadata.set_art_url(state.cover.as_deref().map(url));
     metadata
 }
 
@@ -156,28 +174,33 @@ impl Subject {
     }
 }
 
-/// Shows each song that begins, in the place of the notification before.
-async fn notify(mut told: watch::Receiver<DesktopState>) -> zbus::Result<()> {
+/// Shows a notification for each song that begins. It replaces the previous notification.
+async fn notify(mut states: watch::Receiver<DesktopState>) -> zbus::Result<()> {
     let bus = Connection::session().await?;
     let mut shown = None;
-    let mut replaced = 0_u32;
+    let mut previous_id = 0_u32;
     loop {
-        let subject = |now: &DesktopState| now.caption.as_ref().map(Subject::of);
-        let is_news =
-            |now: &DesktopState| now.is_playing && now.origin.is_some() && subject(now) != shown;
-        let begun = told.wait_for(is_news).await;
-        let Ok(now) = begun.map(|now| now.clone()) else { return Ok(()) };
-        shown = subject(&now);
-        let Some(summary) = now.caption.map(|caption| caption.song) else { continue };
+        let subject = |state: &DesktopState| state.caption.as_ref().map(Subject::of);
+        let is_new_song = |state: &DesktopState| {
+            state.is_playing && state.origin.is_some() && subject(state) != shown
+        };
+        let begun = states.wait_for(is_new_song).await;
+        let Ok(state) = begun.map(|state| state.clone()) else { return Ok(()) };
+        shown = subject(&state);
+
+        let Some(summary) = state.caption.map(|caption| caption.song) else { continue };
         // The body may be read as markup.
-        let body = now.origin.unwrap_or_default().replace('&', "&amp;").replace('<', "&lt;");
-        let (actions, hints) = (Vec::<&str>::new(), HashMap::<&str, Variant>::new());
-        let fields = ("Jam", replaced, "audio-x-generic", summary, body, actions, hints, -1_i32);
+        let body = state.origin.unwrap_or_default().replace('&', "&amp;").replace('<', "&lt;");
+        let actions = Vec::<&str>::new();
+        let hints = HashMap::<&str, Variant>::new();
+        let icon = "audio-x-generic";
+        let arguments = ("Jam", previous_id, icon, summary, body, actions, hints, DEFAULT_EXPIRY);
+
         let path = "/org/freedesktop/Notifications";
         let call =
-            bus.call_method(Some(NOTIFICATIONS), path, Some(NOTIFICATIONS), "Notify", &fields);
+            bus.call_method(Some(NOTIFICATIONS), path, Some(NOTIFICATIONS), "Notify", &arguments);
         match call.await {
-            Ok(reply) => replaced = reply.body().deserialize()?,
+            Ok(reply) => previous_id = reply.body().deserialize()?,
             Err(error) => tracing::info!(%error, "a notification was not shown"),
         }
     }

@@ -1,4 +1,4 @@
-//! The cells of one frame, with the few ways in which views write to them and divide them.
+//! The cells of one frame, and the helpers with which views write text and divide areas.
 
 use std::borrow::Cow;
 
@@ -10,20 +10,22 @@ use ratatui::text::Span;
 use ratatui::widgets::Widget;
 use unicode_width::UnicodeWidthStr;
 
-use crate::tui::messages::Log;
-use crate::tui::model::Target;
+use super::Drawn;
+use crate::tui::messages::{Log, LogLine};
+use crate::tui::model::{Target, TargetArea};
 use crate::tui::theme::Theme;
 
-/// Emoji that take joiners begin here, behind the alphabets that do.
+/// The emoji that take joiners begin at this character, after the alphabets that also take them.
 const FIRST_SYMBOL: char = '←';
+const MINUTE_NS: i64 = 60_000_000_000;
 
 /// A frame that is being drawn. Areas may be empty, and nothing is drawn outside of one.
 pub(super) struct Canvas<'a> {
     cells: &'a mut Buffer,
     pub theme: Theme,
-    /// Where text is typed.
+    /// The cursor's position while text is being typed.
     pub cursor: Option<Position>,
-    targets: Vec<(Rect, Target)>,
+    targets: Vec<TargetArea>,
 }
 
 impl<'a> Canvas<'a> {
@@ -31,15 +33,16 @@ impl<'a> Canvas<'a> {
         Self { cells, theme, cursor: None, targets: Vec::new() }
     }
 
-    pub fn finish(self) -> (Option<Position>, Vec<(Rect, Target)>) {
-        (self.cursor, self.targets)
+    pub fn finish(self) -> Drawn {
+        Drawn { cursor: self.cursor, targets: self.targets }
     }
 
     /// Writes into the first row, with an ellipsis where the text is cut.
     pub fn text(&mut self, area: Rect, text: &str, style: Style) {
         if !area.is_empty() {
             let width = usize::from(area.width);
-            self.cells.set_stringn(area.x, area.y, text::fit(&apart(text), width), width, style);
+            let fitted = text::fit(&simplify_emoji(text), width);
+            self.cells.set_stringn(area.x, area.y, fitted, width, style);
         }
     }
 
@@ -55,39 +58,41 @@ impl<'a> Canvas<'a> {
         }
     }
 
-    /// Writes at the left, and takes that off the area.
+    /// Writes at the left edge, and takes those columns off the area. Returns them.
     pub fn left(&mut self, area: &mut Rect, text: &str, style: Style) -> Rect {
         let taken = take_left(area, columns(text));
         self.text(taken, text, style);
         taken
     }
 
-    /// The same at the right.
+    /// Writes at the right edge, and takes those columns off the area. Returns them.
     pub fn right(&mut self, area: &mut Rect, text: &str, style: Style) -> Rect {
         let taken = take_right(area, columns(text));
         self.text(taken, text, style);
         taken
     }
 
-    /// A title with a rule behind it, off the top.
+    /// Writes a title followed by a rule, and takes that row off the top.
     pub fn heading(&mut self, area: &mut Rect, title: &str) {
         let mut row = take_top(area, 1);
         self.left(&mut row, &format!("{title} "), self.theme.accent.bold());
         self.text(row, &"─".repeat(usize::from(row.width)), self.theme.muted);
     }
 
-    /// The newest lines of a log, each with its age.
+    /// Writes the newest lines of a log, each with its age.
     pub fn log(&mut self, mut area: Rect, log: &Log, now_ns: i64) {
-        for (at_ns, line) in log.0.iter().take(usize::from(area.height)) {
-            let age = match (now_ns - at_ns) / 60_000_000_000 {
+        for LogLine { at_ns, text: line } in log.lines.iter().take(usize::from(area.height)) {
+            let age = match (now_ns - at_ns) / MINUTE_NS {
                 0 => "now".to_owned(),
                 minutes @ ..60 => format!("{minutes}m"),
                 minutes => format!("{}h", minutes / 60),
             };
+
             let mut rest = area;
             self.left(&mut rest, &format!("{age:>3} "), self.theme.muted);
             self.paragraph(&mut rest, line, Style::new());
-            (area.y, area.height) = (rest.y, rest.height);
+            area.y = rest.y;
+            area.height = rest.height;
         }
     }
 
@@ -107,30 +112,32 @@ impl<'a> Canvas<'a> {
         }
     }
 
-    /// Says what the mouse finds in an area.
+    /// Makes an area respond to the mouse.
     pub fn target(&mut self, area: Rect, target: Target) {
-        self.targets.push((area, target));
+        self.targets.push(TargetArea { area, target });
     }
 }
 
 /// How many columns a text takes. Each letter has a cell, also where a font would join two.
 pub(super) fn columns(text: &str) -> u16 {
-    let span = Span::raw(apart(text));
-    let width: usize = span.styled_graphemes(Style::new()).map(|it| it.symbol.width()).sum();
+    let span = Span::raw(simplify_emoji(text));
+    let width: usize =
+        span.styled_graphemes(Style::new()).map(|grapheme| grapheme.symbol.width()).sum();
     u16::try_from(width).unwrap_or(u16::MAX)
 }
 
-/// The text without what makes one emoji of several characters: joiners, selectors and skin tones.
-/// Terminals disagree on the width of such an emoji, and what one draws beyond it would stay on the
-/// screen.
-fn apart(text: &str) -> Cow<'_, str> {
+/// Removes the characters that combine several code points into one emoji: joiners, variation
+/// selectors and skin tones. Terminals disagree on the width of such an emoji, and whatever one of
+/// them draws beyond the expected width would stay on the screen.
+fn simplify_emoji(text: &str) -> Cow<'_, str> {
     if text.is_ascii() {
         return text.into();
     }
+
     let mut follows_symbol = false;
     let is_kept = |character: &char| match character {
         '\u{fe0f}' | '\u{1f3fb}'..='\u{1f3ff}' => false,
-        // Between letters it is spelling.
+        // Between letters, a zero-width joiner is part of the spelling.
         '\u{200d}' => !follows_symbol,
         _ => {
             follows_symbol = *character >= FIRST_SYMBOL;
@@ -140,15 +147,16 @@ fn apart(text: &str) -> Cow<'_, str> {
     text.chars().filter(is_kept).collect()
 }
 
-/// Those of the parts that are not empty, in one line.
+/// Joins the parts that are not empty with ` · `.
 pub(super) fn joined(parts: impl IntoIterator<Item = String>) -> String {
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" · ")
 }
 
-/// Cuts rows off the top of an area, as many as it has.
+/// Cuts up to `rows` rows off the top of an area, and returns them.
 pub(super) fn take_top(area: &mut Rect, rows: u16) -> Rect {
     let taken = Rect { height: rows.min(area.height), ..*area };
-    (area.y, area.height) = (taken.bottom(), area.height - taken.height);
+    area.y = taken.bottom();
+    area.height -= taken.height;
     taken
 }
 
@@ -159,7 +167,8 @@ pub(super) fn take_bottom(area: &mut Rect, rows: u16) -> Rect {
 
 pub(super) fn take_left(area: &mut Rect, columns: u16) -> Rect {
     let taken = Rect { width: columns.min(area.width), ..*area };
-    (area.x, area.width) = (taken.right(), area.width - taken.width);
+    area.x = taken.right();
+    area.width -= taken.width;
     taken
 }
 

@@ -24,14 +24,18 @@ const FILES: [Column; 4] = [
 ];
 
 pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
-    let (library, picker) = (&model.library, model.library.picker());
+    let library = &model.library;
+    let picker = library.picker();
+
     let mut first = take_top(&mut area, 1);
-    let place = format!(" {} of {}", (picker.cursor.at() + 1).min(picker.len()), picker.len());
-    canvas.right(&mut first, &place, model.theme.muted);
-    let source = match library.shows_files {
-        true => text::clean(&library.folder.to_string_lossy()),
-        false if model.is_offline => "downloaded songs".to_owned(),
-        false => text::clean(library.path().as_deref().unwrap_or("songs of your rooms")),
+    let position = format!(" {} of {}", (picker.cursor.at() + 1).min(picker.len()), picker.len());
+    canvas.right(&mut first, &position, model.theme.muted);
+    let source = if library.shows_files {
+        text::clean(&library.folder.to_string_lossy())
+    } else if model.is_offline {
+        "downloaded songs".to_owned()
+    } else {
+        text::clean(library.path().as_deref().unwrap_or("songs of your rooms"))
     };
     let parts = [
         (!picker.query().is_empty()).then(|| format!("/{}", picker.query())),
@@ -39,14 +43,17 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
         Some(source),
     ];
     canvas.text(first, &joined(parts.into_iter().flatten()), Style::new());
+
     if picker.len() == 0 {
         return canvas.paragraph(&mut area, &why_empty(model, picker), model.theme.muted);
     }
+
     let table = Table::new(if library.shows_files { FILES } else { SONGS }, area.width);
     table.list(canvas, area, &picker.cursor, picker.len(), |row| {
         let Some(item) = picker.row(row) else {
             return Some((["", "…", "", ""].map(str::to_owned), model.theme.muted));
         };
+
         let is_marked = picker.marked().contains(&item.content);
         let is_folder = match &item.content {
             Content::Row(row) => row.r#type != "song",
@@ -59,16 +66,18 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
 }
 
 fn why_empty(model: &Model, picker: &Picker) -> String {
-    let (why, hint) = match model.library.shows_files {
-        _ if !picker.is_filled() || model.library.is_opening() => ("looking…", None),
-        _ if !picker.query().is_empty() => {
-            ("no matches", model.keymap.hint(Action::Cancel, "ends the search"))
-        }
-        _ if model.library.collection().is_some() => {
-            ("nothing here yet", model.keymap.hint(Action::Parent, "goes back"))
-        }
-        true => ("this folder is empty", model.keymap.hint(Action::Parent, "goes up")),
-        false => ("no songs yet", model.keymap.hint(Action::Files, "shows your files")),
+    if !picker.is_filled() || model.library.is_opening() {
+        return "looking…".to_owned();
+    }
+
+    let (why, hint) = if !picker.query().is_empty() {
+        ("no matches", model.keymap.hint(Action::Cancel, "ends the search"))
+    } else if model.library.collection().is_some() {
+        ("nothing here yet", model.keymap.hint(Action::Parent, "goes back"))
+    } else if model.library.shows_files {
+        ("this folder is empty", model.keymap.hint(Action::Parent, "goes up"))
+    } else {
+        ("no songs yet", model.keymap.hint(Action::Files, "shows your files"))
     };
     joined([why.to_owned()].into_iter().chain(hint))
 }

@@ -10,43 +10,60 @@ use super::canvas::{Canvas, joined};
 use crate::tui::action::Action;
 use crate::tui::model::{Model, Target};
 
-/// For the mark of the current line, and for the indent of a wrapped one.
+/// The width of the current line's mark, and also of a wrapped line's indent.
 const INDENT: usize = 2;
 
+/// One row on the screen. A long line of the lyrics takes several.
+struct WrappedRow {
+    /// The index of the line that it belongs to.
+    line: usize,
+    text: String,
+}
+
 pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect) {
-    let (theme, pane, sounding) = (model.theme, &model.lyrics, model.sounding());
+    let theme = model.theme;
+    let pane = &model.lyrics;
+    let sounding = model.sounding();
+
     let hint = model.keymap.hint(Action::Lyrics, if pane.is_enlarged { "back" } else { "enlarge" });
     canvas.target(area, Target::Button(Action::Lyrics));
     canvas.heading(&mut area, &joined(["Lyrics".to_owned()].into_iter().chain(hint)));
+
     let lyrics = match pane.of(&sounding) {
         Some(lyrics) if !lyrics.lines.is_empty() => lyrics,
         Some(_) => return canvas.text(area, "this song has no lyrics", theme.muted),
         None if sounding.entry.is_some() => return canvas.text(area, "loading", theme.muted),
         None => return canvas.text(area, "nothing is playing", theme.muted),
     };
-    let (sung, width) = (current(lyrics, sounding.position), usize::from(area.width));
+
+    let width = usize::from(area.width).saturating_sub(INDENT);
     let mut rows = Vec::new();
-    for (line, words) in lyrics.lines.iter().enumerate() {
-        rows.extend(
-            wrap(&words.text, width.saturating_sub(INDENT)).into_iter().map(|row| (line, row)),
-        );
+    for (index, line) in lyrics.lines.iter().enumerate() {
+        for part in wrap(&line.text, width) {
+            rows.push(WrappedRow { line: index, text: part });
+        }
     }
-    let first = rows.iter().position(|(line, _)| lyrics.synced && *line == sung.start);
-    let top = pane.top(first, rows.len(), area.height.into(), model.look.raw_ns);
-    for (at, (line, row)) in rows.iter().enumerate().skip(top).take(area.height.into()) {
-        let mark = if first == Some(at) && !sung.is_empty() { '♪' } else { ' ' };
-        let style = match line {
-            line if sung.contains(line) => theme.accent.bold(),
-            line if *line < sung.start => theme.muted,
-            _ => Style::new(),
+
+    let sung = current(lyrics, sounding.position);
+    let first_sung = rows.iter().position(|row| lyrics.synced && row.line == sung.start);
+    let top = pane.top(first_sung, rows.len(), area.height.into(), model.snapshot.raw_ns);
+    for (at, row) in rows.iter().enumerate().skip(top).take(area.height.into()) {
+        let mark = if first_sung == Some(at) && !sung.is_empty() { '♪' } else { ' ' };
+        let style = if sung.contains(&row.line) {
+            theme.accent.bold()
+        } else if row.line < sung.start {
+            theme.muted
+        } else {
+            Style::new()
         };
-        canvas.line(&mut area, &format!("{mark} {row}"), style);
+        canvas.line(&mut area, &format!("{mark} {}", row.text), style);
     }
 }
 
-/// Also breaks scripts that have no spaces.
+/// Wraps a line. It first inserts spaces into runs that are too long, for scripts that have none.
 fn wrap(line: &str, width: usize) -> Vec<String> {
-    let (mut spaced, mut run) = (String::new(), 0);
+    let mut spaced = String::new();
+    let mut run = 0;
     for letter in text::clean(line).chars() {
         let columns = letter.width().unwrap_or(0);
         run = if letter.is_whitespace() { 0 } else { run + columns };

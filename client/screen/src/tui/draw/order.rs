@@ -1,5 +1,5 @@
-//! The whole order under the headings of its sections: as the Queue view, and as what comes next in
-//! the Now view.
+//! Draws the play order under the headings of its sections, both as the Queue view and as the next
+//! songs in the Now view.
 
 use jam_listener::print::playing::queue_waits_for;
 use jam_listener::print::{rows, text};
@@ -12,7 +12,7 @@ use ratatui::style::Style;
 use super::canvas::{Canvas, joined, take_top};
 use super::queue::{WITH_REMARKS, WITH_RIGHTS, empty, undo_hint};
 use super::table::{Column, Table, WITH_HEADINGS};
-use crate::order::{LIST, OrderWindow, REQUEST};
+use crate::order::{LIST, NO_ENTRY, OrderWindow, REQUEST};
 use crate::tui::action::Action;
 use crate::tui::model::{Model, Target};
 use crate::tui::order::song_name;
@@ -25,45 +25,50 @@ pub(super) fn draw(
     window: &OrderWindow,
     mut area: Rect,
 ) {
-    let (order, has_rights) = (&model.order, area.height >= WITH_RIGHTS);
+    let order = &model.order;
+    let has_rights = area.height >= WITH_RIGHTS;
     let mut first = take_top(&mut area, 1);
     if window.len() == 0 && window.list().is_none() {
         return empty(canvas, model, first);
     }
-    let place = format!(" {} of {}", (order.cursor.at() + 1).min(order.len()), order.len());
-    canvas.right(&mut first, &place, model.theme.muted);
+
+    let position = format!(" {} of {}", (order.cursor.at() + 1).min(order.len()), order.len());
+    canvas.right(&mut first, &position, model.theme.muted);
     canvas.text(first, &summary(model, window), Style::new());
     if has_rights {
-        let about = order.selected().map(|(_, row)| about(model, row)).filter(|it| !it.is_empty());
+        let about =
+            order.selected_row().map(|row| about(model, row)).filter(|about| !about.is_empty());
         let second = about.unwrap_or_else(|| rights::in_words(&model.user, room, model.at()));
         canvas.line(&mut area, &second, model.theme.muted);
     }
+
     let table = Table::new(columns(window), area.width);
     if area.height >= WITH_HEADINGS {
         table.headings(canvas, &mut area);
     }
+
+    // Each section may need one row for its heading.
     let sections = window.section_lengths().into_iter().filter(|rows| *rows > 0).count();
     let height = usize::from(area.height).saturating_sub(sections).max(1);
-    let (lines, mut heading) = (order.cursor.window(order.len(), height).start.., None);
-    for (line, at) in lines.map_while(|line| Some((line, order.position(line)?))) {
+    let first_line = order.cursor.window(order.len(), height).start;
+    let mut heading = None;
+    for line in first_line.. {
+        let Some(at) = order.position(line) else { break };
         if !begin_row(canvas, &mut area, &mut heading, window.heading(at)) {
             break;
         }
+
         let (cells, style) = match window.rows.get(&at) {
             Some(row) => cells(model, window, at, row),
             None => (["", "", "…", "", "", "", "", "", ""].map(str::to_owned), model.theme.muted),
         };
+        let style = if line == order.cursor.at() { style.reversed() } else { style };
         canvas.target(Rect { height: 1, ..area }, Target::Rows(line));
-        table.row(
-            canvas,
-            &mut area,
-            &cells,
-            if line == order.cursor.at() { style.reversed() } else { style },
-        );
+        table.row(canvas, &mut area, &cells, style);
     }
 }
 
-/// The first songs that wait.
+/// Draws the songs after the current one, as many as fit.
 pub(super) fn next(canvas: &mut Canvas, window: &OrderWindow, table: &Table<3>, mut area: Rect) {
     let mut heading = None;
     for (at, row) in (window.first_waiting()..).map_while(|at| window.rows.get_key_value(&at)) {
@@ -81,13 +86,16 @@ fn begin_row(
     last: &mut Option<String>,
     heading: Option<String>,
 ) -> bool {
-    if let Some(title) = heading.as_ref().filter(|_| heading != *last) {
+    if heading != *last
+        && let Some(title) = &heading
+    {
         canvas.heading(area, title);
     }
     *last = heading;
     area.height > 0
 }
 
+/// The table's columns. Those that would be empty in every row get no width.
 fn columns(window: &OrderWindow) -> [Column; 9] {
     let if_any = |has: fn(&OrderRow) -> bool, column| {
         if window.rows.values().any(has) { column } else { Column::fixed("", 0) }
@@ -106,23 +114,29 @@ fn columns(window: &OrderWindow) -> [Column; 9] {
 }
 
 fn cells(model: &Model, window: &OrderWindow, at: usize, row: &OrderRow) -> ([String; 9], Style) {
-    let (id, is_current) = (Some(row.row.as_str()), at < window.first_waiting());
+    let id = Some(row.row.as_str());
+    let is_current = at < window.first_waiting();
+    let is_being_copied = is_current && row.entry == NO_ENTRY;
     let is_pending = model.changes.pending.iter().any(|change| change.call.row() == id)
         || model.order.grabbed.as_deref() == id
-        || is_current && row.entry == 0;
-    let (state, style) = match is_current {
-        _ if is_pending => ('◌', model.theme.warning),
-        true => (if model.sounding().playing { '▶' } else { '⏸' }, model.theme.accent),
-        false => (' ', Style::new()),
+        || is_being_copied;
+    let (state, style) = if is_pending {
+        ('◌', model.theme.warning)
+    } else if is_current {
+        (if model.sounding().playing { '▶' } else { '⏸' }, model.theme.accent)
+    } else {
+        (' ', Style::new())
     };
+
     let is_marked = model.order.marked.contains_key(&row.row);
     let upvotes = format!("{}{}", if row.upvoted { '▲' } else { '△' }, row.upvotes);
     let after_ms = if model.playing().holds_queue() { None } else { row.after_ms };
     let starts_in =
         after_ms.map(|ms| text::clock(Flicks(current_left(model, window).0 + millis(ms).0)));
+
     let cells = [
         format!("{}{state}", if is_marked { '●' } else { ' ' }),
-        if row.entry == 0 { text::clean(&row.row) } else { row.entry.to_string() },
+        if row.entry == NO_ENTRY { text::clean(&row.row) } else { row.entry.to_string() },
         song_name(row),
         row.song.as_ref().map(|song| text::clean(&song.album)).unwrap_or_default(),
         remarks(row),
@@ -134,11 +148,12 @@ fn cells(model: &Model, window: &OrderWindow, at: usize, row: &OrderRow) -> ([St
     (cells, if is_marked { style.bold() } else { style })
 }
 
-/// What is left of the order's current song: all of it while it is being copied.
+/// The remaining time of the order's current song. While the song is being copied, that is its
+/// whole length.
 fn current_left(model: &Model, window: &OrderWindow) -> Flicks {
-    let (current, sounding) = (window.head.current.as_ref(), model.sounding());
-    match (current, sounding.entry) {
-        (Some(OrderRow { entry: 0, song: Some(song), .. }), _) => millis(song.length_ms),
+    let sounding = model.sounding();
+    match (window.head.current.as_ref(), sounding.entry) {
+        (Some(OrderRow { entry: NO_ENTRY, song: Some(song), .. }), _) => millis(song.length_ms),
         (Some(row), Some(entry)) if row.entry == entry.id.0 => {
             Flicks(entry.length().0 - sounding.position.0)
         }
@@ -150,14 +165,17 @@ fn millis(ms: u64) -> Flicks {
     Flicks::from_millis(ms as i64)
 }
 
+/// The line above the table.
 fn summary(model: &Model, window: &OrderWindow) -> String {
-    let (order, offline) = (&model.order, window.list().map_or(0, |list| list.unavailable));
+    let order = &model.order;
+    let offline = window.list().map_or(0, |list| list.unavailable);
     let search = match order.visible().end {
         end if end < window.len() => format!("/{} in the first {end}", order.query()),
         _ => format!("/{}", order.query()),
     };
     let last = window.len().checked_sub(1).and_then(|last| window.rows.get(&last));
     let rest = last.and_then(|row| Some(millis(row.after_ms? + row.song.as_ref()?.length_ms)));
+
     let parts = [
         (!order.query().is_empty()).then_some(search),
         (!order.marked.is_empty()).then(|| format!("{} marked", order.marked.len())),
@@ -175,18 +193,18 @@ fn summary(model: &Model, window: &OrderWindow) -> String {
 
 /// The remarks of the selected row, and the keys that only some rows have.
 fn about(model: &Model, row: &OrderRow) -> String {
-    let album = format!("removes all of {}", text::clean(&row.group_title));
-    let upvote = if row.upvoted { "withdraws your upvote" } else { "upvotes" };
+    let mut parts = vec![remarks(row)];
+
     let is_waiting_request = row.section == REQUEST && row.after_ms.is_some();
-    let parts = [
-        Some(remarks(row)),
-        model.keymap.hint(Action::Upvote, upvote).filter(|_| is_waiting_request && !row.own),
-        model
-            .keymap
-            .hint(Action::RemoveGroup, &album)
-            .filter(|_| row.own && !row.group_title.is_empty()),
-    ];
-    joined(parts.into_iter().flatten())
+    if is_waiting_request && !row.own {
+        let label = if row.upvoted { "withdraws your upvote" } else { "upvotes" };
+        parts.extend(model.keymap.hint(Action::Upvote, label));
+    }
+    if row.own && !row.group_title.is_empty() {
+        let label = format!("removes all of {}", text::clean(&row.group_title));
+        parts.extend(model.keymap.hint(Action::RemoveGroup, &label));
+    }
+    joined(parts)
 }
 
 fn remarks(row: &OrderRow) -> String {

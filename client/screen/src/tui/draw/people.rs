@@ -1,4 +1,4 @@
-//! The People view: who is here, as what, and how well in step.
+//! The People view: the room's listeners and members, with their roles and their sync accuracy.
 
 use jam_listener::print::speakers::one_each;
 use jam_listener::print::text;
@@ -13,7 +13,7 @@ use crate::tui::model::Model;
 use crate::tui::people::Person;
 use crate::tui::rights;
 
-/// The least rows of a view that spends one on the user's rights.
+/// The minimum height of a view that has a row about the user's rights.
 const WITH_RIGHTS: u16 = 12;
 
 const COLUMNS: [Column; 10] = [
@@ -32,6 +32,7 @@ const COLUMNS: [Column; 10] = [
 pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Rect) {
     let people = model.people();
     let has_rights = area.height >= WITH_RIGHTS;
+
     let votes = model.sounding().entry.map(|entry| room.votes(entry.id)).unwrap_or_default();
     let tally = format!("{} to skip", text::tally(votes.voters.len(), votes.needed));
     let parts = [
@@ -43,6 +44,7 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
     if has_rights {
         canvas.line(&mut area, &rights::in_words(&model.user, room, model.at()), model.theme.muted);
     }
+
     // A member who is not on a partial list may be listening.
     let absent = if model.unlisted == 0 { "away" } else { "" };
     let table = Table::new(COLUMNS, area.width);
@@ -53,13 +55,15 @@ pub(super) fn draw(canvas: &mut Canvas, model: &Model, room: &Room, mut area: Re
     });
 }
 
+/// `absent` is the label for a person who has no device in the room.
 fn cells(person: &Person, is_user: bool, absent: &str) -> [String; 10] {
     let name = format!("{}{}", text::clean(person.name), if is_user { " (you)" } else { "" });
-    let (role, vote) =
-        (person.role.as_str().to_owned(), if person.has_voted { "skip" } else { "" });
+    let role = person.role.as_str().to_owned();
+    let vote = if person.has_voted { "skip" } else { "" };
     let Some(device) = person.device else {
         return [&*name, &role, vote, "", "", "", "", "", "", absent].map(str::to_owned);
     };
+
     [
         name,
         role,

@@ -22,14 +22,18 @@ const KEYS: [(Action, &str); 6] = [
 
 /// `last` is the row for the keys.
 pub(super) fn draw(canvas: &mut Canvas, model: &Model, mut area: Rect, last: Rect) {
-    let (picker, room) = (&model.speakers, model.room().map_or("", |room| room.code().as_str()));
+    let picker = &model.speakers;
+    let room = model.room().map_or("", |room| room.code().as_str());
+
     canvas.line(&mut area, "Your speakers", Style::new().bold());
     Table::new(COLUMNS, area.width).list(canvas, area, &picker.cursor, picker.rows.len(), |row| {
         let speaker = picker.rows.get(row)?;
         let [name, state, volume] = speakers::cells(speaker, &picker.house, room);
         let name = if speaker.id == picker.own { format!("{name} (this one)") } else { name };
-        Some(([name, state, volume], if speaker.sounds { Style::new() } else { model.theme.muted }))
+        let style = if speaker.sounds { Style::new() } else { model.theme.muted };
+        Some(([name, state, volume], style))
     });
-    let hints = KEYS.iter().filter_map(|(action, what)| model.keymap.hint(*action, what));
+
+    let hints = KEYS.iter().filter_map(|(action, label)| model.keymap.hint(*action, label));
     canvas.text(last, &joined(hints), model.theme.muted);
 }

@@ -1,4 +1,4 @@
-//! Lists with columns. Only the rows in sight are made, so the length of a list costs nothing.
+//! Lists with columns. Only the visible rows are built, so the length of a list costs nothing.
 
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -7,7 +7,7 @@ use super::canvas::{Canvas, take_left, take_top};
 use crate::tui::cursor::Cursor;
 use crate::tui::model::Target;
 
-/// A list with fewer rows than this needs them all for its content.
+/// The minimum height of a list that has a row of headings.
 pub(super) const WITH_HEADINGS: u16 = 9;
 
 /// A column of a table.
@@ -15,9 +15,9 @@ pub(super) const WITH_HEADINGS: u16 = 9;
 pub(super) struct Column {
     heading: &'static str,
     width: u16,
-    /// Its shares of the width that the other columns leave.
+    /// Its weight when the width that the fixed columns leave is divided.
     shares: u16,
-    /// The least width of a table that has it.
+    /// The minimum width of a table that shows this column.
     from: u16,
     is_right: bool,
 }
@@ -31,10 +31,12 @@ impl Column {
         Self { shares, ..Self::fixed(heading, 0) }
     }
 
+    /// Hides the column in a table that is narrower than `from`.
     pub const fn from(self, from: u16) -> Self {
         Self { from, ..self }
     }
 
+    /// Aligns the column to the right.
     pub const fn right(self) -> Self {
         Self { is_right: true, ..self }
     }
@@ -47,21 +49,26 @@ pub(super) struct Table<const N: usize>([Column; N]);
 impl<const N: usize> Table<N> {
     pub fn new(mut columns: [Column; N], width: u16) -> Self {
         for column in columns.iter_mut().filter(|column| column.from > width) {
-            (column.width, column.shares) = (0, 0);
+            column.width = 0;
+            column.shares = 0;
         }
+
+        // One space separates each shown column from the next.
         let shown = columns.iter().filter(|column| column.width + column.shares > 0);
         let taken: u16 = shown.map(|column| column.width + 1).sum();
         let mut free = width.saturating_sub(taken.saturating_sub(1));
+
         let mut shares: u16 = columns.iter().map(|column| column.shares).sum();
         for column in columns.iter_mut().filter(|column| column.shares > 0) {
             column.width = (u32::from(free) * u32::from(column.shares) / u32::from(shares)) as u16;
-            (free, shares) = (free - column.width, shares - column.shares);
+            free -= column.width;
+            shares -= column.shares;
         }
         Self(columns)
     }
 
     pub fn headings(&self, canvas: &mut Canvas, area: &mut Rect) {
-        self.row(canvas, area, &self.0.map(|it| it.heading.to_owned()), canvas.theme.muted);
+        self.row(canvas, area, &self.0.map(|column| column.heading.to_owned()), canvas.theme.muted);
     }
 
     /// Writes a row, and takes it off the top.
@@ -69,16 +76,18 @@ impl<const N: usize> Table<N> {
         let mut row = take_top(area, 1);
         canvas.style(row, style);
         for (column, cell) in self.0.iter().zip(cells).filter(|(column, _)| column.width > 0) {
-            let mut place = take_left(&mut row, column.width);
-            match column.is_right {
-                true => canvas.right(&mut place, cell, style),
-                false => canvas.left(&mut place, cell, style),
-            };
+            let mut cell_area = take_left(&mut row, column.width);
+            if column.is_right {
+                canvas.right(&mut cell_area, cell, style);
+            } else {
+                canvas.left(&mut cell_area, cell, style);
+            }
             take_left(&mut row, 1);
         }
     }
 
-    /// Fills an area with the rows around the cursor, of `len` in all.
+    /// Fills an area with the rows around the cursor. The list has `len` rows, and `row` builds the
+    /// cells of one.
     pub fn list(
         &self,
         canvas: &mut Canvas,
@@ -90,9 +99,11 @@ impl<const N: usize> Table<N> {
         if area.height >= WITH_HEADINGS {
             self.headings(canvas, &mut area);
         }
+
         let window = cursor.window(len, usize::from(area.height));
         canvas.target(Rect { height: window.len() as u16, ..area }, Target::Rows(window.start));
-        for (number, (cells, style)) in window.filter_map(|number| Some((number, row(number)?))) {
+        for number in window {
+            let Some((cells, style)) = row(number) else { continue };
             let style = if number == cursor.at() { style.reversed() } else { style };
             self.row(canvas, &mut area, &cells, style);
         }

@@ -6,8 +6,8 @@ use jam_proto::ids::EntryId;
 
 use super::CURRENT_STAYS;
 
-/// The entry that a command of the queue is about, and the one that it puts it in front of.
-pub(super) fn named(command: &Command) -> [Option<EntryId>; 2] {
+/// The entry that a queue command acts on, and for a move the entry in front of which it goes.
+pub(super) fn named_entries(command: &Command) -> [Option<EntryId>; 2] {
     match *command {
         Command::Remove { entry } | Command::Jump { entry } => [Some(entry), None],
         Command::Move { entry, before } => [Some(entry), before],
@@ -15,9 +15,9 @@ pub(super) fn named(command: &Command) -> [Option<EntryId>; 2] {
     }
 }
 
-/// Whether a command makes the one before it needless. So a key that is held down does not pile up
-/// commands.
-pub(super) fn replaces(command: &Command, earlier: &Command) -> bool {
+/// Whether a command makes the earlier one unnecessary. This keeps a key that is held down from
+/// piling up commands.
+pub(super) fn supersedes(command: &Command, earlier: &Command) -> bool {
     match (command, earlier) {
         (Command::Move { entry, .. }, Command::Move { entry: same, .. })
         | (Command::Seek { entry, .. }, Command::Seek { entry: same, .. }) => entry == same,
@@ -25,8 +25,8 @@ pub(super) fn replaces(command: &Command, earlier: &Command) -> bool {
     }
 }
 
-/// A rejection for somebody who sees the queue, and not the numbers of its entries.
-pub(super) fn why_not(rejection: &Rejection) -> String {
+/// Describes a rejection without entry numbers, for a user who is looking at the queue.
+pub(super) fn explain_rejection(rejection: &Rejection) -> String {
     match rejection {
         gone if gone.code() == ErrorCode::EntryUnknown => "that song has left the queue",
         Rejection::NotCurrent { .. } => "the room has moved on to another song",

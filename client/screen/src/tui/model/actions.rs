@@ -14,15 +14,16 @@ use crate::tui::messages::Tone;
 use crate::tui::recommended::Recommended;
 use crate::tui::shelf::Shelf;
 
-/// Lines that an overlay scrolls by a page.
+/// How many lines an overlay scrolls for a page.
 const PAGE_LINES: usize = 10;
 pub(super) const HIDDEN_NEIGHBOURS: &str =
     "a search hides the neighbours of this song; end it first";
 
 impl Model {
     pub(super) fn act(&mut self, action: Action) {
+        let needs_rows = action.needs_rows() || action == Action::Undo;
         if self.view == View::Library
-            && (action.needs_rows() || action == Action::Undo)
+            && needs_rows
             && (self.library.is_opening() || self.library.is_outdated())
         {
             return self.typed_ahead.push(action);
@@ -30,6 +31,7 @@ impl Model {
         if self.act_on_collection(action) || self.take_for_order(action) {
             return;
         }
+
         match (action, self.view) {
             (Action::Control(control), _) => self.control(control),
             (Action::Undo, _) => self.undo(),
@@ -38,22 +40,26 @@ impl Model {
             (Action::Mixes, _) => self.show_recommended("Mixes", Recommended::Mixes),
             (Action::NextChapter, _) => self.run("podcast chapter next"),
             (Action::PreviousChapter, _) => self.run("podcast chapter previous"),
+
             (Action::Go(motion), _) => self.go(motion),
             (Action::Show(view), _) => self.show(view),
             (Action::NextView, view) => self.show(view.ahead(1)),
             (Action::PreviousView, view) => self.show(view.ahead(View::ALL.len() - 1)),
+
             (Action::Louder, _) => self.volume.raise(),
             (Action::Softer, _) => self.volume.lower(),
             (Action::Mute, _) => self.volume.toggle_mute(),
             (Action::Speakers, _) => self.pick_speaker(),
             (Action::Lyrics, _) => self.toggle_lyrics(),
             (Action::Cancel, View::Now) if self.lyrics.is_enlarged => self.toggle_lyrics(),
-            (Action::Command, _) => self.ask(false, ""),
+
+            (Action::Command, _) => self.open_command_prompt(""),
             (Action::Help, _) => self.open(Page::Help),
             (Action::Redraw, _) => self.effects.push(Effect::Redraw),
             (Action::Suspend, _) => self.effects.push(Effect::Suspend),
             (Action::Quit, _) => self.quit(),
-            (Action::Search, View::Queue | View::Library) => self.ask(true, ""),
+
+            (Action::Search, View::Queue | View::Library) => self.open_search_prompt(),
             (Action::Files, view) => {
                 self.library.shows_files = view != View::Library || !self.library.shows_files;
                 self.show(View::Library);
@@ -62,33 +68,35 @@ impl Model {
             (Action::Add | Action::AddNext, _) => self.show(View::Library),
             (Action::Search, _) => {
                 self.show(View::Library);
-                self.ask(true, "");
+                self.open_search_prompt();
             }
             (_, View::Queue) => self.act_in_queue(action),
-            (Action::Choose, View::People) => self.ask_for_role(),
-            _ => self.point_to_queue(action),
+            (Action::Choose, View::People) => self.prompt_for_role(),
+            _ => self.refuse_outside_queue(action),
         }
     }
 
-    /// Moves in the overlay, or else in the list of the view.
+    /// Scrolls the overlay, or else moves the cursor of the view's list.
     pub(super) fn go(&mut self, motion: Motion) {
         if let Some(overlay) = &self.overlay {
             return overlay.top.set(moved(overlay.top.get(), motion, PAGE_LINES));
         }
-        let len = match self.view {
-            View::Queue if self.order.shown().is_some() => {
-                return self.order.cursor.go(motion, self.order.len());
-            }
-            View::Queue => self.queue.len(),
-            View::Library => self.library.picker().len(),
-            View::People => self.people().len(),
-            View::Now => return self.lyrics.scroll(motion, self.look.raw_ns),
-            View::Health => return,
-        };
+
         match self.view {
-            View::Queue => self.queue.cursor.go(motion, len),
-            View::Library => self.library.picker_mut().cursor.go(motion, len),
-            _ => self.people_cursor.go(motion, len),
+            View::Queue if self.order.shown().is_some() => {
+                self.order.cursor.go(motion, self.order.len())
+            }
+            View::Queue => self.queue.cursor.go(motion, self.queue.len()),
+            View::Library => {
+                let len = self.library.picker().len();
+                self.library.picker_mut().cursor.go(motion, len);
+            }
+            View::People => {
+                let len = self.people().len();
+                self.people_cursor.go(motion, len);
+            }
+            View::Now => self.lyrics.scroll(motion, self.snapshot.raw_ns),
+            View::Health => {}
         }
     }
 
@@ -104,7 +112,7 @@ impl Model {
         self.show(View::Now);
     }
 
-    /// Of several marked rows, the first counts.
+    /// Starts a radio or shows similar music. If several rows are marked, it uses the first.
     fn recommend_from_chosen(&mut self, action: Action) {
         let Some(ids) = self.chosen_ids() else { return };
         let id = ids.split(' ').next().unwrap_or_default();
@@ -123,28 +131,34 @@ impl Model {
     fn pick_speaker(&mut self) {
         if self.speakers.own.is_empty() {
             return self
-                .tell(Tone::Refused, "speakers belong to an account; run `jam login` first");
+                .show_toast(Tone::Refused, "speakers belong to an account; run `jam login` first");
         }
         self.speakers.select_own();
         self.open(Page::Speakers);
     }
 
+    /// While songs are being uploaded, quitting takes a second key press.
     fn quit(&mut self) {
-        if self.uploads.is_empty() || std::mem::replace(&mut self.is_quitting, true) {
+        if self.uploads.is_empty() || self.is_quitting {
             return self.effects.push(Effect::Quit);
         }
-        self.tell(Tone::Refused, "songs are still being sent; press the key again to quit anyway");
+
+        self.is_quitting = true;
+        self.show_toast(
+            Tone::Refused,
+            "songs are still being sent; press the key again to quit anyway",
+        );
     }
 
     fn act_in_queue(&mut self, action: Action) {
         let is_edit = matches!(action, Action::Remove | Action::Shift(_));
         match action {
             _ if is_edit && self.queue.marked.len() > PENDING_MAX => {
-                self.tell(Tone::Refused, format!("mark {PENDING_MAX} songs at most"));
+                self.show_toast(Tone::Refused, format!("mark {PENDING_MAX} songs at most"));
             }
             Action::Remove => self.remove_queued(),
             Action::Shift(Shift::Up | Shift::Down) if !self.queue.query().is_empty() => {
-                self.tell(Tone::Refused, HIDDEN_NEIGHBOURS);
+                self.show_toast(Tone::Refused, HIDDEN_NEIGHBOURS);
             }
             Action::Shift(shift) => self.submit(self.queue.moves(shift)),
             Action::Choose => {
@@ -167,9 +181,11 @@ impl Model {
 
     pub(super) fn jump_to(&mut self, entry: EntryId) {
         let jump = Edit::new(Command::Jump { entry });
-        let undo = match self.sounding().entry.is_some_and(|current| current.id == entry) {
-            true => Command::Pause { entry: Some(entry) },
-            false => Command::Back { entry: Some(entry) },
+        let is_current = self.sounding().entry.is_some_and(|current| current.id == entry);
+        let undo = if is_current {
+            Command::Pause { entry: Some(entry) }
+        } else {
+            Command::Back { entry: Some(entry) }
         };
         self.submit(vec![jump.undone_by(Edit::new(undo))]);
     }
@@ -195,16 +211,18 @@ impl Model {
                 let parent = self.library.folder.parent();
                 self.effects.extend(parent.map(Path::to_owned).map(Effect::ReadFolder));
             }
-            _ => self.point_to_queue(action),
+            _ => self.refuse_outside_queue(action),
         }
     }
 
+    /// Adds the chosen items of the Library view, at the end of the queue or as the `next` songs.
     fn add(&mut self, next: bool) {
-        // Whoever may not add shall hear it before an album is uploaded.
-        let any = Command::Enqueue { track: TrackId([0; 32]), next, title: String::new() };
-        if let Err(why) = self.edits.expect_right(&any, self.at()) {
-            return self.tell(Tone::Refused, why);
+        // A user who may not add songs should learn that before an album is uploaded.
+        let any_song = Command::Enqueue { track: TrackId([0; 32]), next, title: String::new() };
+        if let Err(why) = self.edits.expect_right(&any_song, self.at()) {
+            return self.show_toast(Tone::Refused, why);
         }
+
         let mut edits = Vec::new();
         let mut ids = Vec::new();
         let mut paths = Vec::new();
@@ -212,10 +230,13 @@ impl Model {
             match content {
                 Content::Song(song) => edits.push(Edit::add(&song, next)),
                 Content::Row(row) | Content::Entry(_, row) => ids.push(row.id.clone()),
-                Content::Shelf(_) => self.tell(Tone::Refused, "open this list, and add from there"),
+                Content::Shelf(_) => {
+                    self.show_toast(Tone::Refused, "open this list, and add from there")
+                }
                 Content::File(path) | Content::Folder(path) => paths.push(path),
             }
         }
+
         if !ids.is_empty() {
             self.start_job((self.command_line.add_items)(ids, next));
         }
@@ -223,25 +244,28 @@ impl Model {
             return self.start_job((self.command_line.add_files)(paths, next));
         }
         if next {
-            // Each goes right behind the current song.
+            // Each goes right after the current song, so the last one is sent first.
             edits.reverse();
         }
         self.submit(edits);
     }
 
-    fn ask_for_role(&mut self) {
-        let name = self.people().get(self.people_cursor.at()).map(|it| it.name.to_owned());
+    /// Opens the prompt with a `role` command for the selected person.
+    fn prompt_for_role(&mut self) {
+        let name = self.people().get(self.people_cursor.at()).map(|person| person.name.to_owned());
+        // Quoting fails only for a name with a NUL character.
         if let Some(Ok(word)) = name.as_deref().map(shlex::try_quote) {
-            self.ask(false, &format!("role {word} "));
+            self.open_command_prompt(&format!("role {word} "));
         }
     }
 
-    fn point_to_queue(&mut self, action: Action) {
+    /// Explains a key that works only in the Queue view. Other keys are ignored.
+    fn refuse_outside_queue(&mut self, action: Action) {
         if matches!(
             action,
             Action::Remove | Action::Shift(_) | Action::Upvote | Action::RemoveGroup
         ) {
-            self.tell(Tone::Refused, "this key edits the selected song of the Queue view");
+            self.show_toast(Tone::Refused, "this key edits the selected song of the Queue view");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What the model makes of answers: to its edits, to its commands, and to what it has asked for.
+//! Handles the results of the model's edits, jobs and fetches.
 
 use jam_listener::error::Failure;
 use jam_listener::print::output::UNCHANGED;
@@ -16,7 +16,8 @@ use crate::tui::jobs::{Ended, Purpose};
 use crate::tui::messages::Tone;
 
 impl Model {
-    /// Takes the outcome of the edit that was sent. Its event tells the user that it is done.
+    /// Takes the outcome of the edit that was sent. Success needs no toast, because the edit's
+    /// event gives one.
     pub fn settle(&mut self, outcome: Result<SubmitReply, Failure>) {
         let failure = match outcome {
             Ok(reply) => return self.edits.done(&reply),
@@ -28,41 +29,45 @@ impl Model {
             }
             _ => failure,
         };
-        let doing = self.edits.failed().map(|command| self.doing(&command)).unwrap_or_default();
-        // Somebody else was quicker with one song. Any other failure would meet the edits behind it
-        // too.
+
+        let command = self.edits.failed();
+        let description = command.map(|command| self.describe(&command)).unwrap_or_default();
+        // An unknown entry means that somebody else was quicker with this one song. Any other
+        // failure would also hit the edits that wait.
         let dropped = match failure.code() {
             ErrorCode::EntryUnknown => 0,
             _ => self.edits.give_up(),
         };
         self.waiting_keys.clear();
         self.changes.undo.clear();
-        self.tell_failure(&doing, dropped, &failure);
+        self.show_failure(&description, dropped, &failure);
     }
 
-    /// `dropped` edits waited behind the one that failed.
-    pub(super) fn tell_failure(&mut self, doing: &str, dropped: usize, failure: &Failure) {
+    /// `dropped` is the number of edits that waited behind the one that failed.
+    pub(super) fn show_failure(&mut self, description: &str, dropped: usize, failure: &Failure) {
         let rest = match dropped {
             0 => String::new(),
             _ => format!(" ({} after it not sent)", text::count(dropped, "edit")),
         };
-        let words = match tone_of(failure) {
+
+        let message = match tone_of(failure) {
             Tone::Unknown => {
                 format!(
-                    "{doing} has no known outcome{rest}; if it is applied, the screen will show it"
+                    "{description} has no known outcome{rest}; if it is applied, the screen will show it"
                 )
             }
-            _ => format!("{doing} was refused{rest}: {failure}"),
+            _ => format!("{description} was refused{rest}: {failure}"),
         };
-        self.tell(tone_of(failure), words);
+        self.show_toast(tone_of(failure), message);
     }
 
-    /// What an edit does, such as `removing Slow Tide`.
-    pub fn doing(&self, command: &Command) -> String {
+    /// Describes what an edit does, such as `removing Slow Tide`.
+    pub fn describe(&self, command: &Command) -> String {
         let song = |id| {
-            let sound = self.look.room.as_ref().map(|room| Sound::with_id(room, id));
+            let sound = self.snapshot.room.as_ref().map(|room| Sound::with_id(room, id));
             sound.as_ref().and_then(name).unwrap_or_else(|| "a song".to_owned())
         };
+
         match *command {
             Command::Enqueue { .. } => "adding a song".to_owned(),
             Command::Remove { entry } => format!("removing {}", song(entry)),
@@ -79,12 +84,16 @@ impl Model {
         }
     }
 
-    /// Shows what a command has printed: one line as a toast, more on a page.
-    pub fn end_job(&mut self, Ended { purpose, mut lines, result }: Ended) {
+    /// Shows a command's output: one line as a toast, and more on a page.
+    pub fn end_job(&mut self, ended: Ended) {
+        let Ended { purpose, mut lines, result } = ended;
         self.last_edit.jobs = self.last_edit.jobs.saturating_sub(1);
-        if std::mem::take(&mut self.library.is_editing) {
-            let is_in_part = lines.iter().any(|line| line.starts_with(UNCHANGED));
-            if is_in_part && !self.library.undo.is_empty() {
+
+        if self.library.is_editing {
+            self.library.is_editing = false;
+            // An undo would also reverse the parts that the edit found already done.
+            let is_partly_unchanged = lines.iter().any(|line| line.starts_with(UNCHANGED));
+            if is_partly_unchanged && !self.library.undo.is_empty() {
                 self.last_edit.obstacle =
                     Some("it was that way before, at least in part".to_owned());
             }
@@ -93,13 +102,18 @@ impl Model {
                 self.library.undo.clear();
             }
         }
+
         match (result, purpose) {
             (Ok(()), Purpose::Invite) => self.open(Page::Invite(lines.join("\n"))),
             (Ok(()), Purpose::Edit) => {}
             (Ok(()), Purpose::Other) if lines.len() > 1 => self.open(Page::Text(lines)),
-            (Ok(()), Purpose::Other) => lines.iter().for_each(|line| self.tell(Tone::Done, line)),
+            (Ok(()), Purpose::Other) => {
+                if let Some(line) = lines.first() {
+                    self.show_toast(Tone::Done, line);
+                }
+            }
             (Err(failure), _) if lines.is_empty() => {
-                self.tell(tone_of(&failure), failure.to_string())
+                self.show_toast(tone_of(&failure), failure.to_string())
             }
             (Err(failure), _) => {
                 lines.push(failure.to_string());
@@ -108,28 +122,33 @@ impl Model {
         }
     }
 
-    pub fn take(&mut self, fetched: Fetched) {
+    pub fn handle_fetched(&mut self, fetched: Fetched) {
         match fetched {
             Fetched::Details(details) => self.details = Some(details),
             Fetched::Lyrics(track, lyrics) => self.lyrics.fill(track, lyrics),
             Fetched::Songs(items) => self.library.songs.fill(items),
             Fetched::Folder(folder, Ok(items)) => self.library.enter(folder, items),
             Fetched::Folder(folder, Err(error)) => {
-                self.tell(Tone::Refused, format!("can't read {}: {error}", folder.display()));
+                self.show_toast(Tone::Refused, format!("can't read {}: {error}", folder.display()));
             }
+
+            // The user has moved on, or the list has changed, since this page was requested.
             Fetched::Page(request, _) if self.library.wanted().as_ref() != Some(&request) => {}
             Fetched::Page(request, Ok(listing)) => {
                 self.library.take_page(request.offset, Some(listing));
                 let typed = std::mem::take(&mut self.typed_ahead);
                 if self.view == View::Library && !self.library.shows_files {
-                    typed.into_iter().for_each(|action| self.act(action));
+                    for action in typed {
+                        self.act(action);
+                    }
                 }
             }
             Fetched::Page(request, Err(why)) => {
                 self.library.take_page(request.offset, None);
                 self.typed_ahead.clear();
-                self.tell(Tone::Refused, format!("can't read the library: {why}"));
+                self.show_toast(Tone::Refused, format!("can't read the library: {why}"));
             }
+
             Fetched::Changed => self.library.outdate(),
             Fetched::Nodes(nodes) => self.health.nodes = nodes,
         }

@@ -1,4 +1,5 @@
-//! Edits of what sounds, by keys and by the desktop. Each names the song that the screen shows.
+//! Playback controls, from keys and from the desktop. Each command names the song that the screen
+//! shows.
 
 use jam_listener::listener::reaction::id_meant_by_skip;
 use jam_listener::options::SeekTo;
@@ -18,14 +19,14 @@ use crate::tui::edits::Edit;
 use crate::tui::messages::Tone;
 use crate::tui::order::changes::{Call, Change};
 use crate::tui::order::song_name;
-use crate::tui::rights::{self, ANOTHERS};
+use crate::tui::rights::{self, OTHER_USERS_ENTRY};
 use crate::volume::Volume;
 
-const DRY: &str = "no song is current; add one first";
+const NO_CURRENT_SONG: &str = "no song is current; add one first";
 
 impl Model {
-    /// Does what the desktop asks for.
-    pub fn grant(&mut self, request: Request) {
+    /// Handles a media key or a widget.
+    pub fn handle_desktop_request(&mut self, request: Request) {
         match request {
             Request::Control(control) => self.act(Action::Control(control)),
             Request::Shuffle(is_on) => self.set_shuffle(is_on),
@@ -36,7 +37,7 @@ impl Model {
         }
     }
 
-    /// What the desktop is told.
+    /// The state to publish to the desktop.
     pub fn desktop_state(&self) -> DesktopState {
         let playing = self.playing();
         let id = playing.sound.entry().map(|entry| entry.id);
@@ -56,7 +57,7 @@ impl Model {
 
         DesktopState {
             caption: self.caption(),
-            cover: details.and_then(|it| Some(it.cover_file.as_ref()?.0.clone())),
+            cover: details.and_then(|details| Some(details.cover_file.as_ref()?.path.clone())),
             origin,
             is_playing: self.is_playing(),
             is_shuffled: self.is_shuffled(),
@@ -66,7 +67,7 @@ impl Model {
             may_go_back: may(Command::Back { entry: id }),
             may_pause: may(Command::Pause { entry: id }),
             may_seek: playing.entry_for(Ability::Seek).is_some()
-                && may(Command::Seek { entry: ANOTHERS, position }),
+                && may(Command::Seek { entry: OTHER_USERS_ENTRY, position }),
         }
     }
 
@@ -75,45 +76,47 @@ impl Model {
             Control::Toggle => self.set_playing(!self.is_playing()),
             Control::Skip => self.skip(),
             Control::Back => self.go_back(),
-            Control::Vote => match self.meant() {
-                Some(entry) => {
-                    let vote = Edit::new(Command::Vote { entry, present: 0 });
-                    let undo = Change::new(Call::WithdrawVote, "");
-                    self.submit_undone_by(vec![vote], self.order.window.is_some().then_some(undo));
-                }
-                None => self.tell_nothing_is_meant(),
-            },
+            Control::Vote => self.vote(),
             Control::Rewind => self.seek(SeekTo::By(Flicks::from_secs(-STEP_SECS))),
             Control::Forward => self.seek(SeekTo::By(Flicks::from_secs(STEP_SECS))),
             Control::Shuffle => self.set_shuffle(!self.is_shuffled()),
-            Control::Repeat => {
-                let before = self.room().map_or(Repeat::Off, Room::repeat);
-                let repeat = match before {
-                    Repeat::Off => Repeat::All,
-                    Repeat::All => Repeat::One,
-                    Repeat::One => Repeat::Off,
-                };
-                self.submit_with_undo(
-                    Command::Repeat { repeat },
-                    Command::Repeat { repeat: before },
-                );
-            }
+            Control::Repeat => self.cycle_repeat(),
         }
+    }
+
+    fn vote(&mut self) {
+        let Some(entry) = self.skip_target() else { return self.refuse_skip() };
+        let vote = Edit::new(Command::Vote { entry, present: 0 });
+
+        // Only a node that serves the order can withdraw a vote.
+        let undo = self.order.window.is_some().then(|| Change::new(Call::WithdrawVote, ""));
+        self.submit_undone_by(vec![vote], undo);
+    }
+
+    fn cycle_repeat(&mut self) {
+        let before = self.room().map_or(Repeat::Off, Room::repeat);
+        let repeat = match before {
+            Repeat::Off => Repeat::All,
+            Repeat::All => Repeat::One,
+            Repeat::One => Repeat::Off,
+        };
+        self.submit_with_undo(Command::Repeat { repeat }, Command::Repeat { repeat: before });
     }
 
     pub(super) fn seek(&mut self, to: SeekTo) {
         let playing = self.playing();
         let position = playing.queue.position;
         let current = match playing.sound {
-            Sound::Nothing => return self.tell(Tone::Refused, DRY),
+            Sound::Nothing => return self.show_toast(Tone::Refused, NO_CURRENT_SONG),
             Sound::Entry(entry) => entry,
             Sound::Live(live) => {
-                // The room says why it refuses.
+                // Live sound cannot be sought. Submitting the command shows the room's reason.
                 let seek = Command::Seek { entry: live.stream, position: Flicks::ZERO };
                 self.submit(vec![Edit::new(seek)]);
                 return;
             }
         };
+
         let seek = |position| Command::Seek { entry: current.id, position };
         self.submit_with_undo(seek(to.from(position, current.length())), seek(position));
     }
@@ -123,38 +126,49 @@ impl Model {
     }
 
     fn set_playing(&mut self, plays: bool) {
+        if plays == self.is_playing() {
+            return;
+        }
+
         let entry = self.current();
-        match plays {
-            _ if plays == self.is_playing() => {}
-            true => self.submit_with_undo(Command::Play { entry }, Command::Pause { entry }),
-            false => self.submit_with_undo(Command::Pause { entry }, Command::Play { entry }),
+        if plays {
+            self.submit_with_undo(Command::Play { entry }, Command::Pause { entry });
+        } else {
+            self.submit_with_undo(Command::Pause { entry }, Command::Play { entry });
         }
     }
 
     fn skip(&mut self) {
-        let Some(entry) = self.meant() else { return self.tell_nothing_is_meant() };
-        let (skip, at) = (Command::Skip { entry }, self.at());
-        if let Err(why) = self.edits.expect_right(&skip, at) {
+        let Some(entry) = self.skip_target() else { return self.refuse_skip() };
+        let skip = Command::Skip { entry };
+        let at = self.at();
+        if let Err(mut why) = self.edits.expect_right(&skip, at) {
             let may_vote =
                 self.edits.expect_right(&Command::Vote { entry, present: 0 }, at).is_ok();
-            let vote = self.keymap.hint(Action::Control(Control::Vote), "votes to skip");
-            let parts = [why].into_iter().chain(vote.filter(|_| may_vote));
-            return self.tell(Tone::Refused, parts.collect::<Vec<_>>().join("; "));
+            let hint = self.keymap.hint(Action::Control(Control::Vote), "votes to skip");
+            if may_vote && let Some(hint) = hint {
+                why = format!("{why}; {hint}");
+            }
+            return self.show_toast(Tone::Refused, why);
         }
+
         if self.playing().forbids(Ability::GoBack) {
-            // Only its sender can start live sound again.
+            // This skip has no undo, because only its sender can start live sound again.
             self.submit(vec![Edit::new(skip)]);
             return;
         }
+
         let next = self.queue.entries().get(1).map(|next| next.id);
         self.submit_with_undo(skip, Command::Back { entry: next });
     }
 
-    /// In an order a skip would not undo it, since requests go ahead of the list's song.
+    /// Goes back to the previous song. With an order, the undo replays the song that was left. A
+    /// skip would not do that, since requests go ahead of the list's song.
     fn go_back(&mut self) {
         let back = Command::Back { entry: self.current() };
         let left = self.order.shown().and_then(|window| window.head.current.as_ref());
         let replay = left.map(|row| Change::new(Call::Play(row.row.clone()), song_name(row)));
+
         match self.room().and_then(|room| room.history_at(self.at()).pop()) {
             Some(played) if replay.is_none() => {
                 self.submit_with_undo(back, Command::Skip { entry: played.id });
@@ -167,17 +181,23 @@ impl Model {
         self.sounding().entry.map(|entry| entry.id)
     }
 
-    /// What a skip or a vote is about: the live sound, or else the current song.
+    /// The id that votes are counted for: that of the live sound, or else of the current song.
     pub(super) fn skippable(&self) -> Option<EntryId> {
         self.playing().sound.id()
     }
 
-    fn tell_nothing_is_meant(&mut self) {
-        let why = if self.current().is_some() { "the live sound is already skipped" } else { DRY };
-        self.tell(Tone::Refused, why);
+    /// Explains why there is nothing to skip or to vote on.
+    fn refuse_skip(&mut self) {
+        let why = if self.current().is_some() {
+            "the live sound is already skipped"
+        } else {
+            NO_CURRENT_SONG
+        };
+        self.show_toast(Tone::Refused, why);
     }
 
-    fn meant(&self) -> Option<EntryId> {
+    /// The song or live sound that the user means by pressing the skip key now.
+    fn skip_target(&self) -> Option<EntryId> {
         id_meant_by_skip(self.room()?, &self.user, self.at())
     }
 }

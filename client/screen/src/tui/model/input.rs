@@ -1,5 +1,4 @@
-//! Where an event of the terminal goes: into the prompt, to an overlay, or to the action of its
-//! key.
+//! Routes each terminal event to the prompt, to an overlay, or to the action of its key.
 
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyEventKind};
 use jam_listener::print::text;
@@ -12,9 +11,9 @@ use crate::tui::action::{Action, Motion, View};
 use crate::tui::keymap::{self, INTERRUPT};
 use crate::tui::messages::Tone;
 
-/// Characters of a command: enough for the paths of an album.
+/// The maximum length of a command, which is enough for the paths of an album.
 const COMMAND_CHARS_MAX: usize = 16_384;
-/// Characters of a search. Each of its words is looked for in each row.
+/// The maximum length of a search. Each of its words is searched for in each row.
 const SEARCH_CHARS_MAX: usize = 100;
 
 impl Model {
@@ -23,7 +22,7 @@ impl Model {
         match event {
             Event::Key(key) if key.kind != KeyEventKind::Release => self.press(key),
             Event::Paste(pasted) => self.paste(pasted),
-            Event::Mouse(mouse) => self.point(mouse),
+            Event::Mouse(mouse) => self.handle_mouse(mouse),
             Event::Resize(..) => self.effects.push(Effect::Redraw),
             _ => {}
         }
@@ -31,17 +30,24 @@ impl Model {
     }
 
     fn press(&mut self, key: &KeyEvent) {
-        self.let_go();
+        self.end_drag();
         self.toasts.acknowledge();
+
         let name = keymap::name(key);
         let action = self.keymap.action(&name);
-        self.is_quitting &= action == Some(Action::Quit);
+        if action != Some(Action::Quit) {
+            self.is_quitting = false;
+        }
+
         let is_text = name.chars().count() == 1 || name == "space";
         match action {
             _ if name == INTERRUPT => self.effects.push(Effect::Quit),
             Some(action @ (Action::Suspend | Action::Redraw)) if !is_text => self.act(action),
             Some(action) if matches!(self.overlay, Some(Overlay { page: Page::Speakers, .. })) => {
-                self.overlay.take_if(|_| !self.speakers.press(action));
+                let stays_open = self.speakers.press(action);
+                if !stays_open {
+                    self.overlay = None;
+                }
             }
             Some(Action::Go(motion)) if self.overlay.is_some() => self.go(motion),
             _ if self.overlay.is_some() => self.overlay = None,
@@ -51,37 +57,50 @@ impl Model {
         }
     }
 
-    /// What is pasted is text, and never keys. A terminal pastes the paths of files that are
-    /// dropped on it.
+    /// Inserts pasted text into the prompt, and never treats it as keys. A terminal pastes the
+    /// paths of files that are dropped on it, so a path starts an `add` command.
     fn paste(&mut self, pasted: &str) {
         self.toasts.acknowledge();
         if self.prompt.is_none() && pasted.trim_start_matches(['\'', '"']).starts_with('/') {
-            self.ask(false, "add ");
+            self.open_command_prompt("add ");
         }
         let Some(prompt) = &mut self.prompt else {
-            return self
-                .tell(Tone::Refused, "nothing was pasted; begin a search or a command first");
+            return self.show_toast(
+                Tone::Refused,
+                "nothing was pasted; begin a search or a command first",
+            );
         };
-        let (typed, place) = (prompt.input.value(), prompt.input.cursor());
+
+        let typed = prompt.input.value();
         let pasted = text::clean(pasted);
-        let (count, most) = (pasted.chars().count(), chars_max(prompt));
-        if typed.chars().count() + count > most {
-            let why = format!("nothing was pasted; this line takes {most} characters at most");
-            return self.tell(Tone::Refused, why);
+        let count = pasted.chars().count();
+        let limit = chars_max(prompt);
+        if typed.chars().count() + count > limit {
+            let why = format!("nothing was pasted; this line takes {limit} characters at most");
+            return self.show_toast(Tone::Refused, why);
         }
+
+        let cursor = prompt.input.cursor();
         let whole =
-            typed.chars().take(place).chain(pasted.chars()).chain(typed.chars().skip(place));
-        prompt.input = Input::new(whole.collect()).with_cursor(place + count);
+            typed.chars().take(cursor).chain(pasted.chars()).chain(typed.chars().skip(cursor));
+        prompt.input = Input::new(whole.collect()).with_cursor(cursor + count);
         self.search_as_typed();
     }
 
-    /// Opens the prompt, with the beginning of a line.
-    pub(super) fn ask(&mut self, is_search: bool, begun: &str) {
+    /// Opens the prompt for a command, with `beginning` already typed.
+    pub(super) fn open_command_prompt(&mut self, beginning: &str) {
         self.overlay = None;
-        self.prompt = Some(Prompt { is_search, input: Input::from(begun) });
+        self.prompt = Some(Prompt { is_search: false, input: Input::from(beginning) });
+    }
+
+    /// Opens the prompt for a search, and clears the previous one.
+    pub(super) fn open_search_prompt(&mut self) {
+        self.overlay = None;
+        self.prompt = Some(Prompt { is_search: true, input: Input::from("") });
         self.search_as_typed();
     }
 
+    /// Handles a key while the prompt is open.
     fn type_key(&mut self, key: &KeyEvent) {
         let Some(prompt) = &mut self.prompt else { return };
         match key.code {
@@ -91,12 +110,14 @@ impl Model {
                 }
             }
             KeyCode::Tab if !prompt.is_search => {
-                let (line, candidates) = (self.command_line.complete)(prompt.input.value());
+                let complete = self.command_line.complete;
+                let (line, candidates) = complete(prompt.input.value());
                 prompt.input = Input::new(line);
                 if candidates.len() > 1 {
-                    self.tell(Tone::News, candidates.join("  "));
+                    self.show_toast(Tone::News, candidates.join("  "));
                 }
             }
+
             KeyCode::Up => self.go(Motion::Up),
             KeyCode::Down => self.go(Motion::Down),
             KeyCode::Esc => {
@@ -105,6 +126,7 @@ impl Model {
                 self.prompt = None;
             }
             KeyCode::Backspace if prompt.input.value().is_empty() => self.prompt = None,
+
             _ => {
                 let before = prompt.input.clone();
                 let change = prompt.input.handle_event(&Event::Key(*key));
@@ -117,6 +139,7 @@ impl Model {
         }
     }
 
+    /// Filters the view's list by the prompt's text, if the prompt is a search.
     fn search_as_typed(&mut self) {
         let Some(Prompt { is_search: true, input }) = &self.prompt else { return };
         match self.view {
@@ -132,18 +155,19 @@ impl Model {
         }
     }
 
-    /// Does what a command line says.
+    /// Parses and runs a command line.
     pub(super) fn run(&mut self, line: &str) {
         if line.trim().is_empty() {
             return;
         }
+
         match (self.command_line.read)(line) {
             Ok(Asked::Run(job)) => self.start_job(job),
             Ok(Asked::Help(help)) => {
                 self.open(Page::Text(help.lines().map(str::to_owned).collect()))
             }
             Ok(Asked::Quit) => self.effects.push(Effect::Quit),
-            Err(why) => self.tell(Tone::Refused, why),
+            Err(why) => self.show_toast(Tone::Refused, why),
         }
     }
 }

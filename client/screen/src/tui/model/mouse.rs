@@ -3,27 +3,27 @@
 
 use crossterm::event::{MouseButton, MouseEvent, MouseEventKind};
 use jam_listener::options::SeekTo;
-use ratatui::layout::{Position, Rect};
+use ratatui::layout::Position;
 
-use super::{Model, Target};
+use super::{Model, Target, TargetArea};
 use crate::tui::action::{Motion, View};
 use crate::tui::edits::Edit;
 
-/// Rows for one notch of the wheel, as most desktops have it.
+/// How many rows one notch of the wheel scrolls, as on most desktops.
 const WHEEL_ROWS: usize = 3;
 
 impl Model {
-    pub(super) fn point(&mut self, mouse: &MouseEvent) {
+    pub(super) fn handle_mouse(&mut self, mouse: &MouseEvent) {
         let at = Position::new(mouse.column, mouse.row);
         match mouse.kind {
-            MouseEventKind::ScrollUp => (0..WHEEL_ROWS).for_each(|_| self.go(Motion::Up)),
-            MouseEventKind::ScrollDown => (0..WHEEL_ROWS).for_each(|_| self.go(Motion::Down)),
+            MouseEventKind::ScrollUp => self.scroll(Motion::Up),
+            MouseEventKind::ScrollDown => self.scroll(Motion::Down),
             MouseEventKind::Down(MouseButton::Left) => self.click(at),
             MouseEventKind::Drag(MouseButton::Left) => self.drag(at),
             MouseEventKind::Up(MouseButton::Left) => {
-                // Nobody else sees the song move before it is let go.
+                // The move is sent only now, so nobody else sees it during the drag.
                 self.drop_row();
-                if let Some(edit) = self.let_go() {
+                if let Some(edit) = self.end_drag() {
                     self.submit(vec![edit]);
                 }
             }
@@ -33,7 +33,7 @@ impl Model {
 
     /// Ends a drag, and returns its move. A terminal may miss the button's release, so each key and
     /// each click end it too.
-    pub(super) fn let_go(&mut self) -> Option<Edit> {
+    pub(super) fn end_drag(&mut self) -> Option<Edit> {
         self.order.grabbed = None;
         self.grabbed.take()?;
         let held = self.edits.drag(None);
@@ -41,31 +41,38 @@ impl Model {
         held
     }
 
+    fn scroll(&mut self, motion: Motion) {
+        for _ in 0..WHEEL_ROWS {
+            self.go(motion);
+        }
+    }
+
     fn click(&mut self, at: Position) {
-        self.let_go();
+        self.end_drag();
         self.toasts.acknowledge();
         self.prompt = None;
         if self.overlay.take().is_some() {
             return;
         }
-        match self.target_at(at) {
-            Some((_, Target::Button(action))) => self.act(action),
-            Some((area, Target::Timeline)) => {
-                self.seek(SeekTo::Percent(
-                    100.0 * f64::from(at.x - area.x) / f64::from(area.width),
-                ));
+
+        let Some(TargetArea { area, target }) = self.target_at(at) else { return };
+        match target {
+            Target::Button(action) => self.act(action),
+            Target::Timeline => {
+                let percent = 100.0 * f64::from(at.x - area.x) / f64::from(area.width);
+                self.seek(SeekTo::Percent(percent));
             }
-            Some((area, Target::Rows(first))) => self.select(first + usize::from(at.y - area.y)),
-            None => {}
+            Target::Rows(first) => self.select(first + usize::from(at.y - area.y)),
         }
     }
 
+    /// Selects a row of the view's list. In the Queue view, this also starts a drag.
     fn select(&mut self, row: usize) {
         match self.view {
             View::Queue if self.order.shown().is_some() => {
                 self.drop_keys_for_rows();
                 self.order.cursor.point_at(row, self.order.len());
-                self.order.grabbed = self.order.selected().map(|(_, row)| row.row.clone());
+                self.order.grabbed = self.order.selected_row().map(|row| row.row.clone());
             }
             View::Queue => {
                 self.queue.cursor.point_at(row, self.queue.len());
@@ -80,20 +87,23 @@ impl Model {
     }
 
     fn drag(&mut self, at: Position) {
-        if let (Some(_), Some((_, Target::Rows(line)))) = (&self.order.grabbed, self.target_at(at))
-        {
-            return self.order.cursor.point_at(line, self.order.len());
-        }
-        let (Some(id), Some((area, Target::Rows(first)))) = (self.grabbed, self.target_at(at))
-        else {
+        let Some(TargetArea { area, target: Target::Rows(first) }) = self.target_at(at) else {
             return;
         };
+
+        // In the order, each row is a target of its own.
+        if self.order.grabbed.is_some() {
+            return self.order.cursor.point_at(first, self.order.len());
+        }
+
+        // The new move is relative to the queue without the previous one.
+        let Some(id) = self.grabbed else { return };
         self.edits.drag(None);
         self.refresh_queue();
         self.edits.drag(self.queue.move_to(id, first + usize::from(at.y - area.y)));
     }
 
-    fn target_at(&self, at: Position) -> Option<(Rect, Target)> {
-        self.targets.iter().copied().find(|(area, _)| area.contains(at))
+    fn target_at(&self, at: Position) -> Option<TargetArea> {
+        self.targets.iter().copied().find(|drawn| drawn.area.contains(at))
     }
 }

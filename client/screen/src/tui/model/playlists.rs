@@ -15,15 +15,19 @@ use crate::tui::shelf::Shelf;
 const ADD: &str = "playlist add ";
 
 impl Model {
-    /// Returns whether the action was about likes or playlists.
+    /// Runs the action if it concerns likes, playlists, downloads or show notes. Returns whether it
+    /// did.
     pub(super) fn act_on_collection(&mut self, action: Action) -> bool {
         let is_library = self.view == View::Library;
-        let is_likes = matches!(
-            self.library.picker().selected(),
-            Some(Content::Shelf(Shelf::Own(Collection::Playlist(_))))
-        );
-        match (action, self.library.collection().filter(|_| is_library).cloned()) {
-            (Action::Download, _) if is_library && is_likes => self.run("download likes"),
+        let is_on_likes = is_library
+            && matches!(
+                self.library.picker().selected(),
+                Some(Content::Shelf(Shelf::Own(Collection::Playlist(_))))
+            );
+        let collection = if is_library { self.library.collection().cloned() } else { None };
+
+        match (action, collection) {
+            (Action::Download, _) if is_on_likes => self.run("download likes"),
             (Action::Download, _) => {
                 if let Some(ids) = self.chosen_ids() {
                     self.run(&format!("download {ids}"));
@@ -35,6 +39,7 @@ impl Model {
                     self.run(&format!("podcast show {id}"));
                 }
             }
+
             (Action::Undo, _) if !self.library.undo.is_empty() => self.undo(),
             (Action::Like, _) => self.run_on_chosen("like", "unlike"),
             (Action::Unlike, _) | (Action::Remove, Some(Collection::Likes(_))) => {
@@ -44,13 +49,12 @@ impl Model {
                 if let Some(ids) = self.chosen_ids() {
                     let input = Input::new(format!("{ADD} {ids}")).with_cursor(ADD.len());
                     self.prompt = Some(Prompt { is_search: false, input });
-                    self.tell(Tone::News, "type a word of the playlist's name");
+                    self.show_toast(Tone::News, "type a word of the playlist's name");
                 }
             }
-            (Action::Add, _) if is_library && is_likes => self.run("playlist play likes --queue"),
-            (Action::AddNext, _) if is_library && is_likes => {
-                self.run("playlist play likes --next")
-            }
+            (Action::Add, _) if is_on_likes => self.run("playlist play likes --queue"),
+            (Action::AddNext, _) if is_on_likes => self.run("playlist play likes --next"),
+
             (Action::Remove, Some(Collection::Playlist(id))) if id == LIKES => {
                 self.run_on_chosen("unlike", "like")
             }
@@ -58,7 +62,7 @@ impl Model {
             (Action::Shift(shift), Some(Collection::Playlist(id))) => self.move_entry(&id, shift),
             (Action::Remove, Some(Collection::Playlists { .. })) => {
                 if let Some(id) = self.chosen_ids() {
-                    self.ask(false, &format!("playlist delete {id}"));
+                    self.open_command_prompt(&format!("playlist delete {id}"));
                 }
             }
             _ => return false,
@@ -76,12 +80,15 @@ impl Model {
         }
     }
 
-    /// One command for each run of neighbouring entries. `None`: a row that is needed has not been
-    /// read.
+    /// The commands that add removed entries again, one for each run of adjacent entries. Returns
+    /// `None` if a row that is needed has not been read.
     fn commands_to_restore(&self, playlist: &str, removed: &[u32]) -> Option<Vec<String>> {
         let picker = self.library.picker();
-        let (mut commands, mut run, mut found) = (Vec::new(), Vec::new(), 0);
         let add = |ids: Vec<String>| format!("{ADD}{} {}", quoted(playlist), ids.join(" "));
+
+        let mut commands = Vec::new();
+        let mut run = Vec::new();
+        let mut found = 0;
         for at in 0..picker.len() {
             match picker.row(at).map(|item| &item.content) {
                 Some(Content::Entry(entry, row)) if removed.contains(entry) => {
@@ -91,32 +98,41 @@ impl Model {
                 _ if run.is_empty() => {}
                 next => {
                     let before = next?.entry()?;
-                    commands.push(format!("{} --before {before}", add(std::mem::take(&mut run))));
+                    let ids = std::mem::take(&mut run);
+                    commands.push(format!("{} --before {before}", add(ids)));
                 }
             }
         }
-        commands.extend((!run.is_empty()).then(|| add(run)));
+
+        // A run at the end of the playlist has no entry after it.
+        if !run.is_empty() {
+            commands.push(add(run));
+        }
         (found == removed.len()).then_some(commands)
     }
 
     fn move_entry(&mut self, playlist: &str, shift: Shift) {
         let picker = self.library.picker();
-        let (at, entry) = (picker.cursor.at(), |row: usize| {
-            picker.row(row).and_then(|item| item.content.entry())
-        });
-        let (moved, before) = match shift {
+        let at = picker.cursor.at();
+        let entry_at = |row: usize| picker.row(row).and_then(|item| item.content.entry());
+
+        // Moving an entry down is done by moving the next one up.
+        let (moved_row, before_row) = match shift {
             Shift::Up => (at, at.saturating_sub(1)),
             Shift::Down => (at + 1, at),
             Shift::Next => (at, 0),
         };
-        let after = moved.checked_sub(1).and_then(entry);
-        if let Some((moved, before)) =
-            entry(moved).zip(entry(before)).filter(|(moved, before)| moved != before)
-        {
-            let command = format!("playlist move {} {moved}", quoted(playlist));
-            self.run_edit(&format!("{command} --before {before}"));
-            self.library.undo = Vec::from_iter(after.map(|it| format!("{command} --after {it}")));
+        let Some(moved) = entry_at(moved_row) else { return };
+        let Some(before) = entry_at(before_row) else { return };
+        if moved == before {
+            return;
         }
+        let previous = moved_row.checked_sub(1).and_then(entry_at);
+
+        let command = format!("playlist move {} {moved}", quoted(playlist));
+        self.run_edit(&format!("{command} --before {before}"));
+        self.library.undo =
+            Vec::from_iter(previous.map(|entry| format!("{command} --after {entry}")));
     }
 
     fn run_on_chosen(&mut self, command: &str, undo: &str) {
@@ -126,14 +142,19 @@ impl Model {
         }
     }
 
-    /// Later keys wait for its result, so that they act on the rows that the user expects.
+    /// Runs a command that edits a playlist or the likes. Later keys wait for its result, so that
+    /// they act on the rows that the user expects.
     pub(super) fn run_edit(&mut self, line: &str) {
-        let before = self.effects.len();
+        let effects_before = self.effects.len();
         self.run(line);
-        self.library.is_editing |= self.effects.len() > before;
+        let has_started = self.effects.len() > effects_before;
+        if has_started {
+            self.library.is_editing = true;
+        }
     }
 
-    /// What is chosen in the view's list, or else the current song, as words of a command.
+    /// The ids of the items chosen in the view's list, or else of the current song, as arguments
+    /// for a command. If there are none, it shows a toast and returns `None`.
     pub(super) fn chosen_ids(&mut self) -> Option<String> {
         let of_track = |track| Selection::Track(track).to_string();
         let id = |content: Content| match content {
@@ -141,12 +162,13 @@ impl Model {
             Content::Song(song) => Some(of_track(song.track)),
             _ => None,
         };
+
         let ids: Vec<String> = match self.view {
             View::Library => {
                 self.library.picker_mut().take_chosen().into_iter().filter_map(id).collect()
             }
             View::Queue if self.order.shown().is_some() => {
-                let song = self.order.selected().and_then(|(_, row)| row.song.as_ref());
+                let song = self.order.selected_row().and_then(|row| row.song.as_ref());
                 Vec::from_iter(song.filter(|song| !song.id.is_empty()).map(|song| quoted(&song.id)))
             }
             View::Queue => {
@@ -157,13 +179,17 @@ impl Model {
                 track.map(of_track).into_iter().collect()
             }
         };
+
         if ids.is_empty() {
-            self.tell(Tone::Refused, "select something from the library or the queue first");
+            self.show_toast(Tone::Refused, "select something from the library or the queue first");
+            return None;
         }
-        (!ids.is_empty()).then(|| ids.join(" "))
+        Some(ids.join(" "))
     }
 }
 
+/// Quotes a word for a command line. A word with a NUL character cannot be quoted, and becomes
+/// empty.
 fn quoted(word: &str) -> String {
     shlex::try_quote(word).unwrap_or_default().into_owned()
 }

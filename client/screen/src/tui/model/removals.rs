@@ -1,5 +1,5 @@
-//! The keys that remove songs from the queue. Adding a song again would make it the user's, so the
-//! nodes restore it if they can.
+//! The keys that remove songs from the queue. Adding a song again would make it the user's own
+//! request, so an undo has the nodes restore it if they can.
 
 use jam_listener::print::text;
 use jam_proto::command::Command;
@@ -9,16 +9,17 @@ use jam_proto::order::RowId;
 use jam_proto::wire::v1::OrderRow;
 
 use super::Model;
-use crate::order::{OrderWindow, REQUEST};
+use crate::order::{NO_GROUP, OrderWindow, REQUEST};
 use crate::tui::edits::{Edit, PENDING_MAX};
 use crate::tui::messages::Tone;
 use crate::tui::order::changes::{Call, Change};
-use crate::tui::rights::ANOTHERS;
+use crate::tui::rights::OTHER_USERS_ENTRY;
 
-const REMOVE: Command = Command::Remove { entry: ANOTHERS };
+/// The command whose permission is needed to remove another person's song.
+const REMOVE: Command = Command::Remove { entry: OTHER_USERS_ENTRY };
 
 impl Model {
-    /// While the screen shows only the entries.
+    /// Removes the chosen songs while the screen shows only the queued entries.
     pub(super) fn remove_queued(&mut self) {
         let edits = self.queue.removals();
         let entries = edits.iter().filter_map(|edit| match edit.command {
@@ -26,16 +27,20 @@ impl Model {
             _ => None,
         });
         let entries: Vec<Entry> = entries.collect();
+
+        // Plain commands suffice for the user's own songs, which an undo can add again.
         let is_own = |entry: &Entry| entry.added_by == self.user || entry.added_by.is_automatic();
-        let window = self.order.window.clone().filter(|it| it.head.can_restore_requests);
-        let Some(window) = window.filter(|_| !entries.iter().all(is_own)) else {
-            return self.submit(edits);
+        let are_all_own = entries.iter().all(is_own);
+        let window = match self.order.window.clone() {
+            Some(window) if window.head.can_restore_requests && !are_all_own => window,
+            _ => return self.submit(edits),
         };
         if let [entry] = &entries[..]
             && self.sounding().entry.is_some_and(|current| current.id == entry.id)
         {
             return self.remove_current(entry);
         }
+
         let removal = |entry: &Entry| Change {
             call: Call::Remove(entry.id.to_string()),
             subject: text::entry_song(entry),
@@ -45,26 +50,30 @@ impl Model {
         self.change(Some(REMOVE), entries.iter().map(removal).collect());
     }
 
+    /// Removes the chosen songs while the screen shows the order.
     pub(super) fn remove_rows(&mut self) {
         let chosen = self.order.chosen();
         if chosen.is_empty() {
-            let current = self.order.selected().map(|(_, row)| EntryId(row.entry));
+            let current = self.order.selected_row().map(|row| EntryId(row.entry));
             if let Some(entry) = current.and_then(|entry| self.room()?.entry(entry)) {
                 self.remove_current(&entry);
             }
             return;
         }
-        let right = chosen.iter().any(|(_, row)| !row.own).then_some(REMOVE);
-        let moving = Command::Move { entry: ANOTHERS, before: None };
-        let removals = self.order.removals(self.edits.expect_right(&moving, self.at()).is_ok());
-        self.change(right, removals);
+
+        let permission = chosen.iter().any(|placed| !placed.row.own).then_some(REMOVE);
+        let moving = Command::Move { entry: OTHER_USERS_ENTRY, before: None };
+        let may_move = self.edits.expect_right(&moving, self.at()).is_ok();
+        let removals = self.order.removals(may_move);
+        self.change(permission, removals);
     }
 
     pub(super) fn remove_group(&mut self, row: &OrderRow) {
-        if row.group == 0 {
+        if row.group == NO_GROUP {
             let why = "this song was not requested with an album or a playlist";
-            return self.tell(Tone::Refused, why);
+            return self.show_toast(Tone::Refused, why);
         }
+
         let undo = self.order.shown().and_then(|window| restorations(window, row.group));
         let change = Change {
             call: Call::RemoveGroup(row.row.clone()),
@@ -77,8 +86,9 @@ impl Model {
 
     fn remove_current(&mut self, entry: &Entry) {
         let removal = Edit::new(Command::Remove { entry: entry.id });
-        let window = self.order.window.as_ref().filter(|it| it.head.can_restore_requests);
-        match window.and_then(|it| it.row_of(entry.id)).filter(|row| row.section == REQUEST) {
+        let window = self.order.window.as_ref().filter(|window| window.head.can_restore_requests);
+        let row = window.and_then(|window| window.row_of(entry.id));
+        match row.filter(|row| row.section == REQUEST) {
             Some(row) => {
                 let undo = Change::new(Call::Restore(row.row.clone()), text::entry_song(entry));
                 self.submit_undone_by(vec![removal], Some(undo));
@@ -88,17 +98,20 @@ impl Model {
     }
 }
 
-/// The row of an entry. Beyond the rows that were read, it is known only while rows are named after
-/// their entries.
+/// The id of an entry's row. If that row has not been read, its id is known only while all rows are
+/// named after their entries.
 fn row_id(window: &OrderWindow, entry: EntryId) -> Option<String> {
+    if let Some(row) = window.row_of(entry) {
+        return Some(row.row.clone());
+    }
+
     let named_after = |entry| RowId::Request(entry).to_string();
-    let is_plain = || window.rows.values().all(|row| row.row == named_after(row.entry));
-    let known = window.row_of(entry).map(|row| row.row.clone());
-    known.or_else(|| is_plain().then(|| named_after(entry.0)))
+    let are_named_after_entries = window.rows.values().all(|row| row.row == named_after(row.entry));
+    are_named_after_entries.then(|| named_after(entry.0))
 }
 
-/// What brings back the waiting songs of a group. `None`: some have not been read, or the nodes
-/// would not keep them all.
+/// The calls that restore the waiting songs of a group. Returns `None` if some have not been read,
+/// or if the nodes would not keep them all.
 fn restorations(window: &OrderWindow, group: u64) -> Option<Vec<Call>> {
     let first = window.first_waiting();
     let mut calls = Vec::new();

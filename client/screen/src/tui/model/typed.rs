@@ -1,5 +1,5 @@
-//! What reverses a command that was typed on the screen. It is worked out from the command's events
-//! and the room before it.
+//! Derives the undo of a command that was typed on the screen from the command's events and the
+//! room before it.
 
 use std::sync::Arc;
 
@@ -11,16 +11,16 @@ use jam_proto::room::Room;
 use jam_proto::time::SharedTime;
 
 use crate::commands::JobKind;
-use crate::order::{LIST, OrderWindow};
+use crate::order::{LIST, NO_GROUP, OrderWindow};
 use crate::tui::order::changes::{Call, Change};
 use crate::tui::order::moves::back_ahead_of;
 use crate::tui::order::song_name;
 
-/// A command that changes something, and the room when it began.
-pub(super) struct Typed {
-    /// When it was seen to have ended.
+/// A typed command that changes something, with the room and the order at its start.
+pub(super) struct TypedCommand {
+    /// The time of the first snapshot after it ended.
     pub ended: Option<SharedTime>,
-    /// It has started a list.
+    /// Whether it has started a list.
     pub has_list: bool,
     /// The room's revision when it ended, as far as its events have arrived.
     pub revision: u64,
@@ -38,7 +38,7 @@ pub(super) enum Reversal {
     Nothing,
 }
 
-impl Typed {
+impl TypedCommand {
     pub fn new(
         kind: JobKind,
         room: Option<Arc<Room>>,
@@ -57,12 +57,13 @@ impl Typed {
         self.kind == JobKind::Remove
     }
 
-    /// Events arrive after their command has ended, but they are stamped before that.
+    /// Whether the event may come from this command. Events can arrive after their command has
+    /// ended, but they are stamped before that.
     pub fn may_cause(&self, event: &Event) -> bool {
         self.ended.is_none_or(|ended| event.stamp <= ended)
     }
 
-    /// Whether this is the first window with another list than before the command.
+    /// Whether `window` is the first to show that this command has started another list.
     pub fn started(&self, window: &OrderWindow) -> bool {
         let is_new = self.window.as_ref().is_some_and(|before| !before.has_same_list(window));
         is_new && !self.has_list && self.kind != JobKind::Other
@@ -74,13 +75,20 @@ impl Typed {
         both.is_some_and(|(window, room)| window.head.revision >= room.revision().0)
     }
 
-    /// `None`: the event cannot be reversed. `order` is as of the event, if the screen shows one.
+    /// Returns `None` if the event cannot be reversed. `order` is the order as of the event, if the
+    /// screen shows one.
     pub fn reversal(&self, event: &EventKind, order: Option<&OrderWindow>) -> Option<Reversal> {
-        let room = self.room.as_ref().filter(|_| self.kind != JobKind::Other)?;
+        let room = self.room.as_ref()?;
+        if self.kind == JobKind::Other {
+            return None;
+        }
+        if self.has_list {
+            return Some(Reversal::Nothing);
+        }
+
         let before = room.at(self.began);
         let current = before.entry.map(|entry| entry.id);
         let command = match *event {
-            _ if self.has_list => return Some(Reversal::Nothing),
             EventKind::Enqueued { ref entry, .. } if self.adds() => {
                 return Some(self.removal(entry, order));
             }
@@ -90,6 +98,7 @@ impl Typed {
                 let undo = Change::new(Call::UndoClear, "");
                 return self.window.is_some().then_some(Reversal::Change(undo));
             }
+
             EventKind::Skipped { .. } | EventKind::Jumped { .. } | EventKind::WentBack { .. }
                 if self.kind == JobKind::Back =>
             {
@@ -108,6 +117,7 @@ impl Typed {
                 Command::Seek { entry, position: before.position }
             }
             EventKind::RepeatChanged { .. } => Command::Repeat { repeat: room.repeat() },
+
             EventKind::Enqueued { .. }
             | EventKind::Noted { .. }
             | EventKind::Played
@@ -117,10 +127,11 @@ impl Typed {
         Some(Reversal::Command(command))
     }
 
+    /// Reverses the addition of an entry, together with the rest of its album if it has one.
     fn removal(&self, entry: &Entry, order: Option<&OrderWindow>) -> Reversal {
         let group = |row, name: String| Reversal::Change(Change::new(Call::RemoveGroup(row), name));
         match order.map(|order| order.row_of(entry.id)) {
-            Some(Some(row)) if row.group != 0 => {
+            Some(Some(row)) if row.group != NO_GROUP => {
                 group(row.row.clone(), text::clean(&row.group_title))
             }
             // Its row has not been read, so it may be the first of an album.
@@ -145,13 +156,14 @@ impl Typed {
         is_known.then(|| Reversal::Change(Change::new(back_ahead_of(row, next), song_name(row))))
     }
 
-    /// Plays the song that was current.
+    /// Plays the song that was current when the command began.
     fn replay(&self) -> Option<Reversal> {
         let row = self.window.as_ref()?.head.current.as_ref()?;
         Some(Reversal::Change(Change::new(Call::Play(row.row.clone()), song_name(row))))
     }
 
-    /// After such a jump, *Previous* follows the list's order.
+    /// Whether a jump went from one song of the list to another. *Previous* then follows the list's
+    /// order, and would not undo the jump.
     fn is_jump_in_list(&self, entry: EntryId, order: Option<&OrderWindow>) -> bool {
         let from = self.window.as_ref().and_then(|window| window.head.current.as_ref());
         let to = order.and_then(|order| order.row_of(entry));

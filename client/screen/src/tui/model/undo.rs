@@ -6,7 +6,7 @@
 
 use jam_proto::event::{Event, EventKind};
 
-use super::typed::{Reversal, Typed};
+use super::typed::{Reversal, TypedCommand};
 use super::{Effect, Model};
 use crate::commands::{Job, JobKind};
 use crate::order::OrderWindow;
@@ -19,13 +19,13 @@ const UNKNOWN_LIST: &str = "the list may have been started before that command";
 const NO_REVERSE: &str = "that command has no undo";
 const IN_PART: &str = "only a part of that command could be reversed";
 
-/// What is known of the user's last edit, besides what reverses it.
+/// The state of the user's last edit, apart from the steps that reverse it.
 #[derive(Default)]
 pub(super) struct LastEdit {
     /// Why it cannot be undone.
     pub obstacle: Option<String>,
-    /// Set if it is a command of `jam`.
-    pub typed: Option<Typed>,
+    /// Set if the edit is a typed command of `jam`.
+    pub typed: Option<TypedCommand>,
     /// How many commands are running.
     pub jobs: usize,
 }
@@ -46,11 +46,11 @@ impl Model {
 
     pub(super) fn undo(&mut self) {
         if let Err(why) = self.try_undo() {
-            self.tell(Tone::Refused, why);
+            self.show_toast(Tone::Refused, why);
         }
     }
 
-    /// Shows edits at once and has them sent, or says why not.
+    /// Shows edits at once and queues them for sending, or shows why they are refused.
     pub(super) fn submit(&mut self, edits: Vec<Edit>) {
         self.submit_undone_by(edits, None);
     }
@@ -60,11 +60,14 @@ impl Model {
         if edits.is_empty() {
             return;
         }
-        let lasting = edits.iter().find(|edit| !edit.is_reversible() && undo.is_none());
-        let obstacle = lasting.map(|edit| format!("{} has no undo", self.doing(&edit.command)));
+
+        let irreversible = edits.iter().find(|edit| !edit.is_reversible() && undo.is_none());
+        let obstacle =
+            irreversible.map(|edit| format!("{} has no undo", self.describe(&edit.command)));
         if let Err(why) = self.edits.submit(edits, self.at()) {
-            return self.tell(Tone::Refused, why);
+            return self.show_toast(Tone::Refused, why);
         }
+
         self.forget_other_undo();
         self.last_edit.obstacle = obstacle;
         self.changes.undo.extend(undo);
@@ -76,13 +79,15 @@ impl Model {
         self.changes.pending.extend(changes);
     }
 
-    /// Runs a command of `jam` beside the screen.
+    /// Runs a command of `jam` in the background.
     pub(super) fn start_job(&mut self, job: Job) {
         if job.changes_something && job.kind != JobKind::Invite {
             let window = self.order.window.clone();
-            let typed = Typed::new(job.kind, self.look.room.clone(), window, self.at());
-            let is_adding = self.last_edit.typed.as_ref().is_some_and(Typed::adds);
+            let typed = TypedCommand::new(job.kind, self.snapshot.room.clone(), window, self.at());
+            let is_adding = self.last_edit.typed.as_ref().is_some_and(TypedCommand::adds);
+            // The events of two commands that add songs at the same time cannot be separated.
             let overlaps = typed.adds() && is_adding && self.last_edit.jobs > 0;
+
             self.forget_undo();
             self.last_edit.typed = Some(typed);
             if overlaps {
@@ -90,26 +95,31 @@ impl Model {
                     Some("it ran at the same time as another command".to_owned());
             }
         }
+
         self.last_edit.jobs += 1;
         self.effects.push(Effect::Run(job));
     }
 
-    /// Takes an event in the user's name that may not come from a key.
+    /// Updates the undo after an event in the user's name, unless a key on this screen has caused
+    /// it.
     pub(super) fn follow_own_event(&mut self, event: &Event) {
-        let is_of_key = !self.changes.pending.is_empty()
+        let is_from_key = !self.changes.pending.is_empty()
             || self.edits.is_sending()
             || event.revision <= self.edits.answered();
-        // Joining a room causes these too.
-        let is_no_edit =
+        // These events are not edits, because joining a room causes them too.
+        let is_from_joining =
             matches!(event.kind, EventKind::MemberChanged { .. } | EventKind::AuthorChanged { .. });
-        if is_of_key || is_no_edit {
+        if is_from_key || is_from_joining {
             return;
         }
-        let reversal = match self.last_edit.typed.as_ref().filter(|it| it.may_cause(event)) {
-            Some(typed) => typed.reversal(&event.kind, self.order.shown()),
-            // It is not known where that edit began. Or it is none: another DJ has brought back a
-            // song of this user's.
-            None => {
+
+        let reversal = match &self.last_edit.typed {
+            Some(typed) if typed.may_cause(event) => {
+                typed.reversal(&event.kind, self.order.shown())
+            }
+            // The edit was made elsewhere, so its first event is unknown. It may not even be the
+            // user's edit: another DJ may have restored one of the user's songs.
+            _ => {
                 self.forget_undo();
                 self.last_edit.obstacle = Some(ELSEWHERE.to_owned());
                 return;
@@ -123,24 +133,29 @@ impl Model {
         }
     }
 
-    /// The removal of a row without an entry has no event that names it.
+    /// Blocks the undo of a typed removal that included a row without an entry, because no event
+    /// names such a row.
     pub(super) fn follow_unnamed_change(&mut self, event: &Event) {
-        if self.last_edit.typed.as_ref().is_some_and(|it| it.removes() && it.may_cause(event)) {
+        if let Some(typed) = &self.last_edit.typed
+            && typed.removes()
+            && typed.may_cause(event)
+        {
             self.last_edit.obstacle = Some(IN_PART.to_owned());
         }
     }
 
-    /// The start of a list has no event of its own, and outweighs those that come with it.
+    /// Replaces the undo if a typed command has started a list. That has no event of its own, and
+    /// undoing it supersedes undoing the events that came with it.
     pub(super) fn follow_started_list(&mut self, window: &OrderWindow) {
         let is_own = window.list().is_some_and(|list| list.by == self.user.name());
-        let Some(mut typed) = self.last_edit.typed.take_if(|it| is_own && it.started(window))
-        else {
-            return;
-        };
+        let started = self.last_edit.typed.take_if(|typed| is_own && typed.started(window));
+        let Some(mut typed) = started else { return };
+
         typed.has_list = true;
-        self.forget_undo();
         let knew_order = typed.knew_order();
+        self.forget_undo();
         self.last_edit.typed = Some(typed);
+
         if !knew_order {
             self.last_edit.obstacle = Some(UNKNOWN_LIST.to_owned());
         } else if window.head.can_restore_lists {
@@ -150,9 +165,10 @@ impl Model {
 
     fn try_undo(&mut self) -> Result<(), String> {
         let is_typed = self.last_edit.typed.is_some();
-        let is_running = match self.library.undo.is_empty() {
-            true => is_typed && self.last_edit.jobs > 0 && !self.undoes_clear(),
-            false => self.library.is_editing,
+        let is_running = if self.library.undo.is_empty() {
+            is_typed && self.last_edit.jobs > 0 && !self.undoes_clear()
+        } else {
+            self.library.is_editing
         };
         if is_running || !self.changes.pending.is_empty() || self.edits.unsettled().count() > 0 {
             return Err(STILL_PENDING.to_owned());
@@ -160,20 +176,28 @@ impl Model {
         if let Some(why) = self.obstacle() {
             return Err(format!("can't undo that: {why}"));
         }
+
         let lines = std::mem::take(&mut self.library.undo);
         let mut changes: Vec<Change> = self.changes.undo.iter().rev().cloned().collect();
         if let Some(typed) = &self.last_edit.typed {
-            changes.iter_mut().for_each(|change| change.undoes = typed.revision);
+            for change in &mut changes {
+                change.undoes = typed.revision;
+            }
         }
-        if self.edits.can_undo() || lines.is_empty() && changes.is_empty() {
+
+        // If there is nothing to undo at all, this call returns the error that says so.
+        if self.edits.can_undo() || (lines.is_empty() && changes.is_empty()) {
             self.edits.undo(self.at())?;
         }
-        lines.iter().for_each(|line| self.run_edit(line));
+        for line in &lines {
+            self.run_edit(line);
+        }
         self.forget_undo();
         self.changes.pending.extend(changes);
         Ok(())
     }
 
+    /// Why the last edit cannot be undone now, if there is a reason.
     fn obstacle(&self) -> Option<&str> {
         let withdraws = self.changes.undo.iter().any(|undo| undo.call == Call::WithdrawVote);
         match self.last_edit.obstacle.as_deref() {
@@ -188,11 +212,13 @@ impl Model {
         self.forget_other_undo();
     }
 
-    /// [`Edits`](crate::tui::edits::Edits) replaces its own undo, and keeps it for a key that is
-    /// held down.
+    /// Forgets every undo except that of [`Edits`](crate::tui::edits::Edits), which replaces its
+    /// own, and keeps it for a key that is held down.
     fn forget_other_undo(&mut self) {
         self.changes.undo.clear();
-        self.changes.pending.iter_mut().for_each(|change| change.undo.clear());
+        for change in &mut self.changes.pending {
+            change.undo.clear();
+        }
         self.library.undo.clear();
         self.last_edit.obstacle = None;
         self.last_edit.typed = None;

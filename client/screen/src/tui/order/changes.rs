@@ -11,12 +11,14 @@ use jam_listener::net::connection::ClusterConnection;
 use jam_listener::print::text;
 use jam_proto::wire::v1::library_client::LibraryClient;
 use jam_proto::wire::v1::order_client::OrderClient;
-use jam_proto::wire::v1::{EditOrderRequest, Preparation, QueueReply, QueueRequest};
+use jam_proto::wire::v1::{
+    EditOrderReply, EditOrderRequest, Preparation, QueueReply, QueueRequest,
+};
 use tokio::sync::watch;
 
 use crate::order::playing_from;
 
-/// What a node is asked. A row is named by its id or by its entry number.
+/// A request to a node that changes the order. A row is named by its id or by its entry number.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::tui) enum Call {
     Play(String),
@@ -48,32 +50,34 @@ pub(in crate::tui) enum Call {
     PlayList(Box<QueueRequest>),
 }
 
+/// A call, with the data needed to describe it and to undo it.
 #[derive(Clone, Debug)]
 pub(in crate::tui) struct Change {
     pub call: Call,
     /// The song or album, for messages.
     pub subject: String,
-    /// What takes it back, from the end on. Empty: nothing does.
+    /// The calls that undo it, which are sent in reverse order. It is empty if there is no undo.
     pub undo: Vec<Call>,
-    /// If it undoes a clear or a list, the room's revision after that. Else it is ignored.
+    /// If this change undoes a clear or a list, the room's revision after that edit. Other calls
+    /// ignore it.
     pub undoes: u64,
 }
 
-/// What came of a change.
+/// The result of a change that succeeded.
 pub(in crate::tui) struct Outcome {
     pub revision: u64,
-    pub words: String,
+    pub message: String,
 }
 
 #[derive(Default)]
 pub(in crate::tui) struct Changes {
-    /// The first is being sent.
+    /// The changes that have not been answered. The first is being sent.
     pub pending: VecDeque<Change>,
-    /// Takes back the changes of the last key, from its end on.
+    /// The changes that undo those of the last key press. They are sent in reverse order.
     pub undo: Vec<Change>,
     /// The room's revision after the last change.
     pub answered: u64,
-    /// The song that the first change waits for.
+    /// The progress of the song that the first change waits for.
     pub preparing: Option<Preparation>,
 }
 
@@ -103,7 +107,7 @@ impl Change {
         Self { undo: Vec::from_iter(undo), ..self }
     }
 
-    /// Why it cannot be undone, if so.
+    /// Why the change cannot be undone, or `None` if it can.
     pub fn obstacle(&self) -> Option<String> {
         let why = match self.call {
             _ if !self.undo.is_empty() => return None,
@@ -111,20 +115,24 @@ impl Change {
             Call::RemoveGroup(_) => "not all of those songs were kept; request them again",
             Call::Move { .. } | Call::Next(_) => "the song can't return to its place; move it",
             Call::WithdrawVote => "you have withdrawn your vote; vote again",
-            _ => return Some(format!("{} has no undo", self.doing())),
+            _ => return Some(format!("{} has no undo", self.describe())),
         };
         Some(why.to_owned())
     }
 
-    /// Such as `removing Slow Tide`.
-    pub fn doing(&self) -> String {
-        format!("{} {}", self.verbs().0, self.subject).trim_end().to_owned()
+    /// Describes the change while it is pending, such as `removing Slow Tide`.
+    pub fn describe(&self) -> String {
+        let (pending, _) = self.verbs();
+        format!("{pending} {}", self.subject).trim_end().to_owned()
     }
 
-    fn done(&self) -> String {
-        format!("{} {}", self.verbs().1, self.subject).trim_end().to_owned()
+    /// Describes the change once it is done, such as `removed Slow Tide`.
+    fn describe_done(&self) -> String {
+        let (_, done) = self.verbs();
+        format!("{done} {}", self.subject).trim_end().to_owned()
     }
 
+    /// The phrases for the pending change and for the completed one.
     fn verbs(&self) -> (&'static str, &'static str) {
         match self.call {
             Call::Play(_) | Call::PlayList(_) => ("switching to", "switched to"),
@@ -143,13 +151,14 @@ impl Change {
     }
 }
 
-/// Sends a change, with retries that are applied once.
+/// Sends changes. Its retries carry the same request id, so a change is applied at most once.
 #[derive(Clone)]
 pub(in crate::tui) struct Sender {
     pub cluster: ClusterConnection,
     pub room: String,
     pub user: String,
     pub deadline: Duration,
+    /// Publishes the progress while a node prepares a song for the change.
     pub preparing: watch::Sender<Option<Preparation>>,
 }
 
@@ -157,9 +166,11 @@ impl Sender {
     pub async fn send(mut self, change: Change) -> Result<Outcome, Failure> {
         self.cluster.allow_slow_answers();
         self.preparing.send_replace(None);
-        let (doing, mut words) = (change.doing(), change.done());
-        let (mut row, mut before) =
-            (change.call.row().unwrap_or_default().to_owned(), String::new());
+        let description = change.describe();
+        let mut message = change.describe_done();
+
+        let mut row = change.call.row().unwrap_or_default().to_owned();
+        let mut before = String::new();
         let action = match change.call {
             Call::Play(_) => "play",
             Call::Remove(_) => "remove",
@@ -181,64 +192,88 @@ impl Sender {
                 before = next;
                 "move_back"
             }
+
             Call::Request { id, before: next } => {
-                let reply = self.queue(&doing, QueueRequest { id, ..Default::default() }).await?;
+                let reply =
+                    self.queue(&description, QueueRequest { id, ..Default::default() }).await?;
                 let Some(next) = next else {
-                    return Ok(Outcome { revision: reply.revision, words });
+                    return Ok(Outcome { revision: reply.revision, message });
                 };
-                (row, before) = (reply.row, next);
+                row = reply.row;
+                before = next;
                 "move"
             }
             Call::PlayList(list) => {
-                let reply =
-                    self.queue(&doing, QueueRequest { when: "now".to_owned(), ..*list }).await?;
-                let words = playing_from(&reply.title, &reply.replaced);
-                return Ok(Outcome { revision: reply.revision, words });
+                let request = QueueRequest { when: "now".to_owned(), ..*list };
+                let reply = self.queue(&description, request).await?;
+                let message = playing_from(&reply.title, &reply.replaced);
+                return Ok(Outcome { revision: reply.revision, message });
             }
         };
-        let Self { mut cluster, room, user, deadline, preparing } = self;
-        let asked = EditOrderRequest {
+
+        let reply = self.edit_order(&description, action, row, before, change.undoes).await?;
+        if action == "remove_group" && reply.count != 1 {
+            let songs = text::count(reply.count as usize, "song");
+            message = format!("removed {songs} of {}", change.subject);
+        }
+        Ok(Outcome { revision: reply.revision, message })
+    }
+
+    /// Sends an edit of the order, and repeats it for as long as the node is preparing a song.
+    async fn edit_order(
+        &mut self,
+        description: &str,
+        action: &str,
+        row: String,
+        before: String,
+        undoes: u64,
+    ) -> Result<EditOrderReply, Failure> {
+        let request = EditOrderRequest {
             report_progress: true,
-            room,
+            room: self.room.clone(),
             action: action.to_owned(),
             row,
             before,
             request: request_id(),
-            user,
-            undoes: change.undoes,
+            user: self.user.clone(),
+            undoes,
         };
-        let reply = loop {
-            cluster.extend(deadline);
-            let reply = cluster
-                .edit(&doing, &mut false, async |node, _| {
-                    node.service(OrderClient::new).edit(asked.clone()).await
-                })
-                .await?;
-            preparing.send_replace(reply.preparing.clone());
-            if reply.preparing.is_none() {
-                break reply;
-            }
-        };
-        if action == "remove_group" && reply.count != 1 {
-            words = format!(
-                "removed {} of {}",
-                text::count(reply.count as usize, "song"),
-                change.subject
-            );
-        }
-        Ok(Outcome { revision: reply.revision, words })
-    }
 
-    async fn queue(&mut self, doing: &str, songs: QueueRequest) -> Result<QueueReply, Failure> {
-        let (room, user) = (self.room.clone(), self.user.clone());
-        let request = request_id();
-        let asked = QueueRequest { room, user, request, report_progress: true, ..songs };
         loop {
             self.cluster.extend(self.deadline);
             let reply = self
                 .cluster
-                .edit(doing, &mut false, async |node, _| {
-                    node.service(LibraryClient::new).queue(asked.clone()).await
+                .edit(description, &mut false, async |node, _| {
+                    node.service(OrderClient::new).edit(request.clone()).await
+                })
+                .await?;
+            self.preparing.send_replace(reply.preparing.clone());
+            if reply.preparing.is_none() {
+                return Ok(reply);
+            }
+        }
+    }
+
+    /// Queues songs, and repeats the request for as long as the node is preparing one.
+    async fn queue(
+        &mut self,
+        description: &str,
+        songs: QueueRequest,
+    ) -> Result<QueueReply, Failure> {
+        let request = QueueRequest {
+            room: self.room.clone(),
+            user: self.user.clone(),
+            request: request_id(),
+            report_progress: true,
+            ..songs
+        };
+
+        loop {
+            self.cluster.extend(self.deadline);
+            let reply = self
+                .cluster
+                .edit(description, &mut false, async |node, _| {
+                    node.service(LibraryClient::new).queue(request.clone()).await
                 })
                 .await?;
             self.preparing.send_replace(reply.preparing.clone());

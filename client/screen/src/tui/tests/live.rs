@@ -1,4 +1,4 @@
-//! The screen and its keys while live sound takes the place of the current song.
+//! Tests of the screen and its keys while live sound replaces the current song.
 
 use super::Scene;
 use crate::live_room::{STREAM, start_station};
@@ -21,6 +21,7 @@ fn live_sound_is_shown_in_place_of_the_song_that_waits() {
         assert!(screen.contains(words), "{words}: {screen}");
     }
     assert!(scene.model.title().starts_with("▶ Radio One — Tide"));
+
     let desktop = scene.model.desktop_state();
     assert!(desktop.is_playing && desktop.may_skip && !desktop.may_seek);
     let caption = desktop.caption.expect("there is a sound");
@@ -31,11 +32,12 @@ fn live_sound_is_shown_in_place_of_the_song_that_waits() {
 fn pause_and_skip_act_on_live_sound() {
     let mut scene = with_station();
     for is_sounding in [false, true] {
-        scene.model.grant(Request::Control(Control::Toggle));
+        scene.model.handle_desktop_request(Request::Control(Control::Toggle));
         assert_eq!(scene.settle(), 1);
         assert_eq!(scene.room.is_sounding(), is_sounding);
     }
-    scene.model.grant(Request::Control(Control::Skip));
+
+    scene.model.handle_desktop_request(Request::Control(Control::Skip));
     assert_eq!(scene.settle(), 1);
     assert!(scene.room.live().is_none());
     assert_eq!(scene.queue(), "Waiting");

@@ -1,4 +1,4 @@
-//! The whole order on the screen. The tests answer for the node.
+//! Tests of the play order on the screen. The tests give the answers in place of a node.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::order::OrderWindow;
 
 const SONGS: usize = 100_000;
 
-/// The Queue view. Ann and Sam have a request each, ahead of Bob's shuffled list.
+/// The Queue view, in which Ann and Sam each have a request ahead of Bob's shuffled list.
 pub(super) fn scene() -> Scene {
     let mut scene = Scene::new(&["No.0", "No.1", "No.2"]);
     read(&mut scene);
@@ -47,6 +47,7 @@ fn row(at: usize) -> OrderRow {
         round: Some(0),
         ..row.clone()
     };
+
     match at {
         1 => OrderRow { by: "sam".into(), upvotes: 2, upvoted: true, ..request },
         2 => OrderRow {
@@ -60,7 +61,7 @@ fn row(at: usize) -> OrderRow {
     }
 }
 
-/// The screen gets the first rows, and those that it asks for.
+/// Gives the model the first rows, and those that it asks for.
 fn read(scene: &mut Scene) {
     read_with(scene, |_| {});
 }
@@ -82,20 +83,21 @@ pub(super) fn read_with(scene: &mut Scene, change: fn(&mut OrderPage)) {
         ..OrderPage::default()
     };
     change(&mut page);
+
     let mut window = OrderWindow::new(page);
     window
         .rows
         .extend(scene.model.order.visible().filter(|at| *at < SONGS).map(|at| (at, row(at))));
-    scene.model.see_order(Some(&Arc::new(window)));
+    scene.model.update_order(Some(&Arc::new(window)));
 }
 
-/// The node accepts all pending changes.
+/// Accepts all pending changes as a node would, and returns their calls.
 pub(super) fn accept(scene: &mut Scene) -> Vec<Call> {
-    let calls: Vec<Call> = scene.model.changes.pending.iter().map(|it| it.call.clone()).collect();
+    let calls: Vec<Call> =
+        scene.model.changes.pending.iter().map(|change| change.call.clone()).collect();
     for _ in &calls {
-        scene
-            .model
-            .settle_change(Ok(Outcome { revision: scene.room.revision().0, words: String::new() }));
+        let outcome = Outcome { revision: scene.room.revision().0, message: String::new() };
+        scene.model.settle_change(Ok(outcome));
     }
     calls
 }
@@ -112,7 +114,9 @@ fn sections_upvotes_and_waiting_times_fit_any_window() {
         scene.press(keys);
         screens.extend([scene.screen(40, 12), scene.screen(100, 24)]);
         for columns in [1, 5, 59, 142] {
-            (0..20).for_each(|rows| drop(scene.screen(columns, rows)));
+            for rows in 0..20 {
+                scene.screen(columns, rows);
+            }
         }
     }
     expect_file!["snapshots/order.txt"].assert_eq(&screens.join("\n"));
@@ -124,6 +128,7 @@ fn a_key_waits_for_the_last_of_100_000_rows_and_few_are_read() {
     scene.screen(100, 24);
     scene.press("Gd");
     assert!(accept(&mut scene).is_empty() && scene.model.order.visible().len() < 48);
+
     read(&mut scene);
     let screen = scene.screen(40, 12);
     for part in ["100000 of 100000", "Next from All songs", "◌ No.99999"] {
@@ -197,14 +202,15 @@ fn a_waiting_key_never_acts_on_a_row_that_a_shuffle_or_a_search_puts_there() {
 
 #[test]
 fn the_mouse_drags_a_row_across_a_heading() {
-    let (mut scene, left) = (scene(), MouseButton::Left);
+    let mut scene = scene();
+    let left = MouseButton::Left;
     for (kind, title) in [
         (MouseEventKind::Down(left), "No.5"),
         (MouseEventKind::Drag(left), "No.2"),
         (MouseEventKind::Up(left), "No.2"),
     ] {
-        let row =
-            scene.screen(80, 24).lines().position(|it| it.contains(title)).expect("drawn") as u16;
+        let screen = scene.screen(80, 24);
+        let row = screen.lines().position(|line| line.contains(title)).expect("drawn") as u16;
         scene.model.handle(&Event::Mouse(MouseEvent {
             kind,
             column: 20,
@@ -246,12 +252,13 @@ fn going_back_twice_waits_for_a_song_that_is_being_copied() {
     let (event, reply) = scene.apply("ann", &Command::Rename { name: "Friday".into() });
     scene.model.settle(Ok(reply));
     scene.deliver(event);
+
     let show = |scene: &mut Scene, entry| {
         let mut head = scene.model.order.window.as_ref().expect("it was read").head.clone();
         head.revision = scene.room.revision().0;
         head.current = Some(OrderRow { entry, ..row(0) });
         head.rows = (1..100).map(row).collect();
-        scene.model.see_order(Some(&Arc::new(OrderWindow::new(head))));
+        scene.model.update_order(Some(&Arc::new(OrderWindow::new(head))));
         scene.model.edits.send()
     };
     assert_eq!(show(&mut scene, 0), None, "the song is being copied");
@@ -266,23 +273,27 @@ fn going_back_twice_waits_for_a_song_that_is_being_copied() {
 fn without_the_order_the_entries_are_shown_and_edited() {
     let mut scene = scene();
     scene.press("Gd");
-    scene.model.see_order(None);
+    scene.model.update_order(None);
+
     assert!(scene.screen(80, 24).contains("3 songs"));
     assert_eq!((scene.settle(), accept(&mut scene)), (0, vec![]), "the key was for another row");
+
     scene.press("d");
     assert_eq!((scene.settle(), &*scene.queue()), (1, "No.0No.1"));
 }
 
 #[test]
-fn a_refill_is_no_news_and_other_notices_keep_their_order() {
+fn a_refill_is_not_reported_and_other_notices_keep_their_order() {
     let mut scene = scene();
     let add = Command::Enqueue { track: song("No.1").track, next: false, title: String::new() };
     scene.commit("bob", &add);
     scene.commit("sam", &add);
     scene.commit("bob", &Command::Play { entry: Some(EntryId(1)) });
+
     read(&mut scene);
-    let told: Vec<&str> = scene.model.room_log.0.iter().rev().map(|it| &*it.1).collect();
-    assert_eq!(told, ["sam added Jam — No.1", "bob pressed play"]);
+    let logged: Vec<&str> =
+        scene.model.room_log.lines.iter().rev().map(|line| &*line.text).collect();
+    assert_eq!(logged, ["sam added Jam — No.1", "bob pressed play"]);
 }
 
 #[test]
@@ -290,6 +301,6 @@ fn the_desktop_sees_the_list_and_sets_its_shuffle() {
     let mut scene = scene();
     let playing = scene.model.desktop_state();
     assert_eq!((playing.is_shuffled, playing.origin.as_deref()), (true, Some("from All songs")));
-    scene.model.grant(Request::Shuffle(false));
+    scene.model.handle_desktop_request(Request::Shuffle(false));
     assert_eq!(accept(&mut scene), [Call::Shuffle(false)]);
 }

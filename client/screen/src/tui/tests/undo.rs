@@ -21,7 +21,7 @@ fn after_a_move() -> Scene {
     scene
 }
 
-/// Ends the commands that run, and counts them.
+/// Ends the running commands with this line of output, and returns their number.
 fn end_jobs(scene: &mut Scene, line: &str) -> usize {
     let effects = scene.model.take_effects();
     let count = effects.iter().filter(|effect| matches!(effect, Effect::Run(_))).count();
@@ -48,6 +48,7 @@ fn a_like_is_undone_only_if_it_was_new_and_never_the_move_before_it() {
         let mut scene = after_a_move();
         scene.press("l");
         end_jobs(&mut scene, answer);
+
         scene.press("u");
         assert_eq!(end_jobs(&mut scene, "unliked B"), jobs, "{answer}");
         scene.press("u");
@@ -57,7 +58,7 @@ fn a_like_is_undone_only_if_it_was_new_and_never_the_move_before_it() {
 }
 
 #[test]
-fn a_command_without_an_undo_says_so_and_one_that_only_reads_is_no_edit() {
+fn a_command_without_an_undo_says_so_and_a_query_keeps_the_undo() {
     let mut scene = after_a_move();
     scene.press(":rename Late\r");
     scene.press("u");
@@ -76,19 +77,20 @@ fn a_command_without_an_undo_says_so_and_one_that_only_reads_is_no_edit() {
 }
 
 #[test]
-fn all_songs_of_an_add_are_taken_back_and_none_from_another_terminal() {
-    for (is_followed, queue) in [(false, "AB"), (true, "ABABA")] {
+fn undo_removes_all_songs_of_an_add_and_none_from_another_terminal() {
+    for (adds_from_elsewhere, queue) in [(false, "AB"), (true, "ABABA")] {
         let mut scene = Scene::new(&["A", "B"]);
         scene.press(":add a.mp3 b.mp3\r");
         scene.commit("ann", &add("A"));
         scene.commit("ann", &add("B"));
         end_jobs(&mut scene, "added");
-        if is_followed {
+        if adds_from_elsewhere {
             scene.pass(1_000);
             scene.commit("ann", &add("A"));
         }
+
         scene.press("u");
-        assert_eq!(scene.toast().contains("outside this screen"), is_followed);
+        assert_eq!(scene.toast().contains("outside this screen"), adds_from_elsewhere);
         scene.settle();
         assert_eq!(scene.queue(), queue);
     }
@@ -101,13 +103,14 @@ fn a_song_that_was_played_by_its_id_leaves_the_queue_again() {
     scene.commit("ann", &add("B"));
     scene.commit("ann", &Command::Jump { entry: EntryId(3) });
     end_jobs(&mut scene, "playing B");
+
     scene.press("u");
     scene.settle();
     assert_eq!(scene.queue(), "AB");
 }
 
 #[test]
-fn a_list_that_the_screen_had_not_read_yet_is_not_taken_back() {
+fn a_list_that_the_screen_had_not_read_yet_is_not_undone() {
     let mut scene = ordered();
     scene.commit("ann", &add("No.1"));
     scene.press(":play song-7\r");
@@ -118,6 +121,7 @@ fn a_list_that_the_screen_had_not_read_yet_is_not_taken_back() {
         list.title = "Tides".into();
         list.by = "ann".into();
     });
+
     scene.press("u");
     assert!(scene.toast().contains("started before that command"), "{}", scene.toast());
 }
@@ -153,7 +157,7 @@ fn an_album_and_a_song_that_left_its_list_are_restored() {
 }
 
 #[test]
-fn a_list_that_a_command_has_started_is_taken_back() {
+fn a_list_that_a_command_has_started_is_undone() {
     for line in
         [":play album-3\r", ":play --find Tides\r", ":play --shuffle\r", ":mix daily --play\r"]
     {
@@ -170,6 +174,7 @@ fn a_list_that_a_command_has_started_is_taken_back() {
             list.title = "Tides".into();
             list.by = "ann".into();
         });
+
         scene.press("u");
         let undoes = scene.model.changes.pending.front().map(|change| change.undoes);
         assert_eq!(undoes, Some(revision), "{line}");
@@ -183,7 +188,8 @@ fn undoing_a_move_gives_a_request_its_turn_back() {
     let read = scene.model.order.shown().expect("the scene has an order");
     let mut window = OrderWindow { head: read.head.clone(), rows: read.rows.clone() };
     window.rows.get_mut(&1).expect("a request").sorted = true;
-    scene.model.see_order(Some(&Arc::new(window)));
+    scene.model.update_order(Some(&Arc::new(window)));
+
     scene.press("jJ");
     accept(&mut scene);
     scene.press("u");
@@ -196,7 +202,8 @@ fn somebody_elses_clear_is_not_undone() {
     scene.commit("bob", &Command::Clear);
     let revision = scene.room.revision().0;
     let page = OrderPage { revision, can_undo_clear: true, ..OrderPage::default() };
-    scene.model.see_order(Some(&Arc::new(OrderWindow::new(page))));
+    scene.model.update_order(Some(&Arc::new(OrderWindow::new(page))));
+
     scene.press("u");
     assert!(scene.toast().starts_with("there is no edit of yours"));
     assert_eq!(accept(&mut scene), []);

@@ -1,4 +1,4 @@
-//! Each view at three sizes. `UPDATE_EXPECT=1` writes the snapshots anew; read the difference
+//! Snapshots of each view at three sizes. `UPDATE_EXPECT=1` rewrites them; read the difference
 //! before you commit it.
 
 use std::time::Duration;
@@ -14,6 +14,7 @@ use jam_proto::wire::v1 as wire;
 use super::super::action::{Action, View};
 use super::super::details::{COVER_SIDE, Details};
 use super::super::fetches::Fetched;
+use super::super::health::Node;
 use super::super::jobs::{Ended, Purpose, Upload};
 use super::super::library::Item;
 use super::super::model::Target;
@@ -29,7 +30,7 @@ const TITLES: [&str; 6] = [
     "Small Hours",
 ];
 
-/// Some minutes into an evening: people, a vote, a note, and a leader that was lost.
+/// A scene some minutes into an evening, with several people, a vote, a note, and a failover.
 fn evening() -> Scene {
     let mut scene = Scene::new(&TITLES);
     let entry = EntryId(1);
@@ -41,24 +42,31 @@ fn evening() -> Scene {
         );
     }
     scene.commit("bob", &Command::Note { entry: EntryId(2), text: "for Sam's birthday".into() });
+
     for second in 0..100 {
         scene.pass(1000);
         scene.model.tick(&[]);
         if second == 70 {
             let failover = News::Failover { from: 1, to: 2, silent_ns: 0, moved: None };
             let line = "node 2 leads after node 1: 310 ms without a leader, no frame lost";
-            scene.model.hear(&failover, &[line.to_owned()], None);
+            scene.model.handle_news(&failover, &[line.to_owned()], None);
         }
     }
+
     scene.commit("sam", &Command::Vote { entry, present: 3 });
-    scene.model.here = [("sam", 1_200_000), ("ann", 85_000), ("bob", 92_000)].map(listener).into();
-    scene.model.take(Fetched::Details(Box::new(details())));
-    scene.model.take(Fetched::Songs(TITLES.map(|title| Item::song(song(title))).into()));
-    scene.model.take(Fetched::Nodes([(1, "voter"), (2, "leader"), (3, "voter")].map(node).into()));
+    scene.model.here =
+        vec![listener("sam", 1_200_000), listener("ann", 85_000), listener("bob", 92_000)];
+    scene.model.handle_fetched(Fetched::Details(Box::new(details())));
+    scene.model.handle_fetched(Fetched::Songs(TITLES.map(|title| Item::song(song(title))).into()));
+    scene.model.handle_fetched(Fetched::Nodes(vec![
+        node(1, "voter"),
+        node(2, "leader"),
+        node(3, "voter"),
+    ]));
     scene
 }
 
-fn listener((user, bound_ns): (&str, i64)) -> wire::Listener {
+fn listener(user: &str, bound_ns: i64) -> wire::Listener {
     wire::Listener {
         user: user.to_owned(),
         device: "USB headphones".to_owned(),
@@ -71,11 +79,14 @@ fn listener((user, bound_ns): (&str, i64)) -> wire::Listener {
     }
 }
 
-fn node((id, role): (u64, &str)) -> (wire::NodeStatus, Option<Duration>) {
-    let (address, role, alive) = (format!("10.0.0.{id}:7701"), role.to_owned(), id != 1);
+/// Node 1 is down.
+fn node(id: u64, role: &str) -> Node {
+    let address = format!("10.0.0.{id}:7701");
+    let role = role.to_owned();
+    let alive = id != 1;
     let status =
         wire::NodeStatus { id, address, role, applied: 4711, alive, place: id, is_drained: false };
-    (status, alive.then(|| Duration::from_micros(200 * id)))
+    Node { status, round_trip: alive.then(|| Duration::from_micros(200 * id)) }
 }
 
 fn details() -> Details {
@@ -97,26 +108,26 @@ fn snapshot(scene: &mut Scene, name: &str) {
 }
 
 #[test]
-fn now() {
+fn the_now_view_matches_its_snapshot() {
     snapshot(&mut evening(), "now");
 }
 
 #[test]
-fn queue_with_marks_and_a_pending_move() {
+fn the_queue_with_marks_and_a_pending_move_matches_its_snapshot() {
     let mut scene = evening();
     scene.press("2jjjjKjxg");
     snapshot(&mut scene, "queue");
 }
 
 #[test]
-fn people() {
+fn the_people_view_matches_its_snapshot() {
     let mut scene = evening();
     scene.press("3");
     snapshot(&mut scene, "people");
 }
 
 #[test]
-fn library_with_a_search_and_uploads() {
+fn the_library_with_a_search_and_uploads_matches_its_snapshot() {
     let mut scene = evening();
     let upload =
         |name: &str, sent_bytes| Upload { name: name.into(), sent_bytes, bytes: 8_000_000 };
@@ -126,25 +137,26 @@ fn library_with_a_search_and_uploads() {
 }
 
 #[test]
-fn health() {
+fn the_health_view_matches_its_snapshot() {
     let mut scene = evening();
     scene.press("5");
     snapshot(&mut scene, "health");
 }
 
 #[test]
-fn help() {
+fn the_help_matches_its_snapshot() {
     let mut scene = evening();
     scene.press("?");
     snapshot(&mut scene, "help");
 }
 
 #[test]
-fn no_window_is_too_small() {
+fn drawing_does_not_panic_in_a_small_window() {
     let invited = |scene: &mut Scene| {
         let lines = vec![format!("https://jam.example.net/j/ABCD-EFGH-JKMN#{}", "0".repeat(32))];
         scene.model.end_job(Ended { purpose: Purpose::Invite, lines, result: Ok(()) });
     };
+
     for mut scene in [evening(), Scene::new(&[])] {
         for keys in ["1", "2", "3", "4", "5", "?", "\x1b:夜に駆ける", ""] {
             scene.press(keys);
@@ -152,26 +164,34 @@ fn no_window_is_too_small() {
                 invited(&mut scene);
             }
             for columns in [1, 2, 5, 12, 30, 59, 60, 78, 142] {
-                (0..20).for_each(|rows| drop(scene.screen(columns, rows)));
+                for rows in 0..20 {
+                    scene.screen(columns, rows);
+                }
             }
         }
     }
 }
 
 #[test]
-fn the_mouse_finds_what_was_drawn() {
+fn a_click_acts_on_the_target_that_was_drawn_there() {
     let mut scene = evening();
-    let click = |scene: &mut Scene, wanted: Target, (right, down): (u16, u16)| {
+    let click = |scene: &mut Scene, wanted: Target, right: u16, down: u16| {
         scene.screen(80, 24);
-        let (area, _) = scene.model.targets.iter().rfind(|it| it.1 == wanted).expect("it is drawn");
-        let (column, row, modifiers) = (area.x + right, area.y + down, KeyModifiers::NONE);
-        let kind = MouseEventKind::Down(MouseButton::Left);
-        scene.model.handle(&Event::Mouse(MouseEvent { kind, column, row, modifiers }));
+        let drawn = scene.model.targets.iter().rfind(|drawn| drawn.target == wanted);
+        let area = drawn.expect("it is drawn").area;
+        scene.model.handle(&Event::Mouse(MouseEvent {
+            kind: MouseEventKind::Down(MouseButton::Left),
+            column: area.x + right,
+            row: area.y + down,
+            modifiers: KeyModifiers::NONE,
+        }));
     };
-    click(&mut scene, Target::Timeline, (39, 0));
+
+    click(&mut scene, Target::Timeline, 39, 0);
     scene.settle();
     assert_eq!(scene.toast(), "ann moved to 2:19", "the middle of the waveform");
-    click(&mut scene, Target::Button(Action::Show(View::Queue)), (0, 0));
-    click(&mut scene, Target::Rows(0), (5, 4));
+
+    click(&mut scene, Target::Button(Action::Show(View::Queue)), 0, 0);
+    click(&mut scene, Target::Rows(0), 5, 4);
     assert_eq!(scene.model.queue.selected().map(|entry| &*entry.title), Some("Paper Boats"));
 }

@@ -1,4 +1,4 @@
-//! What people expect from other terminal players.
+//! Tests of the conventions that people expect from other terminal players.
 
 use super::super::library::Item;
 use super::Scene;
@@ -31,7 +31,7 @@ fn tab_completes_commands_and_flags() {
         ("inv", "invite"),
     ] {
         scene.press(&format!("\x1b:{typed}\t"));
-        assert_eq!(scene.model.prompt.as_ref().map(|it| it.input.value()), Some(line));
+        assert_eq!(scene.model.prompt.as_ref().map(|prompt| prompt.input.value()), Some(line));
     }
     assert_eq!(scene.toast(), "invite  invites");
 }
@@ -54,6 +54,7 @@ fn the_file_browser_lists_only_music() -> std::io::Result<()> {
     for (name, content) in files {
         std::fs::write(folder.path().join(name), content)?;
     }
+
     let names: Vec<_> = Item::all_in(folder.path())?.into_iter().map(|item| item.name).collect();
     assert_eq!(names, ["live/", "a.MP3", "b.m3u", "c"]);
     Ok(())
