@@ -1,30 +1,30 @@
-//! Simulated machines: clocks, disks and a network that are made up from a seed.
+//! Deterministic simulation: machines whose clocks, disks and network are generated from a seed.
 //!
-//! The nodes and clients of a simulation are the real code, over a [`jam_world::World`] that comes
-//! from a [`Machine`]. A machine outlives its processes: each [`Machine::world`] begins a *life*,
-//! and what an earlier life still holds fails from then on.
+//! The nodes and clients of a simulation are the real code, running on a [`jam_world::World`] that
+//! a [`Machine`] provides. A machine outlives its processes. Each call of [`Machine::world`] begins
+//! a new *incarnation*, and the handles of earlier incarnations fail from then on.
 //!
-//! A [`SimHosts`] wires machines by turmoil's network, runs a process on each, all in one thread,
-//! and breaks what its director wants broken, between two steps:
+//! A [`SimHosts`] connects the machines by turmoil's network, and runs one process on each, all in
+//! one thread. Faults are injected between its steps:
 //!
-//! | what happens | |
+//! | Fault | Method |
 //! | --- | --- |
-//! | a process is killed | [`SimHosts::kill`] |
-//! | a process is stopped, as by SIGSTOP | [`SimHosts::stop`] |
-//! | a machine sleeps | [`SimHosts::suspend`] |
-//! | the power goes | [`SimHosts::cut_power`], and later [`Machine::power_up`] |
-//! | the power goes within a step | [`Disk::light_fuse`], and [`SimHosts::cut_power`] once [`Disk::is_dark`] |
-//! | messages are lost or wait | [`SimHosts::cut`], [`SimHosts::hold`] |
-//! | a disk fails, is full, is slow | [`Machine::disk`] |
+//! | A process is killed | [`SimHosts::kill`] |
+//! | A process is stopped, as by SIGSTOP | [`SimHosts::stop`] |
+//! | A machine is suspended | [`SimHosts::suspend`] |
+//! | The power fails | [`SimHosts::cut_power`], and later [`Machine::power_up`] |
+//! | The power fails during a write | [`Disk::light_fuse`], and later [`SimHosts::cut_power`] |
+//! | Messages are lost or delayed | [`SimHosts::cut`], [`SimHosts::hold`] |
+//! | A disk fails, is full or is slow | [`Machine::disk`] |
 //!
-//! Every draw comes from a [`Stream`](crate::history::seed::Stream) of its own purpose, so that one
-//! draw more in one place leaves all other places as they were. What the process draws from the
-//! operating system is taken over by [`entropy`], and time goes on by [`SimHosts::step`] only.
+//! Each component draws its random numbers from its own [`Stream`](crate::history::seed::Stream),
+//! so an extra draw in one does not affect the others. [`entropy`] replaces the operating system's
+//! randomness, and time advances only in [`SimHosts::step`].
 
 mod backups;
-mod copy_counter;
 pub mod clock;
 pub mod command;
+mod copy_counter;
 mod departures;
 mod director;
 pub mod disk;

@@ -1,9 +1,9 @@
 //! The clocks of one machine.
 //!
-//! All are arithmetic on true time. A machine's crystal is off by a constant of up to ±100 ppm, and
-//! its raw clock with it; the monotonic clock and the time of day are steered by NTP to within 1
-//! ppm on every other machine, and follow the crystal on the rest. A suspend stops the raw and the
-//! monotonic clock; a boot begins them anew and gives them another id.
+//! All are computed from the simulation's true time. A machine's crystal has a constant rate error
+//! of up to ±100 ppm, which its raw clock shares. On half of the machines, NTP keeps the monotonic
+//! clock and the wall clock within 1 ppm. On the others, they follow the crystal. A suspend stops
+//! the raw and the monotonic clock. A boot resets both, and changes the boot id.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
@@ -12,214 +12,230 @@ use super::time::Time;
 use crate::history::seed::Stream;
 use crate::workload::TrueClock;
 
-/// What the worst crystal that a promise has to bear is off, in parts in 10^9.
+pub(super) const MILLISECOND_NS: i64 = 1_000_000;
+pub(super) const SECOND_NS: i64 = 1_000_000_000;
+const DAY_NS: i64 = 86_400 * SECOND_NS;
+
+/// The largest rate error of a crystal that Jam must tolerate, in parts per billion.
 const CRYSTAL_PPB_MAX: i64 = 100_000;
-/// What is left of it where NTP steers, in parts in 10^9.
+/// The largest rate error of a clock that NTP steers, in parts per billion.
 const STEERED_PPB_MAX: i64 = 1_000;
-const SECOND_NS: i64 = 1_000_000_000;
-/// 2030-01-01: the time of day when a simulation begins, on a machine whose clock is right.
+/// The largest error of a wall clock that has been set.
+const WALL_ERROR_NS_MAX: i64 = 50 * MILLISECOND_NS;
+/// The largest error of a wall clock that has never been set. A node refuses the guests of another
+/// whose date is 90 days behind its own, so two clocks must differ by less.
+const UNSET_WALL_ERROR_NS_MAX: i64 = 40 * DAY_NS;
+/// 2030-01-01, which a correct wall clock shows when a simulation begins.
 const EPOCH: Duration = Duration::from_secs(1_893_456_000);
-/// How far into a step readings may be. Less than a step at any rate, so that clocks never go back.
+/// How far into a step a reading may be. It is less than a step at any clock rate, so that clocks
+/// never go back.
 const PHASE_NS_MAX: i64 = 900_000;
 
-/// A machine's clocks. Each reading takes a few microseconds of a seeded length, so that two are
-/// never the same and what is measured is not a whole number of milliseconds.
+/// A machine's clocks. Each reading takes a few microseconds, drawn from the seed, so that no two
+/// readings are equal and measured durations are not whole milliseconds.
 #[derive(Debug)]
 pub struct Clocks {
     time: Arc<Time>,
-    hands: Mutex<Hands>,
+    state: Mutex<ClockState>,
 }
 
 #[derive(Debug)]
-struct Hands {
+struct ClockState {
     draws: Stream,
+    /// The rate error of the raw clock, in parts per billion.
     raw_ppb: i64,
+    /// The rate error of the other clocks, in parts per billion.
     mono_ppb: i64,
     boot_id: String,
-    /// What all clocks but the time of day showed at the boot.
-    up_at_boot_ns: i64,
+    /// What all clocks except the wall clock showed at `booted_at_ns`.
+    initial_uptime_ns: i64,
+    /// The true time of the last boot, or of the machine's creation.
     booted_at_ns: i64,
-    /// True time spent asleep since the boot, without the sleep that goes on.
+    /// The true time spent suspended since the boot, without the current suspend.
     slept_ns: i64,
     asleep_since_ns: Option<i64>,
-    wall_off_ns: i64,
-    /// The step of the last reading, and how far into it that was.
+    wall_offset_ns: i64,
+    /// The start of the step of the last reading.
     step_ns: i64,
+    /// How far into that step the last reading was.
     phase_ns: i64,
 }
 
 impl Clocks {
-    /// Those of a machine that was booted some time ago.
+    /// Creates the clocks of a machine that has been running for some time.
     pub fn new(seed: u64, machine: &str, time: Arc<Time>) -> Self {
         let mut draws = Stream::new(seed, &format!("clocks of {machine}"));
         let raw_ppb = draws.within(-CRYSTAL_PPB_MAX..=CRYSTAL_PPB_MAX);
         let steered_ppb = draws.within(-STEERED_PPB_MAX..=STEERED_PPB_MAX);
         let mono_ppb = if draws.one_in(2) { steered_ppb } else { raw_ppb };
-        // Days, and for one in eight a time of day that nobody ever set.
-        let up_at_boot_ns = draws.within(SECOND_NS..=30 * 86_400 * SECOND_NS);
-        let wall_off_ns = if draws.one_in(8) {
-            // A node refuses the guests of another whose date is 90 days behind its own.
-            draws.within(-40 * 86_400 * SECOND_NS..=40 * 86_400 * SECOND_NS)
-        } else {
-            draws.within(-SECOND_NS / 20..=SECOND_NS / 20)
-        };
+
+        let initial_uptime_ns = draws.within(SECOND_NS..=30 * DAY_NS);
+        let is_wall_unset = draws.one_in(8);
+        let wall_error_ns_max =
+            if is_wall_unset { UNSET_WALL_ERROR_NS_MAX } else { WALL_ERROR_NS_MAX };
+        let wall_offset_ns = draws.within(-wall_error_ns_max..=wall_error_ns_max);
+
         let booted_at_ns = time.now_ns();
-        let hands = Hands {
+        let state = ClockState {
             boot_id: boot_id(&mut draws),
             draws,
             raw_ppb,
             mono_ppb,
-            up_at_boot_ns,
+            initial_uptime_ns,
             booted_at_ns,
             slept_ns: 0,
             asleep_since_ns: None,
-            wall_off_ns,
+            wall_offset_ns,
             step_ns: booted_at_ns,
             phase_ns: 0,
         };
-        Self { time, hands: Mutex::new(hands) }
+        Self { time, state: Mutex::new(state) }
     }
 
-    /// Boots: another boot id, and clocks that begin anew.
+    /// Draws a new boot id, and resets all clocks except the wall clock.
     pub(super) fn boot(&self) {
         let now_ns = self.time.now_ns();
-        let mut hands = self.hands();
-        hands.boot_id = boot_id(&mut hands.draws);
-        hands.up_at_boot_ns = hands.draws.within(3 * SECOND_NS..=30 * SECOND_NS);
-        hands.booted_at_ns = now_ns;
-        hands.slept_ns = 0;
-        hands.asleep_since_ns = None;
+        let mut state = self.state();
+        state.boot_id = boot_id(&mut state.draws);
+        state.initial_uptime_ns = state.draws.within(3 * SECOND_NS..=30 * SECOND_NS);
+        state.booted_at_ns = now_ns;
+        state.slept_ns = 0;
+        state.asleep_since_ns = None;
     }
 
     /// Stops the raw and the monotonic clock until [`Clocks::wake`].
     pub(super) fn suspend(&self) {
         let now_ns = self.time.now_ns();
-        // A reading of this step may have been ahead of its beginning.
-        let mut hands = self.hands();
-        let last_ns = hands.step_ns + hands.phase_ns;
-        hands.asleep_since_ns.get_or_insert(now_ns.max(last_ns));
+        let mut state = self.state();
+        // A reading in this step may be later than the step's start, and clocks must not go back.
+        let last_ns = state.step_ns + state.phase_ns;
+        state.asleep_since_ns.get_or_insert(now_ns.max(last_ns));
     }
 
     /// Ends a suspend.
     pub(super) fn wake(&self) {
         let now_ns = self.time.now_ns();
-        let mut hands = self.hands();
-        if let Some(since_ns) = hands.asleep_since_ns.take() {
-            hands.slept_ns += (now_ns - since_ns).max(0);
+        let mut state = self.state();
+        if let Some(since_ns) = state.asleep_since_ns.take() {
+            state.slept_ns += (now_ns - since_ns).max(0);
         }
     }
 
-    /// Sets the time of day by so much off what it is.
+    /// Moves the wall clock forward, or backward if `by_ns` is negative.
     pub(super) fn jump_wall(&self, by_ns: i64) {
-        self.hands().wall_off_ns += by_ns;
+        self.state().wall_offset_ns += by_ns;
     }
 
     /// Whether the machine is suspended.
     pub fn is_asleep(&self) -> bool {
-        self.hands().asleep_since_ns.is_some()
+        self.state().asleep_since_ns.is_some()
     }
 
-    /// How far the raw clock's rate is off true time's, in parts in 10^9.
+    /// The rate error of the raw clock against true time, in parts per billion.
     pub fn raw_ppb(&self) -> i64 {
-        self.hands().raw_ppb
+        self.state().raw_ppb
     }
 
-    /// What the raw clock shows at a true time since the last boot and the last suspend; for
-    /// judges.
+    /// What the raw clock shows at a true time, which must be after the last boot and the last
+    /// suspend. This is for checkers.
     pub fn raw_at(&self, true_ns: i64) -> i64 {
-        self.hands().raw_at(true_ns)
+        self.state().raw_at(true_ns)
     }
 
-    /// What the monotonic clock shows at a true time since the last boot and the last suspend; for
-    /// judges.
+    /// What the monotonic clock shows at a true time, which must be after the last boot and the
+    /// last suspend. This is for checkers.
     pub fn mono_at(&self, true_ns: i64) -> i64 {
-        self.hands().mono_at(true_ns)
+        self.state().mono_at(true_ns)
     }
 
-    fn read<T>(&self, read: impl FnOnce(&Hands, i64) -> T) -> T {
-        let mut hands = self.hands();
-        let true_ns = hands.look(self.time.now_ns());
-        read(&hands, true_ns)
+    /// Takes a reading. `clock_at` computes a clock's value from the true time of the reading.
+    fn read<T>(&self, clock_at: impl FnOnce(&ClockState, i64) -> T) -> T {
+        let mut state = self.state();
+        let true_ns = state.next_reading_ns(self.time.now_ns());
+        clock_at(&state, true_ns)
     }
 
-    fn hands(&self) -> MutexGuard<'_, Hands> {
-        self.hands.lock().unwrap_or_else(PoisonError::into_inner)
+    fn state(&self) -> MutexGuard<'_, ClockState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Since the last boot and the last suspend.
+/// The conversions are valid only for readings after the last boot and the last suspend.
 impl TrueClock for Clocks {
     fn true_at_raw(&self, raw_ns: i64) -> f64 {
-        let hands = self.hands();
-        hands.true_at(raw_ns, hands.raw_ppb)
+        let state = self.state();
+        state.true_at(raw_ns, state.raw_ppb)
     }
 
     fn true_at_mono(&self, mono_ns: i64) -> f64 {
-        let hands = self.hands();
-        hands.true_at(mono_ns, hands.mono_ppb)
+        let state = self.state();
+        state.true_at(mono_ns, state.mono_ppb)
     }
 
     fn mono_rate(&self) -> f64 {
-        1.0 + self.hands().mono_ppb as f64 * 1e-9
+        1.0 + self.state().mono_ppb as f64 * 1e-9
     }
 }
 
 impl jam_world::Clock for Clocks {
     fn raw_ns(&self) -> i64 {
-        self.read(Hands::raw_at)
+        self.read(ClockState::raw_at)
     }
 
     fn mono_ns(&self) -> i64 {
-        self.read(Hands::mono_at)
+        self.read(ClockState::mono_at)
     }
 
     fn boottime_ns(&self) -> i64 {
-        self.read(Hands::boottime_at)
+        self.read(ClockState::boottime_at)
     }
 
     fn wall(&self) -> SystemTime {
-        self.read(Hands::wall_at)
+        self.read(ClockState::wall_at)
     }
 
     fn boot_id(&self) -> String {
-        self.hands().boot_id.clone()
+        self.state().boot_id.clone()
     }
 }
 
-impl Hands {
-    /// The true time of a reading in the step that began at `step_ns`: later than that of any other
-    /// one.
-    fn look(&mut self, step_ns: i64) -> i64 {
+impl ClockState {
+    /// Draws the true time of a reading in the step that began at `step_ns`. It is later than that
+    /// of all earlier readings.
+    fn next_reading_ns(&mut self, step_ns: i64) -> i64 {
         if step_ns > self.step_ns {
             self.step_ns = step_ns;
             self.phase_ns = self.draws.within(0..=PHASE_NS_MAX / 3);
         } else {
-            // Never reaches the end, however often it is read.
+            // Each reading uses a small part of the remaining time, so any number fit into a step.
             let left_ns = PHASE_NS_MAX - self.phase_ns;
             self.phase_ns += self.draws.within(0..=left_ns / 32).max(1).min(left_ns);
         }
         self.step_ns + self.phase_ns
     }
 
+    /// The true time between the boot and `true_ns` in which the machine was not suspended.
     fn awake_ns(&self, true_ns: i64) -> i64 {
-        true_ns.min(self.asleep_since_ns.unwrap_or(true_ns)) - self.booted_at_ns - self.slept_ns
+        let awake_until_ns = true_ns.min(self.asleep_since_ns.unwrap_or(true_ns));
+        awake_until_ns - self.booted_at_ns - self.slept_ns
     }
 
+    /// The true time between the boot and `true_ns` in which the machine was suspended.
     fn asleep_ns(&self, true_ns: i64) -> i64 {
         self.slept_ns + self.asleep_since_ns.map_or(0, |since_ns| (true_ns - since_ns).max(0))
     }
 
     fn raw_at(&self, true_ns: i64) -> i64 {
-        self.up_at_boot_ns + at_rate(self.awake_ns(true_ns), self.raw_ppb)
+        self.initial_uptime_ns + at_rate(self.awake_ns(true_ns), self.raw_ppb)
     }
 
     fn mono_at(&self, true_ns: i64) -> i64 {
-        self.up_at_boot_ns + at_rate(self.awake_ns(true_ns), self.mono_ppb)
+        self.initial_uptime_ns + at_rate(self.awake_ns(true_ns), self.mono_ppb)
     }
 
-    /// When a clock of that rate shows this.
+    /// The true time at which a clock with the rate error `ppb` shows `shown_ns`.
     fn true_at(&self, shown_ns: i64, ppb: i64) -> f64 {
-        let awake_ns = (shown_ns - self.up_at_boot_ns) as f64 / (1.0 + ppb as f64 * 1e-9);
+        let awake_ns = (shown_ns - self.initial_uptime_ns) as f64 / (1.0 + ppb as f64 * 1e-9);
         awake_ns + (self.booted_at_ns + self.slept_ns) as f64
     }
 
@@ -228,14 +244,14 @@ impl Hands {
     }
 
     fn wall_at(&self, true_ns: i64) -> SystemTime {
-        let since_ns = at_rate(true_ns, self.mono_ppb) + self.wall_off_ns;
-        let by = Duration::from_nanos(since_ns.unsigned_abs());
+        let since_epoch_ns = at_rate(true_ns, self.mono_ppb) + self.wall_offset_ns;
+        let distance = Duration::from_nanos(since_epoch_ns.unsigned_abs());
         let epoch = SystemTime::UNIX_EPOCH + EPOCH;
-        if since_ns < 0 { epoch - by } else { epoch + by }
+        if since_epoch_ns < 0 { epoch - distance } else { epoch + distance }
     }
 }
 
-/// What a clock that is off by so much counts in a true time.
+/// How far a clock with the rate error `ppb` advances in `true_ns` of true time.
 fn at_rate(true_ns: i64, ppb: i64) -> i64 {
     true_ns + (i128::from(true_ns) * i128::from(ppb) / 1_000_000_000) as i64
 }
@@ -249,6 +265,23 @@ mod tests {
     use jam_world::Clock;
 
     use super::*;
+
+    /// One reading of each clock.
+    struct Readings {
+        raw_ns: i64,
+        mono_ns: i64,
+        boottime_ns: i64,
+        wall: SystemTime,
+    }
+
+    fn read_all(clocks: &Clocks) -> Readings {
+        Readings {
+            raw_ns: clocks.raw_ns(),
+            mono_ns: clocks.mono_ns(),
+            boottime_ns: clocks.boottime_ns(),
+            wall: clocks.wall(),
+        }
+    }
 
     fn clocks(seed: u64) -> (Clocks, Arc<Time>) {
         let time = Time::new();
@@ -269,7 +302,7 @@ mod tests {
                 assert!(
                     (clocks.true_at_mono(clocks.mono_at(true_ns)) - true_ns as f64).abs() < 2.0
                 );
-                // A reading is in its step.
+                // A reading lies within its step.
                 assert!(
                     (0..SECOND_NS / 1000).contains(&(clocks.raw_ns() - clocks.raw_at(true_ns)))
                 );
@@ -281,12 +314,12 @@ mod tests {
     fn no_clock_goes_back_within_a_step_or_between_two() {
         for seed in 0..20 {
             let (clocks, time) = clocks(seed);
-            let mut last = (0, 0, 0);
+            let mut last = [0; 3];
             for step in 0..50 {
                 time.set(Duration::from_millis(step));
                 for _ in 0..100 {
-                    let now = (clocks.raw_ns(), clocks.mono_ns(), clocks.boottime_ns());
-                    assert!(now.0 > last.0 && now.1 > last.1 && now.2 > last.2);
+                    let now = [clocks.raw_ns(), clocks.mono_ns(), clocks.boottime_ns()];
+                    assert!(now.iter().zip(&last).all(|(now, last)| now > last));
                     last = now;
                 }
             }
@@ -294,35 +327,39 @@ mod tests {
     }
 
     #[test]
-    fn a_suspend_stops_all_but_boottime_and_the_time_of_day() {
+    fn a_suspend_stops_all_clocks_except_boottime_and_the_wall_clock() {
         let (clocks, time) = clocks(3);
         time.set(Duration::from_secs(5));
-        let before = (clocks.raw_ns(), clocks.mono_ns(), clocks.boottime_ns(), clocks.wall());
+        let before = read_all(&clocks);
         let boot = clocks.boot_id();
+
         clocks.suspend();
         time.set(Duration::from_secs(65));
         assert!(clocks.is_asleep());
-        assert!(clocks.raw_ns() - before.0 < SECOND_NS / 1000);
+        assert!(clocks.raw_ns() - before.raw_ns < SECOND_NS / 1000);
+
         clocks.wake();
-        let after = (clocks.raw_ns(), clocks.mono_ns(), clocks.boottime_ns(), clocks.wall());
-        assert!((0..SECOND_NS / 1000).contains(&(after.0 - before.0)));
-        assert!((0..SECOND_NS / 1000).contains(&(after.1 - before.1)));
-        let slept_ns = (after.2 - before.2) - (after.1 - before.1);
+        let after = read_all(&clocks);
+        assert!((0..SECOND_NS / 1000).contains(&(after.raw_ns - before.raw_ns)));
+        assert!((0..SECOND_NS / 1000).contains(&(after.mono_ns - before.mono_ns)));
+        let slept_ns = (after.boottime_ns - before.boottime_ns) - (after.mono_ns - before.mono_ns);
         assert!((slept_ns - 60 * SECOND_NS).abs() < SECOND_NS / 1000);
-        let wall = after.3.duration_since(before.3).expect("goes on");
+        let wall = after.wall.duration_since(before.wall).expect("goes on");
         assert!(wall.abs_diff(Duration::from_secs(60)) < Duration::from_millis(10));
         assert_eq!(clocks.boot_id(), boot);
     }
 
     #[test]
-    fn a_boot_begins_anew_and_a_jump_moves_the_time_of_day_only() {
+    fn a_boot_resets_the_clocks_and_a_jump_moves_only_the_wall_clock() {
         let (clocks, time) = clocks(4);
         let boot = clocks.boot_id();
         time.set(Duration::from_secs(9));
         clocks.boot();
         assert_ne!(clocks.boot_id(), boot);
         assert!((3..31).contains(&(clocks.raw_ns() / SECOND_NS)));
-        let (raw_ns, wall) = (clocks.raw_ns(), clocks.wall());
+
+        let raw_ns = clocks.raw_ns();
+        let wall = clocks.wall();
         clocks.jump_wall(-3600 * SECOND_NS);
         let back = wall.duration_since(clocks.wall()).expect("it went back");
         assert!(back > Duration::from_secs(3599));

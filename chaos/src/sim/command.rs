@@ -1,4 +1,4 @@
-//! `jam-chaos sim`: one history for each seed, for ever.
+//! The `jam-chaos sim` command, which simulates seeds and checks their histories.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -9,13 +9,14 @@ use serde_json::json;
 
 use super::one::{Ending, Outcome, Run, inside, plan_path, read_plan, write_plan};
 use super::outages::Subject;
-use super::plan::{Change, EDGES_MAX, Plan, Profile};
+use super::plan::{Change, EDGES_MAX, Fault, Plan, Profile};
 use super::sweep::Sweep;
 use crate::history::output::{Output, wrong_usage};
 use crate::promises::sometimes::{self, Counters};
+use crate::report;
 
-/// What a batch must have reached, or it proves little.
-const WANTED: [&str; 10] = [
+/// The situations that a batch must have reached. Otherwise it is inconclusive.
+const REQUIRED_COVERAGE: [&str; 10] = [
     sometimes::MUSIC_HEARD,
     sometimes::LEADER_CHANGED,
     sometimes::LEADER_CHANGED_IN_MID_SONG,
@@ -28,14 +29,21 @@ const WANTED: [&str; 10] = [
     sometimes::PAGE_SERVED,
 ];
 
+/// How many digits of a history's hash are printed.
+const SHORT_DIGEST_DIGITS: usize = 12;
+/// How much is printed of a line in which two histories differ.
+const DIFFERENCE_CHARS_MAX: usize = 300;
+const SIMULATED_SECS_MIN: u64 = 30;
+const SIMULATED_SECS_MAX: u64 = 3600;
+
 /// `jam-chaos sim`.
 #[derive(clap::Args)]
 pub struct Sim {
     /// The seeds, such as 1..20, which includes 20, or 7,9,30..40
-    #[arg(long, value_name = "A..B", value_parser = seeds, default_value = "1..20")]
+    #[arg(long, value_name = "A..B", value_parser = parse_seeds, default_value = "1..20")]
     seeds: Seeds,
     /// How long each simulation lasts in simulated time, from 30s to 1h
-    #[arg(long = "for", value_name = "TIME", default_value = "60", value_parser = simulated)]
+    #[arg(long = "for", value_name = "TIME", default_value = "60", value_parser = parse_duration)]
     lasts: Duration,
     /// How often and how badly things break
     #[arg(long, value_enum, default_value_t = Profile::Rough)]
@@ -100,57 +108,97 @@ pub struct Sim {
 #[derive(Clone, Debug)]
 struct Seeds(Vec<u64>);
 
-fn seeds(text: &str) -> Result<Seeds, String> {
-    let wrong =
+/// Parses a comma-separated list of seeds and inclusive ranges.
+fn parse_seeds(text: &str) -> Result<Seeds, String> {
+    let usage =
         || "must look like 1..20, the first and the last seed, or like 7,9,30..40".to_owned();
-    let number = |text: &str| text.trim().parse::<u64>().map_err(|_| wrong());
-    let mut all = Vec::new();
+    let parse_seed = |text: &str| text.trim().parse::<u64>().map_err(|_| usage());
+
+    let mut seeds = Vec::new();
     for part in text.split(',') {
-        let (first, last) = match part.split_once("..") {
-            Some((first, last)) => (number(first)?, number(last)?),
-            None => (number(part)?, number(part)?),
-        };
+        let (first, last) = part.split_once("..").unwrap_or((part, part));
+        let first = parse_seed(first)?;
+        let last = parse_seed(last)?;
         if first > last {
-            return Err(wrong());
+            return Err(usage());
         }
-        all.extend(first..=last);
+        seeds.extend(first..=last);
     }
-    Ok(Seeds(all))
+    Ok(Seeds(seeds))
 }
 
-/// A time that a simulation may last.
-fn simulated(text: &str) -> Result<Duration, String> {
-    let lasts = time_span(text)?;
-    let fits = (30..=3600).contains(&lasts.as_secs());
-    fits.then_some(lasts).ok_or_else(|| "must be from 30s to 1h".to_owned())
+/// Parses the length of a simulation.
+fn parse_duration(text: &str) -> Result<Duration, String> {
+    let duration = time_span(text)?;
+    if !(SIMULATED_SECS_MIN..=SIMULATED_SECS_MAX).contains(&duration.as_secs()) {
+        return Err("must be from 30s to 1h".to_owned());
+    }
+    Ok(duration)
 }
 
 impl Sim {
-    /// Runs it. The exit code after Jepsen's: 0 all held, 1 broken, 2 it can't be told.
+    /// Runs the command. As in Jepsen, the exit code is 0 if all promises held, 1 if one was
+    /// broken, and 2 if the result is inconclusive.
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
         let sweep = Sweep { seeds: &self.seeds.0, jobs: self.jobs };
-        let subjects = [
-            (self.outages, Subject::Music),
-            (self.live, Subject::LiveSound),
-            (self.schedules, Subject::Schedule),
-            (self.failovers, Subject::Failover),
-        ];
-        if let Some((_, subject)) = subjects.into_iter().find(|(is_chosen, _)| *is_chosen) {
+        if let Some(subject) = self.outage_subject() {
             return super::outages::run(&sweep, subject, self.planted.as_deref(), output);
         }
         if self.departures || self.growth {
             return super::departures::run(&sweep, self.growth, output);
         }
-        if let (Some(path), Some(out)) = (&self.plan, &self.inside) {
-            return inside(&read_plan(path)?, out).map(|()| 0);
+
+        // This process is a child that `Run::start` has spawned.
+        if let (Some(plan_file), Some(history_file)) = (&self.plan, &self.inside) {
+            let plan = read_plan(plan_file)?;
+            inside(&plan, history_file)?;
+            return Ok(report::Outcome::Held.exit_code());
         }
+
         std::fs::create_dir_all(&self.keep)
             .with_context(|| format!("can't make the folder {}", self.keep.display()))?;
         let plans: Vec<Plan> = match &self.plan {
             Some(path) => vec![read_plan(path).map_err(wrong_usage)?],
             None => self.seeds.0.iter().map(|seed| self.plan_of(*seed)).collect(),
         };
-        let begun = Instant::now();
+
+        let started_at = Instant::now();
+        let batch = self.run_plans(plans, output)?;
+        batch.print_summary(started_at.elapsed().as_secs_f64(), output);
+        Ok(batch.conclude(self.plan.is_none(), output).exit_code())
+    }
+
+    /// The outage simulation that the flags choose, if any.
+    fn outage_subject(&self) -> Option<Subject> {
+        if self.outages {
+            Some(Subject::Music)
+        } else if self.live {
+            Some(Subject::LiveSound)
+        } else if self.schedules {
+            Some(Subject::Schedule)
+        } else if self.failovers {
+            Some(Subject::Failover)
+        } else {
+            None
+        }
+    }
+
+    fn plan_of(&self, seed: u64) -> Plan {
+        let for_ms = self.lasts.as_millis() as u64;
+        let mut plan = match self.change {
+            None => Plan::new(seed, self.profile, for_ms),
+            Some(change) => Plan::changing(change, seed, self.profile, for_ms),
+        };
+
+        plan.add_edges(self.edges);
+        if self.store {
+            plan.add_store();
+        }
+        Plan { planted: self.planted.clone(), ..plan }
+    }
+
+    /// Runs up to `--jobs` plans at a time, and prints their results in order.
+    fn run_plans(&self, plans: Vec<Plan>, output: Output) -> anyhow::Result<Batch> {
         let mut batch = Batch { has_store: self.store, ..Batch::default() };
         let mut waiting = plans.into_iter();
         let mut running: Vec<Run> = Vec::new();
@@ -161,58 +209,27 @@ impl Sim {
                 running.push(Run::start(plan, &self.keep, "")?);
             }
             if running.is_empty() {
-                break;
+                return Ok(batch);
             }
+
             let outcome = running.remove(0).wait()?;
-            self.tell(&outcome, output)?;
-            if self.twice {
-                self.compare(&outcome, &mut batch, output)?;
+            self.report_run(&outcome, output)?;
+            if self.twice && !self.check_determinism(&outcome, output)? {
+                batch.nondeterministic += 1;
             }
             batch.add(&outcome);
+
             if self.plan.is_none() && matches!(outcome.ending, Ending::Held) {
                 outcome.forget(&self.keep);
             }
         }
-        Ok(batch.conclude(begun.elapsed().as_secs_f64(), self.plan.is_none(), output))
     }
 
-    fn plan_of(&self, seed: u64) -> Plan {
-        let for_ms = self.lasts.as_millis() as u64;
-        let mut plan = match self.change {
-            None => Plan::new(seed, self.profile, for_ms),
-            Some(change) => Plan::changing(change, seed, self.profile, for_ms),
-        };
-        plan.add_edges(self.edges);
-        if self.store {
-            plan.add_store();
-        }
-        Plan { planted: self.planted.clone(), ..plan }
-    }
+    /// Prints the result of a run. Unless all promises held, this also explains it, and shrinks its
+    /// plan if that was asked for.
+    fn report_run(&self, outcome: &Outcome, output: Output) -> anyhow::Result<()> {
+        print_outcome(outcome, output);
 
-    fn tell(&self, outcome: &Outcome, output: Output) -> anyhow::Result<()> {
-        let plan = &outcome.plan;
-        let simulated = plan.for_ms as f64 / 1e3;
-        output.say(format_args!(
-            "seed {}: {} ({} faults, {} commands, {:.0} s in {:.1} s, history {})",
-            plan.seed,
-            outcome.word(),
-            plan.faults.len(),
-            outcome.commands,
-            simulated,
-            outcome.real_secs,
-            &outcome.digest[..12.min(outcome.digest.len())],
-        ));
-        output.result(|| {
-            json!({
-                "seed": plan.seed,
-                "outcome": outcome.word(),
-                "held": matches!(outcome.ending, Ending::Held),
-                "faults": plan.faults.len(),
-                "commands": outcome.commands,
-                "simulated_ms": plan.for_ms,
-                "history": outcome.digest,
-            })
-        });
         let is_held = matches!(outcome.ending, Ending::Held);
         if (self.plan.is_some() || !is_held)
             && let Some(page) = outcome.report()?
@@ -222,47 +239,81 @@ impl Sim {
         if is_held {
             return Ok(());
         }
+
         output.say(&outcome.explained);
-        let path = plan_path(&self.keep, plan.seed, "");
+        let path = plan_path(&self.keep, outcome.plan.seed, "");
         output.say(format_args!("  again: jam-chaos sim --plan {}", path.display()));
+
         if self.shrink && !matches!(outcome.ending, Ending::Open(_)) {
-            let small = shrink(plan, &self.keep)?;
-            output.say(format_args!("  smaller, {} faults:", small.faults.len()));
-            for fault in &small.faults {
-                let (from, until) = (fault.at_ms, fault.until_ms);
-                output.say(format_args!("    {from:6} to {until:6} ms  {}", fault.kind));
+            let shrunk = shrink(&outcome.plan, &self.keep)?;
+            output.say(format_args!("  smaller, {} faults:", shrunk.faults.len()));
+            for Fault { at_ms, until_ms, kind } in &shrunk.faults {
+                output.say(format_args!("    {at_ms:6} to {until_ms:6} ms  {kind}"));
             }
-            let path = plan_path(&self.keep, small.seed, "-small");
+            let path = plan_path(&self.keep, shrunk.seed, "-small");
             output.say(format_args!("  again: jam-chaos sim --plan {}", path.display()));
         }
         Ok(())
     }
 
-    fn compare(&self, first: &Outcome, batch: &mut Batch, output: Output) -> anyhow::Result<()> {
+    /// Runs a plan again, and returns whether it gives the same history. If not, prints the first
+    /// difference.
+    fn check_determinism(&self, first: &Outcome, output: Output) -> anyhow::Result<bool> {
         let second = Run::start(first.plan.clone(), &self.keep, "-again")?.wait()?;
         if first.digest == second.digest {
-            return Ok(());
+            return Ok(true);
         }
-        batch.differing += 1;
+
         let seed = first.plan.seed;
         output.say(format_args!("seed {seed}: NOT DETERMINISTIC"));
         output.result(|| json!({"seed": seed, "outcome": "not deterministic"}));
-        if let Some((line, one, other)) = first_difference(&first.history, &second.history)? {
+        if let Some(Difference { line, one, other }) =
+            first_difference(&first.history, &second.history)?
+        {
             output.say(format_args!(
                 "  line {line} of the history is\n    {one}\n  and the second time\n    {other}"
             ));
         }
-        Ok(())
+        Ok(false)
     }
 }
 
+/// Prints one line about a run, as text or as JSON.
+fn print_outcome(outcome: &Outcome, output: Output) {
+    let plan = &outcome.plan;
+    let simulated_secs = plan.for_ms as f64 / 1e3;
+    output.say(format_args!(
+        "seed {}: {} ({} faults, {} commands, {:.0} s in {:.1} s, history {})",
+        plan.seed,
+        outcome.word(),
+        plan.faults.len(),
+        outcome.commands,
+        simulated_secs,
+        outcome.real_secs,
+        &outcome.digest[..SHORT_DIGEST_DIGITS.min(outcome.digest.len())],
+    ));
+
+    output.result(|| {
+        json!({
+            "seed": plan.seed,
+            "outcome": outcome.word(),
+            "held": matches!(outcome.ending, Ending::Held),
+            "faults": plan.faults.len(),
+            "commands": outcome.commands,
+            "simulated_ms": plan.for_ms,
+            "history": outcome.digest,
+        })
+    });
+}
+
+/// The totals of all runs of one command.
 #[derive(Default)]
 struct Batch {
     has_store: bool,
     runs: usize,
     broken: usize,
-    open: usize,
-    differing: usize,
+    inconclusive: usize,
+    nondeterministic: usize,
     simulated_secs: f64,
     counters: Counters,
 }
@@ -275,11 +326,11 @@ impl Batch {
         match outcome.ending {
             Ending::Held => {}
             Ending::Broken | Ending::Crashed(_) => self.broken += 1,
-            Ending::Open(_) => self.open += 1,
+            Ending::Open(_) => self.inconclusive += 1,
         }
     }
 
-    fn conclude(&self, real_secs: f64, is_batch: bool, output: Output) -> u8 {
+    fn print_summary(&self, real_secs: f64, output: Output) {
         output.say(format_args!(
             "{} seeds, {:.2} simulated hours in {:.0} s ({:.0} times as fast): {} broken, {} inconclusive",
             self.runs,
@@ -287,60 +338,92 @@ impl Batch {
             real_secs,
             self.simulated_secs / real_secs,
             self.broken,
-            self.open
+            self.inconclusive
         ));
         let reached: Vec<String> =
             self.counters.iter().map(|(name, count)| format!("{name} {count}")).collect();
         output.say(format_args!("reached: {}", reached.join(", ")));
+
         output.result(|| {
             json!({
                 "seeds": self.runs,
                 "broken": self.broken,
-                "inconclusive": self.open,
+                "inconclusive": self.inconclusive,
                 "reached": self.counters,
             })
         });
-        let of_store = self.has_store.then_some(sometimes::EVICTED_SONG_QUEUED);
-        let covered = self.counters.judge(&Vec::from_iter(WANTED.into_iter().chain(of_store)));
-        if self.broken + self.differing > 0 {
-            return 1;
+    }
+
+    /// Returns the overall outcome. With `requires_coverage`, it is inconclusive unless the runs
+    /// have reached all required situations, and the missing ones are printed.
+    fn conclude(&self, requires_coverage: bool, output: Output) -> report::Outcome {
+        if self.broken > 0 || self.nondeterministic > 0 {
+            return report::Outcome::Broken;
         }
-        if is_batch && !covered.is_held() {
-            output.say(format_args!("inconclusive: {covered}"));
-            return 2;
+
+        let mut required = REQUIRED_COVERAGE.to_vec();
+        if self.has_store {
+            required.push(sometimes::EVICTED_SONG_QUEUED);
         }
-        if self.open > 0 { 2 } else { 0 }
+        let coverage = self.counters.judge(&required);
+        if requires_coverage && !coverage.is_held() {
+            output.say(format_args!("inconclusive: {coverage}"));
+            return report::Outcome::Inconclusive;
+        }
+
+        if self.inconclusive > 0 { report::Outcome::Inconclusive } else { report::Outcome::Held }
     }
 }
 
-/// Leaves out fault after fault, as long as what is left still breaks a promise.
+/// Removes faults from a failing plan for as long as it still fails. It tries to remove chunks of
+/// half the faults, then of a quarter, and so on down to single faults.
 fn shrink(plan: &Plan, folder: &Path) -> anyhow::Result<Plan> {
-    let mut small = plan.clone();
-    let mut share = small.faults.len() / 2;
-    while share > 0 {
-        let mut at = 0;
-        while at < small.faults.len() {
-            let mut attempt = small.clone();
-            let end = (at + share).min(attempt.faults.len());
-            attempt.faults.drain(at..end);
+    let mut shrunk = plan.clone();
+    let mut chunk_len = shrunk.faults.len() / 2;
+    while chunk_len > 0 {
+        let mut start = 0;
+        while start < shrunk.faults.len() {
+            let mut attempt = shrunk.clone();
+            let end = (start + chunk_len).min(attempt.faults.len());
+            attempt.faults.drain(start..end);
+
             let outcome = Run::start(attempt.clone(), folder, "-small")?.wait()?;
             if matches!(outcome.ending, Ending::Broken | Ending::Crashed(_)) {
-                small = attempt;
+                shrunk = attempt;
             } else {
-                at += share;
+                start += chunk_len;
             }
         }
-        share /= 2;
+        chunk_len /= 2;
     }
-    write_plan(&small, &plan_path(folder, small.seed, "-small"))?;
-    Ok(small)
+
+    write_plan(&shrunk, &plan_path(folder, shrunk.seed, "-small"))?;
+    Ok(shrunk)
 }
 
-fn first_difference(one: &Path, other: &Path) -> anyhow::Result<Option<(usize, String, String)>> {
-    let (one, other) = (std::fs::read_to_string(one)?, std::fs::read_to_string(other)?);
-    let mut lines = (1..).zip(one.lines().zip(other.lines()));
-    let cut = |line: &str| line.chars().take(300).collect::<String>();
-    Ok(lines.find(|(_, (a, b))| a != b).map(|(at, (a, b))| (at, cut(a), cut(b))))
+/// A line in which two histories differ, with the start of its text in each.
+struct Difference {
+    /// The line number, from 1.
+    line: usize,
+    one: String,
+    other: String,
+}
+
+fn first_difference(one_file: &Path, other_file: &Path) -> anyhow::Result<Option<Difference>> {
+    let one_text = std::fs::read_to_string(one_file)?;
+    let other_text = std::fs::read_to_string(other_file)?;
+
+    let shorten = |text: &str| text.chars().take(DIFFERENCE_CHARS_MAX).collect::<String>();
+    for (index, (one, other)) in one_text.lines().zip(other_text.lines()).enumerate() {
+        if one != other {
+            return Ok(Some(Difference {
+                line: index + 1,
+                one: shorten(one),
+                other: shorten(other),
+            }));
+        }
+    }
+    Ok(None)
 }
 
 #[cfg(test)]
@@ -348,10 +431,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seeds_are_spans_and_numbers() {
-        assert_eq!(seeds("1..3,7").map(|seeds| seeds.0), Ok(vec![1, 2, 3, 7]));
+    fn seeds_are_parsed_from_ranges_and_single_numbers() {
+        assert_eq!(parse_seeds("1..3,7").map(|seeds| seeds.0), Ok(vec![1, 2, 3, 7]));
         for wrong in ["", "3..1", "a", "1..", "1,,2"] {
-            assert!(seeds(wrong).is_err(), "{wrong}");
+            assert!(parse_seeds(wrong).is_err(), "{wrong}");
         }
     }
 }

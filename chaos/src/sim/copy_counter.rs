@@ -1,5 +1,5 @@
-//! Looks at the voters' disks at the instant when a log entry is first applied, which is before it
-//! is acknowledged.
+//! Counts the copies of songs on the voters' disks when a log entry is first applied, which is
+//! before it is acknowledged.
 //!
 //! The song of a new queue entry must be on a majority of each set of voters. When the voters
 //! change, that must also hold for all queued songs, and for all that can't be copied again. Once
@@ -19,128 +19,182 @@ use super::machine::Machine;
 use super::object_store::ObjectStore;
 use crate::history::Voting;
 use crate::promises::copies::Count;
+use crate::report::Outcome;
 
-/// With an object store, all songs are checked at every so many log entries.
+/// With an object store, all songs are checked once in this many log entries.
 const CHECK_ALL_EVERY: u64 = 16;
 
-/// Shared by all nodes of a simulation.
+/// Checks that songs have enough copies. All nodes of a simulation share one counter.
 #[derive(Default)]
-pub(super) struct Census(Mutex<Known>);
+pub(super) struct CopyCounter(Mutex<State>);
 
 #[derive(Default)]
-struct Known {
-    /// Data folders by Raft id.
-    folders: BTreeMap<u64, (Machine, PathBuf)>,
-    /// A fault has destroyed what these held, so they count as holders.
+struct State {
+    /// The data folders, by Raft id.
+    folders: BTreeMap<u64, DataFolder>,
+    /// The Raft ids whose disks a fault has wiped. The cluster is not to blame for that, so they
+    /// count as holders of every song.
     wiped: BTreeSet<u64>,
-    voters: Vec<Vec<u64>>,
+    /// The Raft ids of the voters. There are two sets while the membership changes.
+    voter_sets: Vec<Vec<u64>>,
+    /// The index of the first log entry that no node has applied yet.
     next_index: u64,
     store: Option<Arc<ObjectStore>>,
+    /// The object store has been made the home of songs.
     has_moved_to_store: bool,
 }
 
-impl Census {
+struct DataFolder {
+    machine: Machine,
+    path: PathBuf,
+}
+
+impl CopyCounter {
     pub fn new(store: Option<Arc<ObjectStore>>) -> Self {
-        Self(Mutex::new(Known { store, ..Known::default() }))
+        Self(Mutex::new(State { store, ..State::default() }))
     }
 
-    pub fn add(&self, node: u64, machine: Machine, data: PathBuf) {
-        self.lock().folders.insert(node, (machine, data));
+    /// Registers the data folder of a node.
+    pub fn add(&self, raft_id: u64, machine: Machine, path: PathBuf) {
+        self.lock().folders.insert(raft_id, DataFolder { machine, path });
     }
 
+    /// Records that a fault has destroyed all data folders on a machine.
     pub fn note_wipe(&self, machine: &Machine) {
-        let Known { folders, wiped, .. } = &mut *self.lock();
-        wiped
-            .extend(folders.iter().filter(|(_, it)| it.0.name() == machine.name()).map(|it| *it.0));
+        let State { folders, wiped, .. } = &mut *self.lock();
+        for (raft_id, folder) in folders.iter() {
+            if folder.machine.name() == machine.name() {
+                wiped.insert(*raft_id);
+            }
+        }
     }
 
-    /// `None`: another node has applied the entry before, or it concerns no song.
-    pub fn count(&self, entry: &AppliedEntry<'_>, state: &Shard) -> Option<Count> {
-        let mut known = self.lock();
-        if entry.index < known.next_index {
+    /// Checks the songs that an entry concerns. Returns `None` if there are none, or if another
+    /// node has already applied the entry.
+    pub fn count(&self, entry: &AppliedEntry<'_>, shard: &Shard) -> Option<Count> {
+        let mut state = self.lock();
+        if entry.index < state.next_index {
             return None;
         }
-        known.next_index = entry.index + 1;
-        known.has_moved_to_store |= state.settings().is_store_primary();
-        let queued = queued_by(entry, state);
-        let mut tracks = queued.clone();
+
+        state.next_index = entry.index + 1;
+        if shard.settings().is_store_primary() {
+            state.has_moved_to_store = true;
+        }
         if let Payload::Members(text) = &entry.payload {
-            known.voters = voter_sets(text).expect("a membership names its voters");
+            state.voter_sets = parse_voter_sets(text).expect("a membership names its voters");
         }
-        if matches!(entry.payload, Payload::Members(_))
-            || known.has_moved_to_store && entry.index.is_multiple_of(CHECK_ALL_EVERY)
-        {
-            let kept = state.tracks().map(|(id, _)| *id).filter(|id| !state.is_lost(id));
-            tracks.extend(kept.filter(|id| state.is_queued(*id) || !state.is_deferred(id)));
+
+        let newly_queued = tracks_queued_by(entry, shard);
+        let mut tracks = newly_queued.clone();
+        let changes_members = matches!(entry.payload, Payload::Members(_));
+        let is_periodic_check =
+            state.has_moved_to_store && entry.index.is_multiple_of(CHECK_ALL_EVERY);
+        if changes_members || is_periodic_check {
+            let kept = shard.tracks().map(|(id, _)| *id).filter(|id| !shard.is_lost(id));
+            tracks.extend(kept.filter(|id| shard.is_queued(*id) || !shard.is_deferred(id)));
         }
-        tracks.first()?;
-        let home = known.store.as_ref().filter(|_| known.has_moved_to_store);
-        let problem = tracks.into_iter().find_map(|track| {
-            let problem = known.problem(track)?;
-            let is_new = queued.contains(&track);
-            (!home.is_some_and(|it| it.holds_evicted(track.into(), is_new))).then_some(problem)
-        });
-        Some(Count { index: entry.index, problem })
+        if tracks.is_empty() {
+            return None;
+        }
+
+        Some(Count { index: entry.index, problem: state.first_problem(&tracks, &newly_queued) })
     }
 
-    fn lock(&self) -> MutexGuard<'_, Known> {
+    fn lock(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// One node of a simulation that records no history. A missing copy ends the run.
-pub(super) struct Strict(pub Arc<Census>, pub Machine, pub PathBuf);
-
-impl ApplyObserver for Strict {
-    fn joined(&self, node: u64) {
-        self.0.add(node, self.1.clone(), self.2.clone());
+impl State {
+    /// Describes the first track that is neither on a majority of the voters nor in the store.
+    fn first_problem(
+        &self,
+        tracks: &BTreeSet<TrackId>,
+        newly_queued: &BTreeSet<TrackId>,
+    ) -> Option<String> {
+        for &track in tracks {
+            let Some(problem) = self.missing_majority(track) else { continue };
+            if self.has_moved_to_store
+                && let Some(store) = &self.store
+                && store.holds_evicted(track.into(), newly_queued.contains(&track))
+            {
+                continue;
+            }
+            return Some(problem);
+        }
+        None
     }
 
-    fn applied(&self, entry: &AppliedEntry<'_>, state: &Shard) {
-        if let Some(Count { index, problem: Some(problem) }) = self.0.count(entry, state) {
+    /// Describes the first set of voters in which no majority holds the track.
+    fn missing_majority(&self, track: TrackId) -> Option<String> {
+        for voters in &self.voter_sets {
+            let holders: Vec<_> =
+                voters.iter().filter(|voter| self.holds(**voter, track)).collect();
+            if 2 * holders.len() <= voters.len() {
+                return Some(format!(
+                    "of the voters {voters:?}, only {holders:?} hold song {track}"
+                ));
+            }
+        }
+        None
+    }
+
+    /// Whether a node has a copy. One that was later corrupted and set aside still counts.
+    fn holds(&self, raft_id: u64, track: TrackId) -> bool {
+        let Some(DataFolder { machine, path }) = self.folders.get(&raft_id) else { return false };
+        let name = track.to_string();
+        let files = [format!("songs/{}/{name}", &name[..2]), format!("uploads/{name}.aside")];
+        self.wiped.contains(&raft_id)
+            || files.iter().any(|file| machine.disk().contents(&path.join(file)).is_some())
+    }
+}
+
+/// Observes one node of a simulation that records no history, and exits the process if a song has
+/// too few copies.
+pub(super) struct ExitOnMissingCopy {
+    pub counter: Arc<CopyCounter>,
+    pub machine: Machine,
+    pub data_folder: PathBuf,
+}
+
+impl ApplyObserver for ExitOnMissingCopy {
+    fn joined(&self, raft_id: u64) {
+        self.counter.add(raft_id, self.machine.clone(), self.data_folder.clone());
+    }
+
+    fn applied(&self, entry: &AppliedEntry<'_>, shard: &Shard) {
+        if let Some(Count { index, problem: Some(problem) }) = self.counter.count(entry, shard) {
             // A panic would end only this node's task.
             eprintln!("at log entry {index}, {problem}");
-            std::process::exit(1);
+            std::process::exit(i32::from(Outcome::Broken.exit_code()));
         }
     }
 
     fn snapshot_installed(&self, _: u64, _: u64, _: &Shard) {}
 }
 
-impl Known {
-    fn problem(&self, track: TrackId) -> Option<String> {
-        self.voters.iter().find_map(|voters| {
-            let holders: Vec<_> = voters.iter().filter(|node| self.holds(**node, track)).collect();
-            let problem =
-                || format!("of the voters {voters:?}, only {holders:?} hold song {track}");
-            (2 * holders.len() <= voters.len()).then(problem)
-        })
-    }
-
-    /// A copy that has rotted since, and was set aside, counts.
-    fn holds(&self, node: u64, track: TrackId) -> bool {
-        let Some((machine, data)) = self.folders.get(&node) else { return false };
-        let name = track.to_string();
-        let files = [format!("songs/{}/{name}", &name[..2]), format!("uploads/{name}.aside")];
-        self.wiped.contains(&node)
-            || files.iter().any(|file| machine.disk().contents(&data.join(file)).is_some())
-    }
-}
-
-fn queued_by(entry: &AppliedEntry<'_>, state: &Shard) -> BTreeSet<TrackId> {
-    let of_rooms = entry.events.iter().flat_map(|(code, events)| {
+/// The tracks that a log entry puts into the queue of any room.
+fn tracks_queued_by(entry: &AppliedEntry<'_>, shard: &Shard) -> BTreeSet<TrackId> {
+    let tracks = entry.events.iter().flat_map(|(code, events)| {
         events.iter().filter_map(move |event| match &event.kind {
             EventKind::Enqueued { entry, .. } => Some(entry.track),
-            EventKind::WentBack { entry } => Some(state.room(code)?.entry(*entry)?.track),
+            EventKind::WentBack { entry } => Some(shard.room(code)?.entry(*entry)?.track),
             _ => None,
         })
     });
-    of_rooms.collect()
+    tracks.collect()
 }
 
-/// Two sets while the voters change.
-fn voter_sets(membership: &str) -> Option<Vec<Vec<u64>>> {
+/// Parses openraft's text for a membership into the Raft ids of each set of voters.
+fn parse_voter_sets(membership: &str) -> Option<Vec<Vec<u64>>> {
     let (sets, _) = membership.strip_prefix("{voters:[")?.split_once("], learners:[")?;
-    let read = |set| Voting::read(&format!("{{voters:[{set}], learners:["));
-    sets.split("},{").map(|set| Some(read(set)?.places.into_values().collect())).collect()
+
+    let mut voter_sets = Vec::new();
+    for set in sets.split("},{") {
+        // `Voting::read` merges all sets, so it is given one at a time.
+        let voting = Voting::read(&format!("{{voters:[{set}], learners:["))?;
+        voter_sets.push(voting.places.into_values().collect());
+    }
+    Some(voter_sets)
 }

@@ -1,50 +1,61 @@
-//! Breaks what the plan says, and heals it.
+//! Starts the processes of a simulation, and injects and heals its faults.
+//!
+//! Faults overlap. Each has an id, and a node or a disk recovers only when the last fault that
+//! affects it has healed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Pace;
+use super::clock::SECOND_NS;
 use super::hosts::SimHosts;
 use super::node::{PACE, SimNode};
 use super::object_store::ObjectStore;
-use super::plan::{Fault, FaultKind, node_name};
+use super::plan::{FaultKind, node_name};
+use super::{Disk, Pace};
 use crate::harness::certificates::Flaw;
 use crate::harness::clock_file::{Harm, is_clock_file};
 use crate::history::recorder::HistoryRecorder;
 use crate::history::{Stop, What};
 use crate::workload::Orders;
 
-/// A disk that is slow: an operation takes some milliseconds, and now and then a third of a second.
-const SLOW: Pace = Pace { mean_us: 6_000, stall_one_in: 25, stall_ms_max: 350 };
+/// The latency of a slow disk: some milliseconds, and now and then a third of a second.
+const SLOW_DISK: Pace = Pace { mean_us: 6_000, stall_one_in: 25, stall_ms_max: 350 };
 
-/// A node that ended by itself is started again after so long.
+/// The delay before a node that has exited by itself is restarted.
 const RESTART_AFTER: Duration = Duration::from_millis(500);
 
-/// Starts the processes of a machine of clients.
-type Start = Box<dyn Fn(&mut SimHosts) -> anyhow::Result<()>>;
+/// Starts the process of a client machine.
+type StartClient = Box<dyn Fn(&mut SimHosts) -> anyhow::Result<()>>;
 
-/// What the director has in hand.
+/// The fault injector and process supervisor of a simulation.
 pub(super) struct Director {
     recorder: HistoryRecorder,
+    /// The nodes, by node id.
     sim_nodes: BTreeMap<u64, SimNode>,
-    /// How each client is started.
-    clients: BTreeMap<String, Start>,
+    /// How to start each client machine, by its name.
+    clients: BTreeMap<String, StartClient>,
+    /// The tasks of the simulated operators.
     orders: Orders,
     store: Option<Arc<ObjectStore>>,
-    /// By node: the faults that keep it down.
-    down: BTreeMap<u64, BTreeSet<u64>>,
-    /// Nodes whose fuse is lit, with the fault.
-    fuses: BTreeMap<u64, u64>,
-    /// By node that ended by itself: when.
-    ended: BTreeMap<u64, Duration>,
-    /// By node: the faults that keep its disk full.
-    full: BTreeMap<u64, BTreeSet<u64>>,
-    /// By fault: the clock files as they were when it began.
-    clock_files: BTreeMap<u64, Vec<(PathBuf, Vec<u8>)>>,
-    /// Faults in effect.
-    begun: BTreeSet<u64>,
+    /// For each node, the faults that keep it down.
+    down_by: BTreeMap<u64, BTreeSet<u64>>,
+    /// For each node with a scheduled power cut that has not struck yet, the id of that fault.
+    scheduled_power_cuts: BTreeMap<u64, u64>,
+    /// For each node that has exited by itself and awaits its restart, the time of the exit.
+    exited_at: BTreeMap<u64, Duration>,
+    /// For each node, the faults that keep its disk full.
+    disk_full_by: BTreeMap<u64, BTreeSet<u64>>,
+    /// For each clock file fault, the node's clock files as they were when it began.
+    clock_files: BTreeMap<u64, Vec<FileCopy>>,
+    /// The faults that have been injected and not yet healed.
+    active_faults: BTreeSet<u64>,
+}
+
+struct FileCopy {
+    path: PathBuf,
+    bytes: Vec<u8>,
 }
 
 impl Director {
@@ -60,21 +71,23 @@ impl Director {
             clients: BTreeMap::new(),
             orders,
             store,
-            down: BTreeMap::new(),
-            fuses: BTreeMap::new(),
-            ended: BTreeMap::new(),
-            full: BTreeMap::new(),
+            down_by: BTreeMap::new(),
+            scheduled_power_cuts: BTreeMap::new(),
+            exited_at: BTreeMap::new(),
+            disk_full_by: BTreeMap::new(),
             clock_files: BTreeMap::new(),
-            begun: BTreeSet::new(),
+            active_faults: BTreeSet::new(),
         }
     }
 
-    /// Starts all nodes.
     pub(super) fn start_nodes(&self, sim_hosts: &mut SimHosts) -> anyhow::Result<()> {
-        self.sim_nodes.keys().try_for_each(|place| self.start(sim_hosts, *place))
+        for node_id in self.sim_nodes.keys() {
+            self.start_node(sim_hosts, *node_id)?;
+        }
+        Ok(())
     }
 
-    /// Starts a client, and remembers how.
+    /// Starts a client machine's process, and keeps `start` to restart it after a fault.
     pub(super) fn start_client(
         &mut self,
         sim_hosts: &mut SimHosts,
@@ -87,237 +100,337 @@ impl Director {
     }
 
     /// Whether all running nodes have applied the same entries.
-    pub(super) fn are_level(&self) -> bool {
-        let mut applied = self.sim_nodes.values().filter_map(SimNode::applied);
-        applied.next().is_none_or(|first| applied.all(|index| index == first))
+    pub(super) fn have_nodes_converged(&self) -> bool {
+        let mut indexes = self.sim_nodes.values().filter_map(SimNode::applied_index);
+        indexes.next().is_none_or(|first| indexes.all(|index| index == first))
     }
 
-    /// Notes the state of all nodes.
-    pub(super) fn tell_states(&self) {
-        self.sim_nodes.values().for_each(SimNode::tell_state);
+    /// Records a digest of each running node's state in the history.
+    pub(super) fn record_digests(&self) {
+        for sim_node in self.sim_nodes.values() {
+            sim_node.record_digest();
+        }
     }
 
-    pub(super) fn break_it(
+    /// Begins a fault, and records it in the history.
+    pub(super) fn inject(
         &mut self,
         sim_hosts: &mut SimHosts,
-        number: u64,
-        fault: &Fault,
+        fault_id: u64,
+        kind: &FaultKind,
     ) -> anyhow::Result<()> {
-        let kind = &fault.kind;
-        // A majority that lost its disks is beyond help: no disk is lost while somebody is away.
-        let all_there = self.down.values().all(BTreeSet::is_empty) && self.fuses.is_empty();
-        if matches!(kind, FaultKind::Wipe { .. }) && !all_there {
+        // No cluster survives the loss of a majority's disks, so a wipe is skipped while any node
+        // is down or about to lose power.
+        let are_all_nodes_up =
+            self.down_by.values().all(BTreeSet::is_empty) && self.scheduled_power_cuts.is_empty();
+        if matches!(kind, FaultKind::Wipe { .. }) && !are_all_nodes_up {
             return Ok(());
         }
-        self.begun.insert(number);
-        let (text, affects) = (kind.to_string(), kind.affects(self.sim_nodes.len() as u64));
-        tracing::info!(fault = number, text, "breaks");
-        self.recorder.note(What::FaultBegun { fault: number, text, affects });
-        if self.store.as_ref().is_some_and(|store| store.begin_fault(number, kind)) {
+
+        self.active_faults.insert(fault_id);
+        let text = kind.to_string();
+        let affects = kind.affects(self.sim_nodes.len() as u64);
+        tracing::info!(fault = fault_id, text, "breaks");
+        self.recorder.note(What::FaultBegun { fault: fault_id, text, affects });
+
+        // The object store is no simulated machine, and handles the faults that name it.
+        if let Some(store) = &self.store
+            && store.begin_fault(fault_id, kind)
+        {
             return Ok(());
         }
+        self.apply_fault(sim_hosts, fault_id, kind)
+    }
+
+    fn apply_fault(
+        &mut self,
+        sim_hosts: &mut SimHosts,
+        fault_id: u64,
+        kind: &FaultKind,
+    ) -> anyhow::Result<()> {
         match kind {
+            // Faults of processes and machines.
             FaultKind::Kill { nodes } => {
-                nodes.iter().for_each(|node| self.kill(sim_hosts, number, *node))
+                for node in nodes {
+                    self.kill(sim_hosts, fault_id, *node);
+                }
             }
             FaultKind::Power { nodes } => {
-                nodes.iter().for_each(|node| self.cut_power(sim_hosts, number, *node, Stop::Power));
+                for node in nodes {
+                    self.cut_power(sim_hosts, fault_id, *node, Stop::Power);
+                }
             }
             FaultKind::Fuse { node, writes } => {
-                self.sim_nodes[node].machine().disk().light_fuse(*writes);
-                self.fuses.insert(*node, number);
+                self.disk(*node).schedule_power_cut(*writes);
+                self.scheduled_power_cuts.insert(*node, fault_id);
             }
+            FaultKind::Stop { hosts } => {
+                for host in hosts {
+                    sim_hosts.stop(fault_id, host);
+                }
+            }
+            FaultKind::Sleep { host } => sim_hosts.suspend(fault_id, host),
+            FaultKind::Churn { client } => sim_hosts.kill(client),
+
+            // Faults of the network.
+            FaultKind::Cut { from, to, both } => {
+                sim_hosts.cut(fault_id, from, to);
+                if *both {
+                    sim_hosts.cut(fault_id, to, from);
+                }
+            }
+            FaultKind::CutFromPeers { node } => self.cut_from_peers(sim_hosts, fault_id, *node),
+            FaultKind::Hold { one, other } => sim_hosts.hold(fault_id, one, other),
+
+            // Faults of disks.
             FaultKind::Wipe { node } => {
-                self.cut_power(sim_hosts, number, *node, Stop::Wiped);
+                self.cut_power(sim_hosts, fault_id, *node, Stop::Wiped);
                 self.sim_nodes[node].wipe()?;
                 self.orders.replace(*node);
             }
-            FaultKind::Stop { hosts } => hosts.iter().for_each(|host| sim_hosts.stop(number, host)),
-            FaultKind::Sleep { host } => sim_hosts.suspend(number, host),
-            FaultKind::Cut { from, to, both } => {
-                sim_hosts.cut(number, from, to);
-                if *both {
-                    sim_hosts.cut(number, to, from);
-                }
-            }
-            FaultKind::CutFromPeers { node } => {
-                let own = node_name(*node);
-                for peer in
-                    self.sim_nodes.keys().copied().filter(|peer| peer != node).map(node_name)
-                {
-                    sim_hosts.cut(number, &own, &peer);
-                    sim_hosts.cut(number, &peer, &own);
-                }
-            }
-            FaultKind::Hold { one, other } => sim_hosts.hold(number, one, other),
-            FaultKind::Wall { host, by_secs } => {
-                sim_hosts.machine(host).jump_wall(by_secs * 1_000_000_000)
-            }
-            FaultKind::Slow { node } => self.sim_nodes[node].machine().disk().set_pace(SLOW),
-            FaultKind::DiskError { node, writes } => {
-                self.sim_nodes[node].machine().disk().fail_at(*writes);
-            }
+            FaultKind::Slow { node } => self.disk(*node).set_pace(SLOW_DISK),
+            FaultKind::DiskError { node, writes } => self.disk(*node).fail_at(*writes),
             FaultKind::Full { node, bytes } => {
-                let disk = self.sim_nodes[node].machine().disk();
+                let disk = self.disk(*node);
                 disk.set_capacity(Some(disk.used_bytes() + bytes));
-                self.full.entry(*node).or_default().insert(number);
+                self.disk_full_by.entry(*node).or_default().insert(fault_id);
             }
-            FaultKind::Rot { node, pick } => {
-                let disk = self.sim_nodes[node].machine().disk();
-                let mut songs = disk.files(Path::new("/"));
-                songs.retain(|file| file.iter().any(|part| part == "songs" || part == "packs"));
-                if let Some(file) = songs.get(*pick as usize % songs.len().max(1)) {
-                    disk.flip_byte(file);
-                }
+            FaultKind::Rot { node, pick } => corrupt_song(self.disk(*node), *pick),
+
+            // Faults of clocks. A clock file is damaged only when its fault heals.
+            FaultKind::Wall { host, by_secs } => {
+                sim_hosts.machine(host).jump_wall(by_secs * SECOND_NS)
             }
             FaultKind::ClockFile { node, .. } => {
-                let disk = self.sim_nodes[node].machine().disk();
-                let clocks =
-                    disk.files(Path::new("/")).into_iter().filter(|file| is_clock_file(file));
-                let read = |file: PathBuf| disk.contents(&file).map(|bytes| (file, bytes));
-                self.clock_files.insert(number, clocks.filter_map(read).collect());
+                let copies = copy_clock_files(self.disk(*node));
+                self.clock_files.insert(fault_id, copies);
             }
+
+            // Actions of operators.
             FaultKind::Certificate { node, flaw, restarts } => {
                 self.sim_nodes[node].certify(Some(*flaw))?;
                 if *restarts && !self.is_down(*node) {
                     sim_hosts.kill(&node_name(*node));
                     self.sim_nodes[node].stopped(Stop::Crash);
-                    self.start(sim_hosts, *node)?;
+                    self.start_node(sim_hosts, *node)?;
                 }
             }
             FaultKind::Leave { node } => self.orders.want_out(*node, true),
             FaultKind::Upgrade { node } => {
-                self.kill(sim_hosts, number, *node);
+                self.kill(sim_hosts, fault_id, *node);
                 self.sim_nodes[node].upgrade();
             }
-            FaultKind::Churn { client } => sim_hosts.kill(client),
         }
         Ok(())
     }
 
+    /// Ends a fault, and restarts the nodes that only it kept down. Does nothing if the fault was
+    /// skipped.
     pub(super) fn heal(
         &mut self,
         sim_hosts: &mut SimHosts,
-        number: u64,
-        fault: &Fault,
+        fault_id: u64,
+        kind: &FaultKind,
     ) -> anyhow::Result<()> {
-        if !self.begun.remove(&number) {
+        if !self.active_faults.remove(&fault_id) {
             return Ok(());
         }
-        tracing::info!(fault = number, "heals");
-        match &fault.kind {
-            FaultKind::Slow { node } => self.sim_nodes[node].machine().disk().set_pace(PACE),
+        tracing::info!(fault = fault_id, "heals");
+
+        self.finish_fault(sim_hosts, fault_id, kind)?;
+        sim_hosts.heal(fault_id);
+        if let Some(store) = &self.store {
+            store.end_fault(fault_id);
+        }
+        self.restart_nodes_after(sim_hosts, fault_id)?;
+
+        self.recorder.note(What::FaultHealed { fault: fault_id });
+        Ok(())
+    }
+
+    /// The part of healing that depends on the kind of fault. Nodes that are killed here are
+    /// restarted right afterwards.
+    fn finish_fault(
+        &mut self,
+        sim_hosts: &mut SimHosts,
+        fault_id: u64,
+        kind: &FaultKind,
+    ) -> anyhow::Result<()> {
+        match kind {
+            FaultKind::Slow { node } => self.disk(*node).set_pace(PACE),
             FaultKind::Fuse { node, .. } => {
-                self.fuses.remove(node);
-                self.sim_nodes[node].machine().disk().heal();
+                self.scheduled_power_cuts.remove(node);
+                self.disk(*node).heal();
             }
-            FaultKind::DiskError { node, .. } => self.sim_nodes[node].machine().disk().heal(),
+            FaultKind::DiskError { node, .. } => self.disk(*node).heal(),
             FaultKind::Full { node, .. } => {
-                let reasons = self.full.entry(*node).or_default();
-                if reasons.remove(&number) && reasons.is_empty() {
-                    self.sim_nodes[node].machine().disk().set_capacity(None);
+                let faults = self.disk_full_by.entry(*node).or_default();
+                if faults.remove(&fault_id) && faults.is_empty() {
+                    self.disk(*node).set_capacity(None);
                 }
             }
             FaultKind::ClockFile { node, harm, all } => {
-                let nodes =
+                let restarted =
                     if *all { self.sim_nodes.keys().copied().collect() } else { vec![*node] };
-                nodes.into_iter().for_each(|node| self.kill(sim_hosts, number, node));
-                self.harm_clock(number, *node, *harm);
+                for node_id in restarted {
+                    self.kill(sim_hosts, fault_id, node_id);
+                }
+                self.damage_clock_files(fault_id, *node, *harm);
             }
             FaultKind::Certificate { node, flaw, .. } => {
                 self.sim_nodes[node].certify(None)?;
-                // One that has used it would look at the file again within seconds.
+                // A node that has accepted the short-lived certificate would need some seconds to
+                // reload the file.
                 if *flaw == Flaw::EndsSoon {
-                    self.kill(sim_hosts, number, *node);
+                    self.kill(sim_hosts, fault_id, *node);
                 }
             }
             FaultKind::Leave { node } => self.orders.want_out(*node, false),
             FaultKind::Churn { client } => self.clients[client](sim_hosts)?,
             _ => {}
         }
-        sim_hosts.heal(number);
-        self.store.iter().for_each(|store| store.end_fault(number));
-        let places: Vec<u64> = self.down.keys().copied().collect();
-        for place in places {
-            let reasons = self.down.entry(place).or_default();
-            if reasons.remove(&number) && reasons.is_empty() {
-                let machine = self.sim_nodes[&place].machine();
-                if machine.disk().is_dark() {
+        Ok(())
+    }
+
+    /// Boots and starts the nodes that only this fault kept down.
+    fn restart_nodes_after(
+        &mut self,
+        sim_hosts: &mut SimHosts,
+        fault_id: u64,
+    ) -> anyhow::Result<()> {
+        let node_ids: Vec<u64> = self.down_by.keys().copied().collect();
+        for node_id in node_ids {
+            let faults = self.down_by.entry(node_id).or_default();
+            if faults.remove(&fault_id) && faults.is_empty() {
+                let machine = self.sim_nodes[&node_id].machine();
+                if machine.disk().is_powered_off() {
                     machine.power_up();
                 }
-                self.start(sim_hosts, place)?;
+                self.start_node(sim_hosts, node_id)?;
             }
         }
-        self.recorder.note(What::FaultHealed { fault: number });
         Ok(())
     }
 
-    /// Harms the saved clock of a node that is down, or puts back what it was when the fault began.
-    fn harm_clock(&mut self, fault: u64, node: u64, harm: Option<Harm>) {
-        let disk = self.sim_nodes[&node].machine().disk();
-        let mut draws = self.sim_nodes[&node].draws(&format!("clock file {fault}"));
-        for (file, before) in self.clock_files.remove(&fault).unwrap_or_default() {
-            let now = disk.contents(&file).unwrap_or_default();
-            disk.replace(&file, &harm.map_or(before, |harm| harm.done_to(&now, &mut draws)));
+    /// Damages the clock files of a node that is down. If `harm` is `None`, they are rolled back to
+    /// the start of the fault instead.
+    fn damage_clock_files(&mut self, fault_id: u64, node_id: u64, harm: Option<Harm>) {
+        let copies = self.clock_files.remove(&fault_id).unwrap_or_default();
+        let disk = self.disk(node_id);
+        let mut draws = self.sim_nodes[&node_id].draws(&format!("clock file {fault_id}"));
+
+        for copy in copies {
+            let current = disk.contents(&copy.path).unwrap_or_default();
+            let damaged = match harm {
+                Some(harm) => harm.done_to(&current, &mut draws),
+                None => copy.bytes,
+            };
+            disk.replace(&copy.path, &damaged);
         }
     }
 
-    /// Starts the nodes again that ended by themselves, as a supervisor does.
-    pub(super) fn supervise(&mut self, sim_hosts: &mut SimHosts) -> anyhow::Result<()> {
+    /// Restarts the nodes that have exited by themselves, after a delay, as a supervisor does.
+    pub(super) fn restart_exited_nodes(&mut self, sim_hosts: &mut SimHosts) -> anyhow::Result<()> {
         let now = sim_hosts.elapsed();
-        let has_ended =
-            |place: &u64| !self.is_down(*place) && !sim_hosts.is_running(&node_name(*place));
-        let ended: Vec<u64> = self.sim_nodes.keys().copied().filter(has_ended).collect();
-        self.ended.retain(|place, _| ended.contains(place));
-        for place in ended {
-            if now >= *self.ended.entry(place).or_insert(now) + RESTART_AFTER {
-                self.ended.remove(&place);
-                self.start(sim_hosts, place)?;
+        let has_exited =
+            |node_id: &u64| !self.is_down(*node_id) && !sim_hosts.is_running(&node_name(*node_id));
+        let exited: Vec<u64> = self.sim_nodes.keys().copied().filter(has_exited).collect();
+        self.exited_at.retain(|node_id, _| exited.contains(node_id));
+
+        for node_id in exited {
+            let exited_at = *self.exited_at.entry(node_id).or_insert(now);
+            if now >= exited_at + RESTART_AFTER {
+                self.exited_at.remove(&node_id);
+                self.start_node(sim_hosts, node_id)?;
             }
         }
         Ok(())
     }
 
-    fn is_down(&self, place: u64) -> bool {
-        self.down.get(&place).is_some_and(|reasons| !reasons.is_empty())
-    }
+    /// Takes down each machine whose disk has reached its scheduled power cut. If a node is down
+    /// because of another fault, its power cut stays scheduled.
+    pub(super) fn complete_scheduled_power_cuts(&mut self, sim_hosts: &mut SimHosts) {
+        let has_lost_power =
+            |node_id: &u64| self.disk(*node_id).is_powered_off() && !self.is_down(*node_id);
+        let node_ids: Vec<u64> =
+            self.scheduled_power_cuts.keys().copied().filter(has_lost_power).collect();
 
-    /// A fuse that has burnt down takes its machine with it. That of a machine without power waits.
-    pub(super) fn burn(&mut self, sim_hosts: &mut SimHosts) {
-        let burnt =
-            |place: &u64| self.sim_nodes[place].machine().disk().is_dark() && !self.is_down(*place);
-        let burnt: Vec<u64> = self.fuses.keys().copied().filter(burnt).collect();
-        for place in burnt {
-            if let Some(fault) = self.fuses.remove(&place) {
-                self.cut_power(sim_hosts, fault, place, Stop::Power);
+        for node_id in node_ids {
+            if let Some(fault_id) = self.scheduled_power_cuts.remove(&node_id) {
+                self.cut_power(sim_hosts, fault_id, node_id, Stop::Power);
             }
         }
     }
 
-    fn start(&self, sim_hosts: &mut SimHosts, place: u64) -> anyhow::Result<()> {
-        sim_hosts.start(&node_name(place), self.sim_nodes[&place].clone().run())
+    /// Whether a fault keeps the node down.
+    fn is_down(&self, node_id: u64) -> bool {
+        self.down_by.get(&node_id).is_some_and(|faults| !faults.is_empty())
     }
 
-    fn kill(&mut self, sim_hosts: &mut SimHosts, fault: u64, place: u64) {
-        let reasons = self.down.entry(place).or_default();
-        if reasons.is_empty() {
-            sim_hosts.kill(&node_name(place));
-            self.sim_nodes[&place].stopped(Stop::Crash);
+    fn disk(&self, node_id: u64) -> &Disk {
+        self.sim_nodes[&node_id].machine().disk()
+    }
+
+    fn start_node(&self, sim_hosts: &mut SimHosts, node_id: u64) -> anyhow::Result<()> {
+        sim_hosts.start(&node_name(node_id), self.sim_nodes[&node_id].clone().run())
+    }
+
+    /// Kills a node, and keeps it down until the fault heals.
+    fn kill(&mut self, sim_hosts: &mut SimHosts, fault_id: u64, node_id: u64) {
+        let faults = self.down_by.entry(node_id).or_default();
+        if faults.is_empty() {
+            sim_hosts.kill(&node_name(node_id));
+            self.sim_nodes[&node_id].stopped(Stop::Crash);
         }
-        reasons.insert(fault);
+        faults.insert(fault_id);
     }
 
-    fn cut_power(&mut self, sim_hosts: &mut SimHosts, fault: u64, place: u64, how: Stop) {
-        let sim_node = &self.sim_nodes[&place];
-        let reasons = self.down.entry(place).or_default();
-        if reasons.is_empty() {
-            sim_hosts.cut_power(fault, &node_name(place));
+    /// Cuts a node's power until the fault heals. `how` is recorded if the node was up.
+    fn cut_power(&mut self, sim_hosts: &mut SimHosts, fault_id: u64, node_id: u64, how: Stop) {
+        let sim_node = &self.sim_nodes[&node_id];
+        let faults = self.down_by.entry(node_id).or_default();
+        if faults.is_empty() {
+            sim_hosts.cut_power(fault_id, &node_name(node_id));
             sim_node.stopped(how);
-        } else if sim_node.machine().disk().is_dark() {
-            sim_hosts.isolate(fault, &node_name(place));
+        } else if sim_node.machine().disk().is_powered_off() {
+            // The machine must stay unreachable even if the earlier power cut heals first.
+            sim_hosts.isolate(fault_id, &node_name(node_id));
         } else {
-            sim_hosts.cut_power(fault, &node_name(place));
+            // The process has already been killed, but its unsynced writes can still be lost.
+            sim_hosts.cut_power(fault_id, &node_name(node_id));
         }
-        reasons.insert(fault);
+        faults.insert(fault_id);
     }
+
+    fn cut_from_peers(&self, sim_hosts: &mut SimHosts, fault_id: u64, node_id: u64) {
+        let host = node_name(node_id);
+        for &peer_id in self.sim_nodes.keys() {
+            if peer_id != node_id {
+                let peer = node_name(peer_id);
+                sim_hosts.cut(fault_id, &host, &peer);
+                sim_hosts.cut(fault_id, &peer, &host);
+            }
+        }
+    }
+}
+
+/// Corrupts a byte in one of the songs and packs on a disk, if it has any. `pick` chooses the file.
+fn corrupt_song(disk: &Disk, pick: u64) {
+    let mut files = disk.files(Path::new("/"));
+    files.retain(|file| file.iter().any(|part| part == "songs" || part == "packs"));
+    if !files.is_empty() {
+        disk.flip_byte(&files[pick as usize % files.len()]);
+    }
+}
+
+fn copy_clock_files(disk: &Disk) -> Vec<FileCopy> {
+    let mut copies = Vec::new();
+    for path in disk.files(Path::new("/")) {
+        if is_clock_file(&path)
+            && let Some(bytes) = disk.contents(&path)
+        {
+            copies.push(FileCopy { path, bytes });
+        }
+    }
+    copies
 }

@@ -1,8 +1,8 @@
-//! The disk of a simulated machine: what it holds, what it loses, and how it fails.
+//! The disk of a simulated machine.
 //!
-//! A process writes into a cache. A killed process loses nothing of it; a power cut loses what was
-//! not synced, each file, folder and database by draws of its own. What each of them may lose is at
-//! the top of `content`, `names` and `database`.
+//! Writes go to a page cache, so killing a process loses nothing. A power cut may lose whatever was
+//! not synced, and the outcome is drawn separately for each file, folder and database. The modules
+//! `content`, `names` and `database` describe what can be lost.
 
 mod calls;
 mod content;
@@ -10,9 +10,9 @@ mod database;
 mod faults;
 mod handle;
 mod names;
+mod open_database;
 mod open_file;
 mod state;
-mod open_database;
 #[cfg(test)]
 mod tests;
 
@@ -28,10 +28,12 @@ use super::clock::Clocks;
 use content::Content;
 pub use faults::{Event, Pace, Tally};
 use names::Entry;
-pub(super) use state::Life;
+pub(super) use state::Incarnation;
 use state::State;
 
-/// A disk, as the director of a simulation sees it.
+/// A simulated disk, with the methods that prepare it, inspect it and inject faults into it.
+///
+/// Simulated processes do not use this type. They get a [`jam_world::Disk`].
 pub struct Disk {
     state: Mutex<State>,
     clocks: Arc<Clocks>,
@@ -42,167 +44,188 @@ impl Disk {
         Self { state: Mutex::new(State::new(seed, machine)), clocks }
     }
 
-    /// Makes a folder that a power cut doesn't take, as an operator would before anything is
-    /// started.
+    /// Durably creates a folder and its parents, as an operator would before starting a process.
     pub fn install_folder(&self, path: &Path) {
         let mut state = self.state();
         state.names.make_folders(path);
-        for folder in names::clean(path).ancestors() {
+        for folder in names::normalize(path).ancestors() {
             state.names.sync(folder);
         }
     }
 
-    /// Gives a file these bytes, durably, as an operator would. Its folder is there.
+    /// Durably creates or overwrites a file, as an operator would. Its folder must exist.
     pub fn install_file(&self, path: &Path, bytes: &[u8]) {
         let modified = self.clocks.wall();
         let mut state = self.state();
         if state.names.find(path).is_none() {
-            let number = state.next_number();
-            state.files.insert(number, Content::new(modified));
-            state.names.make(path, Entry::File(number));
+            let inode = state.next_inode();
+            state.files.insert(inode, Content::new(modified));
+            state.names.make(path, Entry::File(inode));
             state.names.sync(path.parent().unwrap_or(path));
         }
         drop(state);
+
         self.replace(path, bytes);
     }
 
-    /// Removes a file, durably, as an operator would.
+    /// Durably removes a file, as an operator would.
     pub(super) fn uninstall_file(&self, path: &Path) {
         let mut state = self.state();
         state.names.remove(path);
         state.names.sync(path.parent().unwrap_or(path));
     }
 
-    /// The power goes at the `k`th change or sync from now, counted from 1: that one is left half
-    /// done, and all that follow fail. The cut itself is
-    /// [`Machine::cut_power`](super::Machine::cut_power), once the step is over.
-    pub fn light_fuse(&self, k: u64) {
-        self.state().faults.fuse_in = Some(k.max(1));
+    /// Schedules a power cut for the `nth_write` change or sync from now, counted from 1.
+    ///
+    /// That operation is left half done, and all later ones fail. Once the step is over, the caller
+    /// ends the process with [`SimHosts::cut_power`](super::SimHosts::cut_power).
+    pub fn light_fuse(&self, nth_write: u64) {
+        self.schedule_power_cut(nth_write);
     }
 
-    /// Whether there is no power.
+    /// The implementation of [`Disk::light_fuse`], which documents it.
+    pub(crate) fn schedule_power_cut(&self, nth_write: u64) {
+        self.state().faults.writes_until_power_cut = Some(nth_write.max(1));
+    }
+
+    /// Whether the disk is powered off.
     pub fn is_dark(&self) -> bool {
-        self.state().is_dark
+        self.is_powered_off()
     }
 
-    /// From the `k`th operation from now on, counted from 1, all fail with an I/O error.
-    pub fn fail_at(&self, k: u64) {
-        self.state().faults.io_error_in = Some(k.max(1));
+    pub(crate) fn is_powered_off(&self) -> bool {
+        self.state().is_powered_off
     }
 
-    /// How many bytes fit onto it, all files and databases together. None: any number.
+    /// Makes the `nth_operation` from now, counted from 1, and all later operations fail with an
+    /// I/O error.
+    pub fn fail_at(&self, nth_operation: u64) {
+        self.state().faults.operations_until_io_error = Some(nth_operation.max(1));
+    }
+
+    /// Limits the total size of all files and databases. `None` removes the limit.
     pub fn set_capacity(&self, bytes: Option<u64>) {
         self.state().faults.capacity_bytes = bytes;
     }
 
-    /// How long it takes.
+    /// Sets the latency of operations.
     pub fn set_pace(&self, pace: Pace) {
         self.state().faults.pace = pace;
     }
 
-    /// Ends I/O errors, and puts out a fuse that has not burnt down. Pace and capacity stay: they
-    /// are properties.
+    /// Ends I/O errors and cancels a scheduled power cut. Latency and capacity stay, because they
+    /// are properties of the disk.
     pub fn heal(&self) {
         self.state().faults.heal();
     }
 
-    /// Flips some bits of one byte of a file, for good. Where; `None` if there is no such byte.
+    /// Permanently corrupts one random byte of a file, and returns its offset. Returns `None` if
+    /// the file does not exist or has no durable bytes.
     pub fn flip_byte(&self, path: &Path) -> Option<usize> {
         let mut state = self.state();
         let State { names, files, draws, .. } = &mut *state;
-        let Some(Entry::File(id)) = names.find(path) else { return None };
-        let at = files.get_mut(&id)?.flip(draws)?;
+        let Some(Entry::File(inode)) = names.find(path) else { return None };
+
+        let offset = files.get_mut(&inode)?.flip_byte(draws)?;
         state.tally.count(Event::Flipped, 1);
-        Some(at)
+        Some(offset)
     }
 
-    /// What a file holds, as a process would read it; `None` if there is none.
+    /// The bytes of a file as a process would read them, or `None` if it does not exist.
     pub fn contents(&self, path: &Path) -> Option<Vec<u8>> {
         let state = self.state();
-        let Some(Entry::File(id)) = state.names.find(path) else { return None };
-        state.files.get(&id).map(|content| content.now.clone())
+        let Some(Entry::File(inode)) = state.names.find(path) else { return None };
+        state.files.get(&inode).map(|content| content.cached.clone())
     }
 
-    /// Gives a file that is there other bytes, durably.
+    /// Durably overwrites a file. Does nothing if it does not exist.
     pub fn replace(&self, path: &Path, bytes: &[u8]) {
         let mut state = self.state();
         let State { names, files, .. } = &mut *state;
-        if let Some(Entry::File(id)) = names.find(path)
-            && let Some(content) = files.get_mut(&id)
+        if let Some(Entry::File(inode)) = names.find(path)
+            && let Some(content) = files.get_mut(&inode)
         {
             content.replace(bytes);
         }
     }
 
-    /// All files in a folder and below, by name.
+    /// The paths of all files in a folder and its subfolders, in sorted order.
     pub fn files(&self, folder: &Path) -> Vec<PathBuf> {
-        let (state, folder) = (self.state(), names::clean(folder));
+        let state = self.state();
+        let folder = names::normalize(folder);
         let files = state.names.all().filter(|(_, entry)| matches!(entry, Entry::File(_)));
         files.map(|(path, _)| path.to_owned()).filter(|path| path.starts_with(&folder)).collect()
     }
 
-    /// Takes back as many durable batches of every database, as one does that finds damage in its
-    /// middle. How many it took back. No process may be running.
+    /// Rolls every database back by up to `batches` batches, even durable ones, as a database does
+    /// when it finds corruption in the middle of its log. Returns the total that was rolled back.
+    ///
+    /// No process may be running.
     pub fn set_back_databases(&self, batches: u64) -> u64 {
         let mut state = self.state();
         assert!(!state.has_process(), "a database goes back between two processes");
-        let gone = state.databases.values_mut().map(|store| store.set_back(batches)).sum();
-        state.tally.count(Event::BatchSetBack, gone);
-        gone
+
+        let mut rolled_back = 0;
+        for store in state.databases.values_mut() {
+            rolled_back += store.roll_back(batches);
+        }
+        state.tally.count(Event::BatchSetBack, rolled_back);
+        rolled_back
     }
 
-    /// Replaces it by an empty one. No process may be running.
+    /// Erases the whole disk. No process may be running.
     pub fn wipe(&self) {
         let mut state = self.state();
         assert!(!state.has_process(), "a disk is replaced between two processes");
+
         state.names = names::Names::new();
         state.files.clear();
         state.databases.clear();
         state.tally.count(Event::Wiped, 1);
     }
 
-    /// Bytes in use.
+    /// The total size of all files and databases.
     pub fn used_bytes(&self) -> u64 {
         self.state().used_bytes()
     }
 
-    /// Changes of files and databases that a power cut could take now.
+    /// The number of changes to files and databases that a power cut could lose now.
     pub fn unsynced(&self) -> usize {
-        self.state().unsynced()
+        self.state().unsynced_changes()
     }
 
-    /// What happened to it so far.
+    /// The counts of the events on this disk so far.
     pub fn tally(&self) -> Tally {
         self.state().tally.clone()
     }
 
-    /// Waits for as long as the disk takes for an operation.
+    /// Sleeps for the latency of one operation.
     pub async fn pace(&self) {
-        let wait = self.state().pace();
-        if wait > Duration::ZERO {
-            tokio::time::sleep(wait).await;
+        let latency = self.state().draw_latency();
+        if latency > Duration::ZERO {
+            tokio::time::sleep(latency).await;
         }
     }
 
-    pub(super) fn begin_life(&self) -> Life {
-        self.state().begin_life()
+    pub(super) fn begin_incarnation(&self) -> Incarnation {
+        self.state().begin_incarnation()
     }
 
-    pub(super) fn end_life(&self) {
-        self.state().end_life();
+    pub(super) fn end_incarnation(&self) {
+        self.state().end_incarnation();
     }
 
-    pub(super) fn check_life(&self, life: Life) -> io::Result<()> {
-        self.state().check(life)
+    /// Fails if the incarnation has ended or the power is off.
+    pub(super) fn check_alive(&self, incarnation: Incarnation) -> io::Result<()> {
+        self.state().check_alive(incarnation)
     }
 
-    /// Whether a life has not ended.
-    pub(super) fn goes_on(&self, life: Life) -> bool {
-        self.state().goes_on(life)
+    pub(super) fn is_running(&self, incarnation: Incarnation) -> bool {
+        self.state().is_running(incarnation)
     }
 
-    pub(super) fn handle(self: &Arc<Self>, life: Life) -> handle::Handle {
-        handle::Handle::new(self.clone(), life)
+    pub(super) fn handle(self: &Arc<Self>, incarnation: Incarnation) -> handle::Handle {
+        handle::Handle::new(self.clone(), incarnation)
     }
 
     pub(super) fn cut_power(&self) {
@@ -211,12 +234,13 @@ impl Disk {
 
     pub(super) fn power_up(&self) {
         let mut state = self.state();
-        if state.is_dark && !state.was_cut {
-            // A fuse blew, and nobody has judged yet what it left.
+        if state.is_powered_off && !state.is_data_loss_applied {
+            // A scheduled power cut has struck, and what it lost has not been drawn yet.
             state.cut_power();
         }
-        state.is_dark = false;
-        state.was_cut = false;
+
+        state.is_powered_off = false;
+        state.is_data_loss_applied = false;
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -226,7 +250,7 @@ impl Disk {
 
 impl fmt::Debug for Disk {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Not all the bytes that it holds.
+        // A derived implementation would print every byte on the disk.
         f.debug_struct("Disk").field("used_bytes", &self.used_bytes()).finish_non_exhaustive()
     }
 }

@@ -1,4 +1,7 @@
-//! Machines that are wired to each other, and the processes on them: what a director breaks.
+//! The machines of a simulation, the network between them, and their processes.
+//!
+//! The methods that inject a fault take its id, and [`SimHosts::heal`] undoes everything that was
+//! done under that id.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
@@ -13,62 +16,75 @@ use super::process::Process;
 use super::time::{STEP, Time};
 use crate::history::seed::Stream;
 
-/// Segments that wait at a card.
+/// How many TCP segments can be queued at a network card.
 const TCP_SEGMENTS: usize = 4096;
 
-/// The machines of a simulation. All that they do happens between two steps.
+/// The machines of a simulation. They run only within [`SimHosts::step`].
 pub struct SimHosts {
     time: Arc<Time>,
     sim: turmoil::Sim<'static>,
     links: Links,
-    places: BTreeMap<String, Place>,
+    /// The machines, by name.
+    hosts: BTreeMap<String, Host>,
+    /// Decides the order in which processes run within a step.
     draws: Stream,
-    /// The time that was passed over without steps.
-    leapt: Duration,
+    /// The total time that was skipped without simulating it.
+    skipped: Duration,
 }
 
-struct Place {
+/// A machine, and the state of its process.
+struct Host {
     machine: Machine,
     process: Option<Process>,
-    /// The faults that keep its process stopped.
+    /// The faults that keep the process stopped.
     stopped_by: BTreeSet<u64>,
-    /// Its monotonic clock when that began, ns.
-    stopped_ns: i64,
-    /// The faults that keep it asleep.
-    asleep_by: BTreeSet<u64>,
+    /// The machine's monotonic clock when the process was stopped.
+    stopped_at_ns: i64,
+    /// The faults that keep the machine suspended.
+    suspended_by: BTreeSet<u64>,
 }
 
-impl Place {
-    fn running(&mut self) -> Option<&mut Process> {
-        let stands_still = !self.stopped_by.is_empty() || !self.asleep_by.is_empty();
-        self.process.as_mut().filter(|_| !stands_still)
+impl Host {
+    /// The process, unless it is stopped or the machine is suspended.
+    fn runnable_process(&mut self) -> Option<&mut Process> {
+        if !self.stopped_by.is_empty() || !self.suspended_by.is_empty() {
+            return None;
+        }
+        self.process.as_mut()
+    }
+
+    /// Whether there is a process whose `main` has returned.
+    fn has_exited(&self) -> bool {
+        self.process.as_ref().is_some_and(|process| !process.is_running())
     }
 }
 
 impl SimHosts {
-    /// One whose messages take between `latency_ms.0` and `latency_ms.1`, most of them far less
-    /// than that.
+    /// Creates a network without machines. `latency_ms` is the minimum and the maximum latency of a
+    /// message. Most messages take far less than the maximum.
     pub fn new(seed: u64, latency_ms: (u64, u64), time: &Arc<Time>) -> Self {
+        let (latency_ms_min, latency_ms_max) = latency_ms;
         let sim = turmoil::Builder::new()
             .rng_seed(seed)
             .enable_random_order()
             .tick_duration(STEP)
             .tcp_capacity(TCP_SEGMENTS)
-            .min_message_latency(Duration::from_millis(latency_ms.0))
-            .max_message_latency(Duration::from_millis(latency_ms.1))
+            .min_message_latency(Duration::from_millis(latency_ms_min))
+            .max_message_latency(Duration::from_millis(latency_ms_max))
             .simulation_duration(Duration::MAX)
             .build();
+
         Self {
             time: time.clone(),
             sim,
             links: Links::default(),
-            places: BTreeMap::new(),
+            hosts: BTreeMap::new(),
             draws: Stream::new(seed, "order of processes"),
-            leapt: Duration::ZERO,
+            skipped: Duration::ZERO,
         }
     }
 
-    /// Wires a machine.
+    /// Connects a machine to the network.
     pub fn add(&mut self, machine: &Machine) {
         let card = machine.card();
         self.sim.host(machine.name(), move || {
@@ -79,168 +95,189 @@ impl SimHosts {
             }
         });
         self.links.add(machine.name());
-        let place = Place {
+
+        let host = Host {
             machine: machine.clone(),
             process: None,
             stopped_by: BTreeSet::new(),
-            stopped_ns: 0,
-            asleep_by: BTreeSet::new(),
+            stopped_at_ns: 0,
+            suspended_by: BTreeSet::new(),
         };
-        self.places.insert(machine.name().to_owned(), place);
+        self.hosts.insert(machine.name().to_owned(), host);
+    }
+
+    /// Creates a machine, and connects it to the network.
+    pub(super) fn add_new(&mut self, seed: u64, name: &str) -> Machine {
+        let machine = Machine::new(seed, name, &self.time);
+        self.add(&machine);
+        machine
     }
 
     /// Starts a process on a machine that has none.
     ///
     /// # Errors
-    /// If the operating system gives no runtime.
+    /// If no tokio runtime can be created.
     pub fn start(
         &mut self,
         machine: &str,
         main: impl Future<Output = ()> + 'static,
     ) -> anyhow::Result<()> {
         let process = Process::start(main).context("can't start a simulated process")?;
-        self.place(machine).process = Some(process);
+        self.host(machine).process = Some(process);
         Ok(())
     }
 
-    /// A machine by its name.
+    /// The machine with this name, which must have been added.
     pub fn machine(&mut self, machine: &str) -> &Machine {
-        &self.place(machine).machine
+        &self.host(machine).machine
     }
 
     /// Whether the machine has a process.
     pub fn is_running(&self, machine: &str) -> bool {
-        self.places.get(machine).is_some_and(|place| place.process.is_some())
+        self.hosts.get(machine).is_some_and(|host| host.process.is_some())
     }
 
-    /// Kills the machine's process: its connections are closed, and what it had written is there.
+    /// Kills the machine's process. Its connections are closed, and its writes are kept.
     pub fn kill(&mut self, machine: &str) {
-        // First of all: what destructors write doesn't count.
-        self.place(machine).machine.kill();
-        self.end(machine);
+        // The incarnation ends first, so that the process's destructors can't write to the disk.
+        self.host(machine).machine.kill();
+        self.drop_process(machine);
     }
 
-    /// The machine has no power any more, and its disk is dark until [`Machine::power_up`]. Nobody
-    /// is told: the fault is to be healed once it has power again.
+    /// Cuts the machine's power. Its disk stays off until [`Machine::power_up`].
+    ///
+    /// The machine is isolated, so its peers do not see its connections close. The caller heals the
+    /// fault once the machine has power again.
     pub fn cut_power(&mut self, fault: u64, machine: &str) {
         self.isolate(fault, machine);
-        self.place(machine).machine.cut_power();
-        self.end(machine);
+        self.host(machine).machine.cut_power();
+        self.drop_process(machine);
     }
 
-    /// Nothing gets from a machine or to it.
+    /// Drops all messages from and to a machine.
     pub fn isolate(&mut self, fault: u64, machine: &str) {
         self.links.isolate(&self.sim, fault, machine);
     }
 
-    /// Stops the machine's process, as SIGSTOP does: the machine goes on.
+    /// Stops the machine's process, as SIGSTOP does. The machine's clocks and network keep running.
     pub fn stop(&mut self, fault: u64, machine: &str) {
         let now_ns = self.time.now_ns();
-        let place = self.place(machine);
-        if place.process.is_some() && place.stopped_by.insert(fault) && place.stopped_by.len() == 1
-        {
-            place.stopped_ns = place.machine.clocks().mono_at(now_ns);
+        let host = self.host(machine);
+        if host.process.is_none() {
+            return;
         }
+
+        if host.stopped_by.is_empty() {
+            host.stopped_at_ns = host.machine.clocks().mono_at(now_ns);
+        }
+        host.stopped_by.insert(fault);
     }
 
-    /// The machine sleeps: it stands still with all its clocks but two, and what is sent to it
-    /// waits.
+    /// Suspends the machine. Its process and its raw and monotonic clocks stop, and messages from
+    /// and to it are held.
     pub fn suspend(&mut self, fault: u64, machine: &str) {
         self.links.hold_all(&self.sim, fault, machine);
-        let place = self.place(machine);
-        place.asleep_by.insert(fault);
-        place.machine.suspend();
+        let host = self.host(machine);
+        host.suspended_by.insert(fault);
+        host.machine.suspend();
     }
 
-    /// Nothing gets from one machine to another.
+    /// Drops all messages from one machine to another.
     pub fn cut(&mut self, fault: u64, from: &str, to: &str) {
         self.links.cut(&self.sim, fault, from, to);
     }
 
-    /// What two machines send to each other waits.
+    /// Delays all messages between two machines until the fault heals.
     pub fn hold(&mut self, fault: u64, one: &str, other: &str) {
         self.links.hold(&self.sim, fault, one, other);
     }
 
-    /// A fault has no hold on anything any more: machines wake, stopped processes go on as after
-    /// SIGCONT, links are whole.
+    /// Ends a fault. Unless another fault still affects them, links are repaired, machines wake up,
+    /// and stopped processes continue as after SIGCONT.
     pub fn heal(&mut self, fault: u64) {
         let now_ns = self.time.now_ns();
         self.links.heal(&self.sim, fault);
-        for place in self.places.values_mut() {
-            if place.asleep_by.remove(&fault) && place.asleep_by.is_empty() {
-                place.machine.wake();
+
+        for host in self.hosts.values_mut() {
+            if host.suspended_by.remove(&fault) && host.suspended_by.is_empty() {
+                host.machine.wake();
             }
-            if place.stopped_by.remove(&fault)
-                && place.stopped_by.is_empty()
-                && let Some(process) = &mut place.process
+
+            if host.stopped_by.remove(&fault)
+                && host.stopped_by.is_empty()
+                && let Some(process) = &mut host.process
             {
-                let since_ns = place.machine.clocks().mono_at(now_ns) - place.stopped_ns;
-                process.leap(Duration::from_nanos(since_ns.max(0).unsigned_abs()));
+                let stopped_for_ns = host.machine.clocks().mono_at(now_ns) - host.stopped_at_ns;
+                process.advance_clock(Duration::from_nanos(stopped_for_ns.max(0).unsigned_abs()));
             }
         }
     }
 
-    /// Goes on by [`STEP`].
+    /// Advances the simulation by [`STEP`]: first the network, then each process in a random order.
     ///
     /// # Errors
-    /// Those of turmoil.
+    /// If turmoil's network fails.
     pub fn step(&mut self) -> anyhow::Result<()> {
-        self.time.set(self.sim.elapsed() + self.leapt);
+        self.time.set(self.sim.elapsed() + self.skipped);
         self.sim.step().map_err(|error| anyhow::anyhow!("the network: {error}"))?;
-        let mut running: Vec<&mut Process> =
-            self.places.values_mut().filter_map(Place::running).collect();
-        while !running.is_empty() {
-            let next = self.draws.below(running.len() as u64) as usize;
-            running.swap_remove(next).step();
+
+        let mut runnable: Vec<&mut Process> =
+            self.hosts.values_mut().filter_map(Host::runnable_process).collect();
+        while !runnable.is_empty() {
+            let next = self.draws.below(runnable.len() as u64) as usize;
+            runnable.swap_remove(next).step();
         }
-        self.bury_ended();
+
+        self.reap_exited_processes();
         Ok(())
     }
 
-    /// A process whose `main` has returned is gone, with all that it had spawned.
-    /// Lets a long time pass at once, in which all processes stand still.
-    pub(super) fn leap(&mut self, span: Duration) {
-        const LEAP: u64 = u64::MAX;
-        let machines: Vec<String> = self.places.keys().cloned().collect();
-        machines.iter().for_each(|machine| self.stop(LEAP, machine));
-        self.leapt += span;
-        self.time.set(self.sim.elapsed() + self.leapt);
-        self.heal(LEAP);
+    /// Advances all clocks by a long time at once, as if every process were stopped meanwhile.
+    pub(super) fn skip_time(&mut self, span: Duration) {
+        // No real fault has this id.
+        const SKIP_FAULT: u64 = u64::MAX;
+
+        let machines: Vec<String> = self.hosts.keys().cloned().collect();
+        for machine in &machines {
+            self.stop(SKIP_FAULT, machine);
+        }
+
+        self.skipped += span;
+        self.time.set(self.sim.elapsed() + self.skipped);
+        self.heal(SKIP_FAULT);
     }
 
-    fn bury_ended(&mut self) {
-        let has_ended = |place: &Place| place.process.as_ref().is_some_and(|one| !one.is_running());
-        let ended: Vec<String> = self
-            .places
-            .iter()
-            .filter(|(_, place)| has_ended(place))
-            .map(|(name, _)| name.clone())
-            .collect();
-        ended.iter().for_each(|machine| self.kill(machine));
+    /// Removes each process whose `main` has returned, with all tasks that it has spawned.
+    fn reap_exited_processes(&mut self) {
+        let exited = self.hosts.iter().filter(|(_, host)| host.has_exited());
+        let machines: Vec<String> = exited.map(|(name, _)| name.clone()).collect();
+        for machine in &machines {
+            self.kill(machine);
+        }
     }
 
-    /// True time that has passed.
+    /// The time that has been simulated in steps.
     pub fn elapsed(&self) -> Duration {
         self.sim.elapsed()
     }
 
-    /// The address of a machine, for those who don't go by names.
+    /// The IP address of a machine.
     pub fn lookup(&self, machine: &str) -> std::net::IpAddr {
         self.sim.lookup(machine)
     }
 
-    fn end(&mut self, machine: &str) {
-        let place = self.place(machine);
-        place.process = None;
-        place.stopped_by.clear();
-        // The card's connections go with it; the card itself comes back at once.
+    fn drop_process(&mut self, machine: &str) {
+        let host = self.host(machine);
+        host.process = None;
+        host.stopped_by.clear();
+
+        // Restarting the network card closes the process's connections.
         self.sim.crash(machine);
         self.sim.bounce(machine);
     }
 
-    fn place(&mut self, machine: &str) -> &mut Place {
-        self.places.get_mut(machine).expect("it was added")
+    fn host(&mut self, machine: &str) -> &mut Host {
+        self.hosts.get_mut(machine).expect("it was added")
     }
 }
 

@@ -1,4 +1,5 @@
-//! Who can reach whom. Faults overlap, so each link knows all that is wrong with it.
+//! The faults of the network's links. Faults overlap, so a link is repaired only when the last of
+//! its faults has healed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,27 +7,27 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Default)]
 pub struct Links {
     hosts: Vec<String>,
-    /// By direction: the faults that cut it.
+    /// For each sender and receiver, the faults that cut this direction.
     cut: BTreeMap<(String, String), BTreeSet<u64>>,
-    /// By pair, in order: the faults that hold it.
+    /// For each pair of hosts, sorted by name, the faults that delay their messages.
     held: BTreeMap<(String, String), BTreeSet<u64>>,
 }
 
 impl Links {
-    /// One more host, whose links are whole.
+    /// Adds a host whose links have no faults.
     pub fn add(&mut self, host: &str) {
         self.hosts.push(host.to_owned());
     }
 
-    /// A fault cuts one direction.
+    /// Drops the messages in one direction.
     pub fn cut(&mut self, sim: &turmoil::Sim<'_>, fault: u64, from: &str, to: &str) {
-        let reasons = self.cut.entry((from.to_owned(), to.to_owned())).or_default();
-        if reasons.insert(fault) && reasons.len() == 1 {
+        let faults = self.cut.entry((from.to_owned(), to.to_owned())).or_default();
+        if faults.insert(fault) && faults.len() == 1 {
             sim.partition_oneway(from, to);
         }
     }
 
-    /// A fault cuts a host off from all others.
+    /// Cuts a host off from all others.
     pub fn isolate(&mut self, sim: &turmoil::Sim<'_>, fault: u64, host: &str) {
         for other in self.hosts.clone() {
             if other != host {
@@ -36,16 +37,16 @@ impl Links {
         }
     }
 
-    /// A fault holds what two hosts send to each other.
+    /// Delays the messages between two hosts until the fault heals.
     pub fn hold(&mut self, sim: &turmoil::Sim<'_>, fault: u64, one: &str, other: &str) {
-        let pair = if one < other { (one, other) } else { (other, one) };
-        let reasons = self.held.entry((pair.0.to_owned(), pair.1.to_owned())).or_default();
-        if reasons.insert(fault) && reasons.len() == 1 {
+        let (first, second) = if one < other { (one, other) } else { (other, one) };
+        let faults = self.held.entry((first.to_owned(), second.to_owned())).or_default();
+        if faults.insert(fault) && faults.len() == 1 {
             sim.hold(one, other);
         }
     }
 
-    /// A fault holds what a host sends and what is sent to it.
+    /// Delays all messages from and to a host.
     pub fn hold_all(&mut self, sim: &turmoil::Sim<'_>, fault: u64, host: &str) {
         for other in self.hosts.clone() {
             if other != host {
@@ -54,20 +55,21 @@ impl Links {
         }
     }
 
-    /// A fault is over.
+    /// Repairs the links that only this fault affected.
     pub fn heal(&mut self, sim: &turmoil::Sim<'_>, fault: u64) {
-        for ((from, to), reasons) in &mut self.cut {
-            if reasons.remove(&fault) && reasons.is_empty() {
+        for ((from, to), faults) in &mut self.cut {
+            if faults.remove(&fault) && faults.is_empty() {
                 sim.repair_oneway(from.as_str(), to.as_str());
             }
         }
-        for ((one, other), reasons) in &mut self.held {
-            if reasons.remove(&fault) && reasons.is_empty() {
+
+        for ((one, other), faults) in &mut self.held {
+            if faults.remove(&fault) && faults.is_empty() {
                 sim.release(one.as_str(), other.as_str());
-                // Releasing forgets that something else is wrong with the link.
+                // turmoil's `release` also repairs cuts, so those that remain are applied again.
                 for (from, to) in [(one, other), (other, one)] {
                     let cut = self.cut.get(&(from.clone(), to.clone()));
-                    if cut.is_some_and(|reasons| !reasons.is_empty()) {
+                    if cut.is_some_and(|faults| !faults.is_empty()) {
                         sim.partition_oneway(from.as_str(), to.as_str());
                     }
                 }

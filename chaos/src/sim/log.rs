@@ -1,4 +1,4 @@
-//! What a simulation logs, by its own time.
+//! Logging for a simulation, with simulated timestamps.
 
 use std::fmt;
 use std::sync::Arc;
@@ -9,25 +9,28 @@ use tracing_subscriber::fmt::time::FormatTime;
 
 use super::time::Time;
 
-struct Simulated(Arc<Time>);
+/// Formats a timestamp as the seconds since the simulation began.
+struct SimulatedTimer(Arc<Time>);
 
-impl FormatTime for Simulated {
+impl FormatTime for SimulatedTimer {
     fn format_time(&self, out: &mut Writer<'_>) -> fmt::Result {
         write!(out, "{:>9.3}", self.0.now_ns() as f64 * 1e-9)
     }
 }
 
-/// Logs to standard error what `JAM_LOG` asks for, a tracing filter.
+/// Starts logging to standard error, with the tracing filter in `JAM_LOG`. Without a valid filter,
+/// nothing is logged.
 pub fn start(time: Arc<Time>) {
-    let moved = [
+    let moved_targets = [
         crate::compat::MOVED_LOG_TARGETS,
         jam_listener::compat::MOVED_LOG_TARGETS,
         jam_cluster::MOVED_LOG_TARGETS,
     ]
     .concat();
-    let asked = std::env::var("JAM_LOG").unwrap_or_else(|_| "off".to_owned());
-    let filter = EnvFilter::try_new(jam_cli::with_moved_targets(&asked, &moved))
+    let directives = std::env::var("JAM_LOG").unwrap_or_else(|_| "off".to_owned());
+    let filter = EnvFilter::try_new(jam_cli::with_moved_targets(&directives, &moved_targets))
         .unwrap_or_else(|_| EnvFilter::new("off"));
-    let log = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
-    log.with_timer(Simulated(time)).with_ansi(false).init();
+
+    let subscriber = tracing_subscriber::fmt().with_env_filter(filter).with_writer(std::io::stderr);
+    subscriber.with_timer(SimulatedTimer(time)).with_ansi(false).init();
 }

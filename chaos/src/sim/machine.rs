@@ -10,10 +10,10 @@ use super::disk::Disk;
 use super::net::Net;
 use super::network_card::NetworkCard;
 use super::time::Time;
-use super::work::Inline;
+use super::work::InlineWork;
 
-/// A computer: its clocks, its disk and its network card. Its processes come and go; there is one
-/// at a time.
+/// A computer with clocks, a disk and a network card. It runs at most one process at a time, and
+/// outlives its processes.
 #[derive(Clone)]
 pub struct Machine {
     name: Arc<str>,
@@ -23,50 +23,51 @@ pub struct Machine {
 }
 
 impl Machine {
-    /// One that is switched on, with an empty disk. What the seed gives it depends on its name and
-    /// nothing else.
+    /// Creates a machine that is powered on and has an empty disk. Its random properties depend
+    /// only on the seed and its name.
     pub fn new(seed: u64, name: &str, time: &Arc<Time>) -> Self {
         let clocks = Arc::new(Clocks::new(seed, name, time.clone()));
         let disk = Arc::new(Disk::new(seed, name, clocks.clone()));
         Self { name: name.into(), clocks, disk, card: Arc::default() }
     }
 
-    /// Its name.
+    /// The machine's host name.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// What a process that is started now gets. What an earlier one was given fails from now on.
+    /// Begins a new incarnation, and returns the world for its process. The worlds of earlier
+    /// incarnations fail from now on.
     pub fn world(&self) -> World {
-        let life = self.disk.begin_life();
+        let incarnation = self.disk.begin_incarnation();
         let disk = &self.disk;
         World {
             clock: self.clocks.clone(),
-            net: Arc::new(Net { card: self.card.clone(), disk: disk.clone(), life }),
-            disk: Arc::new(disk.handle(life)),
-            work: Arc::new(Inline { disk: disk.clone(), life }),
+            net: Arc::new(Net { card: self.card.clone(), disk: disk.clone(), incarnation }),
+            disk: Arc::new(disk.handle(incarnation)),
+            work: Arc::new(InlineWork { disk: disk.clone(), incarnation }),
         }
     }
 
-    /// Ends the life of its process. All that was written stays, also what was not synced.
+    /// Ends the current incarnation. All its writes are kept, even the unsynced ones.
     pub(super) fn kill(&self) {
-        self.disk.end_life();
+        self.disk.end_incarnation();
     }
 
-    /// Ends the life of its process, and loses what was not synced, or some of it. The disk is dark
-    /// until [`Machine::power_up`].
+    /// Ends the current incarnation, and may lose unsynced writes. The disk stays off until
+    /// [`Machine::power_up`].
     pub(super) fn cut_power(&self) {
-        self.disk.end_life();
+        self.disk.end_incarnation();
         self.disk.cut_power();
     }
 
-    /// Boots it after the power was cut.
+    /// Boots the machine after a power cut.
     pub fn power_up(&self) {
         self.disk.power_up();
         self.clocks.boot();
     }
 
-    /// Begins a suspend: its raw and monotonic clock stop.
+    /// Begins a suspend, which stops the raw and the monotonic clock.
     pub(super) fn suspend(&self) {
         self.clocks.suspend();
     }
@@ -76,22 +77,21 @@ impl Machine {
         self.clocks.wake();
     }
 
-    /// Sets its time of day to so much off what it is.
+    /// Moves the wall clock forward, or backward if `by_ns` is negative.
     pub fn jump_wall(&self, by_ns: i64) {
         self.clocks.jump_wall(by_ns);
     }
 
-    /// Its network card.
     pub(super) fn card(&self) -> Arc<NetworkCard> {
         self.card.clone()
     }
 
-    /// Its disk, to break it.
+    /// The machine's disk, for inspection and fault injection.
     pub fn disk(&self) -> &Disk {
         &self.disk
     }
 
-    /// Its clocks, to judge by them.
+    /// The machine's clocks, which checkers use to convert readings to true time.
     pub fn clocks(&self) -> &Arc<Clocks> {
         &self.clocks
     }

@@ -1,9 +1,9 @@
-//! A machine's network card: what goes on for a process whether it runs or not.
+//! A machine's network card, which keeps working while the machine's process is stopped.
 //!
-//! It is a host of turmoil's. Processes run on runtimes of their own ([`super::process`]), so they
-//! reach their connections through pipes. A process that is stopped is to its peers as a real one:
-//! connections are taken, bytes are received and acknowledged until the buffers are full, and
-//! nobody answers.
+//! The card is a turmoil host. Processes have their own runtimes ([`super::process`]), so they
+//! reach their connections through in-memory pipes. To its peers, a stopped process looks like a
+//! real one: connections are accepted, bytes are received and acknowledged until the buffers are
+//! full, and nothing is answered.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -13,120 +13,143 @@ use tokio::io::{DuplexStream, copy_bidirectional, duplex};
 use tokio::sync::{mpsc, oneshot};
 use turmoil::net::{TcpListener, TcpStream};
 
-/// What waits for a process on one connection, each way; as a small socket buffer.
+/// The buffer of a connection in each direction, which is like a small socket buffer.
 const BUFFER_BYTES: usize = 64 << 10;
-/// Connections that wait for a process to take them.
+/// How many connections can wait for a process to accept them.
 const BACKLOG: usize = 128;
 
-/// A connection that came in, and where it comes from.
-pub(super) type Accepted = (DuplexStream, SocketAddr);
-
-/// What a process asks of the card.
-enum Wish {
-    Dial { address: String, give: oneshot::Sender<io::Result<DuplexStream>> },
-    Listen { at: SocketAddr, give: oneshot::Sender<io::Result<mpsc::Receiver<Accepted>>> },
+/// An incoming connection.
+pub(super) struct Accepted {
+    pub stream: DuplexStream,
+    pub peer: SocketAddr,
 }
 
-/// The card.
+/// A request from a process to its network card.
+enum Request {
+    Dial { address: String, reply: oneshot::Sender<io::Result<DuplexStream>> },
+    Listen { address: SocketAddr, reply: oneshot::Sender<io::Result<mpsc::Receiver<Accepted>>> },
+}
+
 #[derive(Debug, Default)]
 pub(super) struct NetworkCard {
-    /// Of the host that runs now, if it does.
-    wishes: Mutex<Option<mpsc::UnboundedSender<Wish>>>,
+    /// The channel to the latest [`NetworkCard::run`], or `None` before the first one.
+    requests: Mutex<Option<mpsc::UnboundedSender<Request>>>,
 }
 
 impl NetworkCard {
-    /// What turmoil's host runs, for as long as it is not crashed.
+    /// The main function of the turmoil host. It serves requests until the host is crashed.
     pub(super) async fn run(&self) {
-        let (sender, mut wishes) = mpsc::unbounded_channel();
-        *self.wishes() = Some(sender);
-        while let Some(wish) = wishes.recv().await {
-            match wish {
-                Wish::Dial { address, give } => drop(tokio::spawn(dial(address, give))),
-                Wish::Listen { at, give } => drop(tokio::spawn(listen(at, give))),
+        let (sender, mut requests) = mpsc::unbounded_channel();
+        *self.requests() = Some(sender);
+
+        while let Some(request) = requests.recv().await {
+            match request {
+                Request::Dial { address, reply } => {
+                    tokio::spawn(serve_dial(address, reply));
+                }
+                Request::Listen { address, reply } => {
+                    tokio::spawn(serve_listen(address, reply));
+                }
             }
         }
     }
 
     /// Connects to `HOST:PORT`.
     pub(super) async fn dial(&self, address: String) -> io::Result<DuplexStream> {
-        let (give, given) = oneshot::channel();
-        self.wish(Wish::Dial { address, give })?;
-        given.await.unwrap_or_else(|_| Err(down()))
+        let (reply, response) = oneshot::channel();
+        self.send(Request::Dial { address, reply })?;
+        response.await.unwrap_or_else(|_| Err(network_down()))
     }
 
-    /// The connections that come in from now on.
-    pub(super) async fn listen(&self, at: SocketAddr) -> io::Result<mpsc::Receiver<Accepted>> {
-        let (give, given) = oneshot::channel();
-        self.wish(Wish::Listen { at, give })?;
-        given.await.unwrap_or_else(|_| Err(down()))
+    /// Binds a port, and returns the channel of its incoming connections.
+    pub(super) async fn listen(&self, address: SocketAddr) -> io::Result<mpsc::Receiver<Accepted>> {
+        let (reply, response) = oneshot::channel();
+        self.send(Request::Listen { address, reply })?;
+        response.await.unwrap_or_else(|_| Err(network_down()))
     }
 
-    fn wish(&self, wish: Wish) -> io::Result<()> {
-        let wishes = self.wishes();
-        wishes.as_ref().and_then(|wishes| wishes.send(wish).ok()).ok_or_else(down)
+    fn send(&self, request: Request) -> io::Result<()> {
+        let requests = self.requests();
+        let sender = requests.as_ref().ok_or_else(network_down)?;
+        sender.send(request).map_err(|_| network_down())
     }
 
-    fn wishes(&self) -> MutexGuard<'_, Option<mpsc::UnboundedSender<Wish>>> {
-        self.wishes.lock().unwrap_or_else(PoisonError::into_inner)
+    fn requests(&self) -> MutexGuard<'_, Option<mpsc::UnboundedSender<Request>>> {
+        self.requests.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-fn down() -> io::Error {
+fn network_down() -> io::Error {
     io::ErrorKind::NetworkDown.into()
 }
 
-async fn dial(address: String, mut give: oneshot::Sender<io::Result<DuplexStream>>) {
+/// Opens a connection, and relays its bytes until it ends.
+async fn serve_dial(address: String, mut reply: oneshot::Sender<io::Result<DuplexStream>>) {
     let connected = tokio::select! {
         connected = TcpStream::connect(address.as_str()) => connected,
-        // Nobody waits for it any more.
-        () = give.closed() => return,
+        // The process has given up waiting.
+        () = reply.closed() => return,
     };
+
     match connected {
-        Ok(wire) => {
-            let (end, own) = duplex(BUFFER_BYTES);
-            if give.send(Ok(end)).is_ok() {
-                carry(wire, own).await;
+        Ok(socket) => {
+            let (process_end, card_end) = duplex(BUFFER_BYTES);
+            if reply.send(Ok(process_end)).is_ok() {
+                relay(socket, card_end).await;
             }
         }
-        Err(error) => drop(give.send(Err(error))),
+        Err(error) => {
+            // The process may have given up waiting.
+            let _ = reply.send(Err(error));
+        }
     }
 }
 
-async fn listen(at: SocketAddr, give: oneshot::Sender<io::Result<mpsc::Receiver<Accepted>>>) {
-    // turmoil binds to all addresses or to loopback; a machine has one address beside that.
-    let ip = if at.ip().is_loopback() { Ipv4Addr::LOCALHOST } else { Ipv4Addr::UNSPECIFIED };
-    let mut bound = TcpListener::bind((ip, at.port())).await;
+/// Binds a port, and accepts connections until the process drops its listener.
+async fn serve_listen(
+    address: SocketAddr,
+    reply: oneshot::Sender<io::Result<mpsc::Receiver<Accepted>>>,
+) {
+    // turmoil binds only to loopback or to all addresses. A machine has just one other address.
+    let ip = if address.ip().is_loopback() { Ipv4Addr::LOCALHOST } else { Ipv4Addr::UNSPECIFIED };
+    let mut bound = TcpListener::bind((ip, address.port())).await;
     if bound.is_err() {
         // A listener that the process has just dropped closes within this step.
         tokio::time::sleep(super::time::STEP).await;
-        bound = TcpListener::bind((ip, at.port())).await;
+        bound = TcpListener::bind((ip, address.port())).await;
     }
     let listener = match bound {
         Ok(listener) => listener,
-        Err(error) => return drop(give.send(Err(error))),
+        Err(error) => {
+            // The process may have given up waiting.
+            let _ = reply.send(Err(error));
+            return;
+        }
     };
+
     let (sender, receiver) = mpsc::channel(BACKLOG);
-    if give.send(Ok(receiver)).is_err() {
+    if reply.send(Ok(receiver)).is_err() {
         return;
     }
+
     loop {
         tokio::select! {
             () = sender.closed() => return,
             accepted = listener.accept() => {
-                let Ok((wire, from)) = accepted else { continue };
-                let (end, own) = duplex(BUFFER_BYTES);
-                // With a full backlog it is dropped, and its peer finds it closed.
-                if sender.try_send((end, from)).is_ok() {
-                    drop(tokio::spawn(carry(wire, own)));
+                let Ok((socket, peer)) = accepted else { continue };
+                let (process_end, card_end) = duplex(BUFFER_BYTES);
+                // If the backlog is full, the connection is dropped, and the peer finds it closed.
+                if sender.try_send(Accepted { stream: process_end, peer }).is_ok() {
+                    tokio::spawn(relay(socket, card_end));
                 }
             }
         }
     }
 }
 
-/// Carries bytes both ways until one side is gone.
-async fn carry(mut wire: TcpStream, mut process: DuplexStream) {
-    // However it ends, both ends are closed now, which is all that either side learns of a real
-    // one.
-    let _ = copy_bidirectional(&mut wire, &mut process).await;
+/// Copies bytes in both directions until one side is gone.
+async fn relay(mut socket: TcpStream, mut pipe: DuplexStream) {
+    // Whatever the result, both ends are then closed. That is all that either side would learn from
+    // a real connection.
+    let _ = copy_bidirectional(&mut socket, &mut pipe).await;
 }

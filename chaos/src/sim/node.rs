@@ -1,4 +1,4 @@
-//! A node of the simulation: the real one, on a simulated machine, looked at from the outside.
+//! Runs the real node code on a simulated machine, and records what it does.
 
 mod observers;
 
@@ -17,7 +17,7 @@ use jam_proto::shard::Shard;
 use jam_world::Clock;
 
 use super::Pace;
-use super::copy_counter::Census;
+use super::copy_counter::CopyCounter;
 use super::machine::Machine;
 use super::music_folder;
 use super::object_store::ObjectStore;
@@ -27,29 +27,33 @@ use crate::history::recorder::HistoryRecorder;
 use crate::history::seed::Stream;
 use crate::history::{Digest, Stop, What};
 use crate::workload::Orders;
-use observers::Eyes;
+use observers::ProcessObserver;
 
-/// What an operator has made on the disk of each node.
+/// The folder that the operator has created on the disk of each node.
 const FOLDER: &str = "/jam";
-/// The data folder in it.
+/// The name of the data folder within [`FOLDER`].
 const DATA: &str = "data";
-/// Where every node listens.
+/// The port on which every node listens.
 pub const PORT: u16 = 7400;
-/// Where nodes with certificates listen for each other.
+/// The port on which nodes with certificates listen for each other.
 const PEER_PORT: u16 = 7401;
-/// The files of such a node.
+
+// The TLS files of a node with a certificate.
 const CERTIFICATE: &str = "/jam/node.pem";
 const KEY: &str = "/jam/node-key.pem";
 const CA: &str = "/jam/ca.pem";
-/// Small, so that it is filled again and again.
+
+/// The journal is small, so that it fills up many times in a run.
 const JOURNAL_BYTES: usize = 32 << 10;
-/// How long the disk takes, as a rule.
+/// The latency of a node's disk when it has no fault.
 pub const PACE: Pace = Pace { mean_us: 300, stall_one_in: 400, stall_ms_max: 25 };
 
-/// The place of a node. Its processes come and go.
+/// A node of the simulated cluster. It keeps its node id when its process restarts or its disk is
+/// replaced. Clones refer to the same node.
 #[derive(Clone)]
 pub struct SimNode {
-    place: u64,
+    /// The `--id` of the node.
+    node_id: u64,
     machine: Machine,
     recorder: HistoryRecorder,
     orders: Orders,
@@ -57,29 +61,37 @@ pub struct SimNode {
     seed: u64,
     has_music: bool,
     /// The number of voters.
-    nodes: u64,
+    voters: u64,
     /// The highest feature level that its next process allows.
     level_max: Arc<AtomicU32>,
-    /// Nodes know each other by these.
+    /// Issues the certificates with which nodes authenticate each other, if they use TLS.
     certificates: Option<Arc<Certificates>>,
-    life: Arc<AtomicU32>,
-    /// The id of the node that has the place.
-    node: Arc<AtomicU64>,
-    /// Data folders that were given up.
-    given_up: Arc<AtomicU32>,
-    /// What was applied last, and what came of it.
-    state: Arc<Mutex<Option<(u64, Shard)>>>,
-    census: Option<Arc<Census>>,
+    /// The number of processes that have been started.
+    incarnation: Arc<AtomicU32>,
+    /// The current Raft id, which changes when the node is replaced or added again.
+    raft_id: Arc<AtomicU64>,
+    /// How many data folders the node has had to abandon.
+    abandoned_folders: Arc<AtomicU32>,
+    /// `None` unless a process is running and has applied something.
+    state: Arc<Mutex<Option<AppliedState>>>,
+    copy_counter: Option<Arc<CopyCounter>>,
     store: Option<Arc<ObjectStore>>,
 }
 
+/// The replicated state of a node, and the index of the last log entry that is applied to it.
+#[derive(Clone)]
+pub(super) struct AppliedState {
+    pub index: u64,
+    pub shard: Shard,
+}
+
 impl SimNode {
-    /// An empty one.
+    /// Creates a node that has no data yet, and prepares its disk.
     ///
     /// # Errors
-    /// No certificate can be made for it.
+    /// If its certificate can't be issued.
     pub fn new(
-        place: u64,
+        node_id: u64,
         machine: Machine,
         recorder: HistoryRecorder,
         orders: Orders,
@@ -87,148 +99,165 @@ impl SimNode {
         certificates: Option<Arc<Certificates>>,
     ) -> anyhow::Result<Self> {
         machine.disk().set_pace(PACE);
-        let empty = Self {
-            place,
+
+        let sim_node = Self {
+            node_id,
             machine,
             recorder,
             orders,
             timing: timing(plan),
             seed: plan.seed,
-            has_music: music_folder::is_wanted(plan) && place <= plan.nodes,
-            nodes: plan.nodes,
+            has_music: music_folder::is_wanted(plan) && node_id <= plan.nodes,
+            voters: plan.nodes,
             level_max: Arc::new(AtomicU32::new(plan.level.unwrap_or(FeatureLevel::CURRENT.0))),
             certificates,
-            life: Arc::default(),
-            node: Arc::new(AtomicU64::new(place)),
-            given_up: Arc::default(),
+            incarnation: Arc::default(),
+            raft_id: Arc::new(AtomicU64::new(node_id)),
+            abandoned_folders: Arc::default(),
             state: Arc::default(),
-            census: None,
+            copy_counter: None,
             store: None,
         };
-        empty.prepare()?;
-        Ok(empty)
+        sim_node.prepare_disk()?;
+        Ok(sim_node)
     }
 
-    pub(super) fn with_census(self, census: Arc<Census>) -> Self {
-        Self { census: Some(census), ..self }
+    pub(super) fn with_copy_counter(self, copy_counter: Arc<CopyCounter>) -> Self {
+        Self { copy_counter: Some(copy_counter), ..self }
     }
 
     pub(super) fn with_store(self, store: Option<Arc<ObjectStore>>) -> Self {
         Self { store, ..self }
     }
 
-    /// Its disk is lost, and it gets another one. No process may be running.
+    /// Replaces the node's disk with a new one. No process may be running.
     pub fn wipe(&self) -> anyhow::Result<()> {
         self.machine.disk().wipe();
-        self.census.iter().for_each(|census| census.note_wipe(&self.machine));
-        self.prepare()
+        if let Some(counter) = &self.copy_counter {
+            counter.note_wipe(&self.machine);
+        }
+        self.prepare_disk()
     }
 
-    /// From its next start on it allows every feature level.
+    /// Lets the node allow every feature level from its next start on.
     pub fn upgrade(&self) {
         self.level_max.store(FeatureLevel::CURRENT.0, Ordering::Relaxed);
     }
 
-    fn prepare(&self) -> anyhow::Result<()> {
+    fn prepare_disk(&self) -> anyhow::Result<()> {
         self.machine.disk().install_folder(Path::new(FOLDER));
         self.certify(None)
     }
 
-    /// Gives it a certificate, in place of the one that it has, if nodes have any.
+    /// Installs a new certificate, which is valid unless a `flaw` is given. Does nothing if the
+    /// cluster does not use TLS.
     pub fn certify(&self, flaw: Option<Flaw>) -> anyhow::Result<()> {
         let Some(certificates) = &self.certificates else { return Ok(()) };
-        let made = certificates.issue(self.place, flaw, self.machine.clocks().wall());
-        let pair = made.context("can't make a certificate")?;
+        let now = self.machine.clocks().wall();
+        let pair =
+            certificates.issue(self.node_id, flaw, now).context("can't make a certificate")?;
+
         let disk = self.machine.disk();
-        for (path, text) in
-            [(CERTIFICATE, &pair.certificate), (KEY, &pair.key), (CA, &certificates.ca)]
-        {
-            disk.install_file(Path::new(path), text.as_bytes());
-        }
+        disk.install_file(Path::new(CERTIFICATE), pair.certificate.as_bytes());
+        disk.install_file(Path::new(KEY), pair.key.as_bytes());
+        disk.install_file(Path::new(CA), certificates.ca.as_bytes());
         Ok(())
     }
 
-    /// Draws of its own, for a purpose.
+    /// A random stream that is specific to this node and purpose.
     pub(super) fn draws(&self, purpose: &str) -> Stream {
-        Stream::new(self.seed, &format!("n{}: {purpose}", self.place))
+        Stream::new(self.seed, &format!("n{}: {purpose}", self.node_id))
     }
 
-    /// Its machine.
+    /// The machine on which the node runs.
     pub fn machine(&self) -> &Machine {
         &self.machine
     }
 
-    /// The `main` of one process of it: returns when the node can't go on.
+    /// The main function of one of the node's processes. It returns when the node exits by itself.
     pub async fn run(self) {
-        self.life.fetch_add(1, Ordering::Relaxed);
-        let eyes = Eyes { sim_node: self.clone(), life: self.life() };
+        self.incarnation.fetch_add(1, Ordering::Relaxed);
+        let observer = ProcessObserver { sim_node: self.clone(), incarnation: self.incarnation() };
         let mut startup = music_folder::startup(self.config(), self.has_music);
         if let Some(store) = &self.store {
-            startup = store.attach(startup, self.place);
+            startup = store.attach(startup, self.node_id);
         }
-        let ended = jam_cluster::node::run_with_reload(
+
+        let result = jam_cluster::node::run_with_reload(
             startup,
             self.machine.world(),
-            eyes.observer(),
+            observer.into_node_observer(),
             None,
             None,
             Box::pin(std::future::pending()),
         )
         .await;
-        let why = ended.err().map_or_else(String::new, |error| format!("{error:#}"));
-        tracing::info!(place = self.place, why, "the node ended");
-        self.recorder.sometimes(&format!("a node stopped by itself: {}", kind(&why)));
-        let how = if self.orders.read(self.place, &why) {
-            self.given_up.fetch_add(1, Ordering::Relaxed);
-            Stop::Wiped
+
+        let why = result.err().map_or_else(String::new, |error| format!("{error:#}"));
+        tracing::info!(place = self.node_id, why, "the node ended");
+        self.recorder.sometimes(&format!("a node stopped by itself: {}", first_clause(&why)));
+
+        // The simulated operator follows the instructions in the node's error message.
+        let needs_empty_folder = self.orders.read(self.node_id, &why);
+        if needs_empty_folder {
+            self.abandoned_folders.fetch_add(1, Ordering::Relaxed);
+            self.stopped(Stop::Wiped);
         } else {
-            Stop::Failed { why }
-        };
-        self.stopped(how);
-    }
-
-    /// The index of the last entry that its process has applied.
-    pub(super) fn applied(&self) -> Option<u64> {
-        self.lock_state().as_ref().map(|(index, _)| *index)
-    }
-
-    /// Looks at its state and the index of its last entry, if it runs.
-    pub(super) fn look<T>(&self, look: impl FnOnce(u64, &Shard) -> T) -> Option<T> {
-        self.lock_state().as_ref().map(|(index, state)| look(*index, state))
-    }
-
-    /// Notes what its state is.
-    pub fn tell_state(&self) {
-        if let Some((index, state)) = self.lock_state().as_ref() {
-            let digest = Digest::of_shard(state);
-            let (node, life, index) = (self.id(), self.life(), *index);
-            self.recorder.note(What::Digest { node, life, index, digest });
+            self.stopped(Stop::Failed { why });
         }
     }
 
-    fn lock_state(&self) -> MutexGuard<'_, Option<(u64, Shard)>> {
+    /// The index of the last entry that the running process has applied.
+    pub(super) fn applied_index(&self) -> Option<u64> {
+        self.lock_state().as_ref().map(|state| state.index)
+    }
+
+    /// A copy of the running process's state, if it has applied an entry after `index`.
+    pub(super) fn state_after(&self, index: u64) -> Option<AppliedState> {
+        self.lock_state().as_ref().filter(|state| state.index > index).cloned()
+    }
+
+    /// Records a digest of the node's replicated state in the history, if the node is running.
+    pub fn tell_state(&self) {
+        self.record_digest();
+    }
+
+    /// The implementation of [`SimNode::tell_state`], which documents it.
+    pub(crate) fn record_digest(&self) {
+        if let Some(state) = self.lock_state().as_ref() {
+            let digest = Digest::of_shard(&state.shard);
+            self.recorder.note(What::Digest {
+                node: self.raft_id(),
+                life: self.incarnation(),
+                index: state.index,
+                digest,
+            });
+        }
+    }
+
+    fn lock_state(&self) -> MutexGuard<'_, Option<AppliedState>> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes that the process has ended.
+    /// Records in the history that the node's process has ended.
     pub fn stopped(&self, how: Stop) {
         *self.lock_state() = None;
-        self.recorder.note(What::Stopped { node: self.id(), life: self.life(), how });
+        self.recorder.note(What::Stopped { node: self.raft_id(), life: self.incarnation(), how });
     }
 
-    fn life(&self) -> u32 {
-        self.life.load(Ordering::Relaxed)
+    fn incarnation(&self) -> u32 {
+        self.incarnation.load(Ordering::Relaxed)
     }
 
-    fn id(&self) -> u64 {
-        self.node.load(Ordering::Relaxed)
+    fn raft_id(&self) -> u64 {
+        self.raft_id.load(Ordering::Relaxed)
     }
 
-    /// Where the node keeps what it keeps. One that may use its folder no more gets another.
-    fn data(&self) -> PathBuf {
-        let folder = match self.given_up.load(Ordering::Relaxed) {
+    /// The current data folder. A node that must abandon its folder gets one with a new name.
+    fn data_folder(&self) -> PathBuf {
+        let folder = match self.abandoned_folders.load(Ordering::Relaxed) {
             0 => DATA.to_owned(),
-            before => format!("{DATA}-{before}"),
+            abandoned => format!("{DATA}-{abandoned}"),
         };
         PathBuf::from(FOLDER).join(folder)
     }
@@ -236,26 +265,27 @@ impl SimNode {
     fn config(&self) -> Config {
         let has_tls = self.certificates.is_some();
         let port = if has_tls { PEER_PORT } else { PORT };
-        let peer_address = |place| format!("{}:{port}", node_name(place));
-        let peers = (1..=self.nodes)
-            .chain([self.place])
-            .map(|place| (place, peer_address(place)))
-            .collect();
+
+        // An edge is not among the voters, but needs its own address too.
+        let peer_ids = (1..=self.voters).chain([self.node_id]);
+        let peers = peer_ids.map(|id| (id, format!("{}:{port}", node_name(id)))).collect();
+
         Config {
             peer_listen: has_tls.then(|| SocketAddr::from(([0, 0, 0, 0], port))),
             access: access(has_tls),
             level_max: FeatureLevel(self.level_max.load(Ordering::Relaxed)),
-            ..base_config(self.place, self.data(), peers, self.timing)
+            ..base_config(self.node_id, self.data_folder(), peers, self.timing)
         }
     }
 }
 
-/// Raft's times and sizes in a run.
+/// Raft's timeouts and log sizes for a plan.
 pub(super) fn timing(plan: &Plan) -> Timing {
+    let (election_ms_min, election_ms_max) = plan.election_ms;
     Timing {
         heartbeat_ms: plan.heartbeat_ms,
-        election_ms_min: plan.election_ms.0,
-        election_ms_max: plan.election_ms.1,
+        election_ms_min,
+        election_ms_max,
         snapshot_every: plan.snapshot_every,
         keep_entries: plan.keep_entries,
         journal_bytes: JOURNAL_BYTES,
@@ -264,19 +294,19 @@ pub(super) fn timing(plan: &Plan) -> Timing {
 
 /// The settings of a node with one port and a peer token.
 pub(super) fn base_config(
-    place: u64,
+    node_id: u64,
     data: PathBuf,
     peers: BTreeMap<u64, String>,
     timing: Timing,
 ) -> Config {
     Config {
-        place,
+        place: node_id,
         data,
         listen: SocketAddr::from(([0, 0, 0, 0], PORT)),
-        advertise: address(place),
+        advertise: address(node_id),
         peer_listen: None,
         admin_listen: None,
-        peer_advertise: peers[&place].clone(),
+        peer_advertise: peers[&node_id].clone(),
         peers,
         access: access(false),
         timing,
@@ -294,7 +324,8 @@ pub(super) fn base_config(
     }
 }
 
-/// Its nodes listen on a network, so they have certificates or a peer token.
+/// How nodes authenticate each other. They listen on a network, so they need certificates or a peer
+/// token.
 fn access(has_tls: bool) -> Access {
     if has_tls {
         let nodes = NodeTlsFiles {
@@ -305,17 +336,18 @@ fn access(has_tls: bool) -> Access {
         };
         return Access { tls: TlsFiles { clients: None, nodes: Some(nodes) }, ..Access::default() };
     }
+
     let peer_tokens =
         "the-peer-token-of-all-simulations".parse().expect("a token of visible ASCII");
     Access { peer_tokens: Some(peer_tokens), ..Access::default() }
 }
 
-/// Where a node is reached.
-pub fn address(place: u64) -> String {
-    format!("{}:{PORT}", node_name(place))
+/// The address at which clients reach a node.
+pub fn address(node_id: u64) -> String {
+    format!("{}:{PORT}", node_name(node_id))
 }
 
-/// The first words of a reason: what it is, without its numbers.
-fn kind(why: &str) -> String {
-    why.split([':', '(', ',', ';']).next().unwrap_or_default().trim().to_owned()
+/// The start of an error message, which names the kind of error without its details.
+fn first_clause(message: &str) -> String {
+    message.split([':', '(', ',', ';']).next().unwrap_or_default().trim().to_owned()
 }

@@ -1,5 +1,5 @@
-//! The object store of a simulation, as the home of songs. It loses no object, but the path to it
-//! fails.
+//! The object store of a simulation, as the home of songs. It never loses an object, but the
+//! network path to it fails.
 //!
 //! Plans name it as the host [`STORE`]. A cut refuses requests, or loses only their responses.
 //! While it is stopped or its messages are held, requests wait, and a write takes effect later even
@@ -23,6 +23,7 @@ use crate::history::seed::Stream;
 use crate::promises::sometimes::EVICTED_SONG_QUEUED;
 
 const LATENCY_MS_MAX: u64 = 30;
+/// How often a waiting request checks whether its fault has healed.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const CHUNK_BYTES: usize = 256 << 10;
 
@@ -32,19 +33,40 @@ pub(super) struct ObjectStore {
 }
 
 struct State {
-    songs: BTreeMap<ContentHash, (Bytes, SystemTime)>,
+    songs: BTreeMap<ContentHash, Object>,
     markers: BTreeSet<u64>,
-    /// By fault: the node that it affects, or none for all.
-    faults: BTreeMap<u64, (Option<String>, Failure)>,
-    /// By sender, in order.
-    in_flight: Vec<(String, Write)>,
+    /// The active faults, by fault id.
+    faults: BTreeMap<u64, ActiveFault>,
+    /// The writes that have been sent but have not taken effect yet, oldest first.
+    in_flight: Vec<PendingWrite>,
+    /// Decides the latency of requests.
     draws: Stream,
+}
+
+struct Object {
+    bytes: Bytes,
+    written_at: SystemTime,
+}
+
+struct ActiveFault {
+    /// The name of the affected node, or `None` if all nodes are affected.
+    node: Option<String>,
+    failure: Failure,
+}
+
+struct PendingWrite {
+    /// The name of the node that sent the write.
+    sender: String,
+    write: Write,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Failure {
+    /// Requests fail without taking effect.
     Refuses,
+    /// Requests take effect, but fail when the fault heals.
     LosesResponses,
+    /// Requests are delayed until the fault heals.
     Hangs,
 }
 
@@ -66,33 +88,40 @@ impl ObjectStore {
         Self { state: Mutex::new(state), recorder }
     }
 
-    /// The node's cache has no space, so it evicts every song that it may.
-    pub fn attach(self: &Arc<Self>, startup: Startup, node: u64) -> Startup {
-        startup.with_songs_store(Arc::new(Client { store: self.clone(), node: node_name(node) }), 0)
+    /// Configures a node to use this store. Its cache has no space, so it evicts every song that it
+    /// may.
+    pub fn attach(self: &Arc<Self>, startup: Startup, node_id: u64) -> Startup {
+        let client = Client { store: self.clone(), node: node_name(node_id) };
+        let cache_mb = 0;
+        startup.with_songs_store(Arc::new(client), cache_mb)
     }
 
-    /// Returns `false` if the fault does not concern the store.
-    pub fn begin_fault(&self, number: u64, kind: &FaultKind) -> bool {
-        let fault = match kind {
+    /// Injects a fault. Returns `false` if it does not concern the store.
+    pub fn begin_fault(&self, fault_id: u64, kind: &FaultKind) -> bool {
+        let (node, failure) = match kind {
             FaultKind::Cut { from, to, .. } if to == STORE => (Some(from), Failure::Refuses),
             FaultKind::Cut { from, to, .. } if from == STORE => (Some(to), Failure::LosesResponses),
             FaultKind::Hold { one, other } if other == STORE => (Some(one), Failure::Hangs),
             FaultKind::Stop { hosts } if hosts.contains(STORE) => (None, Failure::Hangs),
             _ => return false,
         };
-        self.lock().faults.insert(number, (fault.0.cloned(), fault.1));
+
+        self.lock().faults.insert(fault_id, ActiveFault { node: node.cloned(), failure });
         true
     }
 
-    pub fn end_fault(&self, number: u64) {
+    pub fn end_fault(&self, fault_id: u64) {
         let mut state = self.lock();
-        state.faults.remove(&number);
-        state.deliver();
+        state.faults.remove(&fault_id);
+        state.deliver_writes();
     }
 
-    /// Whether the object can stand in for copies that the voters have evicted.
+    /// Whether the store has an intact object, which stands in for the copies that the voters have
+    /// evicted. If so and the song is being queued, this records that the run has covered that
+    /// case.
     pub fn holds_evicted(&self, id: ContentHash, is_being_queued: bool) -> bool {
-        let holds = self.lock().songs.get(&id).is_some_and(|it| blake3::hash(&it.0) == id.0);
+        let holds =
+            self.lock().songs.get(&id).is_some_and(|object| blake3::hash(&object.bytes) == id.0);
         if holds && is_being_queued {
             self.recorder.sometimes(EVICTED_SONG_QUEUED);
         }
@@ -105,18 +134,30 @@ impl ObjectStore {
 }
 
 impl State {
-    fn has(&self, failure: Failure, node: &str) -> bool {
-        let affects = |whom: &Option<String>| whom.as_ref().is_none_or(|it| it == node);
-        self.faults.values().any(|(whom, how)| *how == failure && affects(whom))
+    fn has_failure(&self, failure: Failure, node: &str) -> bool {
+        let affects_node =
+            |fault: &ActiveFault| fault.node.as_ref().is_none_or(|name| name == node);
+        self.faults.values().any(|fault| fault.failure == failure && affects_node(fault))
     }
 
-    fn deliver(&mut self) {
-        for (node, write) in std::mem::take(&mut self.in_flight) {
-            match write {
-                _ if self.has(Failure::Hangs, &node) => self.in_flight.push((node, write)),
-                Write::Put(id, bytes) => drop(self.songs.insert(id, (bytes, SystemTime::now()))),
-                Write::Remove(id) => drop(self.songs.remove(&id)),
-                Write::Marker(id) => drop(self.markers.insert(id)),
+    /// Applies the pending writes that no fault delays.
+    fn deliver_writes(&mut self) {
+        for pending in std::mem::take(&mut self.in_flight) {
+            if self.has_failure(Failure::Hangs, &pending.sender) {
+                self.in_flight.push(pending);
+                continue;
+            }
+
+            match pending.write {
+                Write::Put(id, bytes) => {
+                    self.songs.insert(id, Object { bytes, written_at: SystemTime::now() });
+                }
+                Write::Remove(id) => {
+                    self.songs.remove(&id);
+                }
+                Write::Marker(id) => {
+                    self.markers.insert(id);
+                }
             }
         }
     }
@@ -136,24 +177,27 @@ impl fmt::Debug for Client {
 }
 
 impl Client {
-    fn has(&self, failure: Failure) -> bool {
-        self.store.lock().has(failure, &self.node)
+    fn has_failure(&self, failure: Failure) -> bool {
+        self.store.lock().has_failure(failure, &self.node)
     }
 
-    /// Returns when the response has arrived.
+    /// Simulates one request, which is a read if `write` is `None`. Returns when the response has
+    /// arrived.
     async fn request(&self, write: Option<Write>) -> Result<(), MirrorError> {
         let latency_ms = 1 + self.store.lock().draws.below(LATENCY_MS_MAX);
         sleep(Duration::from_millis(latency_ms)).await;
-        if self.has(Failure::Refuses) {
+        if self.has_failure(Failure::Refuses) {
             return Err(MirrorError::Stalled);
         }
+
         if let Some(write) = write {
             let mut state = self.store.lock();
-            state.in_flight.push((self.node.clone(), write));
-            state.deliver();
+            state.in_flight.push(PendingWrite { sender: self.node.clone(), write });
+            state.deliver_writes();
         }
-        let is_lost = self.has(Failure::LosesResponses);
-        while self.has(Failure::Hangs) || self.has(Failure::LosesResponses) {
+
+        let is_lost = self.has_failure(Failure::LosesResponses);
+        while self.has_failure(Failure::Hangs) || self.has_failure(Failure::LosesResponses) {
             sleep(POLL_INTERVAL).await;
         }
         if is_lost { Err(MirrorError::Stalled) } else { Ok(()) }
@@ -174,8 +218,10 @@ impl MirrorStore for Client {
     /// Each chunk can fail, so a download may break off.
     async fn read(&self, id: &ContentHash, offset: u64) -> Result<Data, MirrorError> {
         self.request(None).await?;
-        let (song, _) = self.store.lock().songs.get(id).cloned().ok_or(MirrorError::Missing)?;
-        let (starts, client) = ((offset as usize..song.len()).step_by(CHUNK_BYTES), self.clone());
+        let song = self.store.lock().songs.get(id).ok_or(MirrorError::Missing)?.bytes.clone();
+
+        let starts = (offset as usize..song.len()).step_by(CHUNK_BYTES);
+        let client = self.clone();
         let chunks = stream::iter(starts).then(move |start| {
             let chunk = song.slice(start..song.len().min(start + CHUNK_BYTES));
             let client = client.clone();
@@ -187,10 +233,9 @@ impl MirrorStore for Client {
     async fn list(&self) -> Result<Listing, MirrorError> {
         self.request(None).await?;
         let state = self.store.lock();
-        let listed = state
-            .songs
-            .iter()
-            .map(|(id, (bytes, since))| (*id, Stored { bytes: bytes.len() as u64, since: *since }));
+        let listed = state.songs.iter().map(|(id, object)| {
+            (*id, Stored { bytes: object.bytes.len() as u64, since: object.written_at })
+        });
         Ok(listed.collect())
     }
 
@@ -204,6 +249,7 @@ impl MirrorStore for Client {
 
     async fn find_marker(&self, id: u64) -> Result<(), MirrorError> {
         self.request(None).await?;
-        self.store.lock().markers.contains(&id).then_some(()).ok_or(MirrorError::Missing)
+        let exists = self.store.lock().markers.contains(&id);
+        if exists { Ok(()) } else { Err(MirrorError::Missing) }
     }
 }

@@ -1,4 +1,4 @@
-//! One run in a process of its own, and what came of it.
+//! Runs one plan in a child process, and checks the history that it writes.
 
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Write};
@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use anyhow::Context;
 
+use super::clock::MILLISECOND_NS;
 use super::entropy;
 use super::plan::{CLIENTS, DESKS, LISTENERS, Plan};
 use super::stage;
@@ -18,79 +19,89 @@ use crate::promises::backups;
 use crate::promises::sometimes::Counters;
 use crate::report::{self, Facts, Link};
 
-/// A log's line of a panic begins so.
-const PANIC: &str = "panic:";
-/// Lines shown of a run that crashed.
-const LAST_LINES: usize = 30;
+/// The prefix of the log line that reports a panic.
+const PANIC_PREFIX: &str = "panic:";
+/// The exit code of a simulation that panicked, which is that of any Rust program.
+const PANIC_EXIT_CODE: i32 = 101;
+/// How many lines of its log are shown for a run that crashed.
+const EXCERPT_LINES: usize = 30;
 
 /// How a run ended.
 #[derive(Clone, Debug)]
 pub enum Ending {
     /// All promises were kept.
     Held,
-    /// One was broken.
+    /// At least one promise was broken.
     Broken,
-    /// It can't be told, and why.
+    /// The run is inconclusive, for this reason.
     Open(String),
-    /// The simulation itself ended early: a panic, most often.
+    /// The simulation itself ended early with this exit status, most often because of a panic.
     Crashed(String),
 }
 
-/// What is known of one run.
+/// The result of one run.
 pub struct Outcome {
-    /// What was run.
+    /// The plan that was run.
     pub plan: Plan,
-    /// How it ended.
+    /// How the run ended.
     pub ending: Ending,
-    /// For people.
+    /// The checkers' explanation, or an excerpt of the log after a crash.
     pub explained: String,
-    /// What it reached.
+    /// How often the run reached each situation that a batch should cover.
     pub counters: Counters,
-    /// BLAKE3 of the history, in hexadecimal.
+    /// The BLAKE3 hash of the history, in hexadecimal.
     pub digest: String,
-    /// Requests that were answered.
+    /// The number of requests that were answered.
     pub commands: usize,
-    /// What it took, s.
+    /// The real time that the run took.
     pub real_secs: f64,
-    /// Where the history is.
+    /// The path of the history file.
     pub history: PathBuf,
-    /// What the history holds, and how it was judged, if there is one.
-    judged: Option<(History, Judged)>,
+    /// The history and the checkers' verdicts, or `None` if the run crashed.
+    checked: Option<CheckedHistory>,
 }
 
-/// A run in a process of its own.
+struct CheckedHistory {
+    history: History,
+    verdicts: Judged,
+}
+
+/// A simulation that is running in a child process.
 pub struct Run {
     plan: Plan,
     child: Child,
     history: PathBuf,
-    begun: Instant,
+    started_at: Instant,
 }
 
 impl Run {
-    /// Starts it. The plan, the history and the log go into `folder`, named by seed and suffix.
+    /// Starts a run. The plan, the history and the log go into `folder`, named by seed and suffix.
     pub fn start(plan: Plan, folder: &Path, suffix: &str) -> anyhow::Result<Self> {
         let path = plan_path(folder, plan.seed, suffix);
         let history = path.with_extension("history");
         write_plan(&plan, &path)?;
-        let own = std::env::current_exe().context("can't find the program itself")?;
-        let mut command = Command::new(own);
+
+        let program = std::env::current_exe().context("can't find the program itself")?;
+        let mut command = Command::new(program);
         command.arg("sim").arg("--plan").arg(&path).arg("--inside").arg(&history);
+
         // The environment may change what libraries do.
         command.env_clear().env("RUST_BACKTRACE", "1");
         command.env(entropy::SEED_VARIABLE, plan.seed.to_string());
         if let Some(filter) = std::env::var_os("JAM_LOG") {
             command.env("JAM_LOG", filter);
         }
+
         let log = File::create(path.with_extension("log"))?;
         let child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log).spawn();
         let child = child.context("can't start a simulation")?;
-        Ok(Self { plan, child, history, begun: Instant::now() })
+        Ok(Self { plan, child, history, started_at: Instant::now() })
     }
 
-    /// Waits for its end and judges it.
+    /// Waits for the run to end, and checks its history.
     pub fn wait(mut self) -> anyhow::Result<Outcome> {
         let status = self.child.wait().context("the simulation is lost")?;
-        let real_secs = self.begun.elapsed().as_secs_f64();
+        let real_secs = self.started_at.elapsed().as_secs_f64();
         let mut outcome = Outcome {
             plan: self.plan,
             ending: Ending::Held,
@@ -100,33 +111,35 @@ impl Run {
             commands: 0,
             real_secs,
             history: self.history,
-            judged: None,
+            checked: None,
         };
+
         if !status.success() {
             let log = std::fs::read_to_string(outcome.history.with_extension("log"))?;
-            outcome.explained = format!("  {}\n", last_words(&log).join("\n  "));
+            outcome.explained = format!("  {}\n", crash_excerpt(&log).join("\n  "));
             outcome.ending = Ending::Crashed(status.to_string());
             return Ok(outcome);
         }
+
         let bytes = std::fs::read(&outcome.history).context("the simulation left no history")?;
         outcome.digest = blake3::hash(&bytes).to_hex().to_string();
         let history = History::read(bytes.as_slice())?;
-        let judged = judge(&history, &bounds(&outcome.plan));
-        outcome.commands = history
-            .records
-            .iter()
-            .filter(|record| matches!(record.what, What::Answered { .. }))
-            .count();
-        outcome.ending = ending(&judged, outcome.plan.backups && !backups::is_told(&history));
-        outcome.explained = judged.explain(&history);
-        outcome.counters = judged.counters.clone();
-        outcome.judged = Some((history, judged));
+        let verdicts = judge(&history, &checker_bounds(&outcome.plan));
+
+        let answers =
+            history.records.iter().filter(|record| matches!(record.what, What::Answered { .. }));
+        outcome.commands = answers.count();
+        let lacks_backups = outcome.plan.backups && !backups::is_told(&history);
+        outcome.ending = ending(&verdicts, lacks_backups);
+        outcome.explained = verdicts.explain(&history);
+        outcome.counters = verdicts.counters.clone();
+        outcome.checked = Some(CheckedHistory { history, verdicts });
         Ok(outcome)
     }
 }
 
 impl Outcome {
-    /// How it ended, in words.
+    /// A short description of how the run ended.
     pub fn word(&self) -> String {
         match &self.ending {
             Ending::Held => "all promises held".to_owned(),
@@ -136,22 +149,32 @@ impl Outcome {
         }
     }
 
-    /// Writes a page about it beside the history, and says where. None: it left no history.
+    /// Writes an HTML report next to the history, and returns its path. Returns `None` if the run
+    /// left no history.
     pub fn report(&self) -> anyhow::Result<Option<PathBuf>> {
-        let Some((history, judged)) = &self.judged else { return Ok(None) };
+        let Some(CheckedHistory { history, verdicts }) = &self.checked else { return Ok(None) };
         let path = self.history.with_extension("html");
-        std::fs::write(&path, report::html(&self.facts(), history, judged))
+        std::fs::write(&path, report::html(&self.facts(), history, verdicts))
             .with_context(|| format!("can't write {}", path.display()))?;
         Ok(Some(path))
     }
 
+    /// A link from the report to the run's file with this extension.
+    fn link(&self, text: &str, extension: &str) -> Link {
+        let file = self.history.with_extension(extension);
+        let name = file.file_name().unwrap_or_default();
+        Link { text: text.to_owned(), path: name.to_string_lossy().into_owned() }
+    }
+
+    /// What the report shows about the run besides its history.
     fn facts(&self) -> Facts {
         let plan = &self.plan;
-        let beside = |text: &str, extension: &str| Link {
-            text: text.to_owned(),
-            path: (self.history.with_extension(extension).file_name())
-                .map_or_else(String::new, |name| name.to_string_lossy().into_owned()),
-        };
+        let links = vec![
+            self.link("history", "history"),
+            self.link("plan", "json"),
+            self.link("log", "log"),
+        ];
+
         Facts {
             scenario: format!("simulation, {:?}", plan.profile).to_lowercase(),
             purpose:
@@ -167,70 +190,79 @@ impl Outcome {
             clients: CLIENTS * DESKS,
             listeners: LISTENERS,
             versions: vec![("jam-chaos".to_owned(), env!("CARGO_PKG_VERSION").to_owned())],
-            links: vec![beside("history", "history"), beside("plan", "json"), beside("log", "log")],
+            links,
             ..Facts::default()
         }
     }
 
-    /// Removes what it wrote.
+    /// Deletes the files that the run wrote into `folder`, and those of its repetition by
+    /// `--twice`.
     pub fn forget(&self, folder: &Path) {
         for suffix in ["", "-again"] {
             let plan = plan_path(folder, self.plan.seed, suffix);
-            let beside = ["history", "html", "log"].map(|extension| plan.with_extension(extension));
-            for path in beside.into_iter().chain([plan]) {
-                // It may never have been written.
+            let outputs =
+                ["history", "html", "log"].map(|extension| plan.with_extension(extension));
+            for path in outputs.into_iter().chain([plan]) {
+                // The file may never have been written.
                 let _ = std::fs::remove_file(path);
             }
         }
     }
 }
 
-/// What a run that crashed said of it: the panic and the innermost calls, or else the end of its
-/// log.
-fn last_words(log: &str) -> Vec<&str> {
+/// The part of a log that explains a crash: the panic with its innermost calls, or else the last
+/// lines.
+fn crash_excerpt(log: &str) -> Vec<&str> {
     let lines: Vec<&str> = log.lines().collect();
-    let panic = lines.iter().position(|line| line.starts_with(PANIC));
-    let begin = panic.unwrap_or(lines.len().saturating_sub(LAST_LINES));
-    lines.into_iter().skip(begin).take(LAST_LINES).collect()
+    let panic_line = lines.iter().position(|line| line.starts_with(PANIC_PREFIX));
+    let first_line = panic_line.unwrap_or(lines.len().saturating_sub(EXCERPT_LINES));
+    lines.into_iter().skip(first_line).take(EXCERPT_LINES).collect()
 }
 
-/// What the judges need to know of a simulation: messages arrive at whole milliseconds, and clocks
-/// are read up to one late.
-fn bounds(plan: &Plan) -> Bounds {
+/// The checkers' tolerances for a simulation.
+fn checker_bounds(plan: &Plan) -> Bounds {
+    // Messages arrive at whole milliseconds, and clocks are read up to one millisecond late.
     let mut bounds = Bounds::default();
-    bounds.shared_time.slack_ns = 1_000_000;
+    bounds.shared_time.slack_ns = MILLISECOND_NS;
+    bounds.hearing.slack_ns = MILLISECOND_NS;
+
     // A new leader can't measure the asymmetry of its path, and half of it remains in its time
     // (decision 6).
     let asymmetry_ms = plan.latency_ms_max.saturating_sub(plan.latency_ms_min);
-    bounds.shared_time.phase_ns += asymmetry_ms as i64 * 500_000;
-    bounds.hearing.slack_ns = 1_000_000;
+    bounds.shared_time.phase_ns += asymmetry_ms as i64 * (MILLISECOND_NS / 2);
     bounds
 }
 
-/// `lacks_backups`: backups were planned, and none was taken.
-fn ending(judged: &Judged, lacks_backups: bool) -> Ending {
-    if judged.broken() {
+/// Sums up the verdicts. `lacks_backups` means that backups were planned, but none was taken.
+fn ending(verdicts: &Judged, lacks_backups: bool) -> Ending {
+    if verdicts.broken() {
         return Ending::Broken;
     }
     if lacks_backups {
         return Ending::Open("backups: none was taken; JAM_LOG=warn logs why".to_owned());
     }
-    let open = judged.promises.iter().find(|one| !one.verdict.is_held());
-    open.map_or(Ending::Held, |one| Ending::Open(format!("{}: {}", one.promise, one.verdict)))
+
+    match verdicts.promises.iter().find(|result| !result.verdict.is_held()) {
+        Some(result) => Ending::Open(format!("{}: {}", result.promise, result.verdict)),
+        None => Ending::Held,
+    }
 }
 
-/// The run itself.
+/// The child's side of a [`Run`]: simulates a plan in this process, and writes its history to
+/// `out`.
 pub fn inside(plan: &Plan, out: &Path) -> anyhow::Result<()> {
     // A panic in a task would only end that task.
     std::panic::set_hook(Box::new(|panic| {
-        eprintln!("{PANIC} {panic}\n{}", std::backtrace::Backtrace::force_capture());
-        std::process::exit(101);
+        eprintln!("{PANIC_PREFIX} {panic}\n{}", std::backtrace::Backtrace::force_capture());
+        std::process::exit(PANIC_EXIT_CODE);
     }));
+
     let time = Time::new();
     super::log::start(time.clone());
     if let Some(bug) = &plan.planted {
         plant(bug)?;
     }
+
     let history = stage::run(plan, &time)?;
     let mut file = BufWriter::new(File::create(out)?);
     history.write(&mut file)?;
@@ -239,6 +271,7 @@ pub fn inside(plan: &Plan, out: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Activates a deliberate bug, which the checkers must find.
 #[cfg(feature = "planted")]
 fn plant(bug: &str) -> anyhow::Result<()> {
     jam_proto::planted::plant(bug).map_err(anyhow::Error::msg)
@@ -249,12 +282,12 @@ fn plant(bug: &str) -> anyhow::Result<()> {
     anyhow::bail!("to inject {bug}, build jam-chaos with --features planted")
 }
 
-/// Where a seed's plan is.
+/// The path of a seed's plan file.
 pub fn plan_path(folder: &Path, seed: u64, suffix: &str) -> PathBuf {
     folder.join(format!("seed-{seed}{suffix}.json"))
 }
 
-/// Reads a plan.
+/// Reads a plan from a JSON file.
 pub fn read_plan(path: &Path) -> anyhow::Result<Plan> {
     let file =
         File::open(path).with_context(|| format!("can't read the plan {}", path.display()))?;
@@ -262,7 +295,7 @@ pub fn read_plan(path: &Path) -> anyhow::Result<Plan> {
         .with_context(|| format!("{} is not a plan", path.display()))
 }
 
-/// Writes one.
+/// Writes a plan to a JSON file.
 pub fn write_plan(plan: &Plan, path: &Path) -> anyhow::Result<()> {
     let json = serde_json::to_vec_pretty(plan)?;
     std::fs::write(path, json).with_context(|| format!("can't write {}", path.display()))

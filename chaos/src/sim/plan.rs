@@ -1,14 +1,18 @@
-//! What is going to happen in a run, drawn from its seed before it begins, so that it can be
-//! printed, kept, and made smaller.
+//! The plan of a run: its settings and its faults. A plan is drawn from the seed before the run
+//! begins, so that it can be printed, saved and shrunk.
+//!
+//! Each group of special faults has a module and a random stream of its own, so that adding or
+//! changing one leaves the other faults of a seed as they are.
 
-mod rot;
 mod certificates;
 mod changes;
 mod clock_files;
-mod random_fault;
-mod edges;
-mod store;
 mod description;
+mod edges;
+mod peer_cut;
+mod random_fault;
+mod rot;
+mod store;
 mod wipes;
 
 use std::collections::BTreeSet;
@@ -23,19 +27,18 @@ use crate::harness::certificates::Flaw;
 use crate::harness::clock_file::Harm;
 use crate::history::seed::Stream;
 
-/// Nodes of the cluster, unless its members change.
+/// The number of voters, unless the plan changes the members.
 const NODES: u64 = 3;
-/// No machine is suspended and woken in less, ms. Clocks are too far apart to tell a sleep of a
-/// few.
+/// The shortest suspend. Clocks differ too much to detect one of a few milliseconds.
 const SLEEP_MS_MIN: u64 = 50;
-/// Before the first fault: the cluster forms.
+/// The time without faults at the start of a run, in which the cluster forms.
 const QUIET_MS: u64 = 4_000;
-/// When faults of all kinds end, of the whole run.
+/// The fraction of the run after which the random faults end.
 const SAFETY_SHARE: f64 = 0.45;
-/// When the last node is healed.
+/// The fraction of the run after which the last node is healed.
 const LIVENESS_SHARE: f64 = 0.62;
 
-/// How rough it gets.
+/// How frequent and how severe the faults are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "snake_case")]
 pub enum Profile {
@@ -47,49 +50,50 @@ pub enum Profile {
     Hell,
 }
 
-/// Everything of a run that was drawn before it began.
+/// Everything that is decided before a run begins. All times are in simulated milliseconds.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Plan {
-    /// Of all draws.
+    /// The seed of all random streams.
     pub seed: u64,
-    /// What it was drawn by.
+    /// The profile from which the plan was drawn.
     pub profile: Profile,
-    /// Nodes of the cluster.
+    /// The number of voters.
     #[serde(default = "usual_nodes")]
     pub nodes: u64,
     /// The highest feature level that a node allows until it is upgraded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub level: Option<u32>,
-    /// Length of the run, ms of simulated time.
+    /// The length of the run.
     pub for_ms: u64,
-    /// The shortest way of a message, ms.
+    /// The minimum latency of a message.
     pub latency_ms_min: u64,
-    /// The longest, ms; most take far less.
+    /// The maximum latency of a message. Most take far less.
     pub latency_ms_max: u64,
-    /// Raft's heartbeat, ms.
+    /// Raft's heartbeat interval.
     pub heartbeat_ms: u64,
-    /// Raft's election timeout, ms.
+    /// The minimum and the maximum of Raft's election timeout.
     pub election_ms: (u64, u64),
-    /// Log entries between two snapshots.
+    /// The number of log entries between two snapshots.
     pub snapshot_every: u64,
-    /// Log entries kept behind one.
+    /// The number of log entries that are kept behind a snapshot.
     pub keep_entries: u64,
-    /// When faults of all kinds end, but for what the last one left broken, ms.
+    /// When the random faults end. From then on, one node is down and the others must make
+    /// progress.
     pub liveness_ms: u64,
-    /// When nothing is broken any more, ms.
+    /// When the last fault has healed.
     pub healed_ms: u64,
-    /// What breaks, by the time at which it does.
+    /// The faults, ordered by their start.
     pub faults: Vec<Fault>,
-    /// Nodes know each other by certificates.
+    /// Nodes authenticate each other by certificates.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tls: bool,
-    /// Somebody logs in and out all the time, and the listeners are guests.
+    /// A user logs in and out all the time, and the listeners are guests.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub people: bool,
-    /// Somebody takes backups all the time, and restores each into a new cluster.
+    /// An operator takes backups all the time, and restores each into a new cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub backups: bool,
-    /// A bug that is there on purpose.
+    /// The name of a deliberate bug, which the checkers must find.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub planted: Option<String>,
 }
@@ -98,161 +102,166 @@ fn usual_nodes() -> u64 {
     NODES
 }
 
-/// Something that breaks, and heals.
+/// A fault, and the time for which it lasts.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Fault {
-    /// When it breaks, ms.
+    /// When the fault begins.
     pub at_ms: u64,
-    /// When it heals, ms.
+    /// When the fault heals.
     pub until_ms: u64,
-    /// What.
+    /// What fails.
     pub kind: FaultKind,
 }
 
-/// What can break.
+/// What a fault does. Nodes are named by their node id, and hosts by their machine's name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum FaultKind {
-    /// Processes are killed.
+    /// The processes of nodes are killed.
     Kill {
-        /// Whose.
+        /// The affected nodes.
         nodes: BTreeSet<u64>,
     },
-    /// Machines lose their power.
+    /// The machines of nodes lose power.
     Power {
-        /// Which.
+        /// The affected nodes.
         nodes: BTreeSet<u64>,
     },
-    /// A machine loses its power in the middle of its so many-th write from now.
+    /// A node's machine loses power in the middle of a later write.
     Fuse {
-        /// Which.
+        /// The affected node.
         node: u64,
-        /// Writes and syncs, from 1.
+        /// The write or sync at which the power fails, counted from 1.
         writes: u64,
     },
-    /// A node's disk is lost, and it gets a new one, and its place a new node.
+    /// A node's disk is lost. The node gets an empty one, and the operator replaces it in the
+    /// cluster.
     Wipe {
-        /// Its place.
+        /// The affected node.
         node: u64,
     },
-    /// Processes stand still, and their machines go on.
+    /// Processes are stopped, as by SIGSTOP, while their machines keep running.
     Stop {
-        /// The machines.
+        /// The affected machines.
         hosts: BTreeSet<String>,
     },
-    /// A machine sleeps.
+    /// A machine is suspended.
     Sleep {
-        /// Which.
+        /// The affected machine.
         host: String,
     },
-    /// Nothing gets from one host to another.
+    /// Messages from one host to another are dropped.
     Cut {
-        /// From here.
+        /// The sender.
         from: String,
-        /// To there.
+        /// The receiver.
         to: String,
-        /// And back.
+        /// Messages in the opposite direction are dropped too.
         both: bool,
     },
-    /// Nothing gets from a node to the other nodes or back, and all else reaches it as ever.
+    /// Messages between a node and the other nodes are dropped. Clients can still reach it.
     CutFromPeers {
-        /// Which.
+        /// The affected node.
         node: u64,
     },
-    /// What two hosts send to each other comes late, all at once.
+    /// Messages between two hosts are delayed, and arrive all at once when the fault heals.
     Hold {
-        /// One.
+        /// One of the hosts.
         one: String,
-        /// The other.
+        /// The other host.
         other: String,
     },
-    /// Somebody sets a machine's time of day.
+    /// A machine's wall clock jumps.
     Wall {
-        /// Which.
+        /// The affected machine.
         host: String,
-        /// By how much, s.
+        /// The size of the jump, which is negative for one backward.
         by_secs: i64,
     },
-    /// A disk is slow.
+    /// A node's disk is slow.
     Slow {
-        /// Whose.
+        /// The affected node.
         node: u64,
     },
-    /// A disk fails from its so many-th write on, until the node is started again.
+    /// A node's disk returns I/O errors, from a later operation on and until the fault heals.
     DiskError {
-        /// Whose.
+        /// The affected node.
         node: u64,
-        /// Writes and syncs, from 1.
+        /// The first operation that fails, counted from 1.
         writes: u64,
     },
-    /// A disk is nearly full.
+    /// A node's disk is nearly full.
     Full {
-        /// Whose.
+        /// The affected node.
         node: u64,
-        /// What still fits.
+        /// The free space that is left.
         bytes: u64,
     },
-    /// A byte goes bad in what a node keeps of songs: originals, or packs of segments.
+    /// A byte is corrupted in one of a node's songs, either in an original or in a pack of
+    /// segments.
     Rot {
-        /// Whose.
+        /// The affected node.
         node: u64,
-        /// Which file, of those that are there by then.
+        /// Chooses among the files that exist at that time.
         pick: u64,
     },
-    /// A node's saved clock is harmed, and the node, or every node, is killed and started with it.
+    /// When the fault ends, a node is killed, its saved clock is damaged, and it is restarted.
     ClockFile {
-        /// Whose.
+        /// The node whose clock file is damaged.
         node: u64,
-        /// How; none: what it held when the fault began is put back.
+        /// The damage. With `None`, the file is rolled back to the start of the fault.
         harm: Option<Harm>,
-        /// Every node is killed and started.
+        /// All other nodes are killed and restarted too.
         all: bool,
     },
-    /// A node's certificate is replaced by a wrong one.
+    /// A node's certificate is replaced by a flawed one.
     Certificate {
-        /// Whose.
+        /// The affected node.
         node: u64,
-        /// What is wrong with it.
+        /// What is wrong with the certificate.
         flaw: Flaw,
-        /// The node is killed, and started with it.
+        /// The node is killed, and restarted with the flawed certificate.
         restarts: bool,
     },
-    /// An operator removes a node. When it heals, the node is added again, with an empty folder.
+    /// An operator removes a node. When the fault heals, the node is added again with an empty
+    /// folder.
     Leave {
-        /// Which.
+        /// The affected node.
         node: u64,
     },
     /// A node is killed, and allows every feature level from then on.
     Upgrade {
-        /// Which.
+        /// The affected node.
         node: u64,
     },
-    /// The clients on a machine are killed, and others begin in their place.
+    /// The clients on a machine are killed, and new ones start when the fault heals.
     Churn {
         /// The name of the machine.
         client: String,
     },
 }
 
-/// Clients that edit, on each of their machines.
+/// The number of editing clients on each of their machines.
 pub const CLIENTS: u64 = 2;
-/// Machines of clients that edit.
+/// The number of machines with editing clients. These machines are called desks.
 pub const DESKS: u64 = 2;
-/// Clients that watch, all on one machine: each machine costs time, whatever it does.
+/// The number of watching clients. They share one machine, because even an idle machine slows the
+/// simulation.
 pub const WATCHERS: u64 = 3;
-/// The machine of the clients that watch.
+/// The name of the watching clients' machine.
 pub const WATCH: &str = "watch";
-/// Clients that listen, each on a machine of its own.
+/// The number of listeners, each of which has its own machine.
 pub const LISTENERS: u64 = 2;
-/// The machine of those who are never broken: the host of the listeners' room, and the operator.
+/// The name of the machine that no fault affects. It runs the host of the listeners' room, and the
+/// operator.
 pub const OFFICE: &str = "office";
 
 /// The name of a node's machine.
-pub fn node_name(place: u64) -> String {
-    format!("n{place}")
+pub fn node_name(node_id: u64) -> String {
+    format!("n{node_id}")
 }
 
-/// The name of a machine of clients that edit.
+/// The name of a machine with editing clients.
 pub fn desk_name(number: u64) -> String {
     format!("desk{number}")
 }
@@ -262,21 +271,41 @@ pub fn listener_name(number: u64) -> String {
     format!("l{number}")
 }
 
-/// All machines of clients that can be broken.
-fn clients() -> Vec<String> {
+/// The names of all client machines that a fault can affect.
+fn client_machines() -> Vec<String> {
     let desks = (1..=DESKS).map(desk_name);
     desks.chain([WATCH.to_owned()]).chain((1..=LISTENERS).map(listener_name)).collect()
 }
 
 impl Plan {
-    /// Draws a plan.
+    /// Draws a plan for a cluster of three nodes.
     pub fn new(seed: u64, profile: Profile, for_ms: u64) -> Self {
-        Self::of_nodes(NODES, seed, profile, for_ms)
+        Self::with_voters(NODES, seed, profile, for_ms)
     }
 
-    fn of_nodes(nodes: u64, seed: u64, profile: Profile, for_ms: u64) -> Self {
+    fn with_voters(voters: u64, seed: u64, profile: Profile, for_ms: u64) -> Self {
         let mut draws = Stream::new(seed, "plan");
-        let tail_ms = match profile {
+        let mut plan = Self::without_faults(voters, seed, profile, for_ms, &mut draws);
+
+        plan.add_random_faults(&mut draws);
+        plan.add_song_corruption();
+        plan.add_peer_cut();
+        plan.add_clock_file_faults();
+        plan.add_second_wipe();
+        plan.add_certificate_faults();
+        plan.add_liveness_fault(&mut draws);
+        plan
+    }
+
+    /// Draws the settings of the network and of Raft.
+    fn without_faults(
+        voters: u64,
+        seed: u64,
+        profile: Profile,
+        for_ms: u64,
+        draws: &mut Stream,
+    ) -> Self {
+        let latency_ms_max = match profile {
             Profile::Calm => 4,
             Profile::Rough => draws.within(6..=30) as u64,
             Profile::Hell => draws.within(6..=120) as u64,
@@ -286,63 +315,88 @@ impl Plan {
             Profile::Rough => (60, (200, 320)),
             Profile::Hell => (100, (400, 700)),
         };
-        let share = |share: f64| (for_ms as f64 * share) as u64;
-        let mut plan = Self {
+
+        let share_of_run_ms = |share: f64| (for_ms as f64 * share) as u64;
+        Self {
             seed,
             profile,
-            nodes,
+            nodes: voters,
             level: None,
             for_ms,
             latency_ms_min: 1,
-            latency_ms_max: tail_ms,
+            latency_ms_max,
             heartbeat_ms,
             election_ms,
             snapshot_every: draws.within(20..=200) as u64,
             keep_entries: draws.within(0..=40) as u64,
-            liveness_ms: share(SAFETY_SHARE),
-            healed_ms: share(LIVENESS_SHARE),
+            liveness_ms: share_of_run_ms(SAFETY_SHARE),
+            healed_ms: share_of_run_ms(LIVENESS_SHARE),
             faults: Vec::new(),
             tls: false,
             people: seed.is_multiple_of(2),
             backups: false,
             planted: None,
-        };
-        let every_ms = match profile {
+        }
+    }
+
+    /// Fills the safety phase with faults of random kinds, which may overlap.
+    fn add_random_faults(&mut self, draws: &mut Stream) {
+        let mean_gap_ms = match self.profile {
             Profile::Calm => 7_000,
             Profile::Rough => 2_500,
             Profile::Hell => 900,
         };
-        let pause = |draws: &mut Stream| draws.within(every_ms / 4..=every_ms * 7 / 4) as u64;
-        let mut at_ms = QUIET_MS + pause(&mut draws);
-        while at_ms < plan.liveness_ms {
-            let lasts_ms = draws.within(50..=every_ms * 2) as u64;
-            let kind = FaultKind::draw(profile, nodes, &mut draws);
-            let until_ms = (at_ms + lasts_ms).min(plan.liveness_ms);
-            let can_be = match kind {
-                // Who loses a second disk before the first one's node is replaced has lost what
-                // only those two had.
-                FaultKind::Wipe { .. } => plan.wiped().is_none(),
+        let draw_gap_ms =
+            |draws: &mut Stream| draws.within(mean_gap_ms / 4..=mean_gap_ms * 7 / 4) as u64;
+
+        let mut at_ms = QUIET_MS + draw_gap_ms(draws);
+        while at_ms < self.liveness_ms {
+            let duration_ms = draws.within(50..=mean_gap_ms * 2) as u64;
+            let kind = FaultKind::draw(self.profile, self.nodes, draws);
+            let until_ms = (at_ms + duration_ms).min(self.liveness_ms);
+
+            let is_allowed = match kind {
+                // Losing a second disk before the first one's node is replaced would lose the data
+                // that only those two had.
+                FaultKind::Wipe { .. } => self.wiped_node().is_none(),
                 FaultKind::Sleep { .. } => until_ms - at_ms >= SLEEP_MS_MIN,
                 _ => true,
             };
-            if can_be {
-                plan.faults.push(Fault { at_ms, until_ms, kind });
+            if is_allowed {
+                self.faults.push(Fault { at_ms, until_ms, kind });
             }
-            at_ms += pause(&mut draws);
+            at_ms += draw_gap_ms(draws);
         }
-        plan.rot_songs();
-        plan.cut_from_peers();
-        plan.harm_clock_files();
-        plan.wipe_again();
-        plan.flaw_certificates();
-        // One node stays broken while the rest must go on.
-        let drawn = draws.below(nodes) + 1;
-        let left = BTreeSet::from([plan.wiped().unwrap_or(drawn)]);
-        let kind = match draws.below(2) {
-            0 => FaultKind::Power { nodes: left },
-            _ => FaultKind::Kill { nodes: left },
-        };
-        plan.faults.push(Fault { at_ms: plan.liveness_ms, until_ms: plan.healed_ms, kind });
-        plan
+    }
+
+    /// Keeps one node down during the liveness phase, in which the others must make progress. If a
+    /// node's disk is wiped, it is that node.
+    fn add_liveness_fault(&mut self, draws: &mut Stream) {
+        let random_voter = self.draw_voter(draws);
+        let nodes = BTreeSet::from([self.wiped_node().unwrap_or(random_voter)]);
+        let kind =
+            if draws.one_in(2) { FaultKind::Power { nodes } } else { FaultKind::Kill { nodes } };
+        self.faults.push(Fault { at_ms: self.liveness_ms, until_ms: self.healed_ms, kind });
+    }
+
+    /// Draws the node id of a voter.
+    fn draw_voter(&self, draws: &mut Stream) -> u64 {
+        draws.below(self.nodes) + 1
+    }
+
+    /// Draws a time between the forming of the cluster and the liveness phase.
+    fn draw_fault_start_ms(&self, draws: &mut Stream) -> u64 {
+        QUIET_MS + draws.below(self.liveness_ms.saturating_sub(QUIET_MS).max(1))
+    }
+
+    /// Draws the end of a fault that begins at `at_ms`. The fault lasts for at least a millisecond,
+    /// and otherwise ends by the liveness phase.
+    fn draw_fault_end_ms(&self, at_ms: u64, duration_ms_max: u64, draws: &mut Stream) -> u64 {
+        let earliest_ms = at_ms + 1;
+        (earliest_ms + draws.below(duration_ms_max)).min(self.liveness_ms).max(earliest_ms)
+    }
+
+    fn sort_faults(&mut self) {
+        self.faults.sort_by_key(|fault| fault.at_ms);
     }
 }

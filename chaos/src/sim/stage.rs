@@ -1,4 +1,4 @@
-//! A run: nodes, clients and watchers in one process, and a director who breaks them as planned.
+//! Runs a plan: sets up the nodes and the clients in this process, and injects the planned faults.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -9,9 +9,11 @@ use std::time::SystemTime;
 use anyhow::Context;
 use futures_util::future::{join, join_all};
 use jam_proto::ids::RoomCode;
+use jam_world::World;
 
 use super::backups::{Backups, SPARE};
-use super::copy_counter::Census;
+use super::clock::{MILLISECOND_NS, SECOND_NS};
+use super::copy_counter::CopyCounter;
 use super::director::Director;
 use super::hosts::SimHosts;
 use super::machine::Machine;
@@ -28,196 +30,295 @@ use crate::history::recorder::HistoryRecorder;
 use crate::history::seed::Stream;
 use crate::history::{History, Phase, What};
 use crate::sound::coded_pcm;
+use crate::workload::collector::Mount;
 use crate::workload::{
     Client, Host, InProcessListener, Member, Orders, Party, Song, Watcher, WorkloadContext,
     collector, djs, editors, listening, operate, songs_home,
 };
 
+/// The name of the user who hosts the listeners' room.
 const HOST: &str = "host";
-/// Where clients keep what is theirs, each on its own machine.
+/// The folder in which clients keep their state, each on its own machine.
 const HOME: &str = "/home";
-/// Two that everybody edits, and the one of the host.
+/// All editing clients share two rooms, and the listeners are in a third.
 const ROOMS: usize = 3;
-/// Clients rest for so long at the end: what they asked for last is answered.
-const REST_NS: i64 = 5_000_000_000;
+/// Clients send nothing for this long at the end of a run, so that their last requests are
+/// answered.
+const IDLE_AT_END_NS: i64 = 5 * SECOND_NS;
 /// How long a run may go on past its plan, for an entry that is on its way to a node.
 const SETTLE_MS_MAX: u64 = 500;
+/// The lengths of the songs that the editing clients queue.
+const SONG_SECS: [f64; 2] = [2.0, 3.5];
 const SONG_RATE: u32 = 8000;
-/// That of the listeners' devices: seams stay short.
+/// The lengths of the songs that the listeners hear.
+const CONCERT_SECS: [f64; 3] = [3.0, 4.3, 5.9];
+/// The listeners' songs have the sample rate of their devices, which keeps song transitions short.
 const CONCERT_RATE: u32 = 48_000;
 
-/// Runs a plan in this process, which must be fresh and whose entropy is that of the seed.
+/// Runs a plan, and returns its history.
+///
+/// This process must be fresh, and [`entropy::begin`](super::entropy::begin) must have been called
+/// with the plan's seed.
 ///
 /// # Errors
-/// If the simulation itself failed.
+/// If the simulation itself fails.
 pub fn run(plan: &Plan, time: &Arc<Time>) -> anyhow::Result<History> {
     let recorder = HistoryRecorder::new(time.clone());
     let mut sim_hosts = SimHosts::new(plan.seed, (plan.latency_ms_min, plan.latency_ms_max), time);
-    let context = context(plan, &recorder);
-    let mut backups = plan.backups.then(|| {
-        let machine = Machine::new(plan.seed, SPARE, time);
-        sim_hosts.add(&machine);
-        Backups::new(machine, context.clone(), timing(plan))
-    });
-    let mut director = populate(&mut sim_hosts, plan, time, context)?;
+    let context = workload_context(plan, &recorder);
+    let mut backups = if plan.backups {
+        let machine = sim_hosts.add_new(plan.seed, SPARE);
+        Some(Backups::new(machine, context.clone(), timing(plan)))
+    } else {
+        None
+    };
+    let mut director = start_machines(&mut sim_hosts, plan, context)?;
+
     recorder.note(What::Phase(Phase::Safety));
-    for at_ms in 0..plan.for_ms {
-        // First what ends, so that a fault that begins now finds a healed world.
-        for (number, fault) in (1..).zip(&plan.faults).filter(|(_, fault)| fault.until_ms == at_ms)
-        {
-            director.heal(&mut sim_hosts, number, fault)?;
-        }
-        for (number, fault) in (1..).zip(&plan.faults).filter(|(_, fault)| fault.at_ms == at_ms) {
-            director.break_it(&mut sim_hosts, number, fault)?;
-        }
-        if at_ms == plan.liveness_ms {
+    for now_ms in 0..plan.for_ms {
+        update_faults(&mut director, &mut sim_hosts, plan, now_ms)?;
+        if now_ms == plan.liveness_ms {
             recorder.note(What::Phase(Phase::Liveness));
         }
-        if at_ms == plan.healed_ms {
+        if now_ms == plan.healed_ms {
             recorder.note(What::Phase(Phase::Healed));
         }
+
         sim_hosts.step()?;
-        director.burn(&mut sim_hosts);
-        director.supervise(&mut sim_hosts)?;
+
+        director.complete_scheduled_power_cuts(&mut sim_hosts);
+        director.restart_exited_nodes(&mut sim_hosts)?;
         if let Some(backups) = &mut backups {
-            backups.go_on(&mut sim_hosts)?;
+            backups.start_round_if_idle(&mut sim_hosts)?;
         }
     }
+
     // Nodes commit entries of their own, such as a song's analysis. States can be compared only
     // once all have applied the last one.
     for _ in 0..SETTLE_MS_MAX {
-        if director.are_level() {
+        if director.have_nodes_converged() {
             break;
         }
         sim_hosts.step()?;
     }
-    director.tell_states();
+    director.record_digests();
     Ok(recorder.take())
 }
 
-fn populate(
+/// Heals and injects the faults that are due. A fault's id is its position in the plan, from 1.
+fn update_faults(
+    director: &mut Director,
     sim_hosts: &mut SimHosts,
     plan: &Plan,
-    time: &Arc<Time>,
+    now_ms: u64,
+) -> anyhow::Result<()> {
+    // Healing comes first, so that a fault does not overlap one that ends at the same time.
+    for (fault_id, fault) in (1..).zip(&plan.faults) {
+        if fault.until_ms == now_ms {
+            director.heal(sim_hosts, fault_id, &fault.kind)?;
+        }
+    }
+
+    for (fault_id, fault) in (1..).zip(&plan.faults) {
+        if fault.at_ms == now_ms {
+            director.inject(sim_hosts, fault_id, &fault.kind)?;
+        }
+    }
+    Ok(())
+}
+
+/// Creates the machines of the nodes and the clients, and starts their processes.
+fn start_machines(
+    sim_hosts: &mut SimHosts,
+    plan: &Plan,
     context: WorkloadContext,
 ) -> anyhow::Result<Director> {
     let recorder = &context.recorder;
-    let mut wire = |name: &str| {
-        let machine = Machine::new(plan.seed, name, time);
-        sim_hosts.add(&machine);
-        machine
-    };
     let orders = Orders::with_edges(plan.nodes + 1..=plan.members());
-    // By the time that the clocks show which are right.
-    let certificates = plan.tls.then(|| Certificates::new(SystemTime::now())).transpose();
-    let certificates = certificates.context("can't make certificates")?.map(Arc::new);
     let store = plan.has_store().then(|| Arc::new(ObjectStore::new(plan.seed, recorder.clone())));
-    let census = Arc::new(Census::new(store.clone()));
-    let sim_node = |place| {
-        let machine = wire(&node_name(place));
-        let (recorder, orders) = (recorder.clone(), orders.clone());
-        let empty = SimNode::new(place, machine, recorder, orders, plan, certificates.clone());
-        Ok((place, empty?.with_census(census.clone()).with_store(store.clone())))
-    };
-    let sim_nodes: BTreeMap<_, _> =
-        (1..=plan.members()).map(sim_node).collect::<anyhow::Result<_>>()?;
-    let machines = sim_nodes.values().map(|node| node.machine().clone()).collect();
-    let mount = music_folder::is_wanted(plan).then(|| music_folder::mount(machines));
-    let desks: Vec<_> = (1..=DESKS).map(|number| wire(&desk_name(number))).collect();
-    let watch = wire(WATCH);
-    let guests: Vec<_> = (1..=LISTENERS).map(|number| wire(&listener_name(number))).collect();
-    let office = wire(OFFICE);
+    let sim_nodes = create_nodes(sim_hosts, plan, recorder, &orders, store.clone())?;
+    let node_machines = sim_nodes.values().map(|node| node.machine().clone()).collect();
+    let mount = music_folder::is_wanted(plan).then(|| music_folder::mount(node_machines));
 
-    let mut director = Director::new(recorder, sim_nodes, orders.clone(), store.clone());
+    let mut editor_machines = Vec::new();
+    for number in 1..=DESKS {
+        editor_machines.push(sim_hosts.add_new(plan.seed, &desk_name(number)));
+    }
+    let watcher_machine = sim_hosts.add_new(plan.seed, WATCH);
+    let mut listener_machines = Vec::new();
+    for number in 1..=LISTENERS {
+        listener_machines.push(sim_hosts.add_new(plan.seed, &listener_name(number)));
+    }
+    let office = sim_hosts.add_new(plan.seed, OFFICE);
+
+    let mut director = Director::new(recorder, sim_nodes, orders.clone(), store);
     director.start_nodes(sim_hosts)?;
-    for (desk, machine) in (0..).zip(desks) {
-        let (context, lives) = (context.clone(), Cell::new(0));
-        let name = machine.name().to_owned();
-        director.start_client(sim_hosts, &name, move |sim_hosts| {
-            lives.set(lives.get() + 1);
-            let (life, context, world) = (lives.get(), context.clone(), machine.world());
-            sim_hosts.start(machine.name(), async move {
-                let client = |number| {
-                    let name = format!("c{}", desk * CLIENTS + number);
-                    Client::new(&name, life, &world, context.clone()).run()
-                };
-                join_all((1..=CLIENTS).map(client)).await;
-            })
-        })?;
+    for (index, machine) in (0..).zip(editor_machines) {
+        start_editors(&mut director, sim_hosts, index, machine, context.clone())?;
     }
-    let (seen, lives) = (context.clone(), Cell::new(0));
-    director.start_client(sim_hosts, WATCH, move |sim_hosts| {
-        lives.set(lives.get() + 1);
-        let (life, context, world) = (lives.get(), seen.clone(), watch.world());
-        sim_hosts.start(WATCH, async move {
-            let watcher = |number| Watcher::new(number, life, &world, context.clone()).run();
-            let page = Watcher::page(WATCHERS + 1, life, &world, context.clone()).run();
-            join(join_all((1..=WATCHERS).map(watcher)), page).await;
-        })
-    })?;
-    for machine in guests {
-        let guest = InProcessListener::new(
-            machine.name(),
-            machine.clocks().clone(),
-            &context.at_edges(plan.nodes),
-        );
-        let name = machine.name().to_owned();
-        director.start_client(sim_hosts, &name, move |sim_hosts| {
-            let (guest, world) = (guest.clone(), machine.world());
-            sim_hosts.start(machine.name(), async move { guest.listen(world).await })
-        })?;
+    start_watchers(&mut director, sim_hosts, watcher_machine, context.clone())?;
+    for machine in listener_machines {
+        start_listener(&mut director, sim_hosts, machine, &context.at_edges(plan.nodes))?;
     }
+
     let world = office.world();
-    sim_hosts.start(OFFICE, async move {
-        let addresses = context.addresses.clone();
-        if store.is_some() {
-            tokio::spawn(songs_home::run(world.clone(), context.clone()));
-        }
-        if let Some(mount) = mount {
-            match context.people {
-                true => tokio::spawn(collector::run(world.clone(), context.clone(), mount)),
-                false => tokio::spawn(djs::run(world.clone(), context.clone(), mount)),
-            };
-        }
-        if context.people {
-            tokio::spawn(Member::new(&world, context.clone()).run());
-            tokio::spawn(Party::new(&world, context.clone()).run());
-            tokio::spawn(editors::run(world.clone(), context.clone()));
-        }
-        let account = context.people.then(|| listening::run(world.clone(), context.clone()));
-        let others =
-            join(Host::new(HOST, &world, context).run(), operate(&world, &addresses, orders));
-        join(others, join_all(account)).await;
-    })?;
+    sim_hosts.start(OFFICE, run_office(world, context, orders, mount, plan.has_store()))?;
     Ok(director)
 }
 
-pub(super) fn context(plan: &Plan, recorder: &HistoryRecorder) -> WorkloadContext {
+/// Creates the voters and the edges on new machines, and returns them by node id.
+fn create_nodes(
+    sim_hosts: &mut SimHosts,
+    plan: &Plan,
+    recorder: &HistoryRecorder,
+    orders: &Orders,
+    store: Option<Arc<ObjectStore>>,
+) -> anyhow::Result<BTreeMap<u64, SimNode>> {
+    let certificates = if plan.tls {
+        // In a simulation, `SystemTime::now` is the time on a correct wall clock.
+        let issuer = Certificates::new(SystemTime::now()).context("can't make certificates")?;
+        Some(Arc::new(issuer))
+    } else {
+        None
+    };
+    let copy_counter = Arc::new(CopyCounter::new(store.clone()));
+
+    let mut sim_nodes = BTreeMap::new();
+    for node_id in 1..=plan.members() {
+        let machine = sim_hosts.add_new(plan.seed, &node_name(node_id));
+        let sim_node = SimNode::new(
+            node_id,
+            machine,
+            recorder.clone(),
+            orders.clone(),
+            plan,
+            certificates.clone(),
+        )?;
+        let sim_node = sim_node.with_copy_counter(copy_counter.clone()).with_store(store.clone());
+        sim_nodes.insert(node_id, sim_node);
+    }
+    Ok(sim_nodes)
+}
+
+/// Starts the editing clients of one machine. `machine_index` counts those machines from 0.
+fn start_editors(
+    director: &mut Director,
+    sim_hosts: &mut SimHosts,
+    machine_index: u64,
+    machine: Machine,
+    context: WorkloadContext,
+) -> anyhow::Result<()> {
+    let machine_name = machine.name().to_owned();
+    let starts = Cell::new(0);
+    director.start_client(sim_hosts, &machine_name, move |sim_hosts| {
+        starts.set(starts.get() + 1);
+        let incarnation = starts.get();
+        let context = context.clone();
+        let world = machine.world();
+
+        sim_hosts.start(machine.name(), async move {
+            let run_client = |number| {
+                let name = format!("c{}", machine_index * CLIENTS + number);
+                Client::new(&name, incarnation, &world, context.clone()).run()
+            };
+            join_all((1..=CLIENTS).map(run_client)).await;
+        })
+    })
+}
+
+/// Starts the clients that watch rooms, and one more that does so like a web page.
+fn start_watchers(
+    director: &mut Director,
+    sim_hosts: &mut SimHosts,
+    machine: Machine,
+    context: WorkloadContext,
+) -> anyhow::Result<()> {
+    let starts = Cell::new(0);
+    director.start_client(sim_hosts, WATCH, move |sim_hosts| {
+        starts.set(starts.get() + 1);
+        let incarnation = starts.get();
+        let context = context.clone();
+        let world = machine.world();
+
+        sim_hosts.start(WATCH, async move {
+            let run_watcher =
+                |number| Watcher::new(number, incarnation, &world, context.clone()).run();
+            let page = Watcher::page(WATCHERS + 1, incarnation, &world, context.clone()).run();
+            join(join_all((1..=WATCHERS).map(run_watcher)), page).await;
+        })
+    })
+}
+
+fn start_listener(
+    director: &mut Director,
+    sim_hosts: &mut SimHosts,
+    machine: Machine,
+    context: &WorkloadContext,
+) -> anyhow::Result<()> {
+    let listener = InProcessListener::new(machine.name(), machine.clocks().clone(), context);
+    let machine_name = machine.name().to_owned();
+    director.start_client(sim_hosts, &machine_name, move |sim_hosts| {
+        let listener = listener.clone();
+        let world = machine.world();
+        sim_hosts.start(machine.name(), async move { listener.listen(world).await })
+    })
+}
+
+/// Runs the clients that no fault affects: the host of the listeners' room, the operators, and the
+/// workloads that the plan enables.
+async fn run_office(
+    world: World,
+    context: WorkloadContext,
+    orders: Orders,
+    mount: Option<Mount>,
+    has_store: bool,
+) {
+    let addresses = context.addresses.clone();
+    if has_store {
+        tokio::spawn(songs_home::run(world.clone(), context.clone()));
+    }
+    if let Some(mount) = mount {
+        if context.people {
+            tokio::spawn(collector::run(world.clone(), context.clone(), mount));
+        } else {
+            tokio::spawn(djs::run(world.clone(), context.clone(), mount));
+        }
+    }
+    if context.people {
+        tokio::spawn(Member::new(&world, context.clone()).run());
+        tokio::spawn(Party::new(&world, context.clone()).run());
+        tokio::spawn(editors::run(world.clone(), context.clone()));
+    }
+
+    let account = context.people.then(|| listening::run(world.clone(), context.clone()));
+    let host = Host::new(HOST, &world, context).run();
+    let operators = operate(&world, &addresses, orders);
+    join(join(host, operators), join_all(account)).await;
+}
+
+/// Draws the rooms and the songs that all clients of a run share.
+pub(super) fn workload_context(plan: &Plan, recorder: &HistoryRecorder) -> WorkloadContext {
     let mut draws = Stream::new(plan.seed, "scene");
     let rooms = (0..ROOMS).map(|_| RoomCode::from_random(draws.draw())).collect();
-    let songs = [2.0, 3.5].map(|secs| {
+    let songs = SONG_SECS.map(|secs| {
         let samples = position_coded(draws.draw(), SONG_RATE, secs);
         Song::new(wav(&samples, 1, SONG_RATE), secs)
     });
-    let concert = (0..).zip([3.0, 4.3, 5.9]).map(|(number, secs): (usize, f64)| {
+    let concert = CONCERT_SECS.into_iter().enumerate().map(|(number, secs)| {
         let frames = (secs * f64::from(CONCERT_RATE)) as usize;
         Song::new(wav(&coded_pcm::song(number, frames), 2, CONCERT_RATE), secs)
     });
-    let healed_ns = plan.healed_ms as i64 * 1_000_000;
-    let until_ns = plan.for_ms as i64 * 1_000_000 - REST_NS;
-    let (recorder, seed, concert) = (recorder.clone(), plan.seed, concert.collect());
-    let addresses = (1..=plan.members()).map(address).collect();
-    let home = PathBuf::from(HOME);
+
     WorkloadContext {
         rooms,
         songs: songs.into(),
-        concert,
-        addresses,
-        home,
+        concert: concert.collect(),
+        addresses: (1..=plan.members()).map(address).collect(),
+        home: PathBuf::from(HOME),
         people: plan.people,
-        recorder,
-        seed,
-        healed_ns,
-        until_ns,
+        recorder: recorder.clone(),
+        seed: plan.seed,
+        healed_ns: plan.healed_ms as i64 * MILLISECOND_NS,
+        until_ns: plan.for_ms as i64 * MILLISECOND_NS - IDLE_AT_END_NS,
     }
 }

@@ -7,44 +7,60 @@ use std::process::{Child, Command, Stdio};
 use anyhow::{Context, Result};
 
 use super::entropy::SEED_VARIABLE;
+use crate::report::Outcome;
 
+/// A list of seeds to simulate.
 pub(super) struct Sweep<'a> {
     pub seeds: &'a [u64],
-    /// How many run at the same time.
+    /// How many seeds run at the same time.
     pub jobs: usize,
 }
 
+/// The result of one seed.
 pub(super) struct Verdict {
     pub seed: u64,
+    /// All checks passed.
     pub held: bool,
     pub summary: String,
 }
 
 impl Sweep<'_> {
-    /// Runs `jam-chaos sim` with these flags, and reports in the order of the seeds. Returns the
-    /// exit code.
+    /// Runs `jam-chaos sim` with these flags for each seed, and reports in the order of the seeds.
+    /// Returns the exit code.
     pub fn run(&self, flags: &[&str], mut report: impl FnMut(Verdict)) -> Result<u8> {
         let mut waiting = self.seeds.iter().copied();
         let mut running = VecDeque::new();
-        let mut code = 0;
+        let mut outcome = Outcome::Held;
         loop {
-            for seed in waiting.by_ref().take(self.jobs.max(1) - running.len()) {
-                running.push_back((seed, start(seed, flags)?));
+            let free_slots = self.jobs.max(1) - running.len();
+            for seed in waiting.by_ref().take(free_slots) {
+                let child = spawn_simulation(seed, flags)?;
+                running.push_back((seed, child));
             }
-            let Some((seed, child)) = running.pop_front() else { return Ok(code) };
-            let ran = child.wait_with_output().context("can't wait for a simulation")?;
-            let held = ran.status.success();
-            let said = if held { String::from_utf8_lossy(&ran.stdout) } else { "BROKEN".into() };
-            code |= u8::from(!held);
-            report(Verdict { seed, held, summary: said.trim().to_owned() });
+
+            let Some((seed, child)) = running.pop_front() else { return Ok(outcome.exit_code()) };
+            let output = child.wait_with_output().context("can't wait for a simulation")?;
+            let held = output.status.success();
+            if !held {
+                outcome = Outcome::Broken;
+            }
+
+            let summary =
+                if held { String::from_utf8_lossy(&output.stdout) } else { "BROKEN".into() };
+            report(Verdict { seed, held, summary: summary.trim().to_owned() });
         }
     }
 }
 
-fn start(seed: u64, flags: &[&str]) -> Result<Child> {
-    let mut child = Command::new(std::env::current_exe()?);
-    child.arg("sim").args(flags);
-    child.env_clear().env(SEED_VARIABLE, seed.to_string());
-    child.envs(std::env::var_os("JAM_LOG").map(|filter| ("JAM_LOG", filter)));
-    child.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().context("can't start a simulation")
+fn spawn_simulation(seed: u64, flags: &[&str]) -> Result<Child> {
+    let mut command = Command::new(std::env::current_exe()?);
+    command.arg("sim").args(flags);
+
+    // The environment may change what libraries do.
+    command.env_clear().env(SEED_VARIABLE, seed.to_string());
+    if let Some(filter) = std::env::var_os("JAM_LOG") {
+        command.env("JAM_LOG", filter);
+    }
+
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().context("can't start a simulation")
 }

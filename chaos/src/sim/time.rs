@@ -7,12 +7,12 @@ use std::time::Duration;
 use super::entropy;
 use crate::history::recorder::TrueTime;
 
-/// A step of the simulation. tokio's timers count whole milliseconds, and messages arrive between
-/// steps only, so a shorter one would not tell more.
+/// The length of one step of the simulation. tokio's timers count whole milliseconds, and messages
+/// arrive only between steps, so a shorter step would add no precision.
 pub const STEP: Duration = Duration::from_millis(1);
 
-/// True time: ns since the simulation began, the same for all machines. It stands still within a
-/// step, as tokio's does.
+/// The true time since the simulation began, which is the same for all machines. Like tokio's
+/// paused clock, it does not advance within a step.
 #[derive(Debug, Default)]
 pub struct Time {
     now_ns: AtomicI64,
@@ -25,19 +25,20 @@ impl TrueTime for Time {
 }
 
 impl Time {
-    /// The beginning.
+    /// Creates the time of a simulation that has just begun.
     pub fn new() -> Arc<Self> {
         Arc::default()
     }
 
-    /// Now, in ns.
+    /// The nanoseconds since the simulation began.
     pub fn now_ns(&self) -> i64 {
         self.now_ns.load(Ordering::Relaxed)
     }
 
-    /// Sets it: what a [`super::SimHosts`] does before each step.
+    /// Sets the time, including the time that std reads. [`super::SimHosts`] calls this before each
+    /// step.
     pub fn set(&self, elapsed: Duration) {
-        // 292 years.
+        // This saturates after 292 years.
         let now_ns = i64::try_from(elapsed.as_nanos()).unwrap_or(i64::MAX);
         self.now_ns.store(now_ns, Ordering::Relaxed);
         entropy::set_now(now_ns);

@@ -1,4 +1,4 @@
-//! What stands in for threads: tasks of the machine's own runtime.
+//! Replaces the threads of a simulated process with tasks on the process's own runtime.
 
 use std::io;
 use std::sync::Arc;
@@ -10,20 +10,21 @@ use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-use super::disk::{Disk, Life};
+use super::disk::{Disk, Incarnation};
 use super::time::STEP;
 
-/// One life's work. What would block runs in one go, after it waited for as long as the disk takes.
+/// Runs the background work of one incarnation. Blocking work first waits for the disk's latency,
+/// and then runs without interruption.
 #[derive(Debug)]
-pub(super) struct Inline {
+pub(super) struct InlineWork {
     pub(super) disk: Arc<Disk>,
-    pub(super) life: Life,
+    pub(super) incarnation: Incarnation,
 }
 
-impl jam_world::Work for Inline {
+impl jam_world::Work for InlineWork {
     fn blocking(&self, work: Box<dyn FnOnce() + Send>) -> BoxFuture<'static, ()> {
         let disk = self.disk.clone();
-        // As with a thread, it is done even if nobody waits for it any more.
+        // As on a thread, the work is done even if the caller stops waiting for it.
         let task = tokio::spawn(async move {
             disk.pace().await;
             work();
@@ -36,29 +37,28 @@ impl jam_world::Work for Inline {
     }
 
     fn worker(&self, _name: &str, task: BoxFuture<'static, ()>) -> io::Result<()> {
-        self.disk.check_life(self.life)?;
-        drop(tokio::spawn(task));
+        self.disk.check_alive(self.incarnation)?;
+        tokio::spawn(task);
         Ok(())
     }
 
     fn apart(&self, _name: &str) -> io::Result<Apart> {
-        self.disk.check_life(self.life)?;
+        self.disk.check_alive(self.incarnation)?;
         Ok(Apart::here())
     }
 
     fn paced(&self, _name: &str, mut turn: Turn) -> io::Result<Box<dyn Pacer>> {
-        self.disk.check_life(self.life)?;
-        let (disk, life) = (self.disk.clone(), self.life);
+        self.disk.check_alive(self.incarnation)?;
+        let disk = self.disk.clone();
+        let incarnation = self.incarnation;
         let woken = Arc::new(Notify::new());
         let wake = woken.clone();
+
         let task = tokio::spawn(async move {
-            loop {
-                if !disk.goes_on(life) {
-                    return;
-                }
+            while disk.is_running(incarnation) {
                 let Some(wait) = turn() else { return };
-                // No time passes within a step: whoever waits for less than one would wait for
-                // ever.
+                // No time passes within a step, so a shorter wait would never end. A timeout and a
+                // wake-up both lead to the next turn.
                 let _ = timeout(wait.max(STEP), woken.notified()).await;
             }
         });
@@ -66,6 +66,7 @@ impl jam_world::Work for Inline {
     }
 }
 
+/// The handle of a task that calls a function repeatedly. Dropping it ends the task.
 #[derive(Debug)]
 struct PacedTask {
     wake: Arc<Notify>,
@@ -80,7 +81,7 @@ impl Pacer for PacedTask {
 
 impl Drop for PacedTask {
     fn drop(&mut self) {
-        // It is between two turns: there is one thread.
+        // There is only one thread, so this never interrupts a turn.
         self.task.abort();
     }
 }

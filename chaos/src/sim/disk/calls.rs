@@ -1,4 +1,4 @@
-//! The calls that a process makes to its disk.
+//! The file system calls of a simulated process.
 
 use std::io;
 use std::path::Path;
@@ -12,81 +12,90 @@ use super::content::Content;
 use super::database::Store;
 use super::faults::Event;
 use super::handle::Handle;
-use super::names::{Entry, clean};
+use super::names::{Entry, normalize};
+use super::open_database::OpenDatabase;
 use super::open_file::OpenFile;
-use super::open_database::Table;
+use super::state::State;
 
-/// What [`jam_world::Disk::free_bytes`] says of a disk without an end.
-const ENDLESS_BYTES: u64 = 1 << 40;
+/// What [`jam_world::Disk::free_bytes`] reports for a disk whose capacity has no limit.
+const UNLIMITED_FREE_BYTES: u64 = 1 << 40;
 
 impl Handle {
-    fn open_file(&self, number: u64, may_write: bool) -> Arc<dyn File> {
-        Arc::new(OpenFile { handle: self.clone(), number, may_write })
+    fn open_file(&self, inode: u64, may_write: bool) -> Arc<dyn File> {
+        Arc::new(OpenFile { handle: self.clone(), inode, may_write })
     }
 
-    /// The number of a file that is made if it is not there.
-    fn make_file(&self, path: &Path) -> io::Result<u64> {
+    /// Returns the inode of a file, which is created if it does not exist.
+    fn find_or_create_file(&self, path: &Path) -> io::Result<u64> {
         let modified = self.wall();
         let mut state = self.state();
-        state.check(self.life())?;
+        state.check_alive(self.incarnation())?;
+
         match state.names.find(path) {
-            Some(Entry::File(number)) => {
-                state.begin(self.life())?;
-                Ok(number)
+            Some(Entry::File(inode)) => {
+                state.begin_operation(self.incarnation())?;
+                Ok(inode)
             }
             Some(_) => Err(io::ErrorKind::IsADirectory.into()),
-            None if !state.names.has_folder_for(path) => Err(io::ErrorKind::NotFound.into()),
-            None => state.change(self.life(), |state| {
-                let number = state.next_number();
-                state.files.insert(number, Content::new(modified));
-                state.names.make(path, Entry::File(number));
-                Ok(number)
+            None if !state.names.has_parent_folder(path) => Err(io::ErrorKind::NotFound.into()),
+            None => state.change(self.incarnation(), |state| {
+                let inode = state.next_inode();
+                state.files.insert(inode, Content::new(modified));
+                state.names.make(path, Entry::File(inode));
+                Ok(inode)
             }),
         }
     }
 }
 
 impl jam_world::Disk for Handle {
-    fn open(&self, path: &Path, how: Open) -> io::Result<Arc<dyn File>> {
-        match how {
+    fn open(&self, path: &Path, mode: Open) -> io::Result<Arc<dyn File>> {
+        match mode {
             Open::Read | Open::Change => {
                 let mut state = self.state();
-                state.begin(self.life())?;
-                Ok(self.open_file(state.file(path)?, how == Open::Change))
+                state.begin_operation(self.incarnation())?;
+                let inode = state.file_inode(path)?;
+                Ok(self.open_file(inode, mode == Open::Change))
             }
-            Open::Make => Ok(self.open_file(self.make_file(path)?, true)),
+            Open::Make => {
+                let inode = self.find_or_create_file(path)?;
+                Ok(self.open_file(inode, true))
+            }
             Open::Anew | Open::Secret => {
-                let (number, modified) = (self.make_file(path)?, self.wall());
+                let inode = self.find_or_create_file(path)?;
+
+                let modified = self.wall();
                 let mut state = self.state();
-                if !state.content(number)?.now.is_empty() {
-                    state.change(self.life(), |state| {
-                        state.content(number)?.empty(modified);
+                if !state.content(inode)?.cached.is_empty() {
+                    state.change(self.incarnation(), |state| {
+                        state.content(inode)?.truncate(modified);
                         Ok(())
                     })?;
                 }
-                Ok(self.open_file(number, true))
+                Ok(self.open_file(inode, true))
             }
         }
     }
 
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
         let mut state = self.state();
-        state.begin(self.life())?;
-        let number = state.file(path)?;
-        Ok(state.content(number)?.now.clone())
+        state.begin_operation(self.incarnation())?;
+        let inode = state.file_inode(path)?;
+        Ok(state.content(inode)?.cached.clone())
     }
 
     fn look(&self, path: &Path) -> io::Result<Meta> {
         let mut state = self.state();
-        state.begin(self.life())?;
+        state.begin_operation(self.incarnation())?;
         let entry = state.names.find(path).ok_or(io::ErrorKind::NotFound)?;
         Ok(state.meta(entry))
     }
 
     fn list(&self, folder: &Path) -> io::Result<Vec<(String, Meta)>> {
         let mut state = self.state();
-        state.begin(self.life())?;
-        state.folder(folder)?;
+        state.begin_operation(self.incarnation())?;
+        state.check_is_folder(folder)?;
+
         let mut found = Vec::new();
         for (path, entry) in state.names.list(folder) {
             if let Some(name) = path.file_name().and_then(|name| name.to_str()) {
@@ -98,11 +107,12 @@ impl jam_world::Disk for Handle {
 
     fn make_folder(&self, folder: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.check(self.life())?;
+        state.check_alive(self.incarnation())?;
         if state.names.find(folder) == Some(Entry::Folder) {
-            return state.begin(self.life());
+            return state.begin_operation(self.incarnation());
         }
-        state.change(self.life(), |state| {
+
+        state.change(self.incarnation(), |state| {
             let is_made = state.names.make_folders(folder);
             if is_made { Ok(()) } else { Err(io::ErrorKind::NotADirectory.into()) }
         })
@@ -110,13 +120,14 @@ impl jam_world::Disk for Handle {
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.check(self.life())?;
-        let number = state.file(from)?;
+        state.check_alive(self.incarnation())?;
+        let inode = state.file_inode(from)?;
+
         match state.names.find(to) {
             Some(Entry::Folder | Entry::Database(_)) => Err(io::ErrorKind::IsADirectory.into()),
-            None if !state.names.has_folder_for(to) => Err(io::ErrorKind::NotFound.into()),
-            Some(Entry::File(_)) | None => state.change(self.life(), |state| {
-                state.names.rename(from, to, Entry::File(number));
+            None if !state.names.has_parent_folder(to) => Err(io::ErrorKind::NotFound.into()),
+            Some(Entry::File(_)) | None => state.change(self.incarnation(), |state| {
+                state.names.rename(from, to, Entry::File(inode));
                 Ok(())
             }),
         }
@@ -124,9 +135,11 @@ impl jam_world::Disk for Handle {
 
     fn remove(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.check(self.life())?;
-        state.file(path)?;
-        state.change(self.life(), |state| {
+        state.check_alive(self.incarnation())?;
+        // Only an existing file can be removed.
+        state.file_inode(path)?;
+
+        state.change(self.incarnation(), |state| {
             state.names.remove(path);
             Ok(())
         })
@@ -134,79 +147,91 @@ impl jam_world::Disk for Handle {
 
     fn touch(&self, path: &Path, now: SystemTime) -> io::Result<()> {
         let mut state = self.state();
-        state.check(self.life())?;
-        let number = state.file(path)?;
-        state.change(self.life(), |state| {
-            state.content(number)?.modified = now;
+        state.check_alive(self.incarnation())?;
+        let inode = state.file_inode(path)?;
+
+        state.change(self.incarnation(), |state| {
+            state.content(inode)?.modified = now;
             Ok(())
         })
     }
 
     fn sync_folder(&self, folder: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.check(self.life())?;
-        state.folder(folder)?;
-        state.sync(self.life(), |state| {
+        state.check_alive(self.incarnation())?;
+        state.check_is_folder(folder)?;
+
+        state.sync(self.incarnation(), |state| {
             state.names.sync(folder);
             state.tally.count(Event::SyncFolder, 1);
         })
     }
 
     fn lock(&self, path: &Path) -> io::Result<Option<Box<dyn Send + Sync>>> {
-        let file = self.make_file(path)?;
-        let Some(lock) = self.state().lock(file) else { return Ok(None) };
-        Ok(Some(Box::new(Held { disk: self.disk.clone(), file, lock })))
+        let inode = self.find_or_create_file(path)?;
+        let Some(lock_id) = self.state().lock(inode) else { return Ok(None) };
+        Ok(Some(Box::new(FileLock { disk: self.disk.clone(), inode, lock_id })))
     }
 
     fn free_bytes(&self, folder: &Path) -> io::Result<u64> {
         let mut state = self.state();
-        state.begin(self.life())?;
-        state.folder(folder)?;
-        Ok(state.room_bytes().min(ENDLESS_BYTES))
+        state.begin_operation(self.incarnation())?;
+        state.check_is_folder(folder)?;
+        Ok(state.free_bytes().min(UNLIMITED_FREE_BYTES))
     }
 
     fn database(&self, folder: &Path, _cache_bytes: u64) -> io::Result<Arc<dyn Database>> {
         let mut state = self.state();
-        state.check(self.life())?;
+        state.check_alive(self.incarnation())?;
+
         let path = folder.join("db");
-        let number = match state.names.find(&path) {
-            Some(Entry::Database(number)) => {
-                state.begin(self.life())?;
-                number
+        let inode = match state.names.find(&path) {
+            Some(Entry::Database(inode)) => {
+                state.begin_operation(self.incarnation())?;
+                inode
             }
             Some(_) => return Err(io::ErrorKind::InvalidData.into()),
-            None => state.change(self.life(), |state| {
-                if !state.names.make_folders(folder) {
-                    return Err(io::ErrorKind::NotADirectory.into());
-                }
-                let number = state.next_number();
-                state.databases.insert(number, Store::default());
-                state.names.make(&path, Entry::Database(number));
-                if !state.is_dark {
-                    for folder in clean(&path).ancestors().skip(1).take(2) {
-                        state.names.sync(folder);
-                    }
-                }
-                Ok(number)
-            })?,
+            None => {
+                state.change(self.incarnation(), |state| create_database(state, folder, &path))?
+            }
         };
-        Ok(Arc::new(Table { handle: self.clone(), number }))
+        Ok(Arc::new(OpenDatabase { handle: self.clone(), inode }))
     }
+
     fn pace(&self) -> Option<Duration> {
-        let wait = self.state().pace();
-        (wait > Duration::ZERO).then_some(wait)
+        let latency = self.state().draw_latency();
+        (latency > Duration::ZERO).then_some(latency)
     }
 }
 
-/// A lock on a file.
-struct Held {
-    disk: Arc<Disk>,
-    file: u64,
-    lock: u64,
+/// Creates `folder` and, at `path` within it, an empty database. Returns the database's inode.
+fn create_database(state: &mut State, folder: &Path, path: &Path) -> io::Result<u64> {
+    if !state.names.make_folders(folder) {
+        return Err(io::ErrorKind::NotADirectory.into());
+    }
+
+    let inode = state.next_inode();
+    state.databases.insert(inode, Store::default());
+    state.names.make(path, Entry::Database(inode));
+
+    // A new database is durable at once, so its folder and that folder's parent are synced.
+    if !state.is_powered_off {
+        for ancestor in normalize(path).ancestors().skip(1).take(2) {
+            state.names.sync(ancestor);
+        }
+    }
+    Ok(inode)
 }
 
-impl Drop for Held {
+/// A lock on a file, which is released when it is dropped.
+struct FileLock {
+    disk: Arc<Disk>,
+    inode: u64,
+    lock_id: u64,
+}
+
+impl Drop for FileLock {
     fn drop(&mut self) {
-        self.disk.state().unlock(self.file, self.lock);
+        self.disk.state().unlock(self.inode, self.lock_id);
     }
 }

@@ -1,28 +1,28 @@
-//! How a disk fails, and what came of it.
+//! The faults that can be injected into a disk, and the counters of what happened to it.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-/// What is wrong with a disk.
+/// The faults that a disk currently has.
 #[derive(Debug, Default)]
 pub(super) struct Faults {
-    /// This many operations from now the first one fails, and all that follow.
-    pub(super) io_error_in: Option<u64>,
-    /// This many changes from now the power goes.
-    pub(super) fuse_in: Option<u64>,
+    /// Counts down to the first operation that fails. It stays at 1, so all later ones fail too.
+    pub(super) operations_until_io_error: Option<u64>,
+    /// Counts down to the change or sync during which the power fails.
+    pub(super) writes_until_power_cut: Option<u64>,
     pub(super) capacity_bytes: Option<u64>,
     pub(super) pace: Pace,
 }
 
 impl Faults {
     pub(super) fn heal(&mut self) {
-        self.io_error_in = None;
-        self.fuse_in = None;
+        self.operations_until_io_error = None;
+        self.writes_until_power_cut = None;
     }
 
-    /// Counts an operation; whether it fails.
-    pub(super) fn is_io_error(&mut self) -> bool {
-        match &mut self.io_error_in {
+    /// Counts an operation, and returns whether it fails with an I/O error.
+    pub(super) fn next_operation_fails(&mut self) -> bool {
+        match &mut self.operations_until_io_error {
             Some(1) => true,
             Some(left) => {
                 *left -= 1;
@@ -32,11 +32,11 @@ impl Faults {
         }
     }
 
-    /// Counts a change; whether the power goes at it.
-    pub(super) fn is_blown(&mut self) -> bool {
-        match &mut self.fuse_in {
+    /// Counts a change or a sync, and returns whether the power fails during it.
+    pub(super) fn next_write_loses_power(&mut self) -> bool {
+        match &mut self.writes_until_power_cut {
             Some(1) => {
-                self.fuse_in = None;
+                self.writes_until_power_cut = None;
                 true
             }
             Some(left) => {
@@ -48,14 +48,15 @@ impl Faults {
     }
 }
 
-/// How long an operation takes. The default: no time at all.
+/// The latency of a disk's operations. By default they take no time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Pace {
-    /// In the mean, without stalls. What is below a millisecond adds up until it is one.
+    /// The mean latency without stalls. Fractions of a millisecond accumulate until they make a
+    /// whole one.
     pub mean_us: u64,
-    /// One operation in so many stalls; 0: none.
+    /// One operation in this many stalls. With 0, none does.
     pub stall_one_in: u64,
-    /// For up to so long.
+    /// The longest stall.
     pub stall_ms_max: u64,
 }
 
@@ -68,39 +69,39 @@ pub enum Event {
     Sync,
     /// A folder was synced.
     SyncFolder,
-    /// A batch was told to a database.
+    /// A batch was applied to a database.
     Batch,
     /// A database was synced.
     BatchSync,
-    /// A process ended while something was not synced.
+    /// A process ended while changes were unsynced.
     KilledUnsynced,
     /// The power was cut.
     PowerCut,
-    /// The power went within a step, at a change.
+    /// A scheduled power cut struck during a change or a sync, in the middle of a step.
     FuseBlew,
-    /// At a power cut, a file kept what was not synced.
+    /// A file's unsynced changes survived a power cut.
     FileKept,
-    /// At a power cut, a file lost what was not synced.
+    /// A power cut lost a file's unsynced changes.
     FileDropped,
-    /// At a power cut, a file kept some of what was not synced.
+    /// Only a part of a file's unsynced changes survived a power cut.
     FileTorn,
-    /// At a power cut, a change of a name was lost.
+    /// A power cut lost the creation, renaming or removal of a name.
     NameLost,
-    /// At a power cut, a database lost a batch that was not synced.
+    /// A power cut lost an unsynced batch of a database.
     BatchLost,
     /// An operation failed with an I/O error.
     IoError,
-    /// A write found no room.
+    /// A write failed because the disk was full.
     Full,
-    /// A byte was flipped.
+    /// A byte was corrupted.
     Flipped,
     /// A database lost a durable batch.
     BatchSetBack,
-    /// All was lost.
+    /// The whole disk was erased.
     Wiped,
 }
 
-/// How often each thing happened.
+/// How often each [`Event`] happened.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tally(BTreeMap<Event, u64>);
 
@@ -111,12 +112,12 @@ impl Tally {
         }
     }
 
-    /// How often it happened.
+    /// How often an event happened.
     pub fn of(&self, event: Event) -> u64 {
         self.0.get(&event).copied().unwrap_or(0)
     }
 
-    /// Adds what happened elsewhere.
+    /// Adds the counts of another tally.
     pub fn add(&mut self, other: &Self) {
         for (event, times) in &other.0 {
             self.count(*event, *times);
@@ -126,9 +127,9 @@ impl Tally {
 
 impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (place, (event, times)) in self.0.iter().enumerate() {
-            let gap = if place == 0 { "" } else { ", " };
-            write!(f, "{gap}{event:?} {times}")?;
+        for (index, (event, times)) in self.0.iter().enumerate() {
+            let separator = if index == 0 { "" } else { ", " };
+            write!(f, "{separator}{event:?} {times}")?;
         }
         Ok(())
     }

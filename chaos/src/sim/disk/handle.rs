@@ -1,4 +1,4 @@
-//! What a process sees of its disk.
+//! A process's handle on its disk. The module `calls` implements the file system calls on it.
 
 use std::sync::{Arc, MutexGuard};
 use std::time::SystemTime;
@@ -6,28 +6,29 @@ use std::time::SystemTime;
 use jam_world::Clock;
 
 use super::Disk;
-use super::state::{Life, State};
+use super::state::{Incarnation, State};
 
-/// The disk in one life of a process.
+/// Access to a disk, which is valid for one incarnation of the machine's process.
 #[derive(Clone, Debug)]
 pub struct Handle {
     pub(super) disk: Arc<Disk>,
-    life: Life,
+    incarnation: Incarnation,
 }
 
 impl Handle {
-    pub(super) fn new(disk: Arc<Disk>, life: Life) -> Self {
-        Self { disk, life }
+    pub(super) fn new(disk: Arc<Disk>, incarnation: Incarnation) -> Self {
+        Self { disk, incarnation }
     }
 
-    pub(super) fn life(&self) -> Life {
-        self.life
+    pub(super) fn incarnation(&self) -> Incarnation {
+        self.incarnation
     }
 
     pub(super) fn state(&self) -> MutexGuard<'_, State> {
         self.disk.state()
     }
 
+    /// Reads the machine's wall clock.
     pub(super) fn wall(&self) -> SystemTime {
         self.disk.clocks.wall()
     }

@@ -1,38 +1,43 @@
-//! What the names on a disk stand for: now, and after a power cut.
+//! The directory tree of a disk, both as processes see it and as it would be after a power cut.
 //!
-//! A name is made, moved or removed in the cache, in the order of a journal. Syncing a folder makes
-//! the changes of its names durable, and those of others only as far as a move between two folders
-//! ties them. The rest is lost from some point on, for each folder: what comes later in a folder
-//! never survives what came before.
+//! Names are created, renamed and removed in the cache, and these changes are journaled in order.
+//! Syncing a folder makes the changes in it durable. It affects another folder only if a rename
+//! between the two links them. A power cut loses each folder's unsynced changes from some point on,
+//! so a later change never survives an earlier one in the same folder.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
 
 use crate::history::seed::Stream;
 
-/// What a name stands for.
+/// A power cut draws one of these, and then loses one unsynced change in that many. So it loses all
+/// changes, none, or those from some point on.
+const LOSS_ONE_IN: [u64; 4] = [1, u64::MAX, 2, 6];
+
+/// What a path refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Entry {
     Folder,
-    /// By its number.
+    /// The file with this inode.
     File(u64),
-    /// A database, by its number.
+    /// The database with this inode.
     Database(u64),
 }
 
 type Tree = BTreeMap<PathBuf, Entry>;
 
-/// One change, which happens or doesn't.
+/// An atomic change of the tree. A rename both removes and creates a name.
 #[derive(Clone, Debug)]
 struct Change {
-    gone: Option<PathBuf>,
-    made: Option<(PathBuf, Entry)>,
+    removed: Option<PathBuf>,
+    created: Option<(PathBuf, Entry)>,
 }
 
-/// All names.
+/// All paths on a disk.
 #[derive(Debug)]
 pub(super) struct Names {
-    now: Tree,
+    /// What a process sees.
+    cached: Tree,
     durable: Tree,
     unsynced: Vec<Change>,
 }
@@ -40,50 +45,55 @@ pub(super) struct Names {
 impl Names {
     pub(super) fn new() -> Self {
         let root = BTreeMap::from([(PathBuf::from("/"), Entry::Folder)]);
-        Self { now: root.clone(), durable: root, unsynced: Vec::new() }
+        Self { cached: root.clone(), durable: root, unsynced: Vec::new() }
     }
 
     pub(super) fn find(&self, path: &Path) -> Option<Entry> {
-        self.now.get(&clean(path)).copied()
+        self.cached.get(&normalize(path)).copied()
     }
 
-    /// What is in a folder, by name.
+    /// The direct children of a folder, sorted by name.
     pub(super) fn list(&self, folder: &Path) -> Vec<(PathBuf, Entry)> {
-        let folder = clean(folder);
-        let within = self.now.range(folder.clone()..).skip(1);
-        let within = within.take_while(|(path, _)| path.starts_with(&folder));
-        let own = within.filter(|(path, _)| path.parent() == Some(&folder));
-        own.map(|(path, entry)| (path.clone(), *entry)).collect()
+        let folder = normalize(folder);
+        let following = self.cached.range(folder.clone()..).skip(1);
+        let descendants = following.take_while(|(path, _)| path.starts_with(&folder));
+        let children = descendants.filter(|(path, _)| path.parent() == Some(&folder));
+        children.map(|(path, entry)| (path.clone(), *entry)).collect()
     }
 
-    /// Whether a name may be made there.
-    pub(super) fn has_folder_for(&self, path: &Path) -> bool {
-        clean(path).parent().is_some_and(|folder| self.now.get(folder) == Some(&Entry::Folder))
+    pub(super) fn has_parent_folder(&self, path: &Path) -> bool {
+        normalize(path)
+            .parent()
+            .is_some_and(|folder| self.cached.get(folder) == Some(&Entry::Folder))
     }
 
     pub(super) fn make(&mut self, path: &Path, entry: Entry) {
-        self.change(Change { gone: None, made: Some((clean(path), entry)) });
+        self.change(Change { removed: None, created: Some((normalize(path), entry)) });
     }
 
     pub(super) fn remove(&mut self, path: &Path) {
-        self.change(Change { gone: Some(clean(path)), made: None });
+        self.change(Change { removed: Some(normalize(path)), created: None });
     }
 
     pub(super) fn rename(&mut self, from: &Path, to: &Path, entry: Entry) {
-        self.change(Change { gone: Some(clean(from)), made: Some((clean(to), entry)) });
+        self.change(Change {
+            removed: Some(normalize(from)),
+            created: Some((normalize(to), entry)),
+        });
     }
 
-    /// Makes a folder and those above it; false if a file is in the way.
+    /// Creates a folder and its missing parents. Returns `false` if a file is in the way.
     pub(super) fn make_folders(&mut self, folder: &Path) -> bool {
-        let folder = clean(folder);
+        let folder = normalize(folder);
         let mut missing: Vec<&Path> = Vec::new();
-        for above in folder.ancestors() {
-            match self.now.get(above) {
-                None => missing.push(above),
+        for ancestor in folder.ancestors() {
+            match self.cached.get(ancestor) {
+                None => missing.push(ancestor),
                 Some(Entry::Folder) => break,
                 Some(_) => return false,
             }
         }
+
         for folder in missing.into_iter().rev() {
             self.make(folder, Entry::Folder);
         }
@@ -92,100 +102,106 @@ impl Names {
 
     /// Makes the names in a folder durable.
     pub(super) fn sync(&mut self, folder: &Path) {
-        // Backwards: a move out of or into a folder takes with it what was done there before.
-        let mut folders = BTreeSet::from([clean(folder)]);
-        let mut tied = Vec::new();
+        // Syncing a rename between two folders also syncs the earlier changes in the other folder,
+        // so the journal is searched backwards.
+        let mut synced_folders = BTreeSet::from([normalize(folder)]);
+        let mut is_synced_newest_first = Vec::new();
         for change in self.unsynced.iter().rev() {
-            let is_tied = change.folders().any(|folder| folders.contains(folder));
-            if is_tied {
-                folders.extend(change.folders().map(Path::to_owned));
+            let is_synced = change.folders().any(|folder| synced_folders.contains(folder));
+            if is_synced {
+                synced_folders.extend(change.folders().map(Path::to_owned));
             }
-            tied.push(is_tied);
+            is_synced_newest_first.push(is_synced);
         }
+
         let durable = &mut self.durable;
         self.unsynced.retain(|change| {
-            let is_tied = tied.pop().unwrap_or(false);
-            if is_tied {
+            let is_synced = is_synced_newest_first.pop().unwrap_or(false);
+            if is_synced {
                 change.apply(durable);
             }
-            !is_tied
+            !is_synced
         });
     }
 
-    /// Leaves what is durable and, in each folder, what else was done up to some point. Says how
+    /// Keeps the durable names, and a random prefix of each folder's unsynced changes. Returns how
     /// many changes were lost.
     pub(super) fn cut_power(&mut self, draws: &mut Stream) -> u64 {
-        let mut lossy = BTreeSet::new();
+        let loss_one_in = LOSS_ONE_IN[draws.below(LOSS_ONE_IN.len() as u64) as usize];
+        let mut folders_with_loss = BTreeSet::new();
         let mut lost = 0;
-        // All, none, or from some point on.
-        let one_in = [1, u64::MAX, 2, 6][draws.below(4) as usize];
         for change in self.unsynced.drain(..) {
-            if change.folders().any(|folder| lossy.contains(folder)) || draws.one_in(one_in) {
-                lossy.extend(change.folders().map(Path::to_owned));
+            let follows_loss = change.folders().any(|folder| folders_with_loss.contains(folder));
+            if follows_loss || draws.one_in(loss_one_in) {
+                folders_with_loss.extend(change.folders().map(Path::to_owned));
                 lost += 1;
             } else {
                 change.apply(&mut self.durable);
             }
         }
-        // What is in a folder whose name was lost can't be reached. Folders come before what they
-        // hold.
-        let mut left = Tree::new();
+
+        // The contents of a lost folder are unreachable. One pass finds them all, because a folder
+        // sorts before its contents.
+        let mut reachable = Tree::new();
         for (path, entry) in std::mem::take(&mut self.durable) {
-            let above = path.parent();
-            if above.is_none_or(|above| left.get(above) == Some(&Entry::Folder)) {
-                left.insert(path, entry);
+            if path.parent().is_none_or(|parent| reachable.get(parent) == Some(&Entry::Folder)) {
+                reachable.insert(path, entry);
             } else {
                 lost += 1;
             }
         }
-        self.durable = left;
-        self.now.clone_from(&self.durable);
+
+        self.durable = reachable;
+        self.cached.clone_from(&self.durable);
         lost
     }
 
-    /// All that a name stands for, or stood for and will again if a change is lost.
-    pub(super) fn entries(&self) -> impl Iterator<Item = Entry> {
-        let made = self.unsynced.iter().filter_map(|change| change.made.as_ref());
-        let named = self.now.values().chain(self.durable.values());
-        named.copied().chain(made.map(|(_, entry)| *entry))
+    /// Every entry that has a name now, or could have one again after a power cut.
+    pub(super) fn referenced_entries(&self) -> impl Iterator<Item = Entry> {
+        let created = self.unsynced.iter().filter_map(|change| change.created.as_ref());
+        let named = self.cached.values().chain(self.durable.values());
+        named.copied().chain(created.map(|(_, entry)| *entry))
     }
 
-    /// What names stand for now.
+    /// Every path that a process sees, with its entry.
     pub(super) fn all(&self) -> impl Iterator<Item = (&Path, Entry)> {
-        self.now.iter().map(|(path, entry)| (path.as_path(), *entry))
+        self.cached.iter().map(|(path, entry)| (path.as_path(), *entry))
     }
 
     fn change(&mut self, change: Change) {
-        change.apply(&mut self.now);
+        change.apply(&mut self.cached);
         self.unsynced.push(change);
     }
 }
 
 impl Change {
     fn apply(&self, tree: &mut Tree) {
-        if let Some(gone) = &self.gone {
-            tree.remove(gone);
+        if let Some(removed) = &self.removed {
+            tree.remove(removed);
         }
-        if let Some((path, entry)) = &self.made {
+        if let Some((path, entry)) = &self.created {
             tree.insert(path.clone(), *entry);
         }
     }
 
+    /// The folders that this change modifies.
     fn folders(&self) -> impl Iterator<Item = &Path> {
-        let made = self.made.as_ref().map(|(path, _)| path);
-        self.gone.iter().chain(made).filter_map(|path| path.parent())
+        let created = self.created.as_ref().map(|(path, _)| path);
+        self.removed.iter().chain(created).filter_map(|path| path.parent())
     }
 }
 
-/// A path from the root, without detours. Relative ones begin there too.
-pub(super) fn clean(path: &Path) -> PathBuf {
-    let mut clean = PathBuf::from("/");
-    for part in path.components() {
-        match part {
-            Component::Normal(name) => clean.push(name),
-            Component::ParentDir => drop(clean.pop()),
+/// Makes a path absolute, and resolves `.` and `..`. Relative paths start at the root.
+pub(super) fn normalize(path: &Path) -> PathBuf {
+    let mut normalized = PathBuf::from("/");
+    for component in path.components() {
+        match component {
+            Component::Normal(name) => normalized.push(name),
+            Component::ParentDir => {
+                normalized.pop();
+            }
             Component::CurDir | Component::RootDir | Component::Prefix(_) => {}
         }
     }
-    clean
+    normalized
 }

@@ -1,97 +1,104 @@
-//! What a process sees of a database.
+//! A database that a simulated process has opened.
 
 use std::io;
 use std::ops::RangeInclusive;
 
 use jam_world::{Database, Entries};
 
-use super::database::Walk;
+use super::database::{Cursor, End};
 use super::faults::Event;
 use super::handle::Handle;
 
-/// An open database.
+/// An open database. Its operations fail once the incarnation that opened it has ended.
 #[derive(Debug)]
-pub(super) struct Table {
+pub(super) struct OpenDatabase {
     pub(super) handle: Handle,
-    pub(super) number: u64,
+    pub(super) inode: u64,
 }
 
-impl Database for Table {
+impl Database for OpenDatabase {
     fn get(&self, key: &[u8]) -> io::Result<Option<Vec<u8>>> {
         let mut state = self.handle.state();
-        state.begin(self.handle.life())?;
-        Ok(state.store(self.number)?.get(key).cloned())
+        state.begin_operation(self.handle.incarnation())?;
+        Ok(state.store(self.inode)?.get(key).cloned())
     }
 
     fn range(&self, keys: RangeInclusive<Vec<u8>>) -> Entries<'_> {
-        match self.handle.state().begin(self.handle.life()) {
-            Ok(()) => Box::new(Rows { table: self, walk: Some(Walk::new(keys)) }),
+        match self.handle.state().begin_operation(self.handle.incarnation()) {
+            Ok(()) => Box::new(RangeIter { database: self, cursor: Some(Cursor::new(keys)) }),
             Err(error) => Box::new(std::iter::once(Err(error))),
         }
     }
 
     fn apply(&self, changes: Vec<(Vec<u8>, Option<Vec<u8>>)>) -> io::Result<()> {
         let mut state = self.handle.state();
-        state.change(self.handle.life(), |state| {
-            let size = |(key, value): &(Vec<u8>, Option<Vec<u8>>)| {
-                value.as_ref().map_or(0, |value| (key.len() + value.len()) as u64)
-            };
-            if changes.iter().map(size).sum::<u64>() > state.room_bytes() {
-                return Err(state.full());
+        state.change(self.handle.incarnation(), |state| {
+            let mut written_bytes = 0;
+            for (key, value) in &changes {
+                if let Some(value) = value {
+                    written_bytes += (key.len() + value.len()) as u64;
+                }
             }
-            state.store(self.number)?.apply(changes);
+            if written_bytes > state.free_bytes() {
+                return Err(state.report_full());
+            }
+
+            state.store(self.inode)?.apply(changes);
             state.tally.count(Event::Batch, 1);
             Ok(())
         })
     }
 
     fn sync(&self) -> io::Result<()> {
-        self.handle.state().sync(self.handle.life(), |state| {
+        self.handle.state().sync(self.handle.incarnation(), |state| {
             state.tally.count(Event::BatchSync, 1);
-            if let Ok(store) = state.store(self.number) {
+            // An open database keeps its store until its process ends.
+            if let Ok(store) = state.store(self.inode) {
                 store.sync();
             }
         })
     }
 }
 
-/// What is left of a range.
-struct Rows<'a> {
-    table: &'a Table,
-    walk: Option<Walk>,
+/// An iterator over the entries in a range of keys.
+struct RangeIter<'a> {
+    database: &'a OpenDatabase,
+    /// `None` after the last entry or an error.
+    cursor: Option<Cursor>,
 }
 
-impl Rows<'_> {
-    fn step(&mut self, last: bool) -> Option<io::Result<(Vec<u8>, Vec<u8>)>> {
-        let walk = self.walk.as_mut()?;
-        let mut state = self.table.handle.state();
-        let bounds = walk.bounds();
-        let found = match (bounds, state.check(self.table.handle.life())) {
+impl RangeIter<'_> {
+    fn next_from(&mut self, end: End) -> Option<io::Result<(Vec<u8>, Vec<u8>)>> {
+        let cursor = self.cursor.as_mut()?;
+        let mut state = self.database.handle.state();
+        let bounds = cursor.bounds();
+        let found = match (bounds, state.check_alive(self.database.handle.incarnation())) {
             (None, _) => None,
             (_, Err(error)) => Some(Err(error)),
-            (Some(bounds), Ok(())) => match state.store(self.table.number) {
-                Ok(store) => store.edge(bounds, last).map(Ok),
+            (Some(bounds), Ok(())) => match state.store(self.database.inode) {
+                Ok(store) => store.entry_at(bounds, end).map(Ok),
                 Err(error) => Some(Err(error)),
             },
         };
+
         match &found {
-            Some(Ok((key, _))) => walk.pass(key.clone(), last),
-            Some(Err(_)) | None => self.walk = None,
+            Some(Ok((key, _))) => cursor.advance_past(key.clone(), end),
+            Some(Err(_)) | None => self.cursor = None,
         }
         found
     }
 }
 
-impl Iterator for Rows<'_> {
+impl Iterator for RangeIter<'_> {
     type Item = io::Result<(Vec<u8>, Vec<u8>)>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        self.step(false)
+        self.next_from(End::Front)
     }
 }
 
-impl DoubleEndedIterator for Rows<'_> {
+impl DoubleEndedIterator for RangeIter<'_> {
     fn next_back(&mut self) -> Option<Self::Item> {
-        self.step(true)
+        self.next_from(End::Back)
     }
 }

@@ -1,4 +1,4 @@
-//! What a process sees of a file.
+//! A file that a simulated process has opened.
 
 use std::io;
 
@@ -9,20 +9,22 @@ use super::faults::Event;
 use super::handle::Handle;
 use super::state::State;
 
-/// A file, as long as the life goes on that opened it.
+/// An open file. Its operations fail once the incarnation that opened it has ended.
 #[derive(Debug)]
 pub(super) struct OpenFile {
     pub(super) handle: Handle,
-    pub(super) number: u64,
+    pub(super) inode: u64,
     pub(super) may_write: bool,
 }
 
 impl File for OpenFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
         let mut state = self.handle.state();
-        state.begin(self.handle.life())?;
-        let bytes = &state.content(self.number)?.now;
-        let rest = bytes.get(place(offset)?..).unwrap_or_default();
+        state.begin_operation(self.handle.incarnation())?;
+
+        let bytes = &state.content(self.inode)?.cached;
+        let offset = to_usize(offset)?;
+        let rest = bytes.get(offset..).unwrap_or_default();
         let count = rest.len().min(buffer.len());
         buffer[..count].copy_from_slice(&rest[..count]);
         Ok(count)
@@ -32,28 +34,32 @@ impl File for OpenFile {
         if !self.may_write {
             return Err(io::Error::from_raw_os_error(libc::EBADF));
         }
-        let (at, modified) = (place(offset)?, self.handle.wall());
+
+        let offset = to_usize(offset)?;
+        let modified = self.handle.wall();
         let mut state = self.handle.state();
-        state.change(self.handle.life(), |state| {
-            let room = state.room_bytes();
-            let is_dark = state.is_dark;
-            let content = state.content(self.number)?;
-            let growth = (at + bytes.len()).saturating_sub(content.now.len()) as u64;
+        state.change(self.handle.incarnation(), |state| {
+            let free_bytes = state.free_bytes();
+            let is_interrupted = state.is_powered_off;
+            let content = state.content(self.inode)?;
+
             // On a full disk, as much is written as fits.
-            let missing = usize::try_from(growth.saturating_sub(room)).unwrap_or(usize::MAX);
-            let fits = bytes.len().saturating_sub(missing);
-            if fits > 0 {
-                content.write(at, &bytes[..fits], modified, is_dark);
+            let growth = (offset + bytes.len()).saturating_sub(content.cached.len()) as u64;
+            let excess = usize::try_from(growth.saturating_sub(free_bytes)).unwrap_or(usize::MAX);
+            let count = bytes.len().saturating_sub(excess);
+            if count > 0 {
+                content.write(offset, &bytes[..count], modified, is_interrupted);
                 state.tally.count(Event::Write, 1);
             }
-            if fits < bytes.len() { Err(state.full()) } else { Ok(()) }
+
+            if count < bytes.len() { Err(state.report_full()) } else { Ok(()) }
         })
     }
 
     fn len(&self) -> io::Result<u64> {
         let mut state = self.handle.state();
-        state.begin(self.handle.life())?;
-        Ok(state.content(self.number)?.now.len() as u64)
+        state.begin_operation(self.handle.incarnation())?;
+        Ok(state.content(self.inode)?.cached.len() as u64)
     }
 
     fn sync_data(&self) -> io::Result<()> {
@@ -66,25 +72,27 @@ impl File for OpenFile {
 }
 
 impl OpenFile {
-    fn sync(&self, sync: impl FnOnce(&mut Content)) -> io::Result<()> {
+    fn sync(&self, make_durable: impl FnOnce(&mut Content)) -> io::Result<()> {
         let mut state = self.handle.state();
-        let done = state.sync(self.handle.life(), |state| {
+        let result = state.sync(self.handle.incarnation(), |state| {
             state.tally.count(Event::Sync, 1);
-            if let Ok(content) = state.content(self.number) {
-                sync(content);
+            // An open file keeps its content until its process ends.
+            if let Ok(content) = state.content(self.inode) {
+                make_durable(content);
             }
         });
-        let is_io_error = matches!(&done, Err(error) if error.raw_os_error() == Some(libc::EIO));
+
+        let is_io_error = matches!(&result, Err(error) if error.raw_os_error() == Some(libc::EIO));
         if is_io_error {
             let State { files, draws, .. } = &mut *state;
-            if let Some(content) = files.get_mut(&self.number) {
+            if let Some(content) = files.get_mut(&self.inode) {
                 content.sync_failed(draws);
             }
         }
-        done
+        result
     }
 }
 
-fn place(offset: u64) -> io::Result<usize> {
+fn to_usize(offset: u64) -> io::Result<usize> {
     usize::try_from(offset).map_err(|_| io::ErrorKind::InvalidInput.into())
 }

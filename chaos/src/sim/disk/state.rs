@@ -1,4 +1,4 @@
-//! What a disk holds, and the gate that every operation of a process goes through.
+//! The state of a disk, and the checks and faults that every operation of a process goes through.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -7,227 +7,258 @@ use std::time::{Duration, SystemTime};
 
 use jam_world::Meta;
 
-use super::content::{Content, Fate};
+use super::content::{Content, PowerCutEffect};
 use super::database::Store;
 use super::faults::{Event, Faults, Tally};
 use super::names::{Entry, Names};
 use crate::history::seed::Stream;
 
-/// One run of a process on a machine.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Life(u64);
+const MICROS_PER_MILLI: u64 = 1000;
 
-/// All of a disk.
+/// Identifies one run of a machine's process, from its start to its end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Incarnation(u64);
+
+/// The contents of a disk, its faults, and the process that uses it.
 #[derive(Debug)]
 pub(super) struct State {
-    /// The last one that began, and whether it goes on.
-    life: Life,
-    is_alive: bool,
-    pub(super) is_dark: bool,
-    /// What was not durable has been judged.
-    pub(super) was_cut: bool,
+    /// The latest incarnation, which may have ended.
+    incarnation: Incarnation,
+    /// The latest incarnation is still running.
+    has_process: bool,
+    pub(super) is_powered_off: bool,
+    /// The current power cut has already decided which unsynced changes survive.
+    pub(super) is_data_loss_applied: bool,
     pub(super) names: Names,
+    /// The files, by inode.
     pub(super) files: BTreeMap<u64, Content>,
+    /// The databases, by inode.
     pub(super) databases: BTreeMap<u64, Store>,
-    /// The last number of a file or a database.
-    last_number: u64,
-    /// Locked files, and who did it.
+    last_inode: u64,
+    /// The id of the lock on each locked inode.
     locks: BTreeMap<u64, u64>,
-    last_lock: u64,
+    last_lock_id: u64,
     pub(super) faults: Faults,
-    /// For what is lost and damaged.
+    /// Decides which data is lost or corrupted.
     pub(super) draws: Stream,
-    /// For how long things take.
-    pace_draws: Stream,
-    owed_us: u64,
+    latency_draws: Stream,
+    /// The latency that has been drawn, but does not yet add up to a whole millisecond.
+    carried_latency_us: u64,
     pub(super) tally: Tally,
 }
 
 impl State {
     pub(super) fn new(seed: u64, machine: &str) -> Self {
         Self {
-            life: Life(0),
-            is_alive: false,
-            is_dark: false,
-            was_cut: false,
+            incarnation: Incarnation(0),
+            has_process: false,
+            is_powered_off: false,
+            is_data_loss_applied: false,
             names: Names::new(),
             files: BTreeMap::new(),
             databases: BTreeMap::new(),
-            last_number: 0,
+            last_inode: 0,
             locks: BTreeMap::new(),
-            last_lock: 0,
+            last_lock_id: 0,
             faults: Faults::default(),
             draws: Stream::new(seed, &format!("disk of {machine}")),
-            pace_draws: Stream::new(seed, &format!("pace of the disk of {machine}")),
-            owed_us: 0,
+            latency_draws: Stream::new(seed, &format!("pace of the disk of {machine}")),
+            carried_latency_us: 0,
             tally: Tally::default(),
         }
     }
 
-    pub(super) fn begin_life(&mut self) -> Life {
-        self.end_life();
-        self.life.0 += 1;
-        self.is_alive = true;
-        self.life
+    /// Ends the running incarnation, if there is one, and begins the next.
+    pub(super) fn begin_incarnation(&mut self) -> Incarnation {
+        self.end_incarnation();
+        self.incarnation.0 += 1;
+        self.has_process = true;
+        self.incarnation
     }
 
-    pub(super) fn end_life(&mut self) {
-        if std::mem::take(&mut self.is_alive) && self.unsynced() > 0 {
+    /// Releases the locks and the open files of the process.
+    pub(super) fn end_incarnation(&mut self) {
+        if self.has_process && self.unsynced_changes() > 0 {
             self.tally.count(Event::KilledUnsynced, 1);
         }
+        self.has_process = false;
         self.locks.clear();
-        // A file without a name lives as long as somebody has it open.
-        let mut named: Vec<Entry> = self.names.entries().collect();
-        named.sort_unstable_by_key(|entry| entry.number());
-        let is_named =
-            |number: u64| named.binary_search_by_key(&Some(number), |entry| entry.number()).is_ok();
-        self.files.retain(|number, _| is_named(*number));
-        self.databases.retain(|number, _| is_named(*number));
+
+        // A file without a name exists only as long as a process may have it open.
+        let mut named: Vec<u64> =
+            self.names.referenced_entries().filter_map(Entry::inode).collect();
+        named.sort_unstable();
+        self.files.retain(|inode, _| named.binary_search(inode).is_ok());
+        self.databases.retain(|inode, _| named.binary_search(inode).is_ok());
     }
 
     pub(super) fn has_process(&self) -> bool {
-        self.is_alive
+        self.has_process
     }
 
-    pub(super) fn goes_on(&self, life: Life) -> bool {
-        self.is_alive && life == self.life
+    pub(super) fn is_running(&self, incarnation: Incarnation) -> bool {
+        self.has_process && incarnation == self.incarnation
     }
 
-    /// Whether a life goes on and there is power.
-    pub(super) fn check(&self, life: Life) -> io::Result<()> {
-        if !self.goes_on(life) {
+    /// Fails if the incarnation has ended or the power is off.
+    pub(super) fn check_alive(&self, incarnation: Incarnation) -> io::Result<()> {
+        if !self.is_running(incarnation) {
             return Err(io::Error::other("this process has ended"));
         }
-        if self.is_dark { Err(dark()) } else { Ok(()) }
+        if self.is_powered_off { Err(power_off_error()) } else { Ok(()) }
     }
 
-    /// Begins an operation of a process.
-    pub(super) fn begin(&mut self, life: Life) -> io::Result<()> {
-        self.check(life)?;
-        if self.faults.is_io_error() {
+    /// Counts an operation of a process. Fails like [`State::check_alive`], or with an injected I/O
+    /// error.
+    pub(super) fn begin_operation(&mut self, incarnation: Incarnation) -> io::Result<()> {
+        self.check_alive(incarnation)?;
+        if self.faults.next_operation_fails() {
             self.tally.count(Event::IoError, 1);
             return Err(io::Error::from_raw_os_error(libc::EIO));
         }
         Ok(())
     }
 
-    /// An operation that changes what is in the cache. If the power goes at it, it was under way:
-    /// what becomes of it is drawn at the power cut.
+    /// Runs an operation that changes the cache.
+    ///
+    /// If a scheduled power cut strikes here, the operation still runs but reports an error.
+    /// [`State::cut_power`] later draws how much of it survives.
     pub(super) fn change<T>(
         &mut self,
-        life: Life,
-        act: impl FnOnce(&mut Self) -> io::Result<T>,
+        incarnation: Incarnation,
+        operation: impl FnOnce(&mut Self) -> io::Result<T>,
     ) -> io::Result<T> {
-        self.begin(life)?;
-        self.is_dark = self.faults.is_blown();
-        let done = act(self);
-        if self.is_dark {
+        self.begin_operation(incarnation)?;
+
+        self.is_powered_off = self.faults.next_write_loses_power();
+        let result = operation(self);
+        if self.is_powered_off {
             self.tally.count(Event::FuseBlew, 1);
-            return Err(dark());
+            return Err(power_off_error());
         }
-        done
+        result
     }
 
-    /// An operation that makes things durable. If the power goes at it, they may or may not be.
-    pub(super) fn sync(&mut self, life: Life, act: impl FnOnce(&mut Self)) -> io::Result<()> {
-        self.begin(life)?;
-        if self.faults.is_blown() {
-            self.is_dark = true;
+    /// Runs an operation that makes changes durable.
+    ///
+    /// If a scheduled power cut strikes here, the changes stay unsynced, so they may or may not
+    /// survive.
+    pub(super) fn sync(
+        &mut self,
+        incarnation: Incarnation,
+        operation: impl FnOnce(&mut Self),
+    ) -> io::Result<()> {
+        self.begin_operation(incarnation)?;
+
+        if self.faults.next_write_loses_power() {
+            self.is_powered_off = true;
             self.tally.count(Event::FuseBlew, 1);
-            return Err(dark());
+            return Err(power_off_error());
         }
-        act(self);
+
+        operation(self);
         Ok(())
     }
 
+    /// Powers the disk off, and draws which unsynced changes survive.
     pub(super) fn cut_power(&mut self) {
-        self.is_dark = true;
-        self.was_cut = true;
-        self.faults.fuse_in = None;
+        self.is_powered_off = true;
+        self.is_data_loss_applied = true;
+        self.faults.writes_until_power_cut = None;
         self.tally.count(Event::PowerCut, 1);
+
         for file in self.files.values_mut() {
             match file.cut_power(&mut self.draws) {
-                Fate::Safe => {}
-                Fate::Kept => self.tally.count(Event::FileKept, 1),
-                Fate::Dropped => self.tally.count(Event::FileDropped, 1),
-                Fate::Torn => self.tally.count(Event::FileTorn, 1),
+                PowerCutEffect::Unaffected => {}
+                PowerCutEffect::Kept => self.tally.count(Event::FileKept, 1),
+                PowerCutEffect::Dropped => self.tally.count(Event::FileDropped, 1),
+                PowerCutEffect::Torn => self.tally.count(Event::FileTorn, 1),
             }
         }
+
         for store in self.databases.values_mut() {
-            self.tally.count(Event::BatchLost, store.cut_power(&mut self.draws));
+            let lost_batches = store.cut_power(&mut self.draws);
+            self.tally.count(Event::BatchLost, lost_batches);
         }
-        let lost = self.names.cut_power(&mut self.draws);
-        self.tally.count(Event::NameLost, lost);
+
+        let lost_names = self.names.cut_power(&mut self.draws);
+        self.tally.count(Event::NameLost, lost_names);
     }
 
-    /// How long the next operation takes.
-    pub(super) fn pace(&mut self) -> Duration {
+    /// Draws the latency of the next operation. It is in whole milliseconds, like tokio's timers,
+    /// and the remainder is carried over to the next call.
+    pub(super) fn draw_latency(&mut self) -> Duration {
         let pace = self.faults.pace;
-        self.owed_us += self.pace_draws.below(2 * pace.mean_us + 1);
-        if pace.stall_one_in > 0 && self.pace_draws.one_in(pace.stall_one_in) {
-            self.owed_us += 1000 * self.pace_draws.below(pace.stall_ms_max + 1);
+        self.carried_latency_us += self.latency_draws.below(2 * pace.mean_us + 1);
+        if pace.stall_one_in > 0 && self.latency_draws.one_in(pace.stall_one_in) {
+            let stall_ms = self.latency_draws.below(pace.stall_ms_max + 1);
+            self.carried_latency_us += stall_ms * MICROS_PER_MILLI;
         }
-        let whole_ms = self.owed_us / 1000;
-        self.owed_us %= 1000;
+
+        let whole_ms = self.carried_latency_us / MICROS_PER_MILLI;
+        self.carried_latency_us %= MICROS_PER_MILLI;
         Duration::from_millis(whole_ms)
     }
 
-    pub(super) fn next_number(&mut self) -> u64 {
-        self.last_number += 1;
-        self.last_number
+    pub(super) fn next_inode(&mut self) -> u64 {
+        self.last_inode += 1;
+        self.last_inode
     }
 
-    /// Locks a file; by which number the lock goes. `None` if it is locked.
-    pub(super) fn lock(&mut self, file: u64) -> Option<u64> {
-        if self.locks.contains_key(&file) {
+    /// Locks a file, and returns the id of the lock. Returns `None` if it is already locked.
+    pub(super) fn lock(&mut self, inode: u64) -> Option<u64> {
+        if self.locks.contains_key(&inode) {
             return None;
         }
-        self.last_lock += 1;
-        self.locks.insert(file, self.last_lock);
-        Some(self.last_lock)
+
+        self.last_lock_id += 1;
+        self.locks.insert(inode, self.last_lock_id);
+        Some(self.last_lock_id)
     }
 
-    /// Ends a lock, unless that was ended with its process.
-    pub(super) fn unlock(&mut self, file: u64, lock: u64) {
-        if self.locks.get(&file) == Some(&lock) {
-            self.locks.remove(&file);
+    /// Releases a lock, unless the end of its process has already done so.
+    pub(super) fn unlock(&mut self, inode: u64, lock_id: u64) {
+        if self.locks.get(&inode) == Some(&lock_id) {
+            self.locks.remove(&inode);
         }
     }
 
     pub(super) fn used_bytes(&self) -> u64 {
-        let held = self.names.all().map(|(_, entry)| match entry {
+        let sizes = self.names.all().map(|(_, entry)| match entry {
             Entry::Folder => 0,
-            Entry::File(file) => self.files.get(&file).map_or(0, |file| file.now.len() as u64),
-            Entry::Database(number) => self.databases.get(&number).map_or(0, Store::bytes),
+            Entry::File(inode) => self.files.get(&inode).map_or(0, |file| file.cached.len() as u64),
+            Entry::Database(inode) => self.databases.get(&inode).map_or(0, Store::bytes),
         });
-        held.sum()
+        sizes.sum()
     }
 
-    /// How many bytes still fit.
-    pub(super) fn room_bytes(&self) -> u64 {
+    /// The free space, which is `u64::MAX` if the capacity has no limit.
+    pub(super) fn free_bytes(&self) -> u64 {
         let capacity = self.faults.capacity_bytes;
         capacity.map_or(u64::MAX, |capacity| capacity.saturating_sub(self.used_bytes()))
     }
 
-    pub(super) fn full(&mut self) -> io::Error {
+    /// Counts a write that did not fit, and returns its error.
+    pub(super) fn report_full(&mut self) -> io::Error {
         self.tally.count(Event::Full, 1);
         io::Error::from_raw_os_error(libc::ENOSPC)
     }
 
-    pub(super) fn unsynced(&self) -> usize {
-        let files = self.files.values().map(Content::unsynced);
-        files.chain(self.databases.values().map(Store::untold)).sum()
+    pub(super) fn unsynced_changes(&self) -> usize {
+        let in_files = self.files.values().map(Content::unsynced_changes);
+        let in_databases = self.databases.values().map(Store::unsynced_batches);
+        in_files.chain(in_databases).sum()
     }
 
-    pub(super) fn file(&self, path: &Path) -> io::Result<u64> {
+    pub(super) fn file_inode(&self, path: &Path) -> io::Result<u64> {
         match self.names.find(path) {
-            Some(Entry::File(number)) => Ok(number),
+            Some(Entry::File(inode)) => Ok(inode),
             Some(_) => Err(io::ErrorKind::IsADirectory.into()),
             None => Err(io::ErrorKind::NotFound.into()),
         }
     }
 
-    pub(super) fn folder(&self, path: &Path) -> io::Result<()> {
+    pub(super) fn check_is_folder(&self, path: &Path) -> io::Result<()> {
         match self.names.find(path) {
             Some(Entry::Folder) => Ok(()),
             Some(_) => Err(io::ErrorKind::NotADirectory.into()),
@@ -235,40 +266,40 @@ impl State {
         }
     }
 
-    pub(super) fn content(&mut self, number: u64) -> io::Result<&mut Content> {
-        self.files.get_mut(&number).ok_or_else(|| io::ErrorKind::NotFound.into())
+    pub(super) fn content(&mut self, inode: u64) -> io::Result<&mut Content> {
+        self.files.get_mut(&inode).ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 
-    pub(super) fn store(&mut self, number: u64) -> io::Result<&mut Store> {
-        self.databases.get_mut(&number).ok_or_else(|| io::ErrorKind::NotFound.into())
+    pub(super) fn store(&mut self, inode: u64) -> io::Result<&mut Store> {
+        self.databases.get_mut(&inode).ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 
     pub(super) fn meta(&self, entry: Entry) -> Meta {
-        let nothing = Meta { len: 0, modified: SystemTime::UNIX_EPOCH, is_folder: false };
+        let empty = Meta { len: 0, modified: SystemTime::UNIX_EPOCH, is_folder: false };
         match entry {
-            Entry::Folder => Meta { is_folder: true, ..nothing },
-            Entry::File(number) => self.files.get(&number).map_or(nothing, |file| Meta {
-                len: file.now.len() as u64,
+            Entry::Folder => Meta { is_folder: true, ..empty },
+            Entry::File(inode) => self.files.get(&inode).map_or(empty, |file| Meta {
+                len: file.cached.len() as u64,
                 modified: file.modified,
                 is_folder: false,
             }),
-            Entry::Database(number) => {
-                let bytes = self.databases.get(&number).map_or(0, Store::bytes);
-                Meta { len: bytes, ..nothing }
+            Entry::Database(inode) => {
+                let bytes = self.databases.get(&inode).map_or(0, Store::bytes);
+                Meta { len: bytes, ..empty }
             }
         }
     }
 }
 
 impl Entry {
-    fn number(self) -> Option<u64> {
+    fn inode(self) -> Option<u64> {
         match self {
             Self::Folder => None,
-            Self::File(number) | Self::Database(number) => Some(number),
+            Self::File(inode) | Self::Database(inode) => Some(inode),
         }
     }
 }
 
-fn dark() -> io::Error {
+fn power_off_error() -> io::Error {
     io::Error::other("the power is off")
 }

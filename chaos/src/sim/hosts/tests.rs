@@ -1,4 +1,4 @@
-//! Machines and processes on a site.
+//! Checks how simulated machines, their processes and their network behave.
 
 mod grpc;
 
@@ -17,29 +17,38 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::*;
 use crate::sim::Pace;
 
-/// Steps until that machine's process is done.
-fn run(sim_hosts: &mut SimHosts, machine: &str) {
+/// Steps the simulation until the machine's process has exited.
+fn run_to_exit(sim_hosts: &mut SimHosts, machine: &str) {
     while sim_hosts.is_running(machine) {
         sim_hosts.step().expect("goes on");
     }
+}
+
+fn run_steps(sim_hosts: &mut SimHosts, count: u32) -> anyhow::Result<()> {
+    for _ in 0..count {
+        sim_hosts.step()?;
+    }
+    Ok(())
 }
 
 fn sim_hosts(names: &[&str]) -> (SimHosts, Vec<Machine>) {
     let time = Time::new();
     let mut sim_hosts = SimHosts::new(1, (1, 20), &time);
     let machines: Vec<Machine> = names.iter().map(|name| Machine::new(1, name, &time)).collect();
-    machines.iter().for_each(|machine| sim_hosts.add(machine));
+    for machine in &machines {
+        sim_hosts.add(machine);
+    }
     (sim_hosts, machines)
 }
 
 type Outcome = Result<(), Box<dyn std::error::Error>>;
 
-/// A process that must not fail.
-async fn well(work: impl Future<Output = Outcome>) {
-    work.await.expect("it goes well");
+/// Turns fallible work into the main function of a process, which panics on an error.
+async fn must_succeed(work: impl Future<Output = Outcome>) {
+    work.await.expect("the process succeeds");
 }
 
-/// Takes connections, and answers each byte by the next one.
+/// Accepts connections, and answers each byte with that byte plus one.
 async fn serve(world: World) -> Outcome {
     let listener = world.net.listen(([192, 168, 7, 7], 7400).into()).await?;
     loop {
@@ -62,30 +71,31 @@ async fn ask(world: &World, address: &str, byte: u8) -> io::Result<u8> {
 #[test]
 fn machines_reach_each_other_by_name_and_by_address() -> Outcome {
     let (mut sim_hosts, machines) = sim_hosts(&["server", "client"]);
-    sim_hosts.start("server", well(serve(machines[0].world())))?;
+    sim_hosts.start("server", must_succeed(serve(machines[0].world())))?;
     let address = format!("{}:7400", sim_hosts.lookup("server"));
     let client = machines[1].clone();
-    let asks = async move {
+
+    let client_main = async move {
         let world = client.world();
         assert_eq!(ask(&world, "server:7400", 1).await?, 2);
         assert_eq!(ask(&world, &address, 5).await?, 6);
         assert!(ask(&world, "nobody:7400", 1).await.is_err());
         assert!(ask(&world, "server:7401", 1).await.is_err());
         client.kill();
-        assert!(ask(&world, "server:7400", 1).await.is_err(), "this life has ended");
+        assert!(ask(&world, "server:7400", 1).await.is_err(), "this incarnation has ended");
         Ok(())
     };
-    sim_hosts.start("client", well(asks))?;
-    run(&mut sim_hosts, "client");
+    sim_hosts.start("client", must_succeed(client_main))?;
+    run_to_exit(&mut sim_hosts, "client");
     Ok(())
 }
 
 #[test]
-fn work_waits_for_the_disk_and_is_done_even_if_nobody_waits() -> Outcome {
+fn blocking_work_waits_for_the_disk_and_runs_even_if_nobody_awaits_it() -> Outcome {
     let (mut sim_hosts, machines) = sim_hosts(&["n1"]);
     let machine = machines[0].clone();
     machine.disk().set_pace(Pace { mean_us: 20_000, stall_one_in: 0, stall_ms_max: 0 });
-    let works = async move {
+    let main = async move {
         let world = machine.world();
         let start = tokio::time::Instant::now();
         for number in 0..50 {
@@ -93,39 +103,42 @@ fn work_waits_for_the_disk_and_is_done_even_if_nobody_waits() -> Outcome {
         }
         assert!((500..2000).contains(&start.elapsed().as_millis()), "{:?}", start.elapsed());
 
-        let (tell, told) = tokio::sync::oneshot::channel();
-        drop(world.blocking(move || tell.send(7).is_ok()));
-        assert!(told.await.is_err(), "it was never begun");
-        let (tell, told) = tokio::sync::oneshot::channel();
+        let (sender, receiver) = tokio::sync::oneshot::channel();
+        drop(world.blocking(move || sender.send(7).is_ok()));
+        assert!(receiver.await.is_err(), "it was never begun");
+        let (sender, receiver) = tokio::sync::oneshot::channel();
         drop(world.work.blocking(Box::new(move || {
-            let _ = tell.send(7);
+            // The assertion below notices a lost value.
+            let _ = sender.send(7);
         })));
-        assert_eq!(told.await?, 7);
+        assert_eq!(receiver.await?, 7);
 
-        let (tell, told) = tokio::sync::oneshot::channel();
+        let (sender, receiver) = tokio::sync::oneshot::channel();
         let task = async move {
             tokio::time::sleep(Duration::from_millis(5)).await;
-            let _ = tell.send(8);
+            // The assertion below notices a lost value.
+            let _ = sender.send(8);
         };
         world.worker("worker", Box::pin(task))?;
-        assert_eq!(told.await?, 8);
+        assert_eq!(receiver.await?, 8);
         Ok(())
     };
-    sim_hosts.start("n1", well(works))?;
-    run(&mut sim_hosts, "n1");
+    sim_hosts.start("n1", must_succeed(main))?;
+    run_to_exit(&mut sim_hosts, "n1");
     Ok(())
 }
 
 #[test]
-fn a_process_whose_main_returns_takes_with_it_what_it_spawned() -> Outcome {
+fn the_tasks_of_a_process_end_when_its_main_returns() -> Outcome {
     let (mut sim_hosts, machines) = sim_hosts(&["server", "client"]);
     let server = machines[0].world();
     sim_hosts.start("server", async move {
-        tokio::spawn(well(serve(server)));
+        tokio::spawn(must_succeed(serve(server)));
         tokio::time::sleep(Duration::from_millis(200)).await;
     })?;
+
     let world = machines[1].world();
-    let asks = async move {
+    let client_main = async move {
         let mut stream = world.net.dial("server:7400".to_owned()).await?;
         stream.write_u8(1).await?;
         assert_eq!(stream.read_u8().await?, 2);
@@ -133,126 +146,135 @@ fn a_process_whose_main_returns_takes_with_it_what_it_spawned() -> Outcome {
         assert!(ask(&world, "server:7400", 1).await.is_err(), "nobody is there any more");
         Ok(())
     };
-    sim_hosts.start("client", well(asks))?;
-    run(&mut sim_hosts, "client");
+    sim_hosts.start("client", must_succeed(client_main))?;
+    run_to_exit(&mut sim_hosts, "client");
     Ok(())
 }
 
 #[test]
-fn turns_are_paced_woken_and_end() -> Outcome {
+fn a_paced_task_repeats_can_be_woken_and_ends_with_its_process() -> Outcome {
     let (mut sim_hosts, machines) = sim_hosts(&["n1"]);
     let machine = machines[0].clone();
-    let works = async move {
+    let main = async move {
         let world = machine.world();
-        let taken = Arc::new(AtomicU32::new(0));
+        let turns = Arc::new(AtomicU32::new(0));
         let paced = |wait: Duration| {
-            let taken = taken.clone();
+            let turns = turns.clone();
             world.paced("turns", move || {
-                taken.fetch_add(1, Ordering::Relaxed);
+                turns.fetch_add(1, Ordering::Relaxed);
                 Some(wait)
             })
         };
         let rest = || tokio::time::sleep(Duration::from_millis(100));
+
         let often = paced(Duration::from_millis(10))?;
         rest().await;
-        assert!((9..=11).contains(&taken.load(Ordering::Relaxed)));
+        assert!((9..=11).contains(&turns.load(Ordering::Relaxed)));
         drop(often);
         rest().await;
-        assert!(taken.swap(0, Ordering::Relaxed) <= 11);
+        assert!(turns.swap(0, Ordering::Relaxed) <= 11);
 
         let seldom = paced(Duration::from_secs(3600))?;
         rest().await;
-        assert_eq!(taken.load(Ordering::Relaxed), 1);
+        assert_eq!(turns.load(Ordering::Relaxed), 1);
         seldom.wake();
         rest().await;
-        assert_eq!(taken.swap(0, Ordering::Relaxed), 2);
+        assert_eq!(turns.swap(0, Ordering::Relaxed), 2);
 
-        // Who has nothing to wait for does not hold up the others.
+        // A task that never waits does not starve the others.
         let eager = paced(Duration::ZERO)?;
         rest().await;
-        assert!((50..=101).contains(&taken.swap(0, Ordering::Relaxed)));
+        assert!((50..=101).contains(&turns.swap(0, Ordering::Relaxed)));
+
         machine.kill();
         rest().await;
-        assert_eq!(taken.load(Ordering::Relaxed), 0, "its process has ended");
+        assert_eq!(turns.load(Ordering::Relaxed), 0, "its process has ended");
         assert!(paced(Duration::ZERO).is_err());
         drop((seldom, eager));
         Ok(())
     };
-    sim_hosts.start("n1", well(works))?;
-    run(&mut sim_hosts, "n1");
+    sim_hosts.start("n1", must_succeed(main))?;
+    run_to_exit(&mut sim_hosts, "n1");
     Ok(())
 }
 
-/// Notes each 10 ms what its clocks show: the raw one, the one that counts sleep, and tokio's, in
-/// ms since the start.
-async fn look(world: World, seen: Rc<RefCell<Vec<[i64; 3]>>>) -> Outcome {
-    let start = (world.clock.raw_ns(), world.clock.boottime_ns(), tokio::time::Instant::now());
+/// Records every 10 ms how far the raw clock, the boottime clock and tokio's clock have advanced,
+/// in ms.
+async fn sample_clocks(world: World, seen: Rc<RefCell<Vec<[i64; 3]>>>) -> Outcome {
+    let raw_start_ns = world.clock.raw_ns();
+    let boottime_start_ns = world.clock.boottime_ns();
+    let tokio_start = tokio::time::Instant::now();
     loop {
-        let raw = (world.clock.raw_ns() - start.0) / 1_000_000;
-        let boottime = (world.clock.boottime_ns() - start.1) / 1_000_000;
-        seen.borrow_mut().push([raw, boottime, start.2.elapsed().as_millis() as i64]);
+        let raw = (world.clock.raw_ns() - raw_start_ns) / 1_000_000;
+        let boottime = (world.clock.boottime_ns() - boottime_start_ns) / 1_000_000;
+        seen.borrow_mut().push([raw, boottime, tokio_start.elapsed().as_millis() as i64]);
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
 }
 
 #[test]
-fn a_stopped_process_finds_that_time_went_on_and_a_sleeping_machine_that_some_did() -> Outcome {
+fn all_clocks_advance_during_a_stop_but_only_boottime_during_a_suspend() -> Outcome {
     let (mut sim_hosts, machines) = sim_hosts(&["n1"]);
     let seen = Rc::new(RefCell::new(Vec::new()));
-    sim_hosts.start("n1", well(look(machines[0].world(), seen.clone())))?;
-    let steps =
-        |sim_hosts: &mut SimHosts, count: u32| (0..count).try_for_each(|_| sim_hosts.step());
-    let last = || *seen.borrow().last().expect("it looks at once");
-    let near = |found: [i64; 3], right: [i64; 3]| {
-        let is_near = found.iter().zip(right).all(|(found, right)| (found - right).abs() <= 12);
-        assert!(is_near, "{found:?} instead of {right:?}");
+    sim_hosts.start("n1", must_succeed(sample_clocks(machines[0].world(), seen.clone())))?;
+    let last = || *seen.borrow().last().expect("the first sample is taken at once");
+    let assert_near = |found: [i64; 3], expected: [i64; 3]| {
+        let is_near =
+            found.iter().zip(expected).all(|(found, expected)| (found - expected).abs() <= 12);
+        assert!(is_near, "{found:?} instead of {expected:?}");
     };
-    steps(&mut sim_hosts, 1000)?;
-    near(last(), [1000; 3]);
+
+    run_steps(&mut sim_hosts, 1000)?;
+    assert_near(last(), [1000; 3]);
+
     sim_hosts.stop(1, "n1");
-    steps(&mut sim_hosts, 5000)?;
-    near(last(), [1000; 3]);
+    run_steps(&mut sim_hosts, 5000)?;
+    assert_near(last(), [1000; 3]);
     sim_hosts.heal(1);
-    steps(&mut sim_hosts, 20)?;
-    near(last(), [6020; 3]);
+    run_steps(&mut sim_hosts, 20)?;
+    assert_near(last(), [6020; 3]);
+
     sim_hosts.suspend(2, "n1");
-    steps(&mut sim_hosts, 5000)?;
-    near(last(), [6020; 3]);
+    run_steps(&mut sim_hosts, 5000)?;
+    assert_near(last(), [6020; 3]);
     sim_hosts.heal(2);
-    steps(&mut sim_hosts, 20)?;
-    near(last(), [6040, 11_040, 6040]);
+    run_steps(&mut sim_hosts, 20)?;
+    assert_near(last(), [6040, 11_040, 6040]);
     Ok(())
 }
 
 #[test]
-fn a_stopped_process_is_to_others_one_that_takes_its_time() -> Outcome {
+fn a_stopped_process_looks_slow_to_its_peers() -> Outcome {
     let (mut sim_hosts, machines) = sim_hosts(&["server", "client"]);
-    sim_hosts.start("server", well(serve(machines[0].world())))?;
-    (0..5).try_for_each(|_| sim_hosts.step())?;
+    sim_hosts.start("server", must_succeed(serve(machines[0].world())))?;
+    run_steps(&mut sim_hosts, 5)?;
     sim_hosts.stop(1, "server");
+
     let world = machines[1].world();
-    let asks = async move {
+    let client_main = async move {
         let start = tokio::time::Instant::now();
         assert_eq!(ask(&world, "server:7400", 1).await?, 2);
         assert!(start.elapsed() >= Duration::from_secs(3), "{:?}", start.elapsed());
         Ok(())
     };
-    sim_hosts.start("client", well(asks))?;
-    (0..3000).try_for_each(|_| sim_hosts.step())?;
+    sim_hosts.start("client", must_succeed(client_main))?;
+    run_steps(&mut sim_hosts, 3000)?;
     assert!(sim_hosts.is_running("client"));
+
     sim_hosts.heal(1);
-    run(&mut sim_hosts, "client");
+    run_to_exit(&mut sim_hosts, "client");
     Ok(())
 }
 
-/// Counts on in a file every 10 ms, each count synced.
-async fn count(world: World, seen: Rc<RefCell<Vec<u8>>>) -> Outcome {
+/// Records the counter in a file at its start, and then increments and syncs it every 10 ms.
+async fn run_counter(world: World, seen: Rc<RefCell<Vec<u8>>>) -> Outcome {
     let path = Path::new("/data/count");
     let file = world.disk.open(path, Open::Make)?;
     world.disk.sync_folder(Path::new("/data"))?;
     let mut byte = [0];
     file.read_at(&mut byte, 0)?;
     seen.borrow_mut().push(byte[0]);
+
     loop {
         byte[0] += 1;
         if file.write_at(&byte, 0).and_then(|()| file.sync_data()).is_err() {
@@ -264,34 +286,36 @@ async fn count(world: World, seen: Rc<RefCell<Vec<u8>>>) -> Outcome {
 }
 
 #[test]
-fn a_process_finds_after_a_crash_what_it_had_synced() -> Outcome {
+fn synced_data_survives_kills_and_power_cuts() -> Outcome {
     let (mut sim_hosts, machines) = sim_hosts(&["n1"]);
     let machine = &machines[0];
     machine.disk().install_folder(Path::new("/data"));
     let seen = Rc::new(RefCell::new(Vec::new()));
     let start = |sim_hosts: &mut SimHosts| {
-        sim_hosts.start("n1", well(count(machine.world(), seen.clone())))
+        sim_hosts.start("n1", must_succeed(run_counter(machine.world(), seen.clone())))
     };
-    let steps =
-        |sim_hosts: &mut SimHosts, count: u32| (0..count).try_for_each(|_| sim_hosts.step());
+
     start(&mut sim_hosts)?;
-    steps(&mut sim_hosts, 95)?;
+    run_steps(&mut sim_hosts, 95)?;
     sim_hosts.kill("n1");
     start(&mut sim_hosts)?;
-    steps(&mut sim_hosts, 95)?;
+    run_steps(&mut sim_hosts, 95)?;
+
     sim_hosts.cut_power(1, "n1");
-    steps(&mut sim_hosts, 50)?;
+    run_steps(&mut sim_hosts, 50)?;
     machine.power_up();
     start(&mut sim_hosts)?;
-    steps(&mut sim_hosts, 45)?;
-    // A fuse, at the write of the third count from now.
-    machine.disk().light_fuse(5);
-    steps(&mut sim_hosts, 100)?;
-    assert!(machine.disk().is_dark());
+    run_steps(&mut sim_hosts, 45)?;
+
+    // The power fails during the write of the third increment from now.
+    machine.disk().schedule_power_cut(5);
+    run_steps(&mut sim_hosts, 100)?;
+    assert!(machine.disk().is_powered_off());
     sim_hosts.cut_power(2, "n1");
     machine.power_up();
     start(&mut sim_hosts)?;
-    steps(&mut sim_hosts, 5)?;
+    run_steps(&mut sim_hosts, 5)?;
+
     let seen = seen.borrow();
     assert_eq!(seen[..3], [0, 10, 20]);
     assert!((27..=28).contains(&seen[3]), "{seen:?}");
@@ -301,17 +325,19 @@ fn a_process_finds_after_a_crash_what_it_had_synced() -> Outcome {
 #[test]
 fn clocks_of_a_machine_follow_the_simulation() -> Outcome {
     let (mut sim_hosts, machines) = sim_hosts(&["n1"]);
-    let (slow, machine) = (machines[0].clocks().raw_ppb(), machines[0].clone());
-    let looks = async move {
+    let raw_ppb = machines[0].clocks().raw_ppb();
+    let machine = machines[0].clone();
+    let main = async move {
         let world = machine.world();
-        let (start_ns, boot) = (world.clock.raw_ns(), world.clock.boot_id());
+        let start_ns = world.clock.raw_ns();
+        let boot = world.clock.boot_id();
         tokio::time::sleep(Duration::from_secs(10)).await;
         let off_ns = world.clock.raw_ns() - start_ns - 10_000_000_000;
-        assert!((off_ns - slow * 10).abs() < 1_000_000, "{off_ns}");
+        assert!((off_ns - raw_ppb * 10).abs() < 1_000_000, "{off_ns}");
         assert_eq!(world.clock.boot_id(), boot);
         Ok(())
     };
-    sim_hosts.start("n1", well(looks))?;
-    run(&mut sim_hosts, "n1");
+    sim_hosts.start("n1", must_succeed(main))?;
+    run_to_exit(&mut sim_hosts, "n1");
     Ok(())
 }

@@ -10,89 +10,103 @@ use jam_cluster::raft::observer::{AppliedEntry, ApplyObserver, Payload};
 use jam_cluster::time::clock::NodeClock;
 use jam_proto::shard::Shard;
 
-use super::SimNode;
+use super::{AppliedState, SimNode};
 use crate::history::recorder::HistoryRecorder;
 use crate::history::{Digest, Entry, Hex, TimeSample, What};
 use crate::promises::copies;
 use crate::promises::sometimes::LOG_RESUMED;
 
-/// Between two looks at a node's clock.
+/// The interval at which a node's clock and leadership are sampled.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Every so many entries, and at each snapshot, the whole state is compared.
+/// A digest of the whole state is recorded once in this many entries, and after each snapshot.
 const DIGEST_EVERY: u64 = 16;
 
-/// Sees what a process of a node does.
+/// Records in the history what one process of a node does.
 #[derive(Clone)]
-pub(super) struct Eyes {
+pub(super) struct ProcessObserver {
     pub sim_node: SimNode,
-    pub life: u32,
+    pub incarnation: u32,
 }
 
-impl Eyes {
-    pub fn observer(self) -> NodeObserver {
-        let looking = self.clone();
+impl ProcessObserver {
+    pub fn into_node_observer(self) -> NodeObserver {
+        let recorder = self.sim_node.recorder.clone();
+        let incarnation = self.incarnation;
         let started = move |group: &Group, clock: &Arc<NodeClock>| {
-            let look = LeadershipProbe {
-                recorder: looking.sim_node.recorder.clone(),
-                life: looking.life,
+            let probe = LeadershipProbe {
+                recorder: recorder.clone(),
+                incarnation,
                 group: group.clone(),
                 clock: clock.clone(),
-                led: 0,
+                last_led_term: 0,
             };
-            tokio::spawn(look.run());
+            tokio::spawn(probe.run());
         };
+
         NodeObserver { log: Arc::new(self), started: Arc::new(started), ..NodeObserver::default() }
     }
 
-    fn note_digest(&self, index: u64, state: &Shard) {
-        let (node, life, digest) = (self.sim_node.id(), self.life, Digest::of_shard(state));
-        self.sim_node.recorder.note(What::Digest { node, life, index, digest });
+    fn record_digest(&self, index: u64, shard: &Shard) {
+        let node = self.sim_node.raft_id();
+        let digest = Digest::of_shard(shard);
+        self.sim_node.recorder.note(What::Digest { node, life: self.incarnation, index, digest });
     }
 }
 
-impl ApplyObserver for Eyes {
-    fn joined(&self, node: u64) {
-        self.sim_node.node.store(node, Ordering::Relaxed);
-        if let Some(census) = &self.sim_node.census {
-            census.add(node, self.sim_node.machine.clone(), self.sim_node.data());
+impl ApplyObserver for ProcessObserver {
+    fn joined(&self, raft_id: u64) {
+        let sim_node = &self.sim_node;
+        sim_node.raft_id.store(raft_id, Ordering::Relaxed);
+        if let Some(counter) = &sim_node.copy_counter {
+            counter.add(raft_id, sim_node.machine.clone(), sim_node.data_folder());
         }
-        self.sim_node.recorder.note(What::Started { node, life: self.life });
+        sim_node.recorder.note(What::Started { node: raft_id, life: self.incarnation });
     }
 
-    fn applied(&self, entry: &AppliedEntry<'_>, state: &Shard) {
-        let (node, life) = (self.sim_node.id(), self.life);
-        let (term, index) = (entry.term, entry.index);
-        *self.sim_node.lock_state() = Some((index, state.clone()));
-        if let Some(count) = self.sim_node.census.as_ref().and_then(|it| it.count(entry, state)) {
+    fn applied(&self, entry: &AppliedEntry<'_>, shard: &Shard) {
+        let index = entry.index;
+        *self.sim_node.lock_state() = Some(AppliedState { index, shard: shard.clone() });
+
+        if let Some(counter) = &self.sim_node.copy_counter
+            && let Some(count) = counter.count(entry, shard)
+        {
             self.sim_node.recorder.note_as(copies::TOPIC, &count);
         }
-        let entry = match &entry.payload {
+
+        let payload = match &entry.payload {
             Payload::Blank => Entry::Blank,
             Payload::Members(text) => Entry::Membership(text.clone()),
             Payload::Batch(bytes) => Entry::Batch(Hex(bytes.to_vec())),
         };
-        self.sim_node.recorder.note(What::Applied { node, life, index, term, entry });
+        self.sim_node.recorder.note(What::Applied {
+            node: self.sim_node.raft_id(),
+            life: self.incarnation,
+            index,
+            term: entry.term,
+            entry: payload,
+        });
+
         if index.is_multiple_of(DIGEST_EVERY) {
-            self.note_digest(index, state);
+            self.record_digest(index, shard);
         }
     }
 
-    fn snapshot_installed(&self, term: u64, index: u64, state: &Shard) {
-        let (node, life) = (self.sim_node.id(), self.life);
-        *self.sim_node.lock_state() = Some((index, state.clone()));
-        self.sim_node.recorder.note(What::Installed { node, life, index, term });
-        self.note_digest(index, state);
+    fn snapshot_installed(&self, term: u64, index: u64, shard: &Shard) {
+        let node = self.sim_node.raft_id();
+        *self.sim_node.lock_state() = Some(AppliedState { index, shard: shard.clone() });
+        self.sim_node.recorder.note(What::Installed { node, life: self.incarnation, index, term });
+        self.record_digest(index, shard);
     }
 }
 
-/// Looks at a node's clock and its leadership.
+/// Samples a node's clock and leadership until its Raft group stops.
 struct LeadershipProbe {
     recorder: HistoryRecorder,
-    life: u32,
+    incarnation: u32,
     group: Group,
     clock: Arc<NodeClock>,
-    /// The last term in which it was seen to lead.
-    led: u64,
+    /// The last term in which the node was seen to lead.
+    last_led_term: u64,
 }
 
 impl LeadershipProbe {
@@ -100,20 +114,25 @@ impl LeadershipProbe {
         let mut was_stalled = false;
         while !self.group.is_stopped() {
             tokio::time::sleep(POLL_INTERVAL).await;
+
             let is_stalled = self.group.stall().is_some();
-            if std::mem::replace(&mut was_stalled, is_stalled) && !is_stalled {
+            if was_stalled && !is_stalled {
                 self.recorder.sometimes(LOG_RESUMED);
             }
+            was_stalled = is_stalled;
+
             let status = self.group.status();
-            let (node, life, term) = (status.id, self.life, status.term);
+            let node = status.id;
+            let term = status.term;
             let leads = status.leads_with_lease && self.clock.leads_in() == Some(term);
-            if leads && self.led < term {
-                self.led = term;
-                self.recorder.note(What::Leads { node, life, term });
+            if leads && self.last_led_term < term {
+                self.last_led_term = term;
+                self.recorder.note(What::Leads { node, life: self.incarnation, term });
             }
+
             self.recorder.note(What::Time(TimeSample {
                 node,
-                life,
+                life: self.incarnation,
                 term,
                 epoch: self.clock.epoch(),
                 leads,

@@ -1,4 +1,4 @@
-//! The people of an outage: one fills the room, and the others listen.
+//! The clients in an outage simulation: a host who fills the room, and listeners.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -21,7 +21,8 @@ use crate::coded_noise::{position_coded, wav};
 use crate::sim::Time;
 use crate::workload::{Client, Song, WorkloadContext};
 
-/// More than a listener fetches ahead, and longer in all than it plays on.
+/// The queue has more songs than a listener fetches ahead, and lasts longer than it plays on during
+/// an outage.
 pub(super) const SONGS: u64 = 9;
 const SONG_SECS: f64 = 20.0;
 const SONG_RATE: u32 = 8000;
@@ -30,7 +31,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_PAUSE: Duration = Duration::from_millis(300);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The queue in which an [`Ear`] knows its place.
+/// The default queue. A [`ListenerProbe`] can compute its position only in this one.
 pub(super) fn long_songs() -> Vec<Song> {
     let song = |number| {
         let samples = position_coded(number, SONG_RATE, SONG_SECS);
@@ -51,9 +52,11 @@ pub(super) async fn fill_room(world: World, context: WorkloadContext, songs: Vec
         commands.push(Kind::Enqueue(wire::Enqueue { track, ..Default::default() }));
     }
     commands.push(Kind::Play(wire::Play { entry: 1 }));
+
     for kind in commands {
         if let Err(failure) = submit(&world, &context, kind).await {
-            return tracing::error!(%failure, "can't fill the room");
+            tracing::error!(%failure, "can't fill the room");
+            return;
         }
     }
 }
@@ -73,41 +76,43 @@ async fn connect(world: &World, context: &WorkloadContext) -> Result<ClusterConn
     ClusterConnection::find(Dialer::new(world.clone(), Bearer::default()), servers, TIMEOUT).await
 }
 
-/// What one listener hears.
+/// Runs a real listener, and tracks what it plays. Clones share that state.
 #[derive(Clone)]
-pub(super) struct Ear {
+pub(super) struct ListenerProbe {
     time: Arc<Time>,
     heard: Arc<Mutex<Heard>>,
 }
 
+/// The listener's state at the last sample.
 #[derive(Default)]
 struct Heard {
     entry: Option<EntryId>,
-    place: Option<f64>,
-    secs: f64,
-    noted_ns: i64,
+    position_secs: Option<f64>,
+    total_secs: f64,
+    sampled_at_ns: i64,
 }
 
-impl Ear {
+impl ListenerProbe {
     pub fn new(time: Arc<Time>) -> Self {
         Self { time, heard: Arc::default() }
     }
 
-    /// In seconds from the start of the queue. `None`: it is silent.
-    pub fn place(&self) -> Option<f64> {
-        self.lock().place
+    /// The listener's position from the start of the queue, or `None` if it is silent.
+    pub fn position_secs(&self) -> Option<f64> {
+        self.lock().position_secs
     }
 
-    /// The entry or the live stream that sounds.
+    /// The entry or the live stream that is playing.
     pub fn entry(&self) -> Option<EntryId> {
         self.lock().entry
     }
 
-    /// For how long it has sounded in all.
+    /// The total time for which the listener has played.
     pub fn heard_secs(&self) -> f64 {
-        self.lock().secs
+        self.lock().total_secs
     }
 
+    /// The main function of the listener's process. It joins the room again after each failure.
     pub async fn listen(self, name: String, world: World, context: WorkloadContext) {
         while let Err(failure) = self.join(&name, &world, &context).await {
             tracing::info!(listener = name, %failure, "can't listen");
@@ -115,6 +120,7 @@ impl Ear {
         }
     }
 
+    /// Joins the room, and samples the player until the listener fails.
     async fn join(
         &self,
         name: &str,
@@ -131,39 +137,48 @@ impl Ear {
             user: name.to_owned(),
             cache: cache.map_err(|error| Failure::local("no cache", error))?,
             quality: QualityLimit::Original,
-            player: PlayerConfig {
-                normalizes: false,
-                output: OutputSpec::Virtual(VirtualSpec::default()),
-                host: None,
-                volume: 1.0,
-                trim_ns: None,
-                trims: Trims::default(),
-                trace: None,
-                sink: None,
-                urgent: false,
-            },
+            player: virtual_player(),
         })?;
+
         loop {
             listener.next(POLL_INTERVAL).await?;
-            self.note(&listener.look().status);
+            self.sample(&listener.look().status);
         }
     }
 
-    fn note(&self, status: &PlayerStatus) {
+    fn sample(&self, status: &PlayerStatus) {
         let now_ns = self.time.now_ns();
         let mut heard = self.lock();
-        let passed_secs = (now_ns - std::mem::replace(&mut heard.noted_ns, now_ns)) as f64 / 1e9;
-        if heard.place.is_some() {
-            // More than that is a leap, in which nothing sounds.
-            heard.secs += passed_secs.min(2.0 * POLL_INTERVAL.as_secs_f64());
+        let elapsed_secs = (now_ns - heard.sampled_at_ns) as f64 / 1e9;
+        heard.sampled_at_ns = now_ns;
+        if heard.position_secs.is_some() {
+            // A longer interval means that time was skipped, and nothing played meanwhile.
+            heard.total_secs += elapsed_secs.min(2.0 * POLL_INTERVAL.as_secs_f64());
         }
-        let entry = status.entry.filter(|_| status.state == PlayerState::Playing);
+
+        let entry = if status.state == PlayerState::Playing { status.entry } else { None };
+        let secs_in_song = status.frame as f64 / f64::from(SONG_RATE);
         heard.entry = entry;
-        let position_secs = status.frame as f64 / f64::from(SONG_RATE);
-        heard.place = entry.map(|id| (id.0 - 1) as f64 * SONG_SECS + position_secs);
+        // Entry ids count from 1, and all songs are equally long.
+        heard.position_secs = entry.map(|id| (id.0 - 1) as f64 * SONG_SECS + secs_in_song);
     }
 
     fn lock(&self) -> MutexGuard<'_, Heard> {
         self.heard.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The settings of a player that has no real sound card.
+fn virtual_player() -> PlayerConfig {
+    PlayerConfig {
+        normalizes: false,
+        output: OutputSpec::Virtual(VirtualSpec::default()),
+        host: None,
+        volume: 1.0,
+        trim_ns: None,
+        trims: Trims::default(),
+        trace: None,
+        sink: None,
+        urgent: false,
     }
 }

@@ -7,55 +7,60 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use jam_proto::place;
 
-use super::{Scene, fault_of};
+use super::{Simulation, single_node_fault};
 use crate::history::recorder::HistoryRecorder;
 use crate::history::seed::Stream;
 use crate::history::{Sound, Stretch, What};
 use crate::promises::failovers::{Playback, Queued};
-use crate::sim::plan::{Fault, listener_name};
+use crate::sim::clock::MILLISECOND_NS;
+use crate::sim::plan::listener_name;
 use crate::workload::{InProcessListener, Song, WorkloadContext};
 
 const NODES: u64 = 3;
-/// The queue has the concert's songs this often.
+/// How often the queue repeats the workload's concert songs.
 const ROUNDS: usize = 2;
 /// A listener may correct its clock with a step in its first seconds.
 const WARM_UP: Duration = Duration::from_secs(6);
 /// The leader fails at most this long before the end of the song.
 const BEFORE_SEAM_MS_MAX: u64 = 400;
-/// What was heard is recorded this much later, at most.
+/// The longest delay before what a listener heard is recorded in the history.
 const RECORDING_DELAY: Duration = Duration::from_millis(200);
 /// Long enough for the listeners to change to the next leader's clock, and for two more seams.
 const AFTER_FAULT: Duration = Duration::from_secs(9);
 
+/// Simulates one seed, and returns a summary if all checks pass.
 pub(super) fn simulate(seed: u64) -> Result<String> {
-    let mut scene = Scene::with_queue(seed, NODES, queue)?;
-    let recorder = scene.context.recorder.clone();
-    let listeners = [start_listener(&mut scene, 1)?, start_listener(&mut scene, 2)?];
-    scene.pass(WARM_UP)?;
+    let mut sim = Simulation::with_queue(seed, NODES, queue)?;
+    let recorder = sim.context.recorder.clone();
+    let listeners =
+        [start_recording_listener(&mut sim, 1)?, start_recording_listener(&mut sim, 2)?];
+    sim.run_for(WARM_UP)?;
     let from_ns = recorder.now_ns();
 
     let before_seam_ms = Stream::new(seed, "failover").below(BEFORE_SEAM_MS_MAX);
-    let fault_ns = last_seam_ns(&mut scene, &listeners[0])? - before_seam_ms as i64 * 1_000_000;
-    scene.wait_until("the end of the song", || recorder.now_ns() >= fault_ns)?;
-    let old = last_leader(&recorder)?;
-    let fault = Fault { at_ms: 0, until_ms: 0, kind: fault_of(seed, place::of(old.node)) };
-    scene.director.break_it(&mut scene.hosts, 1, &fault)?;
-    scene.pass(AFTER_FAULT)?;
+    let seam_ns = last_seam_ns(&mut sim, &listeners[0])?;
+    let fault_ns = seam_ns - before_seam_ms as i64 * MILLISECOND_NS;
+    sim.wait_until("the end of the song", || recorder.now_ns() >= fault_ns)?;
+
+    let old_leader = last_leader(&recorder)?;
+    let fault = single_node_fault(seed, place::of(old_leader.node));
+    sim.inject(1, &fault)?;
+    sim.run_for(AFTER_FAULT)?;
     let until_ns = recorder.now_ns();
-    scene.pass(RECORDING_DELAY)?;
+    sim.run_for(RECORDING_DELAY)?;
 
     // Without a failover, the checks below would prove nothing.
     for listener in &listeners {
         let term = followed_term(&recorder, listener);
-        ensure!(term > Some(old.term), "{listener} does not follow a new leader's clock");
+        ensure!(term > Some(old_leader.term), "{listener} does not follow a new leader's clock");
     }
 
     let queued = |song: &Song| Queued { track: song.track, length_ns: song.length_ns as i64 };
-    let songs: Vec<Queued> = scene.context.concert.iter().map(queued).collect();
+    let songs: Vec<Queued> = sim.context.concert.iter().map(queued).collect();
     let [first, second] =
         listeners.map(|name| Playback::check(&heard(&recorder, &name), &songs, from_ns..until_ns));
     let skew_ns = first?.check_skew(&second?)?;
-    Ok(format!("held: {}, no gap, and at most {} µs apart", fault.kind, skew_ns / 1000))
+    Ok(format!("held: {fault}, no gap, and at most {} µs apart", skew_ns / 1000))
 }
 
 fn queue(context: &WorkloadContext) -> Vec<Song> {
@@ -63,33 +68,34 @@ fn queue(context: &WorkloadContext) -> Vec<Song> {
     songs.map(|song| Song::new(song.bytes.clone(), song.length_ns / 1e9)).collect()
 }
 
-/// Returns its name.
-fn start_listener(scene: &mut Scene, number: u64) -> Result<String> {
+/// Starts a listener that records what it hears in the history, and returns its name.
+fn start_recording_listener(sim: &mut Simulation, number: u64) -> Result<String> {
     let name = listener_name(number);
-    let machine = scene.hosts.machine(&name);
-    let rooms = Arc::from([scene.context.rooms[0].clone()]);
-    let context = WorkloadContext { rooms, ..scene.context.clone() };
+    let machine = sim.hosts.machine(&name);
+    let rooms = Arc::from([sim.context.rooms[0].clone()]);
+    let context = WorkloadContext { rooms, ..sim.context.clone() };
 
     let listener = InProcessListener::new(&name, machine.clocks().clone(), &context);
     let world = machine.world();
-    scene.hosts.start(&name, listener.listen(world))?;
+    sim.hosts.start(&name, listener.listen(world))?;
     Ok(name)
 }
 
 /// Waits for the last song of the first round, and returns when that will end.
-fn last_seam_ns(scene: &mut Scene, listener: &str) -> Result<i64> {
-    let context = scene.context.clone();
+fn last_seam_ns(sim: &mut Simulation, listener: &str) -> Result<i64> {
+    let context = sim.context.clone();
     let song = context.concert.last().context("the concert has no songs")?;
     let end_ns = || match last_heard(&context.recorder, listener)? {
-        Stretch { from_ns: at_ns, sound: Sound::Song { track, from_ns, .. }, .. }
-            if track.0 == song.track =>
-        {
-            Some(at_ns - from_ns + song.length_ns as i64)
-        }
+        // The first `from_ns` is a true time, and the second a position in the song.
+        Stretch {
+            from_ns: heard_at_ns,
+            sound: Sound::Song { track, from_ns: position_ns, .. },
+            ..
+        } if track.0 == song.track => Some(heard_at_ns - position_ns + song.length_ns as i64),
         _ => None,
     };
 
-    scene.wait_until("the last song", || end_ns().is_some())?;
+    sim.wait_until("the last song", || end_ns().is_some())?;
     end_ns().context("the last song has ended")
 }
 
@@ -131,6 +137,7 @@ fn stretch_of(what: &What, listener: &str) -> Option<Stretch> {
     }
 }
 
+/// The result of `pick` for the latest record of the history that it accepts.
 fn find_last<T>(recorder: &HistoryRecorder, pick: impl Fn(&What) -> Option<T>) -> Option<T> {
     recorder.look(|history| history.records.iter().rev().find_map(|record| pick(&record.what)))
 }

@@ -1,28 +1,31 @@
-//! Certificates that are wrong.
+//! Faults that give a node a flawed certificate.
 
-use super::{Fault, FaultKind, Plan, Profile, QUIET_MS};
+use super::{Fault, FaultKind, Plan, Profile};
 use crate::harness::certificates::Flaw;
 use crate::history::seed::Stream;
 
+const FAULT_MS_MAX: u64 = 15_000;
+
 impl Plan {
-    /// In one run of four, nodes know each other by certificates, and some are wrong for a while.
-    /// It has draws of its own, so that a seed has the other faults that it had before.
-    pub(super) fn flaw_certificates(&mut self) {
+    /// Makes the nodes of one plan in four use TLS. Unless the profile is calm, some of their
+    /// certificates are then flawed for a while.
+    pub(super) fn add_certificate_faults(&mut self) {
         let mut draws = Stream::new(self.seed, "certificates");
         self.tls = draws.one_in(4);
         if !self.tls || self.profile == Profile::Calm {
             return;
         }
+
         for _ in 0..=draws.below(4) {
             let flaw = Flaw::ALL[draws.below(Flaw::ALL.len() as u64) as usize];
-            let node = draws.below(self.nodes) + 1;
+            let node = self.draw_voter(&mut draws);
             let restarts = flaw == Flaw::EndsSoon || draws.one_in(2);
-            let at_ms = QUIET_MS + draws.below(self.liveness_ms.saturating_sub(QUIET_MS).max(1));
-            let until_ms = (at_ms + 1 + draws.below(15_000)).min(self.liveness_ms).max(at_ms + 1);
+            let at_ms = self.draw_fault_start_ms(&mut draws);
+            let until_ms = self.draw_fault_end_ms(at_ms, FAULT_MS_MAX, &mut draws);
             let kind = FaultKind::Certificate { node, flaw, restarts };
             self.faults.push(Fault { at_ms, until_ms, kind });
         }
-        self.faults.sort_by_key(|fault| fault.at_ms);
+        self.sort_faults();
     }
 }
 
@@ -31,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn certificates_are_wrong_in_every_way() {
+    fn plans_cover_every_certificate_flaw() {
         let mut drawn = Vec::new();
         for seed in 0..200 {
             let plan = Plan::new(seed, Profile::Rough, 60_000);

@@ -1,11 +1,13 @@
-//! What operators change while all else breaks. It has draws of its own, and is drawn only where it
-//! is asked for.
+//! Changes that operators make during the faults. A plan has one only if `--change` asks for it.
 
 use clap::ValueEnum;
 use jam_proto::level::FeatureLevel;
 
 use super::{Fault, FaultKind, NODES, Plan, Profile, QUIET_MS};
 use crate::history::seed::Stream;
+
+/// The size of the cluster in half of the plans that change its members.
+const LARGE_CLUSTER_NODES: u64 = 5;
 
 /// What operators do during a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -19,31 +21,41 @@ pub enum Change {
 }
 
 impl Plan {
-    /// Draws a plan with a change.
+    /// Draws a plan in which operators make this change.
     pub fn changing(change: Change, seed: u64, profile: Profile, for_ms: u64) -> Self {
         let mut draws = Stream::new(seed, "changes");
-        let nodes = if change == Change::Members && draws.one_in(2) { 5 } else { NODES };
-        let mut plan = Self::of_nodes(nodes, seed, profile, for_ms);
+        let is_large = change == Change::Members && draws.one_in(2);
+        let voters = if is_large { LARGE_CLUSTER_NODES } else { NODES };
+        let mut plan = Self::with_voters(voters, seed, profile, for_ms);
+
         match change {
-            Change::Members => plan.change_members(&mut draws),
-            Change::Upgrade => plan.upgrade(&mut draws),
-            // A restore drops the logins, and with them the right to look at the rooms.
-            Change::Backups => (plan.backups, plan.people) = (true, false),
+            Change::Members => plan.add_member_changes(&mut draws),
+            Change::Upgrade => plan.add_rolling_upgrade(&mut draws),
+            Change::Backups => {
+                plan.backups = true;
+                // A restore drops the logins, and with them the right to look at the rooms.
+                plan.people = false;
+            }
         }
-        plan.faults.sort_by_key(|fault| fault.at_ms);
+        plan.sort_faults();
         plan
     }
 
-    /// The node that stays down in the end is among those that leave. So the others are a majority
-    /// of every membership.
-    fn change_members(&mut self, draws: &mut Stream) {
+    /// Repeatedly removes a minority of the nodes, and adds them again.
+    ///
+    /// The node that is down in the liveness phase is among them, so the others are a majority of
+    /// every membership.
+    fn add_member_changes(&mut self, draws: &mut Stream) {
+        // The plan's last fault is that of the liveness phase.
         let Some(FaultKind::Kill { nodes: down } | FaultKind::Power { nodes: down }) =
             self.faults.last().map(|fault| fault.kind.clone())
         else {
             return;
         };
-        let leaving = down.iter().flat_map(|node| [*node, node % self.nodes + 1]);
-        for node in Vec::from_iter(leaving.take(self.nodes as usize / 2)) {
+        let down_and_next = down.iter().flat_map(|node| [*node, node % self.nodes + 1]);
+        let leaving: Vec<u64> = down_and_next.take(self.nodes as usize / 2).collect();
+
+        for node in leaving {
             let mut at_ms = QUIET_MS + draws.below(3_000);
             while at_ms < self.liveness_ms {
                 let until_ms = (at_ms + draws.within(500..=5_000) as u64).min(self.liveness_ms);
@@ -53,17 +65,22 @@ impl Plan {
         }
     }
 
-    fn upgrade(&mut self, draws: &mut Stream) {
+    /// Starts the cluster at an earlier feature level, and upgrades one node after the other.
+    fn add_rolling_upgrade(&mut self, draws: &mut Stream) {
         let levels = i64::from(FeatureLevel::ORDERED.0)..=i64::from(FeatureLevel::CURRENT.0) - 1;
         let level = draws.within(levels) as u32;
         self.level = Some(level);
-        self.people &= level >= FeatureLevel::RULES.0;
-        let (first, turn_ms) =
-            (draws.below(self.nodes), (self.liveness_ms - QUIET_MS) / (self.nodes + 1));
+        if level < FeatureLevel::RULES.0 {
+            self.people = false;
+        }
+
+        let first = draws.below(self.nodes);
+        let turn_ms = (self.liveness_ms - QUIET_MS) / (self.nodes + 1);
         for turn in 0..self.nodes {
             let at_ms = QUIET_MS + turn * turn_ms + draws.below(turn_ms / 2);
+            let until_ms = at_ms + 1 + draws.below(turn_ms / 4);
             let kind = FaultKind::Upgrade { node: (first + turn) % self.nodes + 1 };
-            self.faults.push(Fault { at_ms, until_ms: at_ms + 1 + draws.below(turn_ms / 4), kind });
+            self.faults.push(Fault { at_ms, until_ms, kind });
         }
     }
 }

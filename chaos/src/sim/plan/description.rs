@@ -1,11 +1,11 @@
-//! What a history says of a fault.
+//! How a history describes a fault: the hosts that it affects, and a line of text.
 
 use std::fmt;
 
 use super::{FaultKind, node_name};
 
 impl FaultKind {
-    /// The hosts that it affects, in a cluster of so many nodes.
+    /// The names of the hosts that the fault affects, in a cluster with this many nodes.
     pub fn affects(&self, nodes: u64) -> Vec<String> {
         match self {
             Self::Stop { hosts } => hosts.iter().cloned().collect(),
@@ -32,14 +32,20 @@ impl FaultKind {
             }
         }
     }
+
+    /// The hosts that the fault names itself. A restart of all nodes names none.
+    pub(super) fn named_hosts(&self) -> Vec<String> {
+        self.affects(0)
+    }
 }
 
 impl fmt::Display for FaultKind {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names = match self {
             Self::ClockFile { all: true, .. } => "all nodes".to_owned(),
-            _ => self.affects(0).join(", "),
+            _ => self.named_hosts().join(", "),
         };
+
         match self {
             Self::Kill { .. } => write!(out, "{names}: killed"),
             Self::Power { .. } => write!(out, "{names}: no power"),

@@ -8,35 +8,35 @@ use crate::history::seed::Stream;
 
 /// The most edges that a plan can have.
 pub(crate) const EDGES_MAX: u64 = 4;
-/// Longer than an edge's lease.
+/// A fault can last longer than an edge's lease.
 const FAULT_MS_MAX: i64 = 9_000;
 
 impl Plan {
     /// The number of voters and edges.
     pub(crate) fn members(&self) -> u64 {
-        let named: Vec<String> = self.faults.iter().flat_map(|it| it.kind.affects(0)).collect();
+        let affected: Vec<String> =
+            self.faults.iter().flat_map(|fault| fault.kind.named_hosts()).collect();
         let mut edges = self.nodes + 1..=self.nodes + EDGES_MAX;
-        edges.rfind(|edge| named.contains(&node_name(*edge))).unwrap_or(self.nodes)
+        edges.rfind(|edge| affected.contains(&node_name(*edge))).unwrap_or(self.nodes)
     }
 
-    /// Adds edges. Their faults have draws of their own, so the other faults of a seed stay the
-    /// same.
+    /// Adds edges, each with a series of faults.
     pub(crate) fn add_edges(&mut self, count: u64) {
         let mut draws = Stream::new(self.seed, "edges");
         for node in self.nodes + 1..=self.nodes + count {
             let mut at_ms = 2 * QUIET_MS + draws.below(4_000);
             while at_ms < self.liveness_ms {
-                let until_ms = at_ms + draws.within(200..=FAULT_MS_MAX) as u64;
-                let (until_ms, kind) =
-                    (until_ms.min(self.healed_ms), self.edge_fault(node, &mut draws));
+                let duration_ms = draws.within(200..=FAULT_MS_MAX) as u64;
+                let until_ms = (at_ms + duration_ms).min(self.healed_ms);
+                let kind = self.draw_edge_fault(node, &mut draws);
                 self.faults.push(Fault { at_ms, until_ms, kind });
                 at_ms = until_ms + draws.within(1_000..=5_000) as u64;
             }
-            self.faults.sort_by_key(|fault| fault.at_ms);
+            self.sort_faults();
         }
     }
 
-    fn edge_fault(&self, node: u64, draws: &mut Stream) -> FaultKind {
+    fn draw_edge_fault(&self, node: u64, draws: &mut Stream) -> FaultKind {
         let host = node_name(node);
         match draws.below(7) {
             0 => FaultKind::Kill { nodes: BTreeSet::from([node]) },
@@ -44,7 +44,7 @@ impl Plan {
             2 => FaultKind::Stop { hosts: BTreeSet::from([host]) },
             3 => FaultKind::Sleep { host },
             4 => FaultKind::Slow { node },
-            5 => FaultKind::Hold { one: host, other: node_name(draws.below(self.nodes) + 1) },
+            5 => FaultKind::Hold { one: host, other: node_name(self.draw_voter(draws)) },
             _ => FaultKind::CutFromPeers { node },
         }
     }

@@ -7,31 +7,35 @@ use crate::history::seed::Stream;
 
 /// The store's name as a host.
 pub(crate) const STORE: &str = "store";
-/// Longer than a node waits for the store's marker.
+/// A fault can last longer than a node waits for the store's marker.
 const FAULT_MS_MAX: i64 = 7_000;
 
 impl Plan {
     pub(crate) fn has_store(&self) -> bool {
-        self.faults.iter().any(|it| it.kind.affects(0).iter().any(|host| host == STORE))
+        self.faults.iter().any(|fault| fault.kind.named_hosts().iter().any(|host| host == STORE))
     }
 
-    /// Its faults have draws of their own, so the other faults of a seed stay the same.
+    /// Adds an object store, with a series of faults on the paths to it.
     pub(crate) fn add_store(&mut self) {
         let mut draws = Stream::new(self.seed, "store");
         let mut at_ms = QUIET_MS + draws.below(4_000);
         while at_ms < self.liveness_ms {
-            let until_ms = (at_ms + draws.within(200..=FAULT_MS_MAX) as u64).min(self.liveness_ms);
-            let (node, store) = (node_name(draws.below(self.nodes) + 1), STORE.to_owned());
+            let duration_ms = draws.within(200..=FAULT_MS_MAX) as u64;
+            let until_ms = (at_ms + duration_ms).min(self.liveness_ms);
+
+            let node = node_name(self.draw_voter(&mut draws));
+            let store = STORE.to_owned();
             let kind = match draws.below(4) {
                 0 => FaultKind::Cut { from: node, to: store, both: true },
                 1 => FaultKind::Cut { from: store, to: node, both: false },
                 2 => FaultKind::Hold { one: node, other: store },
                 _ => FaultKind::Stop { hosts: BTreeSet::from([store]) },
             };
+
             self.faults.push(Fault { at_ms, until_ms, kind });
             at_ms += draws.within(2_000..=8_000) as u64;
         }
-        self.faults.sort_by_key(|fault| fault.at_ms);
+        self.sort_faults();
     }
 }
 

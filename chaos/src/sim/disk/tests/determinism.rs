@@ -1,36 +1,50 @@
-//! One seed, one history.
+//! Checks that a disk behaves the same whenever it is given the same seed.
 
 use super::*;
 use crate::history::seed::Stream;
 
-/// Does all kinds of things by a seed, and says all that came of it.
+/// Runs random operations, and returns a transcript of their results and of the surviving files.
 fn history(seed: u64) -> String {
     let mut draws = Stream::new(seed, "script");
     let machine = machine(seed);
     let mut world = machine.world();
-    let mut said = String::new();
+    let mut transcript = String::new();
+
     for _ in 0..300 {
-        let step = do_something(&machine, &mut world, &mut draws);
-        said.push_str(&match step {
+        let step = run_random_operation(&machine, &mut world, &mut draws);
+        transcript.push_str(&match step {
             Ok(()) => ".".to_owned(),
             Err(error) => format!("[{error}]"),
         });
-        if machine.disk().is_dark() || draws.one_in(40) {
+
+        if machine.disk().is_powered_off() || draws.one_in(40) {
             world = restart(&machine);
             machine.disk().install_folder(Path::new("/data"));
             for path in machine.disk().files(Path::new("/")) {
+                // A file that can't be read is recorded as empty.
                 let bytes = world.disk.read(&path).unwrap_or_default();
-                said.push_str(&format!("\n{} {}", path.display(), blake3::hash(&bytes).to_hex()));
+                transcript.push_str(&format!(
+                    "\n{} {}",
+                    path.display(),
+                    blake3::hash(&bytes).to_hex()
+                ));
             }
         }
     }
-    format!("{said}\n{}", machine.disk().tally())
+
+    format!("{transcript}\n{}", machine.disk().tally())
 }
 
-fn do_something(machine: &Machine, world: &mut World, draws: &mut Stream) -> io::Result<()> {
+fn run_random_operation(
+    machine: &Machine,
+    world: &mut World,
+    draws: &mut Stream,
+) -> io::Result<()> {
     let path = |number: u64| std::path::PathBuf::from(format!("/data/{number}"));
-    let (one, other) = (path(draws.below(6)), path(draws.below(6)));
+    let one = path(draws.below(6));
+    let other = path(draws.below(6));
     let disk = &world.disk;
+
     match draws.below(12) {
         0..3 => {
             let bytes = vec![draws.draw() as u8; draws.below(3000) as usize];
@@ -47,7 +61,7 @@ fn do_something(machine: &Machine, world: &mut World, draws: &mut Stream) -> io:
         }
         9 => disk.database(Path::new("/data/sled"), 0)?.sync(),
         10 => {
-            machine.disk().light_fuse(1 + draws.below(20));
+            machine.disk().schedule_power_cut(1 + draws.below(20));
             Ok(())
         }
         _ => {
@@ -59,7 +73,7 @@ fn do_something(machine: &Machine, world: &mut World, draws: &mut Stream) -> io:
 }
 
 #[test]
-fn a_seed_means_one_history() {
+fn the_same_seed_gives_the_same_history() {
     let histories: Vec<String> = (0..20).map(history).collect();
     for (seed, first) in (0..20).zip(&histories) {
         assert_eq!(&history(seed), first, "seed {seed}");

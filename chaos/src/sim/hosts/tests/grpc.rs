@@ -1,4 +1,4 @@
-//! tonic over the simulated network, streams both ways included.
+//! Checks that tonic works over the simulated network, including bidirectional streams.
 
 use std::io::IoSlice;
 use std::pin::Pin;
@@ -17,7 +17,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::*;
 
-/// Answers each probe by the time on the raw clock.
+/// A time service that answers each probe with the raw clock's reading.
 struct Clock(World);
 
 #[tonic::async_trait]
@@ -37,6 +37,7 @@ impl time_server::Time for Clock {
     }
 }
 
+/// Adapts a simulated connection to tonic's server.
 struct Incoming(Stream);
 
 impl Connected for Incoming {
@@ -94,14 +95,15 @@ async fn serve_time(world: World) -> Outcome {
     Ok(routes.serve_with_incoming(incoming).await?)
 }
 
-/// Sends a probe each 100 ms, and says how many were answered before the stream broke, or a hundred
-/// were.
+/// Sends a probe every 100 ms, and returns how many were answered before the stream broke, up to a
+/// hundred.
 async fn probe(channel: Channel, world: &World) -> Result<u64, Status> {
     let probes = stream::unfold(0, |seq| async move {
         tokio::time::sleep(Duration::from_millis(100)).await;
         Some((TimeProbe { seq, ..TimeProbe::default() }, seq + 1))
     });
     let mut replies = TimeClient::new(channel).sync(probes).await?.into_inner();
+
     let mut answered = 0;
     let mut offsets_ns = Vec::new();
     while let Ok(Some(reply)) = replies.message().await {
@@ -112,7 +114,8 @@ async fn probe(channel: Channel, world: &World) -> Result<u64, Status> {
             break;
         }
     }
-    // Both clocks run evenly, and no reply is longer under way than the slowest message.
+
+    // Both clocks run at a steady rate, so the offsets vary only by the latency of the messages.
     if let (Some(min), Some(max)) = (offsets_ns.iter().min(), offsets_ns.iter().max()) {
         assert!(max - min < 105_000_000, "{}", max - min);
     }
@@ -120,9 +123,10 @@ async fn probe(channel: Channel, world: &World) -> Result<u64, Status> {
 }
 
 #[test]
-fn streams_run_break_and_come_back() -> Outcome {
+fn grpc_streams_break_on_faults_and_recover() -> Outcome {
     let (mut sim_hosts, machines) = sim_hosts(&["server", "client"]);
-    let (server, client) = (machines[0].clone(), machines[1].clone());
+    let server = machines[0].clone();
+    let client = machines[1].clone();
     let counts = Rc::new(RefCell::new(Vec::new()));
     let counted = counts.clone();
     let probes = async move {
@@ -137,7 +141,9 @@ fn streams_run_break_and_come_back() -> Outcome {
         let connected = connect(&world, &server, options).await?;
         let count = probe(connected, &world).await?;
         counted.borrow_mut().push(count);
-        // Breaks twice: by a cut link, which only the pings notice, and by a killed server.
+
+        // The stream breaks twice: by a cut link, which only the pings notice, and by a killed
+        // server.
         let lazy = channel(&world, &server, options);
         while start.elapsed() < Duration::from_secs(40) {
             match probe(lazy.clone(), &world).await {
@@ -147,9 +153,10 @@ fn streams_run_break_and_come_back() -> Outcome {
         }
         Ok(())
     };
-    sim_hosts.start("server", well(serve_time(server.world())))?;
-    (0..10).try_for_each(|_| sim_hosts.step())?;
-    sim_hosts.start("client", well(probes))?;
+
+    sim_hosts.start("server", must_succeed(serve_time(server.world())))?;
+    run_steps(&mut sim_hosts, 10)?;
+    sim_hosts.start("client", must_succeed(probes))?;
     while sim_hosts.is_running("client") {
         sim_hosts.step()?;
         match sim_hosts.elapsed().as_millis() {
@@ -159,10 +166,11 @@ fn streams_run_break_and_come_back() -> Outcome {
             }
             18_000 => sim_hosts.heal(1),
             24_000 => sim_hosts.kill("server"),
-            27_000 => sim_hosts.start("server", well(serve_time(server.world())))?,
+            27_000 => sim_hosts.start("server", must_succeed(serve_time(server.world())))?,
             _ => {}
         }
     }
+
     let counts = counts.borrow();
     assert_eq!(counts[0], 100, "{counts:?}");
     assert_eq!(counts.iter().filter(|count| (20..90).contains(*count)).count(), 2, "{counts:?}");

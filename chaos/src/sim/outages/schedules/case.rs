@@ -1,4 +1,4 @@
-//! What a seed draws for a household, and what its machines share with the run.
+//! The parameters of a household simulation, and the state that its clients share with the checker.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -9,24 +9,29 @@ use crate::history::seed::Stream;
 /// 07:00 UTC on a day of 2030.
 pub(super) const DUE_UNIX: u64 = 1_901_170_800;
 
-/// What a seed draws.
+/// The parameters of one simulation, which are drawn from its seed.
 #[derive(Clone, Debug)]
 pub(super) struct Case {
     pub nodes: u64,
-    /// Otherwise the alarm has to wake `jam host`.
+    /// The alarm names the speaker. Otherwise it has to wake `jam host`.
     pub names_speaker: bool,
     pub loan: Loan,
+    /// How many songs are queued before the alarm.
     pub requests: usize,
-    /// The last song puts all requests but the current one aside.
+    /// The owner calls the last song, which puts all requests but the current one aside.
     pub calls_last_song: bool,
+    /// The owner hands the room over to the housemate after saving the alarm.
     pub hands_over: bool,
-    /// Seconds after the time is due, as are the next two.
+    /// When the speaker is killed, in seconds after the alarm is due.
     pub speaker_leaves: Option<f64>,
+    /// When the speaker is restarted, in seconds after the alarm is due.
     pub speaker_returns: Option<f64>,
+    /// When the leader is killed, in seconds after the alarm is due.
     pub leader_dies: Option<f64>,
 }
 
-/// What a housemate does with the speaker before the alarm.
+/// Whether a housemate has borrowed the speaker before the alarm, and the state of the room that it
+/// is in then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Loan {
     None,
@@ -38,10 +43,12 @@ impl Case {
     pub fn draw(seed: u64) -> Self {
         let mut draws = Stream::new(seed, "household");
         let nodes = if draws.one_in(2) { 3 } else { 1 };
-        // Within six seconds of the time, the cluster still lists the speaker.
+        // A speaker that leaves less than six seconds before the alarm is still listed by the
+        // cluster.
         let speaker_leaves = draws.one_in(2).then(|| -1.0 - draws.below(10) as f64);
         let returns = speaker_leaves.is_some() && !draws.one_in(3);
         let loses_leader = nodes == 3 && draws.one_in(2);
+
         Self {
             nodes,
             names_speaker: draws.one_in(2),
@@ -58,14 +65,14 @@ impl Case {
     /// Whether nothing keeps the alarm from its speaker.
     pub fn can_be_heard(&self) -> bool {
         let is_gone = self.speaker_leaves.is_some() && self.speaker_returns.is_none();
-        // A restart ends a loan, and the owner's time takes a speaker that it names.
+        // A restart ends a loan, and an alarm takes back a speaker of its owner if it names it.
         let is_busy =
             self.loan == Loan::Playing && !self.names_speaker && self.speaker_leaves.is_none();
         !is_gone && !is_busy && !self.hands_over
     }
 }
 
-/// What the household's machines and the run share.
+/// The alarm's room, and the state that the household's clients share with the checker.
 #[derive(Clone)]
 pub(super) struct Home {
     pub room: RoomCode,
@@ -76,11 +83,14 @@ pub(super) struct Home {
 pub(super) struct Facts {
     /// The access token of the speaker's owner, once she has one.
     pub token: Option<String>,
+    /// The songs that were queued before the alarm.
     pub requests: Vec<TrackId>,
+    /// The household has finished its preparations, and the alarm is saved.
     pub is_set_up: bool,
     /// The speaker has taken the sound of the alarm's room.
     pub has_sound: bool,
-    /// By the newest state of any node. A real player would learn it from its room's events.
+    /// The room is playing a song, according to the newest state of any node. A real player would
+    /// learn this from the room's events.
     pub has_music: bool,
 }
 

@@ -29,21 +29,26 @@ use crate::history::seed::Stream;
 use crate::workload::guest::invitation;
 use crate::workload::{Song, WorkloadContext};
 
-/// Longer than a watch of the speakers is held.
+/// This is longer than a node holds a call that watches the speakers.
 const CALL_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
-/// Longer than the minute for which a room plays to nobody.
+/// This is longer than the minute for which a room plays to nobody.
 const SONG_SECS: f64 = 150.0;
 const SONG_RATE: u32 = 8000;
+/// The length of each song that is queued before the alarm.
 const REQUEST_SECS: f64 = 2.0;
+const UPLOAD_CHUNK_BYTES: usize = 32 << 10;
+const MINUTES_PER_DAY: u64 = 24 * 60;
 
+/// A connection to a node, which sends a person's access token.
 pub(super) type Node = InterceptedService<Channel, Bearer>;
 
-/// Somebody's connections to all nodes.
+/// One person's connections to all nodes.
 pub(super) struct Person {
     pub nodes: Vec<Node>,
 }
 
+/// Registers Ann and Bob, and prepares the room, the alarm and the speaker as the case says.
 pub(super) async fn set_up(world: World, context: WorkloadContext, case: Case, home: Home) {
     let mut draws = Stream::new(context.seed, "people");
     let token = register(&world, &context, "Ann", &mut draws).await;
@@ -53,9 +58,10 @@ pub(super) async fn set_up(world: World, context: WorkloadContext, case: Case, h
     let bob = Person::new(&world, &context, Some(&token));
 
     let room = &home.room;
-    let open = Command::Configure(Setting::Access(Access::Listed));
-    ann.submit(room, vec![Command::Create { name: "Bar".into() }, open], &mut draws).await;
-    let music = ann.keep_song(&mut draws).await;
+    let list_room = Command::Configure(Setting::Access(Access::Listed));
+    ann.submit(room, vec![Command::Create { name: "Bar".into() }, list_room], &mut draws).await;
+    let music = ann.add_song_to_library(&mut draws).await;
+
     let mut requests = Vec::new();
     for _ in 0..case.requests {
         requests.push(ann.upload(REQUEST_SECS, &mut draws).await);
@@ -79,21 +85,22 @@ pub(super) async fn set_up(world: World, context: WorkloadContext, case: Case, h
     home.facts().is_set_up = true;
 }
 
-/// Returns the access token.
+/// Creates an account through an invitation, and returns its access token.
 async fn register(
     world: &World,
     context: &WorkloadContext,
     name: &str,
     draws: &mut Stream,
 ) -> String {
-    let anybody = Person::new(world, context, None);
-    let (invite, own) = invitation(name, &Purpose::Account, draws);
-    let own = wire::Credentials { password: "chaos password".into(), ..own };
-    anybody.insist(async |node| AccountsClient::new(node).invite(invite.clone()).await).await;
-    anybody
-        .insist(async |node| AuthClient::new(node).register(own.clone()).await)
-        .await
-        .access_token
+    let anonymous = Person::new(world, context, None);
+    let (invite, credentials) = invitation(name, &Purpose::Account, draws);
+    let credentials = wire::Credentials { password: "chaos password".into(), ..credentials };
+
+    anonymous.retry(async |node| AccountsClient::new(node).invite(invite.clone()).await).await;
+    let login = anonymous
+        .retry(async |node| AuthClient::new(node).register(credentials.clone()).await)
+        .await;
+    login.access_token
 }
 
 fn enqueue(track: TrackId) -> Command {
@@ -104,17 +111,20 @@ impl Person {
     pub fn new(world: &World, context: &WorkloadContext, token: Option<&str>) -> Self {
         let bearer = Bearer::new(token).expect("a token is ASCII");
         let addresses = context.addresses.iter().filter_map(|address| Address::parse(address).ok());
-        let channels = addresses.map(|it| jam_link::channel(world, &it, Options::default()));
-        Self { nodes: channels.map(|it| InterceptedService::new(it, bearer.clone())).collect() }
+        let channels =
+            addresses.map(|address| jam_link::channel(world, &address, Options::default()));
+        let nodes = channels.map(|channel| InterceptedService::new(channel, bearer.clone()));
+        Self { nodes: nodes.collect() }
     }
 
     /// Repeats a call at one node after the other, until it succeeds.
-    pub async fn insist<T>(&self, call: impl AsyncFn(Node) -> Result<Response<T>, Status>) -> T {
+    pub async fn retry<T>(&self, call: impl AsyncFn(Node) -> Result<Response<T>, Status>) -> T {
         loop {
             for node in &self.nodes {
                 match timeout(CALL_TIMEOUT, call(node.clone())).await {
                     Ok(Ok(reply)) => return reply.into_inner(),
                     Ok(Err(status)) => tracing::debug!(%status, "the next node is tried"),
+                    // A node that does not answer in time is skipped too.
                     Err(_) => {}
                 }
             }
@@ -122,6 +132,7 @@ impl Person {
         }
     }
 
+    /// Submits commands to a room in a new session. Panics if one is rejected.
     async fn submit(&self, room: &RoomCode, commands: Vec<Command>, draws: &mut Stream) {
         let session = SessionId(u128::from(draws.draw()).to_le_bytes());
         let open = wire::OpenSessionRequest {
@@ -129,18 +140,19 @@ impl Person {
             user: "somebody".into(),
             deadline_ms: 0,
         };
-        self.insist(async |node| RoomsClient::new(node).open_session(open.clone()).await).await;
+        self.retry(async |node| RoomsClient::new(node).open_session(open.clone()).await).await;
 
         for (number, command) in (1..).zip(commands) {
             let request =
                 RoomCommand { session, number, room: room.clone(), command }.to_request(0);
             let sending =
-                self.insist(async |node| RoomsClient::new(node).submit(request.clone()).await);
+                self.retry(async |node| RoomsClient::new(node).submit(request.clone()).await);
             let refusal = sending.await.rejection;
             assert!(refusal.is_none(), "{request:?} was refused: {refusal:?}");
         }
     }
 
+    /// Uploads a new song of this length.
     async fn upload(&self, secs: f64, draws: &mut Stream) -> TrackId {
         let samples = position_coded(draws.draw(), SONG_RATE, secs);
         let song = Song::new(wav(&samples, 1, SONG_RATE), secs);
@@ -151,32 +163,33 @@ impl Person {
             file_name: "song.wav".into(),
         };
 
-        let pieces = song.bytes.chunks(32 << 10);
-        let mut chunks: Vec<_> =
-            pieces.map(|it| wire::UploadChunk { start: None, data: it.to_vec().into() }).collect();
+        let mut chunks = Vec::new();
+        for data in song.bytes.chunks(UPLOAD_CHUNK_BYTES) {
+            chunks.push(wire::UploadChunk { start: None, data: data.to_vec().into() });
+        }
         chunks[0].start = Some(start);
-        self.insist(async |node| SongsClient::new(node).upload(stream::iter(chunks.clone())).await)
+        self.retry(async |node| SongsClient::new(node).upload(stream::iter(chunks.clone())).await)
             .await;
         TrackId(song.track)
     }
 
-    async fn keep_song(&self, draws: &mut Stream) -> wire::Row {
+    async fn add_song_to_library(&self, draws: &mut Stream) -> wire::Row {
         let track = self.upload(SONG_SECS, draws).await.to_string();
         let keep = wire::KeepRequest { track, ..Default::default() };
-        self.insist(async |node| LibraryClient::new(node).keep(keep.clone()).await).await
+        self.retry(async |node| LibraryClient::new(node).keep(keep.clone()).await).await
     }
 
     async fn call_last_song(&self, room: &RoomCode) {
         let last = wire::LastSongRequest { room: room.to_string(), ..Default::default() };
-        self.insist(async |node| PartyClient::new(node).last_song(last.clone()).await).await;
+        self.retry(async |node| PartyClient::new(node).last_song(last.clone()).await).await;
     }
 
-    /// Waits until the person has one.
+    /// Waits until the person has a house speaker, and returns it.
     async fn house_speaker(&self) -> wire::ScheduledSpeaker {
         loop {
-            let asked = wire::ListSpeakersRequest {};
+            let request = wire::ListSpeakersRequest {};
             let mut list =
-                self.insist(async |node| SpeakersClient::new(node).list(asked).await).await;
+                self.retry(async |node| SpeakersClient::new(node).list(request).await).await;
             if let Some(speaker) = list.house.pop() {
                 return wire::ScheduledSpeaker { id: speaker.id, name: speaker.name };
             }
@@ -184,23 +197,30 @@ impl Person {
         }
     }
 
-    async fn save_alarm(&self, room: &RoomCode, list: &str, on: Option<&wire::ScheduledSpeaker>) {
+    /// Saves a daily alarm that plays `list`, on the given speaker if there is one.
+    async fn save_alarm(
+        &self,
+        room: &RoomCode,
+        list: &str,
+        speaker: Option<&wire::ScheduledSpeaker>,
+    ) {
         let time = wire::WeeklyTime {
             days: (1..=7).collect(),
-            minute: (DUE_UNIX / 60 % 1440) as u32,
+            minute: (DUE_UNIX / 60 % MINUTES_PER_DAY) as u32,
             zone: "UTC".into(),
             action: "start".into(),
             list: list.into(),
-            speakers: on.into_iter().cloned().collect(),
+            speakers: speaker.into_iter().cloned().collect(),
             ..Default::default()
         };
-        let asked = wire::SaveTimeRequest {
+
+        let request = wire::SaveTimeRequest {
             room: room.to_string(),
             time: Some(time),
             request: "the alarm".into(),
             user: String::new(),
         };
-        self.insist(async |node| ScheduleClient::new(node).save_time(asked.clone()).await).await;
+        self.retry(async |node| ScheduleClient::new(node).save_time(request.clone()).await).await;
     }
 
     async fn share(&self, speaker: &wire::ScheduledSpeaker, account: &str) {
@@ -209,9 +229,10 @@ impl Person {
             account: account.into(),
             ..Default::default()
         };
-        self.insist(async |node| SpeakersClient::new(node).share(share.clone()).await).await;
+        self.retry(async |node| SpeakersClient::new(node).share(share.clone()).await).await;
     }
 
+    /// Creates a room with one song, which plays if the loan says so, and moves the speaker there.
     async fn borrow(&self, speaker: &wire::ScheduledSpeaker, loan: Loan, draws: &mut Stream) {
         let room = RoomCode::from_random(draws.draw());
         let song = self.upload(SONG_SECS, draws).await;
@@ -227,6 +248,6 @@ impl Person {
             take_over: true,
             ..Default::default()
         };
-        self.insist(async |node| SpeakersClient::new(node).send(send.clone()).await).await;
+        self.retry(async |node| SpeakersClient::new(node).send(send.clone()).await).await;
     }
 }

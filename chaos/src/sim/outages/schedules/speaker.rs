@@ -17,12 +17,12 @@ use super::people::{Node, Person};
 use crate::workload::WorkloadContext;
 
 const NAME: &str = "jam host";
-/// For joining a room and fetching its song.
+/// The time that a real speaker needs to join a room and to fetch its song.
 const PREPARATION: Duration = Duration::from_millis(700);
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Runs until its machine is killed. Each `run` of the program has a new id.
-pub(super) async fn run(world: World, context: WorkloadContext, home: Home, run: u64) {
+/// Runs the speaker until its process is killed. Each incarnation has a new speaker id.
+pub(super) async fn run(world: World, context: WorkloadContext, home: Home, incarnation: u64) {
     let token = loop {
         if let Some(token) = home.facts().token.clone() {
             break token;
@@ -31,12 +31,13 @@ pub(super) async fn run(world: World, context: WorkloadContext, home: Home, run:
     };
 
     let owner = Person::new(&world, &context, Some(&token));
-    // Only the leader takes the reports.
+    // Only the leader uses the reports, so they go to all nodes.
     let reports = join_all(owner.nodes.iter().map(|node| report(node.clone(), &home)));
-    join(obey(&owner, &home, format!("{run:016x}")), reports).await;
+    join(follow_requests(&owner, &home, format!("{incarnation:016x}")), reports).await;
 }
 
-async fn obey(owner: &Person, home: &Home, id: String) {
+/// Keeps the speaker attached, and takes the sound of a room whenever the cluster asks for that.
+async fn follow_requests(owner: &Person, home: &Home, id: String) {
     let mut list = wire::SpeakerList::default();
     loop {
         let row = list.speakers.iter().find(|row| row.id == id);
@@ -47,10 +48,10 @@ async fn obey(owner: &Person, home: &Home, id: String) {
             None => attach(owner, &id).await,
             Some(row) if !row.asked_room.is_empty() => take_sound(owner, row).await,
             Some(_) => {
-                let asked =
+                let request =
                     wire::WatchSpeakersRequest { speaker: id.clone(), revision: list.revision };
                 owner
-                    .insist(async |node| SpeakersClient::new(node).watch(asked.clone()).await)
+                    .retry(async |node| SpeakersClient::new(node).watch(request.clone()).await)
                     .await
             }
         };
@@ -58,14 +59,14 @@ async fn obey(owner: &Person, home: &Home, id: String) {
 }
 
 async fn attach(owner: &Person, id: &str) -> wire::SpeakerList {
-    let asked = wire::AttachSpeakerRequest {
+    let request = wire::AttachSpeakerRequest {
         speaker: id.into(),
         name: NAME.into(),
         volume: 50,
         is_house: true,
         ..Default::default()
     };
-    owner.insist(async |node| SpeakersClient::new(node).attach(asked.clone()).await).await
+    owner.retry(async |node| SpeakersClient::new(node).attach(request.clone()).await).await
 }
 
 async fn take_sound(owner: &Person, row: &wire::Speaker) -> wire::SpeakerList {
@@ -76,7 +77,7 @@ async fn take_sound(owner: &Person, row: &wire::Speaker) -> wire::SpeakerList {
         also: row.asked_also,
         ..Default::default()
     };
-    owner.insist(async |node| SpeakersClient::new(node).take(take.clone()).await).await
+    owner.retry(async |node| SpeakersClient::new(node).take(take.clone()).await).await
 }
 
 /// Reports to one node while the speaker has the sound of the alarm's room.
@@ -88,9 +89,10 @@ async fn report(node: Node, home: &Home) {
             continue;
         }
 
-        let (probes, mut sent) = unbounded_channel();
-        let sent = stream::poll_fn(move |context| sent.poll_recv(context));
-        let Ok(mut replies) = node.sync(sent).await else { continue };
+        let (probes, mut receiver) = unbounded_channel();
+        let outgoing = stream::poll_fn(move |context| receiver.poll_recv(context));
+        // The node may be down. The next round tries again.
+        let Ok(mut replies) = node.sync(outgoing).await else { continue };
         while let Some(probe) = probe(home)
             && probes.send(probe).is_ok()
             && matches!(replies.get_mut().message().await, Ok(Some(_)))
@@ -100,8 +102,13 @@ async fn report(node: Node, home: &Home) {
     }
 }
 
+/// The next time probe with the speaker's report, or `None` if it has no sound.
 fn probe(home: &Home) -> Option<wire::TimeProbe> {
     let facts = home.facts();
+    if !facts.has_sound {
+        return None;
+    }
+
     let report = wire::ListenerReport {
         room: home.room.to_string(),
         user: "Ann".into(),
@@ -109,5 +116,5 @@ fn probe(home: &Home) -> Option<wire::TimeProbe> {
         state: if facts.has_music { "playing" } else { "paused" }.into(),
         ..Default::default()
     };
-    facts.has_sound.then(|| wire::TimeProbe { report: Some(report), ..Default::default() })
+    Some(wire::TimeProbe { report: Some(report), ..Default::default() })
 }
