@@ -1,4 +1,4 @@
-//! The subscriptions in a backup of `jam host`. Their URLs may be passwords, so they never pass
+//! The subscriptions in a backup of `jam host`. Their URLs may contain secrets, so they never pass
 //! through a node.
 
 use std::collections::BTreeMap;
@@ -12,22 +12,25 @@ use serde::{Deserialize, Serialize};
 
 use super::store::{Store, Subscription};
 
-/// By the id of their account, in hex.
+/// The subscriptions of each account, by the account's id in hex.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Subscriptions(BTreeMap<String, Vec<Subscription>>);
 
 impl Subscriptions {
-    /// Those on this machine that belong to accounts of this cluster.
+    /// Reads the subscriptions on this machine that belong to accounts of this cluster.
     pub fn of(options: &Options, shard: &Shard) -> Result<Self, Failure> {
         let mut all = BTreeMap::new();
         for name in Store::names(options)? {
+            // A name that is not hex matches no account.
             let id = hex::decode(&name).unwrap_or_default();
             if !shard.people().iter().any(|person| person.id.to_wire() == id) {
                 continue;
             }
+
             let store = Store::named(options, &name)?;
             let keys = store.keys()?;
-            // Every refresh reports a damaged file, and it must not stop the backup.
+            // A damaged file is left out, since it must not stop the backup. Every refresh reports
+            // it.
             let shows: Vec<Subscription> =
                 keys.iter().filter_map(|key| store.read(key).ok().flatten()).collect();
             if !shows.is_empty() {
@@ -37,7 +40,7 @@ impl Subscriptions {
         Ok(Self(all))
     }
 
-    /// `None`: there are none.
+    /// Returns `None` if there are no subscriptions.
     pub fn encode(&self) -> io::Result<Option<Vec<u8>>> {
         if self.0.is_empty() {
             return Ok(None);
@@ -46,18 +49,20 @@ impl Subscriptions {
     }
 
     pub fn decode(bytes: &[u8]) -> io::Result<Self> {
-        // These become file names.
-        let is_name = |name: &str| !name.is_empty() && name.bytes().all(|b| b.is_ascii_hexdigit());
+        // Ids and keys become file names, so they may only be hex.
+        let is_hex =
+            |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_hexdigit());
         let is_valid = |all: &Self| {
-            all.0.iter().all(|(id, shows)| is_name(id) && shows.iter().all(|it| is_name(&it.key)))
+            all.0.iter().all(|(id, shows)| is_hex(id) && shows.iter().all(|show| is_hex(&show.key)))
         };
-        // The parser's message could quote a URL.
+
+        // The parser's error is dropped, because its message could quote a URL.
         let decoded = serde_json::from_slice::<Self>(bytes).ok().filter(is_valid);
         decoded.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the file is damaged"))
     }
 
-    /// Adds those that this machine lacks, and returns their number. One that it has may have a
-    /// newer URL, and stays.
+    /// Adds the subscriptions that this machine lacks or can't read, and returns their number. The
+    /// others stay as they are, since they may have a newer URL.
     pub async fn restore(&self, options: &Options) -> Result<usize, Failure> {
         let mut added = 0;
         for (name, shows) in &self.0 {
@@ -79,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_damaged_file_names_no_path_and_shows_no_url() {
+    fn decoding_refuses_paths_as_names_and_quotes_no_url() {
         assert!(Subscriptions::decode(br#"{"0a": [{"key": "1b"}]}"#).is_ok());
         for text in [r#"{"..": []}"#, r#"{"0a": [{"key": "../x"}]}"#, r#"{"0a": "https://secret"}"#]
         {

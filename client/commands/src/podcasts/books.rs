@@ -21,6 +21,7 @@ use super::service::{Service, blocking, failure};
 use super::transfer;
 use crate::common::file_failures::report_skipped;
 
+/// A file of a book may last 100 hours, since a long one is uploaded in parts.
 const LIMITS: Limits = Limits { secs_max: 100 * 3600 };
 
 pub(super) async fn add(
@@ -33,21 +34,26 @@ pub(super) async fn add(
             "this adds files; for a feed, use `jam podcast subscribe URL`".to_owned(),
         ));
     }
+
     let mut plan = Plan::of(paths)?;
     report_skipped(service.options, &plan, service.output);
     // A cue sheet names its file once for each track.
     plan.files.dedup();
+
     let mut files = Vec::new();
     for path in plan.files {
-        let (named, is_alone) = (path.clone(), paths == [path.clone()]);
+        let name = text::path(&path);
+        let is_only_argument = paths == [path.clone()];
         let read = move || {
-            inspect(&path).map(|(header, parts)| BookFile::new(path, header, parts, is_alone))
+            inspect(&path)
+                .map(|(header, parts)| BookFile::new(path, header, parts, is_only_argument))
         };
         match blocking(read).await {
             Ok(file) => files.push(file),
-            Err(failure) => service.skip(&text::path(&named), failure)?,
+            Err(failure) => service.skip(&name, failure)?,
         }
     }
+
     let known = service.list("").await?;
     for (file, whole) in grouping::episodes(files, title.as_deref(), &known) {
         if let Err(failure) = add_file(service, &file, whole).boxed_local().await {
@@ -57,6 +63,7 @@ pub(super) async fn add(
     service.outcome()
 }
 
+/// Uploads a file as the episode `whole`, or as one episode for each part if it has several.
 async fn add_file(
     service: &mut Service<'_>,
     file: &BookFile,
@@ -67,11 +74,16 @@ async fn add_file(
         let mut new = NewEpisode { chapters: wire_chapters(&part.chapters), ..whole.clone() };
         let mut cut = None;
         if count > 1 {
-            (new.title, new.key) = grouping::part(&whole.title, &whole.key, index, count);
+            new.title = grouping::part_title(&whole.title, index, count);
+            new.key = grouping::part_key(&whole.key, &new.title);
             new.number += index as u32;
-            let (book, is_last) = (file.path.clone(), index + 1 == count);
-            cut = Some(blocking(move || split::cut(&book, &part, is_last).map_err(failure)).await?);
+
+            let book = file.path.clone();
+            let is_last = index + 1 == count;
+            let cutting = blocking(move || split::cut(&book, &part, is_last).map_err(failure));
+            cut = Some(cutting.await?);
         }
+
         let path = cut.as_ref().map_or(file.path.as_path(), |cut| cut.path.as_path());
         let kept = transfer::keep(service, path, new).await?;
         service.output.show(|| kept.json(), || text::table(&[kept.cells()]));
@@ -79,17 +91,20 @@ async fn add_file(
     Ok(())
 }
 
-/// A file's tags, and the parts in which it is uploaded. Blocks.
+/// Reads a file's tags, and plans the parts in which it is uploaded. It blocks.
 fn inspect(path: &Path) -> Result<(Header, Vec<Part>), Failure> {
     let file = jam_media::file(path).map_err(|error| Failure::local("can't read it", error))?;
+    // A file that is shorter than `whole_ms_max` is uploaded in one piece.
     let (header, whole_ms_max) = match jam_media::read_header(file, LIMITS) {
         Ok(header) => (header, SONG_SECS_MAX as u32 * 1000),
         Err(refusal) => {
             let converter = Convertible::of(&refusal).zip(Ffmpeg::find(&std::env::temp_dir()));
             let (format, ffmpeg) = converter.ok_or_else(|| unsupported(refusal))?;
-            (ffmpeg.header(path, format, LIMITS).map_err(unsupported)?, PART_MS_MAX)
+            let header = ffmpeg.header(path, format, LIMITS).map_err(unsupported)?;
+            (header, PART_MS_MAX)
         }
     };
+
     let chapters = transfer::chapters_of(path);
     let parts = match header.length_ms {
         length_ms if length_ms < whole_ms_max => vec![Part { span_ms: 0..length_ms, chapters }],

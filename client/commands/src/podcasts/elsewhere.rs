@@ -1,4 +1,5 @@
-//! Podcasts that the person subscribed to on another machine, which alone has their addresses.
+//! Advice on podcasts that the user has subscribed to on another machine. Only that machine has
+//! their URLs.
 
 use std::time::Duration;
 
@@ -14,7 +15,8 @@ use super::service::Service;
 /// An export needs no cluster, so it does not wait long for one.
 const EXPORT_WAIT: Duration = Duration::from_secs(5);
 
-/// Where to run `jam podcast VERB` for a show without a subscription here. `None`: it has no feed.
+/// Says where to run `jam podcast VERB` for a show that has no subscription on this machine. It is
+/// `None` if the show has no feed.
 pub(super) fn advice(show: &PodcastShow, verb: &str) -> Option<String> {
     Some(format!(
         "{}; run `jam podcast {verb}` there. If that machine is gone, run `jam podcast subscribe URL` here",
@@ -22,7 +24,8 @@ pub(super) fn advice(show: &PodcastShow, verb: &str) -> Option<String> {
     ))
 }
 
-/// It names the show by its key, which is valid without any episodes in the cluster.
+/// Says how to end the subscription on the other machine. The command names the show by its key,
+/// which stays valid without any episodes in the cluster.
 pub(super) fn how_to_unsubscribe(show: &PodcastShow) -> Option<String> {
     Some(format!(
         "{}, which goes on fetching new episodes until you run `jam podcast unsubscribe podcast-{}` there. \
@@ -33,8 +36,12 @@ pub(super) fn how_to_unsubscribe(show: &PodcastShow) -> Option<String> {
 }
 
 fn location(show: &PodcastShow) -> Option<String> {
+    // Books and shows of the shared library have no feed.
+    if show.book || show.key.is_empty() {
+        return None;
+    }
+
     let machine = match show.subscribed_on.as_str() {
-        _ if show.book || show.key.is_empty() => return None,
         "" => "another machine".to_owned(),
         name => format!("the machine '{}'", text::clean(name)),
     };
@@ -42,20 +49,29 @@ fn location(show: &PodcastShow) -> Option<String> {
     Some(format!("the subscription to {title} is on {machine}"))
 }
 
-/// The [`advice`] for every such show.
-pub(super) async fn all(service: &mut Service<'_>, verb: &str) -> Result<Vec<String>, Failure> {
-    let (here, shows) = (service.store.keys()?, service.page("", 0).await?.shows);
-    let others = shows.iter().filter(|show| !here.contains(&show.key));
+/// The [`advice`] for every show whose subscription is on another machine.
+pub(super) async fn advice_for_all(
+    service: &mut Service<'_>,
+    verb: &str,
+) -> Result<Vec<String>, Failure> {
+    let local_keys = service.store.keys()?;
+    let shows = service.page("", 0).await?.shows;
+    let others = shows.iter().filter(|show| !local_keys.contains(&show.key));
     Ok(others.filter_map(|show| advice(show, verb)).collect())
 }
 
-/// Says what an export has left out, if the cluster answers.
+/// Warns of the subscriptions that an export has left out. The export works without a cluster, so
+/// nothing is said if none answers.
 pub(super) async fn after_export(options: &Options) {
     let quiet = Options { quiet: true, ..options.clone() };
     let asking = async {
-        all(&mut Service::open(&quiet, Output::silent(), Vec::new()).await?, "export").await
+        let mut service = Service::open(&quiet, Output::silent(), Vec::new()).await?;
+        advice_for_all(&mut service, "export").await
     };
+
     if let Ok(Ok(lines)) = tokio::time::timeout(EXPORT_WAIT, asking.boxed_local()).await {
-        lines.iter().for_each(|line| options.output().warn(line));
+        for line in &lines {
+            options.output().warn(line);
+        }
     }
 }

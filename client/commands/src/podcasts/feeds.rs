@@ -28,7 +28,7 @@ use super::{elsewhere, transfer};
 const LATEST_DEFAULT: u16 = 3;
 const REFRESH_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// The feed of a command line, or those of the OPML file that it names.
+/// The feeds that an argument names: a URL, `-` for a URL on standard input, or an OPML file.
 pub(super) fn named_by(word: &str) -> Result<Vec<Outline>, Failure> {
     let mut url = word.to_owned();
     if word == "-" {
@@ -40,14 +40,18 @@ pub(super) fn named_by(word: &str) -> Result<Vec<Outline>, Failure> {
     Ok(vec![Outline { title: String::new(), url }])
 }
 
+/// The feeds of an OPML file. Those without a title get a numbered one.
 pub(super) fn listed_in(path: &Path) -> Result<Vec<Outline>, Failure> {
     let mut bytes = Vec::new();
     File::open(path)
         .and_then(|file| file.take(opml::BYTES_MAX as u64 + 1).read_to_end(&mut bytes))
         .map_err(|error| Failure::local("can't read the OPML file", error))?;
+
     let mut feeds = opml::parse(&bytes).map_err(failure)?;
-    for (index, feed) in feeds.iter_mut().enumerate().filter(|it| it.1.title.is_empty()) {
-        feed.title = format!("feed {}", index + 1);
+    for (index, feed) in feeds.iter_mut().enumerate() {
+        if feed.title.is_empty() {
+            feed.title = format!("feed {}", index + 1);
+        }
     }
     Ok(feeds)
 }
@@ -66,11 +70,13 @@ pub(super) async fn subscribe(
     service.outcome()
 }
 
+/// The current and former URLs of a subscription, each with its key.
 fn keys_by_url(show: &Subscription) -> impl Iterator<Item = (String, String)> {
     show.former_urls.iter().chain([&show.url]).map(|url| (url.clone(), show.key.clone()))
 }
 
-/// `keys` has the key of each subscribed URL.
+/// Subscribes to one feed, or refreshes it if there is a subscription already. `keys` maps each
+/// subscribed URL to its key.
 async fn subscribe_to(
     service: &mut Service<'_>,
     url: &str,
@@ -81,42 +87,51 @@ async fn subscribe_to(
     if let Some(key) = keys.get(&url) {
         return refresh_one(service, key, latest, true).await;
     }
+
     let count = service.store.keys()?.len();
     if count >= opml::FEEDS_MAX {
         let why = format!("you have {count} subscriptions, the limit; remove one first");
         return Err(Failure::refused(ErrorCode::Limit, why));
     }
+
     let allowed = service.allowed.clone();
     let mut show = Subscription { url, allowed, latest, ..Subscription::default() };
     let feed = read_feed(&mut show, &[]).boxed_local().await?.unwrap_or_default();
+    // The URL may have redirected to that of an existing subscription.
     if let Some(key) = keys.get(&show.url) {
         return refresh_one(service, key, latest, true).await;
     }
+
     show.key = key(&[&feed.title, &feed.author]);
     // The free and the paid feed of a show often have the same title.
     while service.store.keys()?.contains(&show.key) {
         show.key = key(&[&show.key]);
     }
-    adopt(service, &mut show, feed).await?;
+
+    update_feed(service, &mut show, feed).await?;
     let _lock = service.store.lock(&show.key, service.output).await?;
     service.store.write(&show)?;
     keys.extend(keys_by_url(&show));
     deliver(service, &mut show, "subscribed to").await
 }
 
+/// Refreshes the subscription that `words` name, or all of them if there are no words.
 pub(super) async fn refresh(
     service: &mut Service<'_>,
     words: &str,
     latest: Option<u16>,
 ) -> Result<(), Failure> {
     let mut keys = service.store.keys()?;
-    if words.is_empty() {
-        let remarks = elsewhere::all(service, "refresh").await?;
+    let is_named = !words.is_empty();
+    if !is_named {
+        let remarks = elsewhere::advice_for_all(service, "refresh").await?;
         if keys.is_empty() && remarks.is_empty() {
             let none = "you have no subscriptions on this machine; see `jam podcast subscribe`";
             service.output.remark(none);
         }
-        remarks.iter().for_each(|remark| service.output.warn(remark));
+        for remark in &remarks {
+            service.output.warn(remark);
+        }
     } else {
         let index = Index::load(service).await?;
         let named = index.show(words)?;
@@ -128,27 +143,31 @@ pub(super) async fn refresh(
             });
         }
     }
+
     for key in keys {
-        if let Err(failure) =
-            refresh_one(service, &key, latest, !words.is_empty()).boxed_local().await
-        {
+        if let Err(failure) = refresh_one(service, &key, latest, is_named).boxed_local().await {
             service.skip("", failure)?;
         }
     }
     service.outcome()
 }
 
-/// The hourly refresh of `jam host`. `tell` gets a failure unless the last round had the same one.
-pub async fn keep_refreshing(options: &Options, tell: impl AsyncFn(String)) -> Infallible {
+/// The hourly refresh of `jam host`. `report` gets the message of a failure, unless the previous
+/// round had the same one.
+pub async fn keep_refreshing(options: &Options, report: impl AsyncFn(String)) -> Infallible {
     let options = Options { quiet: true, ..options.clone() };
-    let (mut unplayable, mut told) = (BTreeSet::new(), None);
+    let mut unplayable = BTreeSet::new();
+    let mut previous_message: Option<String> = None;
     loop {
         let failure = refresh_silently(&options, &mut unplayable).boxed_local().await.err();
-        let failure = failure.map(|it| format!("Not all podcasts were refreshed: {it}"));
-        if let Some(new) = failure.clone().filter(|_| failure != told) {
-            tell(new).await;
+        let message = failure.map(|failure| format!("Not all podcasts were refreshed: {failure}"));
+        if message != previous_message
+            && let Some(message) = &message
+        {
+            report(message.clone()).await;
         }
-        told = failure;
+        previous_message = message;
+
         tokio::time::sleep(REFRESH_INTERVAL).await;
     }
 }
@@ -160,6 +179,7 @@ async fn refresh_silently(
     if Store::of(options)?.keys()?.is_empty() {
         return Ok(());
     }
+
     let mut service = Service::open(options, Output::silent(), Vec::new()).await?;
     service.unplayable = std::mem::take(unplayable);
     let refreshed = refresh(&mut service, "", None).await;
@@ -167,7 +187,8 @@ async fn refresh_silently(
     refreshed
 }
 
-/// A subscription that the user named remembers the command's allowed hosts.
+/// Reads one feed and fetches its new episodes. If the user has named the subscription, it
+/// remembers the hosts that the command allows.
 async fn refresh_one(
     service: &mut Service<'_>,
     key: &str,
@@ -181,15 +202,20 @@ async fn refresh_one(
         show.allowed.retain(|host| !service.allowed.contains(host));
         show.allowed.extend_from_slice(&service.allowed);
     }
-    let url = show.url.clone();
+
+    let old_url = show.url.clone();
     let mut read = read_feed(&mut show, &service.allowed).boxed_local().await;
-    let is_changed = matches!(read, Ok(Some(_))) || show.url != url;
-    if let Some(feed) = read.as_mut().ok().and_then(Option::take) {
-        adopt(service, &mut show, feed).await?;
+    let mut is_changed = show.url != old_url;
+    if let Ok(new_feed) = &mut read
+        && let Some(feed) = new_feed.take()
+    {
+        update_feed(service, &mut show, feed).await?;
+        is_changed = true;
     }
     if is_changed || is_named || latest.is_some() {
         service.store.write(&show)?;
     }
+
     match read {
         Ok(_) => deliver(service, &mut show, "refreshed").await,
         Err(failure) => service.skip(&show.feed.title, failure),
@@ -197,21 +223,24 @@ async fn refresh_one(
 }
 
 /// Replaces the stored feed. Episodes that this machine or the cluster knows keep their keys.
-async fn adopt(
+async fn update_feed(
     service: &mut Service<'_>,
     show: &mut Subscription,
     mut feed: Feed,
 ) -> Result<(), Failure> {
-    let entry = |Listed { row, episode, .. }| Episode {
+    let to_feed_episode = |Listed { row, episode, .. }| Episode {
         key: episode.key,
         title: row.title,
         published_unix: episode.published_unix,
         ..Episode::default()
     };
-    let held: Vec<_> = held(service, show).await?.into_iter().map(entry).collect();
+    let in_cluster = episodes_in_cluster(service, show).await?;
+    let in_cluster: Vec<_> = in_cluster.into_iter().map(to_feed_episode).collect();
     show.known.learn(&show.feed.episodes);
-    show.known.learn(&held);
-    let (mut known, key) = (show.known.clone(), show.key.clone());
+    show.known.learn(&in_cluster);
+
+    let mut known = show.known.clone();
+    let key = show.key.clone();
     let recognizing = blocking(move || {
         known.recognize(&key, &mut feed.episodes);
         Ok((known, feed))
@@ -222,109 +251,185 @@ async fn adopt(
     Ok(())
 }
 
-/// The episodes of a show that the cluster has.
-async fn held(service: &mut Service<'_>, show: &Subscription) -> Result<Vec<Listed>, Failure> {
+async fn episodes_in_cluster(
+    service: &mut Service<'_>,
+    show: &Subscription,
+) -> Result<Vec<Listed>, Failure> {
     let shows = service.page("", 0).await?.shows;
-    let Some(known) = shows.iter().find(|it| it.key == show.key) else { return Ok(Vec::new()) };
-    Ok(service.list(&known.id).await?.episodes.into_iter().map(Listed::of).collect())
+    let Some(known) = shows.iter().find(|known| known.key == show.key) else {
+        return Ok(Vec::new());
+    };
+    let episodes = service.list(&known.id).await?.episodes;
+    Ok(episodes.into_iter().map(Listed::of).collect())
 }
 
-/// Uploads the latest episodes. If that works, it removes the older ones that it once uploaded,
-/// unless they are partly heard.
+/// Uploads the latest episodes of a show. If that works, it removes the older ones. `verb` begins
+/// the summary that it prints.
 async fn deliver(
     service: &mut Service<'_>,
     show: &mut Subscription,
-    done: &str,
+    verb: &str,
 ) -> Result<(), Failure> {
+    // Uploads to another cluster don't count.
     let cluster = hex::encode(service.cluster.id());
     if show.cluster != cluster {
-        (show.cluster, show.delivered) = (cluster, BTreeSet::new());
+        show.cluster = cluster;
+        show.delivered.clear();
     }
-    let mut held = held(service, show).await?;
-    for own in &held {
-        if let Err(failure) = transfer::rename(service, show, own).boxed_local().await {
-            service.skip(&format!("{}, {}", show.feed.title, own.row.title), failure)?;
+
+    let in_cluster = episodes_in_cluster(service, show).await?;
+    for listed in &in_cluster {
+        if let Err(failure) = transfer::rename(service, show, listed).boxed_local().await {
+            service.skip(&format!("{}, {}", show.feed.title, listed.row.title), failure)?;
         }
     }
+
     let count = usize::from(show.latest.unwrap_or(LATEST_DEFAULT));
     let latest: Vec<_> = show.feed.episodes.iter().take(count).cloned().collect();
-    let (mut fetched, mut is_complete) = (0, latest.len() == count);
-    for episode in &latest {
-        let is_held = held.iter().any(|own| own.episode.key == episode.key);
-        let is_current = (is_held || show.delivered.contains(&episode.key))
-            && !show.reissued.contains(&episode.key);
-        if is_current || service.unplayable.contains(&episode.key) {
-            continue;
-        }
-        match transfer::fetch(service, show, episode).boxed_local().await {
-            Ok(kept) => {
-                show.delivered.extend((!is_held).then(|| episode.key.clone()));
-                show.reissued.remove(&episode.key);
-                service.store.write(show)?;
-                service.output.show(|| kept.json(), || text::table(&[kept.cells()]));
-                fetched += 1;
-            }
-            Err(failure) => {
-                let is_unplayable = failure.code() == ErrorCode::UnsupportedSong;
-                service.unplayable.extend(is_unplayable.then(|| episode.key.clone()));
-                service.skip(&format!("{}, {}", show.feed.title, episode.title), failure)?;
-                is_complete = false;
-            }
-        }
-    }
-    held.retain(|Listed { episode, .. }| {
-        let is_old = is_complete && latest.iter().all(|it| it.key != episode.key);
-        is_old && episode.position_ms == 0 && show.delivered.remove(&episode.key)
-    });
-    if !held.is_empty() {
-        service.change(None, held.iter().map(|it| it.row.id.clone()).collect()).await?;
-        service.store.write(show)?;
-    }
-    let (title, total, removed) = (&show.feed.title, show.feed.episodes.len(), held.len());
+    let Fetches { fetched, has_failed } =
+        fetch_missing(service, show, &latest, &in_cluster).await?;
+
+    let is_complete = latest.len() == count && !has_failed;
+    let removed =
+        if is_complete { remove_old(service, show, &latest, &in_cluster).await? } else { 0 };
+
+    let title = &show.feed.title;
+    let total = show.feed.episodes.len();
     service.output.show(
         || json!({"type": "podcast", "id": format!("podcast-{}", show.key), "title": title, "in_feed": total, "fetched": fetched, "removed": removed}),
-        || format!("{done} {}: {}, {fetched} fetched, {removed} removed", text::clean(title), text::count(total, "episode")),
+        || format!("{verb} {}: {}, {fetched} fetched, {removed} removed", text::clean(title), text::count(total, "episode")),
     );
     Ok(())
 }
 
+/// The outcome of [`fetch_missing`].
+#[derive(Default)]
+struct Fetches {
+    fetched: usize,
+    has_failed: bool,
+}
+
+/// Uploads those of the `latest` episodes that are new or were published again.
+async fn fetch_missing(
+    service: &mut Service<'_>,
+    show: &mut Subscription,
+    latest: &[Episode],
+    in_cluster: &[Listed],
+) -> Result<Fetches, Failure> {
+    let mut fetches = Fetches::default();
+    for episode in latest {
+        let is_in_cluster = in_cluster.iter().any(|listed| listed.episode.key == episode.key);
+        let is_current = (is_in_cluster || show.delivered.contains(&episode.key))
+            && !show.reissued.contains(&episode.key);
+        if is_current || service.unplayable.contains(&episode.key) {
+            continue;
+        }
+
+        match transfer::fetch(service, show, episode).boxed_local().await {
+            Ok(kept) => {
+                if !is_in_cluster {
+                    show.delivered.insert(episode.key.clone());
+                }
+                show.reissued.remove(&episode.key);
+                service.store.write(show)?;
+                service.output.show(|| kept.json(), || text::table(&[kept.cells()]));
+                fetches.fetched += 1;
+            }
+            Err(failure) => {
+                if failure.code() == ErrorCode::UnsupportedSong {
+                    service.unplayable.insert(episode.key.clone());
+                }
+                service.skip(&format!("{}, {}", show.feed.title, episode.title), failure)?;
+                fetches.has_failed = true;
+            }
+        }
+    }
+    Ok(fetches)
+}
+
+/// Removes the episodes that a refresh has uploaded and that are no longer among the `latest`,
+/// unless they are partly heard. Returns their number.
+async fn remove_old(
+    service: &mut Service<'_>,
+    show: &mut Subscription,
+    latest: &[Episode],
+    in_cluster: &[Listed],
+) -> Result<usize, Failure> {
+    let mut ids = Vec::new();
+    for Listed { row, episode, .. } in in_cluster {
+        let is_old = latest.iter().all(|recent| recent.key != episode.key);
+        if is_old && episode.position_ms == 0 && show.delivered.contains(&episode.key) {
+            show.delivered.remove(&episode.key);
+            ids.push(row.id.clone());
+        }
+    }
+
+    let count = ids.len();
+    if count > 0 {
+        service.change(None, ids).await?;
+        service.store.write(show)?;
+    }
+    Ok(count)
+}
+
+/// Removes a podcast with its subscription, a book, or one episode.
 pub(super) async fn remove(service: &mut Service<'_>, name: &str) -> Result<(), Failure> {
     let index = Index::load(service).await?;
-    let shows = index.shows.iter().filter(|show| is_show(show, name));
-    let mut named: Vec<_> = shows.map(|it| (&it.id, &it.title, &it.key)).collect();
-    if named.is_empty() {
-        let episodes = index.episodes.iter().filter(|it| it.is(name) && it.in_feed.is_none());
-        named.extend(episodes.map(|it| (&it.row.id, &it.row.title, &it.episode.key)));
-    }
-    let (id, title, key) = match named[..] {
-        [] => return Err(unknown("id or whole title", name, "list")),
-        [one] => one,
-        _ => {
-            return Err(Failure::Usage(format!(
-                "'{}' is ambiguous; give an id",
-                text::clean(name)
-            )));
-        }
-    };
+    let Removable { id, title, key } = find_removable(&index, name)?;
     if key.is_empty() {
         let why = "this is part of the shared library; use `jam library remove`";
         return Err(Failure::refused(ErrorCode::Forbidden, why));
     }
+
     let mut what = text::clean(title);
     if service.store.keys()?.contains(key) {
         let _lock = service.store.lock(key, service.output).await?;
         service.store.remove(key)?;
-    } else if let Some(show) = index.shows.iter().find(|show| show.id == *id)
+    } else if let Some(show) = index.shows.iter().find(|show| show.id == id)
         && let Some(advice) = elsewhere::how_to_unsubscribe(show)
     {
         service.output.warn(&advice);
         what = format!("the episodes of {what}");
     }
-    let ids = Vec::from_iter((!id.starts_with("podcast-")).then(|| id.clone()));
+
+    // A show has such an id only while the cluster has none of its episodes.
+    let ids = if id.starts_with("podcast-") { Vec::new() } else { vec![id.to_owned()] };
     let removed = service.change(None, ids).await?.removed;
     service.output.show(
         || json!({"id": id, "title": title, "removed": removed}),
         || format!("removed {what}"),
     );
     Ok(())
+}
+
+/// A show or a fetched episode.
+#[derive(Clone, Copy)]
+struct Removable<'a> {
+    id: &'a str,
+    title: &'a str,
+    key: &'a str,
+}
+
+/// Finds the one show with this id or whole title, or else the one fetched episode.
+fn find_removable<'a>(index: &'a Index, name: &str) -> Result<Removable<'a>, Failure> {
+    let shows = index.shows.iter().filter(|show| is_show(show, name));
+    let mut found: Vec<_> =
+        shows.map(|show| Removable { id: &show.id, title: &show.title, key: &show.key }).collect();
+    if found.is_empty() {
+        let episodes = index
+            .episodes
+            .iter()
+            .filter(|listed| listed.is_named(name) && listed.in_feed.is_none());
+        found.extend(episodes.map(|listed| Removable {
+            id: &listed.row.id,
+            title: &listed.row.title,
+            key: &listed.episode.key,
+        }));
+    }
+
+    match found[..] {
+        [] => Err(unknown("id or whole title", name, "list")),
+        [one] => Ok(one),
+        _ => Err(Failure::Usage(format!("'{}' is ambiguous; give an id", text::clean(name)))),
+    }
 }

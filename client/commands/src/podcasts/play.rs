@@ -14,13 +14,13 @@ use serde_json::json;
 
 use super::args::PlayEpisodeArgs;
 use super::index::{Index, Listed, has_words, unknown};
-use super::service::Service;
+use super::service::{NowPlaying, Service};
 use super::{show, transfer};
 use crate::common::edit::Editor;
 use crate::common::once::{self, RequestId};
 use crate::common::room_library;
 
-/// Later than this in a chapter, `previous` goes to its own start.
+/// After this much of a chapter, `previous` goes to the start of that chapter.
 const RESTART_AFTER: Flicks = Flicks::from_secs(3);
 const NO_CHAPTERS: &str = "this episode has no chapters";
 
@@ -35,14 +35,16 @@ pub(super) async fn play_in(
     args: &PlayEpisodeArgs,
 ) -> Result<(), Failure> {
     let options = service.options;
-    let listed = chosen(service, &args.episode.join(" ")).await?;
+    let listed = find_or_fetch(service, &args.episode.join(" ")).await?;
+    // A book of several files is queued as a whole, beginning with the chosen file.
     let is_part = listed.episode.book && service.page(&listed.row.album_id, 0).await?.total > 1;
-    let (when, done) = match (args.queue, args.next) {
+
+    let (when, verb) = match (args.queue, args.next) {
         (true, _) => ("end", "queued"),
         (_, true) => ("next", "queued"),
         _ => ("now", "playing"),
     };
-    let asked = wire::QueueRequest {
+    let content = wire::QueueRequest {
         room: target.room.to_string(),
         id: if is_part { listed.row.album_id.clone() } else { listed.row.id.clone() },
         first: if is_part { listed.row.id.clone() } else { String::new() },
@@ -50,14 +52,16 @@ pub(super) async fn play_in(
         user: options.user()?,
         ..Default::default()
     };
-    let id = RequestId::open(options, &target.cluster, &("playing the episode", &asked))?;
-    let request = wire::QueueRequest { request: id.text.clone(), ..asked.clone() };
+
+    let request_id = RequestId::open(options, &target.cluster, &("playing the episode", &content))?;
+    let request = wire::QueueRequest { request: request_id.text.clone(), ..content.clone() };
     let queued = room_library::queue(options, &mut target, request).await;
-    let wire::QueueReply { entry, replaced, .. } = id.close(queued)?;
+    let wire::QueueReply { entry, replaced, .. } = request_id.close(queued)?;
+
     let mut object = listed.json();
     object["entry"] = entry.into();
-    object["room"] = asked.room.into();
-    let mut line = format!("{done} {}", rows::name(&listed.row));
+    object["room"] = content.room.into();
+    let mut line = format!("{verb} {}", rows::name(&listed.row));
     if listed.episode.position_ms > 0 {
         line += &format!(" {}", progress(&listed.episode));
     }
@@ -68,36 +72,43 @@ pub(super) async fn play_in(
     Ok(())
 }
 
-/// The default room. Somebody who has none plays in their personal room.
+/// The room to play in. It is the user's personal room with `--alone` or without a default room.
 async fn target(service: &mut Service<'_>, is_alone: bool) -> Result<Target, Failure> {
     let options = service.options;
     if !is_alone {
         return Target::find_to_play(options).await;
-    } else if options.is_room_typed {
+    }
+    if options.is_room_typed {
         return Err(Failure::Usage("give --alone or --room, not both".to_owned()));
     }
+
     let target = Target::personal(options, service.cluster.clone()).await?;
     service.output.remark("this is your personal room, which `jam listen` plays");
     Ok(target)
 }
 
-/// Fetches it if the cluster lacks it.
-async fn chosen(service: &mut Service<'_>, words: &str) -> Result<Listed, Failure> {
+/// Finds the episode that `words` name, and fetches it if the cluster lacks it. Without words, it
+/// is the unfinished episode that was heard last.
+async fn find_or_fetch(service: &mut Service<'_>, words: &str) -> Result<Listed, Failure> {
     if words.is_empty() {
         let last = service.page("started", 0).await?.episodes.into_iter().next();
         let why = "you have no unfinished episode; name one of `jam podcast episodes`";
         return last.map(Listed::of).ok_or_else(|| Failure::refused(ErrorCode::ItemUnknown, why));
     }
+
     let index = Index::load(service).await?;
     let listed = index.episode(words)?;
-    let Some((show, episode)) = listed.in_feed else { return Ok(listed.clone()) };
-    let show = &index.subscriptions[show];
-    transfer::fetch(service, show, &show.feed.episodes[episode]).boxed_local().await
+    let Some(position) = listed.in_feed else { return Ok(listed.clone()) };
+    let show = &index.subscriptions[position.subscription];
+    transfer::fetch(service, show, &show.feed.episodes[position.episode]).boxed_local().await
 }
 
+/// Seeks to the chapter that `words` name, or lists the chapters if there are no words.
 pub(super) async fn chapter(service: &mut Service<'_>, words: &str) -> Result<(), Failure> {
-    let (target, wire::Episode { chapters, .. }, position) = service.playing().await?;
+    let NowPlaying { target, episode, position } = service.playing().await?;
+    let chapters = episode.chapters;
     let current = chapter_at(&chapters, position);
+
     let index = match (words, words.parse::<usize>()) {
         ("", _) => {
             show::print(service.output, show::chapter_lines(&chapters, current), NO_CHAPTERS);
@@ -117,6 +128,7 @@ pub(super) async fn chapter(service: &mut Service<'_>, words: &str) -> Result<()
         (_, Ok(number)) => number.checked_sub(1),
         _ => chapters.iter().position(|chapter| has_words(&chapter.title, words)),
     };
+
     let chapter = index.and_then(|index| chapters.get(index));
     let start_ms = chapter.ok_or_else(|| unknown("chapter", words, "chapter"))?.start_ms;
     let mut editor = Editor::of(service.options, target, service.output);
@@ -133,12 +145,17 @@ pub(super) async fn mark(
         let why = "only a fetched episode can be marked; `jam podcast play` fetches it";
         return Err(Failure::refused(ErrorCode::NotCopied, why));
     }
-    let (clear, user) = (state == "unplayed", service.options.user()?);
-    let asked = wire::SetPositionRequest { id: row.id.clone(), position_ms: u32::MAX, clear, user };
+
+    // A position at the end marks the episode as finished, and `clear` forgets the position.
+    let clear = state == "unplayed";
+    let user = service.options.user()?;
+    let request =
+        wire::SetPositionRequest { id: row.id.clone(), position_ms: u32::MAX, clear, user };
     let sending = once::send(service.options, &mut service.cluster, "the mark", async |node| {
-        node.service(PodcastsClient::new).set_position(asked.clone()).await
+        node.service(PodcastsClient::new).set_position(request.clone()).await
     });
     sending.await?;
+
     service.output.show(
         || json!({"type": "episode", "id": row.id, "title": row.title, "finished": !clear}),
         || format!("marked {} as {state}", text::clean(&row.title)),

@@ -24,28 +24,33 @@ impl<'a> Episodes<'a> {
     pub async fn load(options: &'a Options, output: Output) -> Result<Self, Failure> {
         let mut service = Service::open(options, output, Vec::new()).await?;
         let mut index = Index::load(&mut service).await?;
-        // Those of music folders have no key, and are songs and albums of the library.
-        index.episodes.retain(|it| !it.episode.key.is_empty());
+        // Episodes and shows from music folders have no key. The library lists them as songs and
+        // albums.
+        index.episodes.retain(|listed| !listed.episode.key.is_empty());
         index.shows.retain(|show| !show.key.is_empty());
         Ok(Self { service, index })
     }
 
-    /// Exact titles come first. The name of a show alone finds none of its episodes.
+    /// The episodes that match the words, with exact titles first. The name of a show alone matches
+    /// none of its episodes.
     pub fn matching(&self, words: &str) -> Vec<Row> {
+        if words.trim().is_empty() {
+            return Vec::new();
+        }
+
         let is_match = |listed: &&Listed| {
             let Row { title, album, .. } = &listed.row;
             has_words(title, words)
-                || !has_words(album, words) && has_words(&format!("{album} {title}"), words)
+                || (!has_words(album, words) && has_words(&format!("{album} {title}"), words))
         };
         let mut found: Vec<&Listed> = self.index.episodes.iter().filter(is_match).collect();
-        found.retain(|_| !words.trim().is_empty());
-        found.sort_by_key(|listed| !listed.is(words));
+        found.sort_by_key(|listed| !listed.is_named(words));
         found.into_iter().map(row_of).collect()
     }
 
     /// Whether the words are the id or the whole title of an episode or a show.
     pub fn has_name(&self, words: &str) -> bool {
-        self.index.episodes.iter().any(|listed| listed.is(words))
+        self.index.episodes.iter().any(|listed| listed.is_named(words))
             || self.index.shows.iter().any(|show| is_show(show, words))
     }
 
@@ -53,7 +58,7 @@ impl<'a> Episodes<'a> {
         self.index.episode(words).is_ok()
     }
 
-    /// As `jam podcast play`, with the flags of `jam add`.
+    /// Queues an episode as `jam podcast play` does, but with the flags of `jam add`.
     pub async fn add(
         mut self,
         target: Target,
@@ -65,13 +70,14 @@ impl<'a> Episodes<'a> {
             rows::show(self.service.output, &[row], "");
             return Ok(());
         }
-        let asked = PlayEpisodeArgs {
+
+        let play_args = PlayEpisodeArgs {
             episode: vec![row.id],
             alone: false,
             queue: !args.flags.now && !args.next,
             next: args.next,
         };
-        play_in(&mut self.service, target, &asked).await
+        play_in(&mut self.service, target, &play_args).await
     }
 }
 

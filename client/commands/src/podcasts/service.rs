@@ -1,4 +1,5 @@
-//! What the podcast commands share: the cluster, the subscriptions, and the failures so far.
+//! The state that the podcast commands share: the cluster, the subscriptions, and the failures so
+//! far.
 
 use std::collections::BTreeSet;
 
@@ -33,19 +34,35 @@ pub(super) struct Service<'a> {
     failures: Vec<Failure>,
 }
 
+/// The episode that the default room is playing.
+pub(super) struct NowPlaying {
+    pub target: Target,
+    pub episode: Episode,
+    pub position: Flicks,
+}
+
 impl<'a> Service<'a> {
     pub async fn open(
         options: &'a Options,
         output: Output,
         allowed: Vec<String>,
     ) -> Result<Self, Failure> {
-        let (mut cluster, store) = (options.find().await?, Store::of(options)?);
+        let mut cluster = options.find().await?;
+        let store = Store::of(options)?;
         cluster.allow_slow_answers();
-        let (unplayable, failures) = Default::default();
-        Ok(Self { options, output, cluster, store, allowed, unplayable, failures })
+        Ok(Self {
+            options,
+            output,
+            cluster,
+            store,
+            allowed,
+            unplayable: BTreeSet::new(),
+            failures: Vec::new(),
+        })
     }
 
-    /// All pages.
+    /// Reads all pages of a listing. `id` selects it, as in [`wire::ListEpisodesRequest`]; an empty
+    /// one lists everything.
     pub async fn list(&mut self, id: &str) -> Result<EpisodeList, Failure> {
         let mut all = EpisodeList::default();
         loop {
@@ -60,43 +77,49 @@ impl<'a> Service<'a> {
     }
 
     pub async fn page(&mut self, id: &str, offset: u32) -> Result<EpisodeList, Failure> {
-        let (id, user) = (id.to_owned(), self.options.user()?);
-        let asked = wire::ListEpisodesRequest { id, offset, limit: PAGE_EPISODES, user };
+        let user = self.options.user()?;
+        let request =
+            wire::ListEpisodesRequest { id: id.to_owned(), offset, limit: PAGE_EPISODES, user };
         self.cluster.extend(self.options.deadline);
         let asking = self.cluster.ask("the episodes", async |node, _| {
-            node.service(PodcastsClient::new).list(asked.clone()).await
+            node.service(PodcastsClient::new).list(request.clone()).await
         });
         asking.await
     }
 
+    /// Keeps an upload as an episode, and removes the episodes or shows with the given ids.
     pub async fn change(
         &mut self,
         keep: Option<wire::NewEpisode>,
         remove: Vec<String>,
     ) -> Result<wire::ChangeEpisodesReply, Failure> {
-        let asked = wire::ChangeEpisodesRequest { keep, remove, user: self.options.user()? };
+        let request = wire::ChangeEpisodesRequest { keep, remove, user: self.options.user()? };
         let sending =
             once::send(self.options, &mut self.cluster, "the change of episodes", async |node| {
-                node.service(PodcastsClient::new).change(asked.clone()).await
+                node.service(PodcastsClient::new).change(request.clone()).await
             });
         sending.await
     }
 
-    /// The default room, the episode that it plays, and the position in that.
-    pub async fn playing(&mut self) -> Result<(Target, Episode, Flicks), Failure> {
+    pub async fn playing(&mut self) -> Result<NowPlaying, Failure> {
         let mut target = Target::find(self.options, None).await?;
         let view = View::of(&mut target).await?;
         let sounding = view.room.at(view.settled());
-        let none = || {
+
+        let not_playing = || {
             let why =
                 "the room is not playing an episode or a book; start one with `jam podcast play`";
             Failure::refused(ErrorCode::ItemUnknown, why)
         };
-        let id = Selection::Track(sounding.entry.ok_or_else(none)?.track).to_string();
-        Ok((target, self.page(&id, 0).await?.episodes.pop().ok_or_else(none)?, sounding.position))
+        let entry = sounding.entry.ok_or_else(not_playing)?;
+        let id = Selection::Track(entry.track).to_string();
+        let mut page = self.page(&id, 0).await?;
+        let episode = page.episodes.pop().ok_or_else(not_playing)?;
+        Ok(NowPlaying { target, episode, position: sounding.position })
     }
 
-    /// Notes the failure of one feed or file, unless it is one that the others would have too.
+    /// Records the failure of one feed or file, so that the command can go on. A failure that the
+    /// others would have too is returned instead.
     pub fn skip(&mut self, name: &str, failure: Failure) -> Result<(), Failure> {
         if ends_command(&failure) {
             return Err(failure);
@@ -108,13 +131,14 @@ impl<'a> Service<'a> {
         Ok(())
     }
 
-    /// Prints all noted failures but the last, and returns that.
+    /// Prints all recorded failures but the last, which it returns as the command's error.
     pub fn outcome(&mut self) -> Result<(), Failure> {
         let last = self.failures.pop();
         for failure in self.failures.drain(..) {
-            match self.output.is_json() {
-                true => self.output.fail(&failure),
-                false => self.output.remark(&failure.to_string()),
+            if self.output.is_json() {
+                self.output.fail(&failure);
+            } else {
+                self.output.remark(&failure.to_string());
             }
         }
         last.map_or(Ok(()), Err)
@@ -133,7 +157,8 @@ pub(super) fn failure(error: jam_podcasts::Error) -> Failure {
     Failure::refused(code, error.to_string())
 }
 
-/// Runs work that may take seconds. `jam host` plays on the same task.
+/// Runs work that may take seconds on another thread, because `jam host` refreshes feeds on the
+/// task that also plays.
 pub(super) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
 ) -> Result<T, Failure> {

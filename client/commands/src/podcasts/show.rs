@@ -17,10 +17,18 @@ const NAME_COLUMNS_MAX: usize = 56;
 const NOTHING_YET: &str =
     "nothing here yet; try `jam podcast subscribe URL` or `jam podcast add FILE`";
 
+/// One item of a listing, as JSON and as a table row.
+pub(super) struct Line {
+    object: Value,
+    cells: Vec<String>,
+}
+
 pub(super) fn opml(options: &Options) -> Result<(), Failure> {
-    let all = Store::of(options)?.all()?.into_iter();
-    let mut feeds: Vec<_> = all.map(|it| Outline { title: it.feed.title, url: it.url }).collect();
+    let subscriptions = Store::of(options)?.all()?.into_iter();
+    let mut feeds: Vec<_> =
+        subscriptions.map(|show| Outline { title: show.feed.title, url: show.url }).collect();
     feeds.sort_by_cached_key(|feed| feed.title.to_lowercase());
+
     let file = opml::write(&feeds);
     options.output().show(|| json!({"opml": file}), || file.clone());
     Ok(())
@@ -28,13 +36,17 @@ pub(super) fn opml(options: &Options) -> Result<(), Failure> {
 
 pub(super) async fn shows(service: &mut Service<'_>, limit: Option<usize>) -> Result<(), Failure> {
     let index = Index::load(service).await?;
+
     let line = |show: &PodcastShow| {
-        let (kind, mut object) = (if show.book { "book" } else { "podcast" }, json!(show));
+        let kind = if show.book { "book" } else { "podcast" };
+        let mut object = json!(show);
         object["type"] = kind.into();
         object["subscribed"] = index.is_subscribed(show).into();
         let name = text::fit(&text::song(&show.title, &show.author), NAME_COLUMNS_MAX);
-        (object, vec![text::clean(&show.id), kind.to_owned(), name, episodes::contents(show)])
+        let cells = vec![text::clean(&show.id), kind.to_owned(), name, episodes::contents(show)];
+        Line { object, cells }
     };
+
     let lines = index.shows.iter().take(limit.unwrap_or(usize::MAX)).map(line);
     print(service.output, lines.collect(), NOTHING_YET);
     Ok(())
@@ -46,12 +58,18 @@ pub(super) async fn episodes(
     limit: usize,
 ) -> Result<(), Failure> {
     let index = Index::load(service).await?;
-    let show = (!words.is_empty()).then(|| index.show(words)).transpose()?;
-    let mut all =
-        index.episodes.iter().filter(|it| show.is_none_or(|show| show.id == it.row.album_id));
-    let lines = all.by_ref().take(limit).map(|it| (it.json(), it.cells())).collect();
+    let show = if words.is_empty() { None } else { Some(index.show(words)?) };
+    let mut matching = index
+        .episodes
+        .iter()
+        .filter(|listed| show.is_none_or(|show| show.id == listed.row.album_id));
+
+    let line = |listed: &Listed| Line { object: listed.json(), cells: listed.cells() };
+    let lines = matching.by_ref().take(limit).map(line).collect();
     print(service.output, lines, NOTHING_YET);
-    if let more @ 1.. = all.count() {
+
+    let more = matching.count();
+    if more > 0 {
         service.output.remark(&format!("{more} more; raise --limit to see them"));
     }
     Ok(())
@@ -59,11 +77,12 @@ pub(super) async fn episodes(
 
 pub(super) async fn notes(service: &mut Service<'_>, words: &str) -> Result<(), Failure> {
     let listed = match words {
-        "" => Listed::of(service.playing().await?.1),
+        "" => Listed::of(service.playing().await?.episode),
         _ => Index::load(service).await?.episode(words)?.clone(),
     };
+
     let notes: Vec<String> = listed.episode.notes.lines().map(text::clean).collect();
-    let chapters = chapter_lines(&listed.episode.chapters, None).into_iter().map(|line| line.1);
+    let chapters = chapter_lines(&listed.episode.chapters, None).into_iter().map(|line| line.cells);
     let mut blocks = vec![
         text::table(&[listed.cells()]),
         notes.join("\n"),
@@ -74,28 +93,31 @@ pub(super) async fn notes(service: &mut Service<'_>, words: &str) -> Result<(), 
     Ok(())
 }
 
-pub(super) fn chapter_lines(
-    chapters: &[Chapter],
-    current: Option<usize>,
-) -> Vec<(Value, Vec<String>)> {
-    let line = |(index, Chapter { start_ms, title }): (usize, &Chapter)| {
-        let (id, is_current) = ((index + 1).to_string(), current == Some(index));
+/// A line for each chapter. The one at the index `current` is marked.
+pub(super) fn chapter_lines(chapters: &[Chapter], current: Option<usize>) -> Vec<Line> {
+    let mut lines = Vec::new();
+    for (index, Chapter { start_ms, title }) in chapters.iter().enumerate() {
+        let id = (index + 1).to_string();
+        let is_current = current == Some(index);
+        let object = json!({"type": "chapter", "id": id, "title": title, "start_ms": start_ms, "current": is_current});
+
         let number = format!("{} {id:>2}", if is_current { '>' } else { ' ' });
         let start = text::clock(Flicks::from_millis((*start_ms).into()));
-        let object = json!({"type": "chapter", "id": id, "title": title, "start_ms": start_ms, "current": is_current});
-        (object, vec![number, start, text::clean(title)])
-    };
-    chapters.iter().enumerate().map(line).collect()
+        lines.push(Line { object, cells: vec![number, start, text::clean(title)] });
+    }
+    lines
 }
 
-/// One object or one table row for each line, or the remark `none`.
-pub(super) fn print(output: Output, lines: Vec<(Value, Vec<String>)>, none: &str) {
-    let (objects, rows): (Vec<_>, Vec<_>) = lines.into_iter().unzip();
-    if rows.is_empty() {
-        output.remark(none);
+/// Prints one JSON object for each line, or else a table.
+pub(super) fn print(output: Output, lines: Vec<Line>, if_empty: &str) {
+    if lines.is_empty() {
+        output.remark(if_empty);
     } else if output.is_json() {
-        objects.into_iter().for_each(|object| output.show(|| object, String::new));
+        for line in lines {
+            output.show(|| line.object, String::new);
+        }
     } else {
+        let rows: Vec<Vec<String>> = lines.into_iter().map(|line| line.cells).collect();
         output.line(text::table(&rows));
     }
 }

@@ -1,4 +1,4 @@
-//! One person's subscriptions on this machine: a file for each, which only its owner can read.
+//! Stores one person's subscriptions on this machine, each in a file that only its owner can read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, TryLockError};
@@ -23,22 +23,23 @@ const LOCK_POLL: Duration = Duration::from_millis(100);
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Subscription {
-    /// From the show's first title and author, so that the person's other machines choose the same
-    /// one.
+    /// It is derived from the title and author that the show had at first, so that the person's
+    /// other machines choose the same key.
     pub key: String,
     pub url: String,
-    /// Where the feed was before it moved, the latest first.
+    /// The addresses that the feed had before it moved, the latest first.
     pub former_urls: Vec<String>,
+    /// The private hosts that this subscription may fetch from.
     pub allowed: Vec<String>,
-    /// How many episodes are kept ready. `None`: the default.
+    /// How many episodes are kept ready, or `None` for the default.
     pub latest: Option<u16>,
     pub version: Version,
     pub feed: Feed,
     pub known: KnownEpisodes,
-    /// The keys of the episodes that a refresh has uploaded. It fetches none of them twice, and
-    /// removes no others.
+    /// The keys of the episodes that a refresh has uploaded. A refresh fetches none of them twice,
+    /// and removes no other episodes.
     pub delivered: BTreeSet<String>,
-    /// The id of the cluster that got those, in hex.
+    /// The id of the cluster to which those were uploaded, in hex.
     pub cluster: String,
     /// The keys of episodes that were published again. A refresh replaces their audio, even if they
     /// are in `delivered`.
@@ -46,14 +47,16 @@ pub(super) struct Subscription {
 }
 
 impl Subscription {
-    /// Takes a feed whose episodes have their lasting keys, and notes which were reissued.
+    /// Stores a new feed whose episodes already have their permanent keys, and notes which of them
+    /// were reissued.
     pub fn replace_feed(&mut self, feed: Feed) {
-        let earlier: BTreeMap<_, _> = self.feed.episodes.iter().map(|it| (&it.key, it)).collect();
+        let earlier: BTreeMap<_, _> =
+            self.feed.episodes.iter().map(|old| (&old.key, old)).collect();
         let reissued = feed.episodes.iter().filter(|new| {
             self.reissued.contains(&new.key)
                 || earlier.get(&new.key).is_some_and(|old| is_reissue(new, old))
         });
-        self.reissued = reissued.map(|it| it.key.clone()).collect();
+        self.reissued = reissued.map(|new| new.key.clone()).collect();
         self.feed = feed;
     }
 
@@ -62,14 +65,18 @@ impl Subscription {
     }
 }
 
-/// Some feeds change their dates, or the queries of their URLs, with every request.
+/// Whether an episode was published again. That takes both a later date and another file or title,
+/// since some feeds change their dates, or the queries of their URLs, with every request.
 fn is_reissue(new: &Episode, old: &Episode) -> bool {
     let is_same_file = new.audio_url.split('?').next() == old.audio_url.split('?').next();
-    (1..new.published_unix).contains(&old.published_unix)
-        && (!is_same_file || new.title != old.title)
+    // A date of 0 is unknown.
+    let is_later = old.published_unix > 0 && old.published_unix < new.published_unix;
+    is_later && (!is_same_file || new.title != old.title)
 }
 
-pub(crate) struct Store(PathBuf);
+pub(crate) struct Store {
+    folder: PathBuf,
+}
 
 impl Store {
     pub fn of(options: &Options) -> Result<Self, Failure> {
@@ -82,26 +89,26 @@ impl Store {
     }
 
     pub(super) fn named(options: &Options, name: &str) -> Result<Self, Failure> {
-        Ok(Self(options.state_dir()?.join(FOLDER).join(name)))
+        Ok(Self { folder: options.state_dir()?.join(FOLDER).join(name) })
     }
 
     /// The names of the stores of everybody on this machine.
     pub(super) fn names(options: &Options) -> Result<Vec<String>, Failure> {
-        let all = Self(options.state_dir()?.join(FOLDER));
-        let folders = all.optional(fs::read_dir(&all.0))?.into_iter().flatten().flatten();
-        Ok(folders.filter_map(|it| it.file_name().into_string().ok()).collect())
+        let parent = Self { folder: options.state_dir()?.join(FOLDER) };
+        let folders = parent.entries()?;
+        Ok(folders.iter().filter_map(|folder| folder.file_name().into_string().ok()).collect())
     }
 
     /// Removes all subscriptions.
     pub fn clear(&self) -> Result<(), Failure> {
-        self.optional(fs::remove_dir_all(&self.0)).map(drop)
+        self.optional(fs::remove_dir_all(&self.folder)).map(drop)
     }
 
     pub(super) fn keys(&self) -> Result<BTreeSet<String>, Failure> {
-        let files = self.optional(fs::read_dir(&self.0))?.into_iter().flatten().flatten();
+        let files = self.entries()?;
         let key =
             |file: fs::DirEntry| Some(file.file_name().to_str()?.strip_suffix(".json")?.to_owned());
-        Ok(files.filter_map(key).collect())
+        Ok(files.into_iter().filter_map(key).collect())
     }
 
     pub(super) fn all(&self) -> Result<Vec<Subscription>, Failure> {
@@ -110,7 +117,7 @@ impl Store {
 
     pub(super) fn read(&self, key: &str) -> Result<Option<Subscription>, Failure> {
         let Some(bytes) = self.optional(fs::read(self.path(key)))? else { return Ok(None) };
-        // The parser's message could quote a URL.
+        // The parser's error is dropped, because its message could quote a URL.
         serde_json::from_slice(&bytes).map(Some).map_err(|_| {
             let what = format!(
                 "can't use {}; delete it, and subscribe again",
@@ -120,44 +127,56 @@ impl Store {
         })
     }
 
-    /// The caller holds its lock.
+    /// Replaces a subscription's file atomically. The caller must hold the subscription's lock.
     pub(super) fn write(&self, subscription: &Subscription) -> Result<(), Failure> {
         let write = || -> io::Result<()> {
-            let mut file = NamedTempFile::new_in(&self.0)?;
+            let mut file = NamedTempFile::new_in(&self.folder)?;
             file.write_all(&serde_json::to_vec(subscription)?)?;
             file.as_file().sync_all()?;
             file.persist(self.path(&subscription.key))?;
-            system::sync_path(&self.0)
+            system::sync_path(&self.folder)
         };
         write().map_err(|error| self.failed(error))
     }
 
-    /// The caller holds its lock.
+    /// The caller must hold the subscription's lock.
     pub(super) fn remove(&self, key: &str) -> Result<(), Failure> {
         self.optional(fs::remove_file(self.path(key))).map(drop)
     }
 
     /// Waits until no other process works on a subscription. Closing the file unlocks it.
     pub(super) async fn lock(&self, key: &str, mut output: Output) -> Result<File, Failure> {
-        let made = system::create_private_folder(&self.0);
+        let made = system::create_private_folder(&self.folder);
         let file = made.and_then(|()| File::create(self.path(key).with_extension("lock")));
         let file = file.map_err(|error| self.failed(error))?;
+
         loop {
             match system::try_lock(&file) {
                 Ok(()) => return Ok(file),
                 Err(TryLockError::WouldBlock) => {}
                 Err(TryLockError::Error(error)) => return Err(self.failed(error)),
             }
+
+            // The remark is printed only once.
             output.remark("waiting for another refresh of this podcast");
             output = Output::silent();
             tokio::time::sleep(LOCK_POLL).await;
         }
     }
 
-    fn path(&self, key: &str) -> PathBuf {
-        self.0.join(format!("{key}.json"))
+    /// The entries of the folder, which need not exist. Entries that can't be read are left out.
+    fn entries(&self) -> Result<Vec<fs::DirEntry>, Failure> {
+        let Some(entries) = self.optional(fs::read_dir(&self.folder))? else {
+            return Ok(Vec::new());
+        };
+        Ok(entries.flatten().collect())
     }
 
+    fn path(&self, key: &str) -> PathBuf {
+        self.folder.join(format!("{key}.json"))
+    }
+
+    /// Turns a missing file into `None`, and any other error into a failure.
     fn optional<T>(&self, result: io::Result<T>) -> Result<Option<T>, Failure> {
         match result {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -166,6 +185,9 @@ impl Store {
     }
 
     fn failed(&self, error: io::Error) -> Failure {
-        Failure::local(format!("can't use the subscriptions in {}", text::path(&self.0)), error)
+        Failure::local(
+            format!("can't use the subscriptions in {}", text::path(&self.folder)),
+            error,
+        )
     }
 }

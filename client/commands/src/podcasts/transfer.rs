@@ -23,6 +23,7 @@ use super::service::{Service, blocking, failure};
 use super::store::Subscription;
 use crate::common::progress::Progress;
 
+/// Downloads an episode with its cover and chapters, and uploads it to the cluster.
 pub(super) async fn fetch(
     service: &mut Service<'_>,
     show: &Subscription,
@@ -34,23 +35,27 @@ pub(super) async fn fetch(
     // The node learns the file's name, so it is not the one in the URL.
     let path = folder.path().join("Episode");
     let mut file = File::create(&path).map_err(local)?;
+
     service.output.remark(&format!("fetching {}", text::clean(&episode.title)));
-    let (url, known) = (episode.audio_url.as_str(), Version::default());
+    let url = episode.audio_url.as_str();
+    let known = Version::default();
     let request = Request { url, allowed: &allowed, limits: Limits::EPISODE, known };
     request.send(&mut file).await.map_err(failure)?;
-    if let Some(picture) = extra(show.feed.picture_url.as_deref(), &allowed).await {
+    if let Some(picture) = fetch_optional(show.feed.picture_url.as_deref(), &allowed).await {
         fs::write(folder.path().join("cover.jpg"), picture).map_err(local)?;
     }
-    // Inserted advertisements shift the times, and only the file's own chapters follow that.
+
+    // Inserted advertisements shift the times, and only the file's own chapters account for that.
     let audio = path.clone();
     let mut chapters = blocking(move || Ok(chapters_of(&audio))).await?;
     if chapters.is_empty() {
-        let linked = extra(episode.chapters_url.as_deref(), &allowed).await;
-        let linked = linked.map(|json| chapters::of_json(&json)).filter(|it| !it.is_empty());
+        let json = fetch_optional(episode.chapters_url.as_deref(), &allowed).await;
+        let linked = json.map(|json| chapters::of_json(&json)).filter(|linked| !linked.is_empty());
         chapters = linked.unwrap_or_else(|| episode.chapters.clone());
     }
     redact_chapters(&mut chapters, &[show.url.as_str(), url]);
-    let new = NewEpisode { chapters: wire_chapters(&chapters), ..described(show, episode) };
+
+    let new = NewEpisode { chapters: wire_chapters(&chapters), ..describe(show, episode) };
     match keep(service, &path, new.clone()).boxed_local().await {
         Err(refusal) if refusal.code() == ErrorCode::UnsupportedSong => {
             let unified = blocking(move || unify(&path)).await?.ok_or(refusal)?;
@@ -65,22 +70,25 @@ pub(super) async fn fetch(
 pub(super) async fn rename(
     service: &mut Service<'_>,
     show: &Subscription,
-    held: &Listed,
+    listed: &Listed,
 ) -> Result<(), Failure> {
-    if let Some(entry) = show.feed.episodes.iter().find(|it| it.key == held.episode.key)
-        && cut_tag(jam_media::clean(&entry.title)) != held.row.title
-        && !held.row.track.is_empty()
+    if let Some(entry) = show.feed.episodes.iter().find(|entry| entry.key == listed.episode.key)
+        && cut_tag(jam_media::clean(&entry.title)) != listed.row.title
+        && !listed.row.track.is_empty()
         && !show.reissued.contains(&entry.key)
     {
-        let (track, chapters) = (held.row.track.clone(), held.episode.chapters.clone());
-        let new = NewEpisode { track, chapters, ..described(show, entry) };
+        let new = NewEpisode {
+            track: listed.row.track.clone(),
+            chapters: listed.episode.chapters.clone(),
+            ..describe(show, entry)
+        };
         service.change(Some(new), Vec::new()).await?;
     }
     Ok(())
 }
 
-/// Without its track and chapters.
-fn described(show: &Subscription, episode: &Episode) -> NewEpisode {
+/// Describes an episode for the cluster, without its track and chapters.
+fn describe(show: &Subscription, episode: &Episode) -> NewEpisode {
     NewEpisode {
         show_key: show.key.clone(),
         key: episode.key.clone(),
@@ -95,7 +103,8 @@ fn described(show: &Subscription, episode: &Episode) -> NewEpisode {
     }
 }
 
-/// The converted file, if the episode was refused for changing its format. Blocks.
+/// Converts an episode whose audio format changes midway, and returns the new file. It returns
+/// `None` for any other episode. It blocks.
 fn unify(episode: &Path) -> Result<Option<PathBuf>, Failure> {
     let output = episode.with_file_name("Converted episode");
     let done = joined::unify(episode, &output, jam_media::Limits { secs_max: SONG_SECS_MAX });
@@ -103,7 +112,7 @@ fn unify(episode: &Path) -> Result<Option<PathBuf>, Failure> {
         .map_err(|error| Failure::refused(ErrorCode::UnsupportedSong, error.to_string()))
 }
 
-/// Uploads a file, converted if need be, and keeps it as an episode.
+/// Uploads a file, converted if necessary, and keeps it as an episode.
 pub(super) async fn keep(
     service: &mut Service<'_>,
     path: &Path,
@@ -112,29 +121,37 @@ pub(super) async fn keep(
     let plan = Plan { files: vec![path.to_owned()], ..Plan::default() };
     let mut song = Preparer::default().prepare(&plan, 0).await?;
     song.as_own = true;
-    // What is no audio may be an error page that repeats the URL, so it is not offered to the node.
+    // A file that is not audio may be an error page that repeats the URL, so it is not offered to
+    // the node.
     if let Err(refusal) = &song.details {
         return Err(jam_listener::songs::prepare::unsupported(refusal.clone()));
     }
+
     let progress = Progress::new(&plan, !service.output.is_json() && !service.options.quiet);
     let bar = progress.song(0, &text::clean(&new.title), song.file.size());
-    let (moving, patience) = (bar.clone(), service.options.deadline);
+    let stage_bar = bar.clone();
+    let deadline = service.options.deadline;
     let uploaded =
-        upload(&mut service.cluster, &song, patience, move |stage| moving.show(stage)).await;
+        upload(&mut service.cluster, &song, deadline, move |stage| stage_bar.show(stage)).await;
     bar.end();
     uploaded?;
+
     let new = NewEpisode { track: song.id.to_string(), ..new };
-    Ok(Listed::of(service.change(Some(new), Vec::new()).await?.kept.unwrap_or_default()))
+    let reply = service.change(Some(new), Vec::new()).await?;
+    Ok(Listed::of(reply.kept.unwrap_or_default()))
 }
 
-/// Blocks.
+/// Reads the chapters of a file. One that can't be opened has none, and its upload reports the
+/// error. It blocks.
 pub(super) fn chapters_of(path: &Path) -> Vec<Chapter> {
     let read = jam_media::file(path).map(jam_media::read_chapters).unwrap_or_default();
-    read.into_iter().map(|it| Chapter { start_ms: it.start_ms, title: it.title }).collect()
+    read.into_iter()
+        .map(|chapter| Chapter { start_ms: chapter.start_ms, title: chapter.title })
+        .collect()
 }
 
-/// A picture or a chapters file. The episode plays without it.
-async fn extra(url: Option<&str>, allowed: &[String]) -> Option<Vec<u8>> {
+/// Downloads a picture or a chapters file. The episode plays without it, so a failure gives `None`.
+async fn fetch_optional(url: Option<&str>, allowed: &[String]) -> Option<Vec<u8>> {
     let mut body = Vec::new();
     let request = Request { url: url?, allowed, limits: Limits::EXTRA, known: Version::default() };
     request.send(&mut body).await.ok()?;
