@@ -1,4 +1,4 @@
-//! The first order of a room, from its queue and from the cursors of feature level 11.
+//! Builds the first order of a room, from its queue and from the cursors of feature level 11.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,10 +19,12 @@ impl RoomOrders {
         let queue = room.queue_at(time);
         let radio = view.library.radio.room(room.code());
         let row = |(rank, entry): (u64, &Entry)| {
-            let placement = match radio.is_some_and(|radio| radio.entries.contains(&entry.id)) {
-                true => Placement::Pick,
-                false if room.is_pinned(entry.id) => Placement::Pinned,
-                false => Placement::InTurn,
+            let placement = if radio.is_some_and(|radio| radio.entries.contains(&entry.id)) {
+                Placement::Pick
+            } else if room.is_pinned(entry.id) {
+                Placement::Pinned
+            } else {
+                Placement::InTurn
             };
             Row { rank, placement, album_gain: view.album_gain_in(entry), ..Row::of_entry(entry) }
         };
@@ -42,16 +44,18 @@ impl RoomOrders {
         };
 
         for cursor in view.library.rooms.cursors_of(room.code()) {
-            match cursor.plan.background {
-                true => self.adopt_list(view, &mut order, cursor, room, &queue),
-                false => adopt_album(view, &mut order, cursor, room),
+            if cursor.plan.background {
+                self.adopt_list(view, &mut order, cursor, room, &queue);
+            } else {
+                adopt_album(view, &mut order, cursor, room);
             }
         }
         order
     }
 
-    /// The list goes on with its waiting entries as they stand, and then with the songs that it had
-    /// not taken.
+    /// Turns a background cursor into the order's list. The list continues with the cursor's
+    /// waiting entries in their present order, and then with the songs that the cursor had not
+    /// taken.
     fn adopt_list(
         &self,
         view: View<'_>,
@@ -63,36 +67,56 @@ impl RoomOrders {
         let plan = &cursor.plan;
         let songs = cursor_songs(view, cursor, room);
         let (current, waiting) = adopt_entries(view.core, order, cursor, room, queue, &songs);
+
         let selection = plan.selection.clone();
         let title = plan.title.clone();
         let list_plan = ListPlan { selection, title, ..ListPlan::default() };
         let mut list = List::new(list_plan, cursor.by.clone(), plan.seed, plan.first as u32);
         list.id = cursor.id.0;
         list.songs = songs.clone();
+
+        // An unshuffled list continues after its leading songs that are done. Any other song that
+        // is done is marked as taken.
+        let is_shuffled = plan.seed != 0;
         let is_done = |slot: &Slot| has_taken(cursor, *slot) && !waiting.contains(&slot.key);
         let passed =
-            if plan.seed == 0 { songs.iter().take_while(|it| is_done(it)).count() } else { 0 };
-        list.taken = songs[passed..].iter().filter(|it| is_done(it)).map(|it| it.key).collect();
+            if is_shuffled { 0 } else { songs.iter().take_while(|slot| is_done(slot)).count() };
+        list.taken =
+            songs[passed..].iter().filter(|slot| is_done(slot)).map(|slot| slot.key).collect();
         list.position = songs[..passed].last().map_or(0, |slot| slot.key);
-        if let Some(slot) = current.filter(|slot| plan.seed != 0 || slot.key == list.position) {
+
+        if let Some(slot) = current.filter(|slot| is_shuffled || slot.key == list.position) {
             list.position = slot.key;
             order.current = Some(list.row(slot));
             order.entries.insert(queue[0].id, RowId::List(slot.key));
-            // In order, the list itself has the earlier songs.
-            order.history.retain(|_| plan.seed != 0);
-        }
-        if !list.remaining().map(|slot| slot.key).take(waiting.len()).eq(waiting.iter().copied()) {
-            let next = list.remaining().map(|slot| slot.key).find(|key| !waiting.contains(key));
-            for key in &waiting {
-                // A cursor has far fewer entries than a list has moves.
-                list.move_before(*key, next.unwrap_or(0)).ok();
+            // An unshuffled list has the earlier songs itself.
+            if !is_shuffled {
+                order.history.clear();
             }
         }
+
+        move_to_front(&mut list, &waiting);
         if cursor.has_ended && songs.iter().any(|slot| !has_taken(cursor, *slot)) {
             list.stop(|slot| waiting.contains(&slot.key));
         }
+
         order.list = Some(list);
         self.renew_excerpt(view, room.code(), order);
+    }
+}
+
+/// Makes the songs with these keys the next ones of a list, in this order.
+fn move_to_front(list: &mut List, keys: &[u32]) {
+    let are_next = list.remaining().map(|slot| slot.key).take(keys.len()).eq(keys.iter().copied());
+    if are_next {
+        return;
+    }
+
+    let follower = list.remaining().map(|slot| slot.key).find(|key| !keys.contains(key));
+    for key in keys {
+        // The limit on moves refuses nothing here, because a cursor has far fewer entries than
+        // that.
+        let _ = list.move_before(*key, follower.unwrap_or(0));
     }
 }
 
@@ -100,26 +124,33 @@ impl RoomOrders {
 fn adopt_album(view: View<'_>, order: &mut Order, cursor: &Cursor, room: &Room) {
     let plan = &cursor.plan;
     let group = cursor.id.0;
-    let is_own = |row: &Row| cursor.entries.iter().any(|it| RowId::Request(it.0) == row.id);
-    order.requests.iter_mut().filter(|row| is_own(row)).for_each(|row| row.group = group);
+    let is_own = |row: &Row| cursor.entries.iter().any(|entry| RowId::Request(entry.0) == row.id);
+    for row in order.requests.iter_mut().filter(|row| is_own(row)) {
+        row.group = group;
+    }
+
     let at = match order.requests.iter().rposition(is_own) {
         Some(last) => last + 1,
         None if order.current.iter().any(is_own) => 0,
         None => order.requests.len(),
     };
 
-    let left = cursor_songs(view, cursor, room).into_iter().filter(|it| !has_taken(cursor, *it));
-    let rows = left.map(|slot| Row { group, ..Row::of_item(Some(slot.item), &cursor.by) });
+    let unqueued =
+        cursor_songs(view, cursor, room).into_iter().filter(|slot| !has_taken(cursor, *slot));
+    let rows = unqueued.map(|slot| Row { group, ..Row::of_item(Some(slot.item), &cursor.by) });
     let rows: Vec<Row> = rows.take(QUEUE_ENTRIES_MAX).map(|row| order.numbered(row)).collect();
     order.requests.splice(at..at, rows);
-    (0..).zip(&mut order.requests).for_each(|(rank, row)| row.rank = rank);
+    for (rank, row) in (0..).zip(&mut order.requests) {
+        row.rank = rank;
+    }
+
     let selection = plan.selection.clone();
     let title = plan.title.clone();
     order.groups.push(RequestGroup { id: group, selection, title, shuffle: plan.seed != 0 });
 }
 
-/// Takes a cursor's entries out of the requests. Returns its current song, and the keys of the
-/// waiting ones.
+/// Takes a cursor's entries out of the requests. Returns the cursor's current song, and the keys of
+/// its waiting songs.
 fn adopt_entries(
     core: &Core,
     order: &mut Order,
@@ -128,6 +159,7 @@ fn adopt_entries(
     queue: &[Entry],
     songs: &[Slot],
 ) -> (Option<Slot>, Vec<u32>) {
+    // An entry names only its track, so the cursor's songs are looked up by that.
     let mut taken = BTreeMap::<_, Vec<Slot>>::new();
     for slot in songs.iter().filter(|slot| has_taken(cursor, **slot)) {
         let track = core.library.item(slot.item).and_then(|item| item.track);
@@ -144,21 +176,25 @@ fn adopt_entries(
         if !is_own && !is_repeated {
             continue;
         }
+
         let Some(slot) = taken.get_mut(&Some(entry.track)).and_then(Vec::pop) else { continue };
         if at == 0 {
             current = Some(slot);
             continue;
         }
-        adopted.extend(order.entries.insert(entry.id, RowId::List(slot.key)));
+        if let Some(request) = order.entries.insert(entry.id, RowId::List(slot.key)) {
+            adopted.insert(request);
+        }
         if is_own || cursor.has_ended {
             waiting.insert(0, slot.key);
         }
     }
+
     order.requests.retain(|row| !adopted.contains(&row.id));
     (current, waiting)
 }
 
-/// A cursor's songs in its order, from its first song on.
+/// A cursor's songs in play order, from its first song on.
 fn cursor_songs(view: View<'_>, cursor: &Cursor, room: &Room) -> Vec<Slot> {
     let viewer = view.viewer(cursor.by.id(), false, Some(room.code()));
     let members = Selection::parse(&cursor.plan.selection)

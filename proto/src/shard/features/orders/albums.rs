@@ -1,5 +1,5 @@
-//! Chooses the one gain of an album that a room plays from its list or was asked for, before all of
-//! its songs are measured.
+//! Chooses one gain for an album that a room plays, even before all of its songs are measured. The
+//! album may be part of the room's list, or a request.
 //!
 //! The album's first entry gets the lowest gain of its songs, in which an estimate stands for each
 //! song without a copy. All later entries repeat that gain. It is read from the room, so it needs
@@ -15,8 +15,8 @@ use crate::order::{Order, Row, RowId};
 use crate::room::Room;
 use crate::shard::Core;
 
-/// A list's excerpt may end within a run of this many songs, so the library's whole album stands
-/// for such a run.
+/// A *run* is a sequence of adjacent songs from one album. A list's excerpt may end within a run of
+/// this many songs, so the library's whole album is used for such a run.
 const LONG_RUN: usize = 60;
 /// Bounds the work for a folder of untagged songs that counts as one album.
 const ALBUM_SONGS_MAX: usize = 1_000;
@@ -25,26 +25,39 @@ const ALBUM_SONGS_MAX: usize = 1_000;
 struct Section {
     /// None of its entries has a lower number.
     first_entry: u64,
-    /// In play order, also those that were played.
-    songs: Vec<(RowId, ItemId)>,
+    /// Its songs in play order, including those that were played.
+    songs: Vec<SectionSong>,
+}
+
+struct SectionSong {
+    row: RowId,
+    item: ItemId,
 }
 
 impl Section {
+    /// Returns `None` for a song that was requested by itself.
     fn of(order: &Order, row: &Row) -> Option<Self> {
-        if row.id.key().is_some() {
+        if matches!(row.id, RowId::List(_)) {
             let list = order.list.as_ref()?;
-            let songs = list.playable().map(|slot| (RowId::List(slot.key), slot.item));
+            let songs = list
+                .playable()
+                .map(|slot| SectionSong { row: RowId::List(slot.key), item: slot.item });
             return Some(Self { first_entry: list.id, songs: songs.collect() });
         }
+        if row.group == 0 {
+            return None;
+        }
+
         let played = order.earlier.iter().chain(&order.history);
         let rows = played.chain(&order.current).chain(&order.requests);
+        let group = rows.filter(|other| other.group == row.group);
         let songs =
-            rows.filter(|it| it.group == row.group).filter_map(|it| Some((it.id, it.item?)));
-        (row.group != 0).then(|| Self { first_entry: row.group, songs: songs.collect() })
+            group.filter_map(|other| Some(SectionSong { row: other.id, item: other.item? }));
+        Some(Self { first_entry: row.group, songs: songs.collect() })
     }
 }
 
-/// The song for a new entry of a row.
+/// The song for a new entry of a row, at its album's gain if it has one.
 pub(super) fn levelled(
     core: &Core,
     song: Arc<Song>,
@@ -61,26 +74,30 @@ pub(super) fn levelled(
     }
 }
 
-/// `None` unless a neighbour of the row is from its album. A book is heard once, so an estimate
-/// would leave all of it too quiet.
+/// The gain of the album that a row is played as part of. Returns `None` unless a neighbour of the
+/// row is from the same album.
 fn album_gain(core: &Core, row: &Row, order: &Order, room: &Room) -> Option<Gain> {
     if row.is_from_list {
         return last_album_gain(core, row, room);
     }
-    let item = core.library.item(row.item?).filter(|it| !core.library.is_spoken(it.id))?;
+
+    // A book is heard only once, so an estimate would leave all of it too quiet.
+    let item = core.library.item(row.item?).filter(|item| !core.library.is_spoken(item.id))?;
     let Section { first_entry, songs } = Section::of(order, row)?;
     let album = item.details().album_group()?;
-    let (before, rest) = songs.split_at(songs.iter().position(|(id, _)| *id == row.id)?);
-    let mut run = run_in(core, album, before.iter().rev().map(|(_, item)| *item));
-    run.extend(run_in(core, album, rest.iter().map(|(_, item)| *item)));
+
+    let (before, rest) = songs.split_at(songs.iter().position(|song| song.row == row.id)?);
+    let mut run = run_in(core, album, before.iter().rev().map(|song| song.item));
+    run.extend(run_in(core, album, rest.iter().map(|song| song.item)));
     if run.len() < 2 {
         return None;
     }
     if run.len() >= LONG_RUN {
-        let present = core.library.items_in(album).filter(|it| !it.is_missing);
+        let present = core.library.items_in(album).filter(|item| !item.is_missing);
         run.extend(present.take(ALBUM_SONGS_MAX));
     }
 
+    // If the run already has an entry, its gain is repeated.
     let is_of_run = |entry: &Entry| {
         entry.id.0 >= first_entry && run.iter().any(|item| item.track == Some(entry.track))
     };
@@ -99,22 +116,23 @@ fn last_album_gain(core: &Core, row: &Row, room: &Room) -> Option<Gain> {
     core.album_gain_in(&last.song)
 }
 
-/// The first of `items`, as far as they are from this album.
+/// The leading items that are from this album, up to [`LONG_RUN`] of them.
 fn run_in(core: &Core, album: Group, items: impl Iterator<Item = ItemId>) -> Vec<&Arc<Item>> {
-    let of_album = |id| core.library.item(id).filter(|it| core.library.is_in(album, it.id));
+    let of_album = |id| core.library.item(id).filter(|item| core.library.is_in(album, item.id));
     items.map_while(of_album).take(LONG_RUN).collect()
 }
 
-/// A quiet song that somebody requested by itself has a gain that is too high for the others.
+/// Whether an entry's gain may be used for its whole album. A quiet song that somebody requested by
+/// itself has a gain that is too high for the others.
 fn may_lead_album(core: &Core, entry: &Entry) -> bool {
     entry.gain <= Gain::ESTIMATE_MAX || core.album_gain_in(entry).is_some()
 }
 
-/// `None`: the song is silent.
+/// A song's measured gain, or an estimate if it has no copy. Returns `None` if the song is silent.
 fn expected_gain(core: &Core, item: &Item) -> Option<Gain> {
     if let Some(song) = item.current_track().and_then(|track| core.songs.get(&track)) {
         return song.own_gain;
     }
-    let tagged = item.details().replay_gain.and_then(|it| it.album_gain.or(it.track_gain));
+    let tagged = item.details().replay_gain.and_then(|tags| tags.album_gain.or(tags.track_gain));
     Some(tagged.map_or(Gain::ESTIMATE, Gain::estimated_from_tag))
 }

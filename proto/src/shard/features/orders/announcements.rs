@@ -16,7 +16,7 @@ use crate::shard::features::{Act, View};
 use crate::wire::log::v1::Placement;
 
 impl RoomOrders {
-    /// Has a clip play after the current song, unless it waits or plays already.
+    /// Queues a clip to play after the current song, unless it is already waiting or playing.
     pub(in crate::shard) fn queue_announcement(
         &mut self,
         cx: &mut dyn Context,
@@ -34,12 +34,14 @@ impl RoomOrders {
         if order.current.iter().chain(&order.requests).any(|row| announces(row, clip.track)) {
             return Ok(Vec::new());
         }
-
         songs::expect_entry_fits(cx, clip, act)?;
+
+        // It goes behind the announcements that are already waiting.
         let row = Row { placement: Placement::Pinned, ..Row::of_song(clip, None, act.by) };
         let row = order.numbered(row);
         let earlier = order.requests.iter().take_while(|row| row.by.is_announcement()).count();
         order.requests.insert(earlier, row);
+
         self.current.expect_space(code, &order)?;
         Ok(self.store_order(cx, order, Cause::Edit(None), act))
     }
@@ -57,22 +59,23 @@ impl RoomOrders {
         if !order.requests.iter().any(|row| announces(row, track)) {
             return Vec::new();
         }
+
         order.requests.retain(|row| !announces(row, track));
         self.store_order(cx, order, Cause::Edit(None), act)
     }
 
-    /// The announcements behind the current song.
+    /// The announcements that wait behind the current song.
     pub(in crate::shard::features) fn waiting_announcements(
         &self,
         view: View<'_>,
         act: Act<'_>,
     ) -> Vec<Row> {
-        let requests = self.order_for(view, act).map(|order| order.requests).unwrap_or_default();
-        requests.into_iter().filter(|row| row.by.is_announcement()).collect()
+        let Ok(order) = self.order_for(view, act) else { return Vec::new() };
+        order.requests.into_iter().filter(|row| row.by.is_announcement()).collect()
     }
 
-    /// Brings back the announcements that a clear has just removed. Undoing it then leaves them
-    /// out.
+    /// Restores the announcements that a clear has just removed. Undoing that clear then leaves
+    /// them out.
     pub(in crate::shard) fn keep_announcements(
         &mut self,
         cx: &mut dyn Context,
@@ -93,8 +96,8 @@ impl RoomOrders {
         self.store_order(cx, order, Cause::Edit(None), act)
     }
 
-    /// Clears all but the song that follows the current announcement. `None`: there is no such
-    /// song, and nothing has changed.
+    /// If an announcement is playing, clears all but the song that follows it. Returns `None` and
+    /// changes nothing if there is no such song.
     pub(in crate::shard) fn clear_after_announced_song(
         &mut self,
         cx: &mut dyn Context,
@@ -113,6 +116,7 @@ impl RoomOrders {
             !row.by.is_announcement() && songs::is_playable(cx.view(), &order, row, room)
         };
         let song = order.upcoming().find(is_song)?.id;
+
         self.remember_cleared(cx.view(), act);
         // Undoing the clear must not bring the song a second time.
         if let Some(mut cleared) = self.cleared.get(act.code).cloned() {

@@ -21,15 +21,16 @@ use crate::shard::features::{Act, View};
 use crate::wire::log::v1 as log;
 use log::change_order::Kind;
 
-/// For a check of rights: an entry that is neither current nor the sender's.
-pub(super) const ANY: EntryId = EntryId(0);
+/// A placeholder for checks of rights. It stands for an entry that is neither current nor the
+/// sender's.
+pub(super) const ANY_ENTRY: EntryId = EntryId(0);
 
 /// What a change reports besides the room's revision.
 pub(in crate::shard) enum Report {
     Nothing,
     /// The first new entry.
     Entry(EntryId),
-    /// The upvotes of a row, or the requests that came back or went.
+    /// The number of a row's upvotes, or of the requests that were restored or removed.
     Count(Count),
 }
 
@@ -43,6 +44,7 @@ impl Encode for Report {
     }
 }
 
+/// The events of a change, and what it reports.
 type Changed = Result<(Vec<Event>, Report), Rejection>;
 
 impl RoomOrders {
@@ -56,9 +58,12 @@ impl RoomOrders {
         let code = &RoomCode::parse(&change.room).map_err(Malformed::from)?;
         let act = Act { code, by: &sender.author, times };
         let excerpt = change.excerpt.as_ref();
+
         let (events, value) = match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
+            // The leader proposes this on its own, so no rights are checked.
             Kind::Fill(fill) => {
-                (self.fill(cx, ItemId(fill.unplayable), excerpt, act)?, Report::Nothing)
+                let events = self.fill(cx, ItemId(fill.unplayable), excerpt, act)?;
+                (events, Report::Nothing)
             }
             kind => {
                 check_user_name(act.by).map_err(Malformed::from)?;
@@ -69,12 +74,15 @@ impl RoomOrders {
                 edited
             }
         };
+
         if !events.is_empty() {
             applied.events.push((code.clone(), events));
         }
         Ok(Revised { revision: cx.rooms[code].revision().0, value })
     }
 
+    /// Brings a room's queue up to date with its order. `unplayable` is an item whose file can't be
+    /// copied, and its rows are removed.
     fn fill(
         &mut self,
         cx: &mut dyn Context,
@@ -83,11 +91,13 @@ impl RoomOrders {
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
         let mut order = self.order_for(cx.view(), act)?;
-        let total =
-            |order: &Order| order.requests.len() + order.list().map_or(0, |it| it.total as usize);
-        let before = total(&order);
+        let total = |order: &Order| {
+            order.requests.len() + order.list().map_or(0, |list| list.total as usize)
+        };
+        let total_before = total(&order);
+
         // An outdated excerpt must not hold up the queue. The leader sends another.
-        take_excerpt(&mut order, excerpt).ok();
+        let _ = take_excerpt(&mut order, excerpt);
         #[cfg(feature = "planted")]
         if let Some(list) = order.list_mut().filter(|list| list.seed != 0)
             && crate::planted::OrderBug::ForgetfulShuffle.is_planted()
@@ -96,20 +106,24 @@ impl RoomOrders {
         }
 
         // The room does not wait for a song that the list has left out meanwhile.
-        let is_left_out = |row: &Row| row.id.key().is_some() && order.row(row.id).is_none();
+        let is_left_out =
+            |row: &Row| matches!(row.id, RowId::List(_)) && order.row(row.id).is_none();
         if order.is_switching() && order.current.as_ref().is_some_and(is_left_out) {
             order.defer_current();
         }
 
-        let is_bad = |row: &Row| row.item == Some(unplayable);
-        let awaited = order.current.take_if(|row| order.switch.is_some() && is_bad(row));
-        for row in order.upcoming().filter(is_bad).chain(awaited).collect::<Vec<_>>() {
+        let is_unplayable = |row: &Row| row.item == Some(unplayable);
+        let awaited = order.current.take_if(|row| order.switch.is_some() && is_unplayable(row));
+        let rows: Vec<Row> = order.upcoming().filter(is_unplayable).chain(awaited).collect();
+        for row in rows {
             order.remove(row.id)?;
         }
-        let cause = if total(&order) == before { Cause::Upkeep } else { Cause::Edit(None) };
+
+        let cause = if total(&order) == total_before { Cause::Upkeep } else { Cause::Edit(None) };
         Ok(self.store_order(cx, order, cause, act))
     }
 
+    /// Applies a change that a person has asked for.
     fn edit_order(
         &mut self,
         cx: &mut dyn Context,
@@ -117,7 +131,8 @@ impl RoomOrders {
         excerpt: Option<&log::Excerpt>,
         act: Act<'_>,
     ) -> Changed {
-        let uncounted = |events| (events, Report::Nothing);
+        let without_report = |events| (events, Report::Nothing);
+
         match kind {
             Kind::StartList(start) => {
                 let added = self.start_list(cx, start, excerpt, act);
@@ -127,7 +142,8 @@ impl RoomOrders {
                 let added = self.request_songs(cx, asked, act);
                 self.with_first_entry(cx, added, act)
             }
-            Kind::Shuffle(seed) => self.set_shuffle(cx, *seed, excerpt, act).map(uncounted),
+            Kind::Shuffle(seed) => self.set_shuffle(cx, *seed, excerpt, act).map(without_report),
+
             Kind::UndoClear(_) => {
                 self.expect_right(cx.view(), &Command::Clear, act)?;
                 cx.expect_requests_open(act.code)?;
@@ -138,37 +154,43 @@ impl RoomOrders {
             Kind::UndoList(_) => {
                 self.expect_right(cx.view(), &Command::Clear, act)?;
                 cx.expect_requests_open(act.code)?;
-                self.undo_list(cx, act).map(uncounted)
+                self.undo_list(cx, act).map(without_report)
             }
             Kind::EndList(_) => {
                 self.expect_right(cx.view(), &Command::Clear, act)?;
                 cx.expect_requests_open(act.code)?;
-                Ok(uncounted(self.end_list(cx, act)))
+                Ok(without_report(self.end_list(cx, act)))
             }
-            Kind::Restore(row) if cx.owns_requests() && parse(row)?.key().is_none() => {
-                self.restore_request(cx, parse(row)?, act).map(uncounted)
+
+            Kind::Restore(row) if cx.owns_requests() && parse_row(row)?.key().is_none() => {
+                self.restore_request(cx, parse_row(row)?, act).map(without_report)
             }
-            Kind::Restore(row) => self.restore_to_list(cx, row, excerpt, act).map(uncounted),
-            Kind::WithdrawVote(_) => Ok(uncounted(self.withdraw_vote(cx, act))),
-            Kind::Upvote(row) => self.upvote(cx, parse(row)?, true, act),
-            Kind::WithdrawUpvote(row) => self.upvote(cx, parse(row)?, false, act),
-            Kind::RemoveGroup(row) => self.remove_group(cx, parse(row)?, excerpt, act),
+            Kind::Restore(row) => self.restore_to_list(cx, row, excerpt, act).map(without_report),
+
+            Kind::WithdrawVote(_) => Ok(without_report(self.withdraw_vote(cx, act))),
+            Kind::Upvote(row) => self.upvote(cx, parse_row(row)?, true, act),
+            Kind::WithdrawUpvote(row) => self.upvote(cx, parse_row(row)?, false, act),
+            Kind::RemoveGroup(row) => self.remove_group(cx, parse_row(row)?, excerpt, act),
             Kind::Play(row)
             | Kind::Remove(row)
             | Kind::Next(row)
             | Kind::Move(log::MoveRow { row, .. }) => {
-                self.edit_row(cx, kind, parse(row)?, excerpt, act).map(uncounted)
+                self.edit_row(cx, kind, parse_row(row)?, excerpt, act).map(without_report)
             }
+
             Kind::Fill(_) => Err(Malformed::Contradiction("a fill by a person").into()),
         }
     }
 
+    /// Completes a change that has added songs. Its first entry is reported, and starts at the
+    /// sender's saved position if it is spoken.
     fn with_first_entry(&mut self, cx: &mut dyn Context, added: Added, act: Act<'_>) -> Changed {
         let (mut events, entry) = added?;
         events.extend(cx.start_at_position(self, act.code, entry, act.by, act.times));
         Ok((events, Report::Entry(entry)))
     }
 
+    /// Plays, removes or moves one row.
     fn edit_row(
         &mut self,
         cx: &mut dyn Context,
@@ -180,17 +202,20 @@ impl RoomOrders {
         let mut order = self.order_for(cx.view(), act)?;
         take_excerpt(&mut order, excerpt)?;
         let row = order.expect_row(id)?;
+
+        // The row that a moved row is to go ahead of. `None` means the end.
         let before = match kind {
             Kind::Move(moved) if !moved.before.is_empty() => {
-                Some(order.expect_row(parse(&moved.before)?)?)
+                Some(order.expect_row(parse_row(&moved.before)?)?)
             }
             Kind::Next(_) => order.upcoming().next(),
             _ => None,
         };
-
         let before = before.map(|row| row.id);
+
+        // Rights are checked for the equivalent command on the row's queue entry.
         let entry_of = |row| commands::waiting_entry(cx, &order, row, act);
-        let entry = entry_of(id).unwrap_or(ANY);
+        let entry = entry_of(id).unwrap_or(ANY_ENTRY);
         let command = match kind {
             Kind::Play(_) => Command::Jump { entry },
             Kind::Remove(_) => Command::Remove { entry },
@@ -200,20 +225,21 @@ impl RoomOrders {
             self.expect_remove(cx.view(), &row, act)?;
         } else {
             self.expect_right(cx.view(), &command, act)?;
-            // The list has what its author may play. Others can't choose from it what they may not
-            // see.
+            // A list has the songs that its author may play. Others must not choose a song from it
+            // that they may not see.
             if let Some(item) = row.item
-                && entry == ANY
-                && id.key().is_some()
+                && entry == ANY_ENTRY
+                && matches!(id, RowId::List(_))
             {
-                cx.view().item_for(&cx.view().viewer(act.by.id(), false, Some(act.code)), item)?;
+                let viewer = cx.view().viewer(act.by.id(), false, Some(act.code));
+                cx.view().item_for(&viewer, item)?;
             }
         }
 
+        if self.has_plain_queue(cx, act) {
+            return cx.edit(self, act.code, &command, act.by, act.times);
+        }
         match command {
-            _ if self.has_plain_queue(cx, act) => {
-                cx.edit(self, act.code, &command, act.by, act.times)
-            }
             Command::Jump { .. } => self.play_row(cx, id, order, act),
             Command::Remove { .. } => self.remove_row(cx, id, order, act),
             _ => {
@@ -236,16 +262,18 @@ impl RoomOrders {
         if let Some(id) = moved
             && cx.has_controls()
         {
-            self.expect_right(cx.view(), &Command::Move { entry: ANY, before: None }, act)?;
+            self.expect_right(cx.view(), &Command::Move { entry: ANY_ENTRY, before: None }, act)?;
             take_excerpt(&mut order, excerpt)?;
             order.return_to_list(id, act.by)?;
         } else {
-            self.expect_right(cx.view(), &Command::Remove { entry: ANY }, act)?;
-            order.put_back(parse(row)?)?;
+            self.expect_right(cx.view(), &Command::Remove { entry: ANY_ENTRY }, act)?;
+            order.put_back(parse_row(row)?)?;
         }
         Ok(self.store_edit(cx, order, None, act))
     }
 
+    /// Turns the list's shuffle on with a seed, or off with 0. Without a list, a seed shuffles the
+    /// queue once.
     fn set_shuffle(
         &mut self,
         cx: &mut dyn Context,
@@ -255,29 +283,37 @@ impl RoomOrders {
     ) -> Result<Vec<Event>, Rejection> {
         self.expect_right(cx.view(), &Command::Shuffle { seed }, act)?;
         let mut order = self.order_for(cx.view(), act)?;
+
         match order.list() {
             None if seed == 0 => Ok(Vec::new()),
             None => cx.edit(self, act.code, &Command::Shuffle { seed }, act.by, act.times),
+            // The shuffle is already as requested.
             Some(list) if (list.seed == 0) == (seed == 0) => Ok(Vec::new()),
             Some(_) => {
                 order.set_shuffle(seed);
-                take_excerpt(&mut order, Some(excerpt.ok_or_else(outdated)?))?;
+                let excerpt = excerpt.ok_or_else(outdated)?;
+                take_excerpt(&mut order, Some(excerpt))?;
                 Ok(self.store_shuffled(cx, seed, order, act))
             }
         }
     }
 
+    /// Adds or withdraws the sender's upvote, and reports how many upvotes the row has then.
     fn upvote(&mut self, cx: &mut dyn Context, row: RowId, is_on: bool, act: Act<'_>) -> Changed {
-        self.expect_right(cx.view(), &Command::Vote { entry: ANY, present: 0 }, act)?;
+        self.expect_right(cx.view(), &Command::Vote { entry: ANY_ENTRY, present: 0 }, act)?;
+
         let mut order = self.order_for(cx.view(), act)?;
         let before = order.row(row).map(|row| row.upvotes.len());
         let count = order.set_upvote(row, act.by, is_on)?;
         self.current.expect_space(act.code, &order)?;
-        let is_news = before != Some(count);
-        let events = if is_news { self.store_edit(cx, order, None, act) } else { Vec::new() };
+
+        let has_changed = before != Some(count);
+        let events = if has_changed { self.store_edit(cx, order, None, act) } else { Vec::new() };
         Ok((events, Report::Count(Count::of(count))))
     }
 
+    /// Removes the waiting requests of the album or playlist that a row belongs to. A row that
+    /// belongs to none is removed by itself.
     fn remove_group(
         &mut self,
         cx: &mut dyn Context,
@@ -292,54 +328,63 @@ impl RoomOrders {
             let events = self.edit_row(cx, &Kind::Remove(id.to_string()), id, excerpt, act)?;
             return Ok((events, Report::Count(Count(1))));
         };
-
         self.expect_remove(cx.view(), &row, act)?;
-        let is_with_it = |other: &mut Row| match row.group {
+
+        let is_in_group = |other: &mut Row| match row.group {
             0 => other.by == row.by && uploaded_album(cx, other) == uploaded_album(cx, &row),
             group => other.group == group,
         };
-
         let removed: BTreeSet<_> =
-            order.requests.extract_if(.., is_with_it).map(|it| it.id).collect();
+            order.requests.extract_if(.., is_in_group).map(|other| other.id).collect();
         let report = Report::Count(Count::of(removed.len()));
         if !self.has_plain_queue(cx, act) {
             return Ok((self.store_edit(cx, order, None, act), report));
         }
+
+        // A plain queue gets no order by this, so its entries are removed directly.
         if let Some(before) = self.order_with_notes(cx.view(), act) {
             self.note_removals(cx, &before, &order, act);
         }
-
-        let entries = order.entries.into_iter().filter(|(_, row)| removed.contains(row));
-        let kinds = entries.map(|(entry, _)| EventKind::Removed { entry });
-        let events = kinds.map(|kind| cx.append(self, act.code, kind, act.by, act.times)).collect();
+        let mut events = Vec::new();
+        for (entry, row) in order.entries {
+            if removed.contains(&row) {
+                let kind = EventKind::Removed { entry };
+                events.push(cx.append(self, act.code, kind, act.by, act.times));
+            }
+        }
         Ok((events, report))
     }
 
+    /// Withdraws the sender's vote to skip the current song or live sound, if they have voted.
     fn withdraw_vote(&mut self, cx: &mut dyn Context, act: Act<'_>) -> Vec<Event> {
         let room = &cx.rooms[act.code];
         let times = act.times.without_lead();
         let heard = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
         let heard = room.current_live().map(|live| live.stream).or(heard);
+
         let voted = heard.filter(|entry| room.votes(*entry).voters.contains(act.by));
-        let kind = voted.map(|entry| EventKind::VoteWithdrawn { entry });
-        Vec::from_iter(kind.map(|kind| cx.append(self, act.code, kind, act.by, times)))
+        let Some(entry) = voted else { return Vec::new() };
+        vec![cx.append(self, act.code, EventKind::VoteWithdrawn { entry }, act.by, times)]
     }
 
-    /// Whether each row is a queue entry and nothing more.
+    /// Whether the room has neither an order nor cursors, so that each row is a queue entry and
+    /// nothing more.
     fn has_plain_queue(&self, core: &Core, act: Act<'_>) -> bool {
         self.stored_order(act.code).is_none() && core.library.rooms.cursors_of(act.code).is_empty()
     }
 
+    /// Checks that the sender may remove a row.
     fn expect_remove(&self, view: View<'_>, row: &Row, act: Act<'_>) -> Result<(), Rejection> {
-        match row.by == *act.by {
-            true => view.expect_role(act.code, act.by, Role::FOR_OWN_SONGS),
-            false if row.by.is_announcement() => {
-                view.expect_role(act.code, act.by, Role::FOR_ANNOUNCEMENTS)
-            }
-            false => self.expect_right(view, &Command::Remove { entry: ANY }, act),
+        if row.by == *act.by {
+            view.expect_role(act.code, act.by, Role::FOR_OWN_SONGS)
+        } else if row.by.is_announcement() {
+            view.expect_role(act.code, act.by, Role::FOR_ANNOUNCEMENTS)
+        } else {
+            self.expect_right(view, &Command::Remove { entry: ANY_ENTRY }, act)
         }
     }
 
+    /// Checks that the sender may send a command.
     pub(super) fn expect_right(
         &self,
         view: View<'_>,
@@ -351,7 +396,8 @@ impl RoomOrders {
     }
 }
 
-/// Files are requested one by one, so only their tags say that they are an album.
+/// The album of an uploaded file. Files are requested one by one, so only their tags say that they
+/// form an album.
 fn uploaded_album<'a>(core: &'a Core, row: &Row) -> Option<Album<'a>> {
     let is_upload = row.item.is_none() && row.placement != log::Placement::Pick;
     if !is_upload {
@@ -360,6 +406,8 @@ fn uploaded_album<'a>(core: &'a Core, row: &Row) -> Option<Album<'a>> {
     core.songs.get(&row.track?)?.from_album()
 }
 
+/// Gives the order's list the excerpt that came with a change. Refuses an excerpt that was made for
+/// another version of the list.
 fn take_excerpt(order: &mut Order, excerpt: Option<&log::Excerpt>) -> Result<(), Rejection> {
     let Some(excerpt) = excerpt else { return Ok(()) };
     let version = order.version;
@@ -375,6 +423,6 @@ fn outdated() -> Rejection {
     )
 }
 
-fn parse(row: &str) -> Result<RowId, Rejection> {
+fn parse_row(row: &str) -> Result<RowId, Rejection> {
     RowId::parse(row).ok_or_else(|| Rejection::row_unknown(&"that row"))
 }

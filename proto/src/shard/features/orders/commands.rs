@@ -13,13 +13,14 @@ use crate::shard::Core;
 use crate::shard::features::{Act, View};
 use crate::wire::log::v1::Placement;
 
+/// The events of a command.
 type Changed = Result<Vec<Event>, Rejection>;
 
 impl RoomOrders {
-    /// Applies a command to a room that has an order. `validated` is what it would do to the queue
-    /// alone.
+    /// Applies a command to a room that has an order. `validated` is the event that the command
+    /// would cause in a room without an order.
     ///
-    /// `None`: the command does not concern the order.
+    /// Returns `None` if the command does not concern the order.
     pub(in crate::shard) fn command_order(
         &mut self,
         cx: &mut dyn Context,
@@ -28,7 +29,7 @@ impl RoomOrders {
         act: Act<'_>,
     ) -> Result<Option<Vec<Event>>, Rejection> {
         let kind = match validated {
-            // The list may have an earlier song.
+            // The room's history is empty, but the list may have an earlier song.
             Err(Rejection::NoHistory) => None,
             validated => validated.clone()?,
         };
@@ -38,13 +39,17 @@ impl RoomOrders {
             let row = order.row_of(entry).filter(|row| order.row(*row).is_some());
             row.ok_or(Rejection::EntryUnknown(entry))
         };
-
         let is_heard = |entry| cx.rooms[act.code].position_at(entry, act.times.audible) == Some(0);
-        let has_source = order.list().is_some() || cx.library.radio.station(act.code).is_some();
+        let has_list_or_radio =
+            order.list().is_some() || cx.library.radio.station(act.code).is_some();
+
         let events = match (command, kind) {
             (Command::Enqueue { next, .. }, Some(EventKind::Enqueued { entry, .. })) => {
-                self.request_song(cx, &entry.song, None, *next, act)?.0
+                let (events, _) = self.request_song(cx, &entry.song, None, *next, act)?;
+                events
             }
+
+            // These end the current song.
             (_, Some(kind @ (EventKind::Skipped { entry } | EventKind::Removed { entry })))
                 if is_heard(entry) =>
             {
@@ -53,14 +58,19 @@ impl RoomOrders {
             (_, Some(kind @ EventKind::Voted { entry, votes, needed })) if votes >= needed => {
                 self.end_current(cx, order, entry, kind, act)?
             }
+
+            // These change what is waiting, or choose another song.
             (&Command::Remove { entry }, _) => self.remove_row(cx, row(entry)?, order, act)?,
             (&Command::Move { entry, before }, _) => {
-                self.move_row(cx, row(entry)?, before.map(row).transpose()?, false, order, act)?
+                let moved = row(entry)?;
+                let before = before.map(row).transpose()?;
+                self.move_row(cx, moved, before, false, order, act)?
             }
             (_, Some(EventKind::Jumped { entry })) => self.play_row(cx, row(entry)?, order, act)?,
             (Command::Back { .. }, _) => self.go_back(cx, order, act)?,
+            // A seed of 0 would turn the list's shuffle off.
             (&Command::Shuffle { seed }, _) => self.shuffle(cx, seed.max(1), order, act),
-            (Command::Clear, _) if has_source || order.upcoming().next().is_some() => {
+            (Command::Clear, _) if has_list_or_radio || order.upcoming().next().is_some() => {
                 self.remember_cleared(cx.view(), act);
                 order.clear();
                 self.store_edit(cx, order, Some(EventKind::Cleared), act)
@@ -70,7 +80,8 @@ impl RoomOrders {
         Ok(Some(events))
     }
 
-    /// Picks may have got new entries, which their radio has to know in order to withdraw them.
+    /// Gives a room's radio the present entries of its picks. They may have got new entries, which
+    /// the radio must know in order to withdraw them.
     pub(super) fn follow_picks(&self, cx: &mut dyn Context, act: Act<'_>) {
         let Some(order) = self.stored_order(act.code) else { return };
         let picks =
@@ -81,6 +92,7 @@ impl RoomOrders {
         cx.set_picks(act.code, entries);
     }
 
+    /// Ends the current song by a skip, a removal or a vote. `heard` is its entry.
     fn end_current(
         &mut self,
         cx: &mut dyn Context,
@@ -89,8 +101,8 @@ impl RoomOrders {
         kind: EventKind,
         act: Act<'_>,
     ) -> Changed {
-        // The song is over, and only plays until the next one is copied. The DJ who skipped it may
-        // go on to skip that one.
+        // During a switch, the song has already been ended, and only plays until the next one is
+        // copied. The DJ who skipped it may go on to skip that next one.
         if let Some(switch) = &order.switch {
             let is_own = switch.by == *act.by || switch.by == Author::default();
             let is_dj = cx.expect_role(act.code, act.by, Role::Dj).is_ok();
@@ -98,6 +110,7 @@ impl RoomOrders {
                 return Err(Rejection::AlreadySkipped(heard));
             }
         }
+
         if let EventKind::Removed { .. } = kind
             && let Some(row) = order.current.take()
         {
@@ -132,6 +145,8 @@ impl RoomOrders {
         Ok(self.store_edit(cx, order, kind, act))
     }
 
+    /// Moves a row ahead of `before`, or to the end. With `unpins`, a request then takes its turn
+    /// again.
     pub(super) fn move_row(
         &mut self,
         cx: &mut dyn Context,
@@ -141,20 +156,21 @@ impl RoomOrders {
         mut order: Order,
         act: Act<'_>,
     ) -> Changed {
-        if row.key().is_some() && order.requests.iter().any(|it| Some(it.id) == before) {
-            // It becomes the sender's request.
+        let joins_requests = matches!(row, RowId::List(_))
+            && order.requests.iter().any(|request| Some(request.id) == before);
+        if joins_requests {
+            // The song of the list becomes the sender's request, so their rights and limits apply.
             let viewer = cx.view().viewer(act.by.id(), false, Some(act.code));
-            order
-                .expect_row(row)?
-                .item
-                .map(|item| cx.view().item_for(&viewer, item))
-                .transpose()?;
+            if let Some(item) = order.expect_row(row)?.item {
+                cx.view().item_for(&viewer, item)?;
+            }
             requests::space_for_requests(cx, &order, act)?;
         }
 
         let entry_of = |row| waiting_entry(cx, &order, row, act);
         let moved = if before == Some(row) { None } else { entry_of(row) };
         let kind = moved.map(|entry| EventKind::Moved { entry, before: before.and_then(entry_of) });
+
         order.move_row(row, before, act.by)?;
         if unpins {
             order.unpin(row);
@@ -181,7 +197,8 @@ impl RoomOrders {
         self.store_shuffled(cx, seed, order, act)
     }
 
-    /// A shuffle leaves out episodes and chapters, so a show or a book stays as it is.
+    /// Stores an order whose shuffle was changed. A shuffle leaves out episodes and chapters, so
+    /// the list of a show or a book would be empty, and is left as it was.
     pub(super) fn store_shuffled(
         &mut self,
         cx: &mut dyn Context,
@@ -192,7 +209,8 @@ impl RoomOrders {
         if seed != 0 && order.list().is_some_and(|list| list.total + list.unavailable == 0) {
             return Vec::new();
         }
-        self.store_edit(cx, order, (seed != 0).then_some(EventKind::Shuffled { seed }), act)
+        let kind = (seed != 0).then_some(EventKind::Shuffled { seed });
+        self.store_edit(cx, order, kind, act)
     }
 
     /// Keeps what a clear is about to remove. If too much is kept already, this clear can't be
@@ -207,8 +225,8 @@ impl RoomOrders {
             order.kept_at = view.rooms[act.code].revision().0;
         }
 
-        // Autoplay refills a cleared queue. Clearing only its picks leaves the earlier clear to
-        // undo.
+        // Autoplay refills a cleared queue. If only its picks are cleared, the earlier clear
+        // remains the one to undo.
         if order.requests.is_empty() && order.list().is_none() && order.station.is_none() {
             return;
         }
@@ -219,7 +237,7 @@ impl RoomOrders {
         }
     }
 
-    /// The order, with the notes of the queue's entries in their rows.
+    /// A copy of a room's order, in which each request has the note of its queue entry.
     pub(super) fn order_with_notes(&self, view: View<'_>, act: Act<'_>) -> Option<Order> {
         let mut order = self.order_for(view, act).ok()?;
         for (entry, id) in &order.entries {
@@ -232,7 +250,8 @@ impl RoomOrders {
         Some(order)
     }
 
-    /// Also returns how many requests came back.
+    /// Restores what a room's last clear has removed. Returns the events, and how many requests
+    /// came back.
     pub(in crate::shard) fn undo_clear(
         &mut self,
         cx: &mut dyn Context,
@@ -244,6 +263,7 @@ impl RoomOrders {
                 "there is no clear to undo; another list, a radio or a last song makes it final";
             return Err(Rejection::other(ErrorCode::NoHistory, message));
         };
+
         order.restore(&cleared)?;
         let events = self.store_restored(cx, order, act)?;
         if let Some(station) = cleared.station {
@@ -262,11 +282,13 @@ impl RoomOrders {
     ) -> Changed {
         self.current.expect_space(act.code, &order)?;
         self.forget_removals(&order, act.code);
+
         let is_plain = self.stored_order(act.code).is_none()
             && order.list.is_none()
             && order.groups.is_empty();
         let events = self.store_edit(cx, order, None, act);
-        // A plain queue stays one, unless a song has found no space in it.
+
+        // A plain queue stays plain, unless a restored song has found no space in it.
         let is_queued = |order: &Order| order.entries.len() > order.requests.len();
         if is_plain && self.stored_order(act.code).is_some_and(is_queued) {
             self.drop_order(act.code);
@@ -274,6 +296,8 @@ impl RoomOrders {
         Ok(events)
     }
 
+    /// Stores an order in which a person has changed the waiting rows. `kind` is the event that
+    /// describes the change, if there is one.
     pub(super) fn store_edit(
         &mut self,
         cx: &mut dyn Context,
@@ -288,7 +312,7 @@ impl RoomOrders {
     }
 }
 
-/// The first entry of a row behind the current song.
+/// The first entry of a row that waits behind the current song.
 pub(super) fn waiting_entry(
     core: &Core,
     order: &Order,

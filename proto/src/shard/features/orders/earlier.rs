@@ -5,30 +5,32 @@ use super::{Context, RoomOrders, songs};
 use crate::command::Rejection;
 use crate::error_code::ErrorCode;
 use crate::event::{Entry, Event, EventKind};
-use crate::order::{Order, Row};
+use crate::order::{Order, Row, RowId};
 use crate::shard::features::{Act, View};
 
 impl RoomOrders {
+    /// Applies *Previous*. A guest can't go back to a song from before their arrival.
     pub(super) fn go_back(
         &mut self,
         cx: &mut dyn Context,
         mut order: Order,
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
-        let earlier = order.earlier.len();
-        let history = order.history.len();
+        let earlier_len = order.earlier.len();
+        let history_len = order.history.len();
         order.back()?;
-        let is_earlier = order.earlier.len() < earlier;
-        // After an undone list, the order's history does not end as the room's does, which the
-        // caller has checked.
-        let is_from_history = cx.has_controls() && order.history.len() < history;
+
+        // The caller has checked the last song of the room's history. The order may have gone back
+        // to another one: a song from before its list, or one from its own history, which ends
+        // differently after a list was undone.
+        let is_earlier = order.earlier.len() < earlier_len;
+        let is_from_history = cx.has_controls() && order.history.len() < history_len;
         let was_played = |row: &Row| {
             cx.rooms[act.code].history().any(|entry| Some(entry.track) == songs::track_of(cx, row))
         };
-
         let is_hidden = |row: &Row| {
-            is_before_visit(cx.view(), row, act)
-                && (is_earlier || is_from_history && was_played(row))
+            is_hidden_from_guest(cx.view(), row, act)
+                && (is_earlier || (is_from_history && was_played(row)))
         };
         if order.current.iter().any(is_hidden) {
             return Err(Rejection::NoHistory);
@@ -39,8 +41,8 @@ impl RoomOrders {
         Ok(events)
     }
 
-    /// Keeps what a new list has replaced. It takes the place of the last clear, which that list
-    /// has made final.
+    /// Keeps the order that a new list has replaced, so that the list's start can be undone. It is
+    /// stored instead of the last clear, which that list has made final.
     pub(super) fn remember_replaced(&mut self, replaced: Order, act: Act<'_>) {
         let cleared = &mut self.cleared;
         if cleared.expect_space(act.code, &replaced).is_ok() {
@@ -48,8 +50,8 @@ impl RoomOrders {
         }
     }
 
-    /// Refuses to undo the edit that led to a revision if a later clear or list has taken its
-    /// place. 0 names no edit.
+    /// Refuses to undo an edit if a later clear or list has superseded it. `undoes` is the revision
+    /// that the edit led to, or 0 if the change names no edit.
     pub(super) fn expect_no_later_edit(&self, undoes: u64, act: Act<'_>) -> Result<(), Rejection> {
         let kept = self.cleared.get(act.code);
         if undoes != 0 && kept.is_some_and(|kept| kept.kept_at >= undoes) {
@@ -70,14 +72,17 @@ impl RoomOrders {
         let mut order = self.order_for(cx.view(), act)?;
         let is_own = order.list.iter().any(|list| list.by == *act.by);
         let kept = self.cleared.get(act.code);
-        let Some(replaced) = kept.filter(|it| it.is_replaced && is_own).cloned() else {
+        let Some(replaced) = kept.filter(|kept| kept.is_replaced && is_own).cloned() else {
             let message = "there is no list of yours to take back; another list, a radio or a clear makes it final";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         };
 
-        let ends_song = order.current.iter().any(|row| row.id.key().is_some());
+        let ends_song = order.current.iter().any(|row| matches!(row.id, RowId::List(_)));
         order.undo_start(&replaced);
         self.current.expect_space(act.code, &order)?;
+
+        // If a song of the list is playing, the room returns to the song before it, or else just
+        // ends it.
         let room = &cx.rooms[act.code];
         let cause = match room.at(act.times.effective_in(room)).entry {
             _ if ends_song && order.current.is_some() => Cause::Back,
@@ -96,7 +101,7 @@ impl RoomOrders {
 }
 
 /// Whether the sender is a guest whose part of the room's history lacks this song.
-fn is_before_visit(view: View<'_>, row: &Row, act: Act<'_>) -> bool {
+fn is_hidden_from_guest(view: View<'_>, row: &Row, act: Act<'_>) -> bool {
     let room = &view.rooms[act.code];
     let was_heard = |entry: &Entry| {
         Some(entry.track) == songs::track_of(view.core, row)

@@ -22,16 +22,18 @@ use crate::shard::Times;
 use crate::shard::features::Act;
 use crate::time::SharedTime;
 
-/// Why an order is stored. This decides how listeners are told.
+/// Why an order is stored. This decides which events the listeners get.
 #[derive(PartialEq)]
 pub(super) enum Cause {
     /// Nobody changed it.
     Upkeep,
-    /// A person changed what waits. The event, if any, says how, and comes first.
+    /// A person changed the waiting rows. The event, if any, describes how, and is appended first.
     Edit(Option<EventKind>),
     /// A person ended the current song with this event.
     Skip(EventKind),
+    /// A person went back to an earlier song.
     Back,
+    /// A person chose a song to play now.
     Jump,
 }
 
@@ -42,15 +44,16 @@ struct Update<'a> {
     cx: &'a mut dyn Context,
     act: Act<'a>,
     order: Order,
-    /// The rows that had an entry before.
+    /// The rows that had an entry before this update.
     queued: BTreeSet<RowId>,
     events: Vec<Event>,
+    /// The first song that holds up others because it has no copy.
     uncopied: Option<ItemId>,
 }
 
 impl RoomOrders {
-    /// Tries a fill, so the state must be a copy. Returns whether the fill would change the room's
-    /// queue, and which song to copy next.
+    /// Runs a fill as a trial, so the caller must pass a copy of the state. Returns whether the
+    /// fill would change the room's queue, and which song to copy next.
     pub(in crate::shard) fn try_fill(
         &mut self,
         cx: &mut dyn Context,
@@ -60,16 +63,18 @@ impl RoomOrders {
         let times = Times { stamp: now, audible: now, aged: cx.aged(now), is_scheduled: false };
         let act = Act { code, by: &Author::default(), times };
         let Ok(order) = self.order_for(cx.view(), act) else { return (false, None) };
+
         let has_order = self.stored_order(code).is_some();
         let entries = order.entries.clone();
         let update = Update::run(self, cx, order, &Cause::Upkeep, act);
+
         // An entry may pass to another row of the same song without an event.
         let is_due = !update.events.is_empty() || update.order.entries != entries;
         (is_due || !has_order, update.uncopied)
     }
 
-    /// Drops all waiting picks but `kept`. A radio does not know those that came back from the
-    /// history while they were deferred.
+    /// Drops all waiting picks except `kept`. This catches the picks that a radio does not know,
+    /// because they came back from the history while their tracks were deferred.
     pub(in crate::shard) fn drop_picks(
         &mut self,
         cx: &mut dyn Context,
@@ -83,9 +88,13 @@ impl RoomOrders {
         if !cx.defers_copies() || !self.stored_order(code).is_some_and(has_picks) {
             return Vec::new();
         }
-        let Some(mut order) = self.order_for(cx.view(), act).ok().filter(has_picks) else {
+
+        // The stored order may be out of date, so the current one is checked too.
+        let Ok(mut order) = self.order_for(cx.view(), act) else { return Vec::new() };
+        if !has_picks(&order) {
             return Vec::new();
-        };
+        }
+
         order.picks.retain(|row| Some(row.id) == kept);
         self.store_order(cx, order, Cause::Upkeep, act)
     }
@@ -98,9 +107,13 @@ impl RoomOrders {
         cause: Cause,
         act: Act<'_>,
     ) -> Vec<Event> {
-        let has_requests = |it: &Order| it.current.iter().chain(&it.requests).any(Row::is_request);
-        let may_lose = cx.owns_requests() && self.stored_order(act.code).is_none_or(has_requests);
-        let before = may_lose.then(|| self.order_with_notes(cx.view(), act)).flatten();
+        // The former order is needed to find the requests that this change removes.
+        let has_requests =
+            |order: &Order| order.current.iter().chain(&order.requests).any(Row::is_request);
+        let may_lose_requests =
+            cx.owns_requests() && self.stored_order(act.code).is_none_or(has_requests);
+        let before = if may_lose_requests { self.order_with_notes(cx.view(), act) } else { None };
+
         let mut update = Update::run(self, cx, order, &cause, act);
         // Clients learn of a change by the revision, and a stored order has to be as of the last
         // event.
@@ -109,14 +122,15 @@ impl RoomOrders {
         {
             update.append(EventKind::OrderChanged, &Author::upkeep());
         }
-
         let Update { order, events, .. } = update;
+
         if let Some(mut before) = before {
-            // A jump into a list empties the history, where the current song has gone.
-            // Undoing a clear gives the current song back its former row.
+            // In two cases, the current song seems to be gone although nobody removed it. A jump
+            // into a list empties the history, where that song has gone. Undoing a clear gives that
+            // song its former row id back.
             let is_renamed = |(entry, row): (&EntryId, &RowId)| {
                 before.is_current(*row)
-                    && order.row_of(*entry).is_some_and(|it| order.is_current(it))
+                    && order.row_of(*entry).is_some_and(|id| order.is_current(id))
             };
             if cause == Cause::Jump || before.entries.iter().any(is_renamed) {
                 before.current = None;
@@ -132,6 +146,7 @@ impl RoomOrders {
 }
 
 impl<'a> Update<'a> {
+    /// Appends all events that bring the room's queue in step with `order`.
     fn run(
         orders: &'a mut RoomOrders,
         cx: &'a mut dyn Context,
@@ -148,6 +163,7 @@ impl<'a> Update<'a> {
         if let Cause::Edit(Some(kind)) = cause {
             update.append_command(kind.clone(), act.by);
         }
+
         update.drop_withheld();
         update.drop_endless_announcements();
         update.choose_current(cause);
@@ -157,10 +173,13 @@ impl<'a> Update<'a> {
         update
     }
 
+    /// Decides which row is current, and whether the room still has to switch to it.
     fn choose_current(&mut self, cause: &Cause) {
         let order = &mut self.order;
         let room = &self.cx.rooms[self.act.code];
         order.sort_requests();
+
+        // The room stops waiting for a song that can no longer be played.
         if order.is_switching()
             && let Some(waited) = &order.current
             && !songs::is_playable(self.cx.view(), order, waited, room)
@@ -178,72 +197,100 @@ impl<'a> Update<'a> {
             order.begin(next);
         }
 
+        // Beginning a row also notes a switch, but one that names who caused it takes precedence.
         let switch = switch.or(order.switch.take());
         order.switch = if order.current.is_some() { switch } else { None };
         order.settle();
     }
 
-    /// Has the room play the order's current song. Until that is copied, the room plays on.
+    /// Makes the room play the order's current song. Until that song is copied, the room plays on.
     fn switch_song(&mut self, cause: &Cause) {
-        let (Some(row), Some(Switch { by, plays })) =
-            (self.order.current.clone(), self.order.switch.clone())
-        else {
+        let pending = self.order.current.clone().zip(self.order.switch.clone());
+        let Some((row, Switch { by, plays })) = pending else {
+            // There is no song to switch to, but a skip still ends the one that plays.
             if let Cause::Skip(kind) = cause {
                 self.queue_rows();
                 self.append_command(kind.clone(), self.act.by);
             }
             return;
         };
-
         let by = if by == Author::default() { Author::upkeep() } else { by };
-        let is_it =
-            |it: &Entry| Some(it.track) == songs::track_of(self.cx, &row) && it.added_by == row.by;
+
+        // If the song is the last one of the room's history, the room can go back by itself.
+        let is_same_song = |entry: &Entry| {
+            Some(entry.track) == songs::track_of(self.cx, &row) && entry.added_by == row.by
+        };
         if *cause == Cause::Back
-            && let Some(last) = self.room().history_at(self.at()).pop().filter(is_it)
+            && let Some(last) = self.room().history_at(self.at()).pop().filter(is_same_song)
             && !self.cx.view().deferred.is_deferred(self.cx, &last.track)
         {
             self.order.switch = None;
-            return self.append_command(EventKind::WentBack { entry: last.id }, &by);
+            self.append_command(EventKind::WentBack { entry: last.id }, &by);
+            return;
         }
 
         let queue = self.queue();
-        let next = queue.get(1).map(|entry| entry.id);
-        let queued = queue.iter().skip(1).find(|it| self.order.row_of(it.id) == Some(row.id));
-        let entry = match (queued, songs::readiness(self.cx.view(), &row, self.room())) {
-            (Some(entry), _) => entry.id,
-            (None, Readiness::Ready(song)) => {
-                let song = albums::levelled(self.cx, song, &row, &self.order, self.room());
-                self.enqueue(&row, song, next)
-            }
-            (None, Readiness::Uncopied(item)) => return self.uncopied = Some(item),
-            // The next update passes over it.
-            (None, _) => return,
-        };
-
+        let Some(entry) = self.entry_for(&row, &queue) else { return };
         self.order.switch = None;
-        let is_playing = self.room().is_playing();
-        let kind = match (queue.first(), cause) {
-            (None, _) if plays && !is_playing => return self.append(EventKind::Played, &by),
-            (None, _) => return,
-            (_, Cause::Skip(kind)) => kind.clone(),
-            _ if plays || is_playing => {
-                return self.append_command(EventKind::Jumped { entry }, &by);
-            }
-            (Some(heard), _) => EventKind::Skipped { entry: heard.id },
-        };
 
+        let is_playing = self.room().is_playing();
+        let Some(heard) = queue.first() else {
+            // The queue was empty, so the new entry is already current.
+            if plays && !is_playing {
+                self.append(EventKind::Played, &by);
+            }
+            return;
+        };
+        match cause {
+            Cause::Skip(kind) => self.skip_to(entry, kind.clone(), &by),
+            _ if plays || is_playing => self.append_command(EventKind::Jumped { entry }, &by),
+            // A jump would end the pause.
+            _ => self.skip_to(entry, EventKind::Skipped { entry: heard.id }, &by),
+        }
+    }
+
+    /// Finds a row's waiting entry in `queue`, or adds one behind the current song. Returns `None`
+    /// if the song is not ready.
+    fn entry_for(&mut self, row: &Row, queue: &[Entry]) -> Option<EntryId> {
+        let queued = queue.iter().skip(1).find(|entry| self.order.row_of(entry.id) == Some(row.id));
+        if let Some(entry) = queued {
+            return Some(entry.id);
+        }
+
+        match songs::readiness(self.cx.view(), row, self.room()) {
+            Readiness::Ready(song) => {
+                let song = albums::levelled(self.cx, song, row, &self.order, self.room());
+                let next = queue.get(1).map(|entry| entry.id);
+                Some(self.enqueue(row, song, next))
+            }
+            Readiness::Uncopied(item) => {
+                self.uncopied = Some(item);
+                None
+            }
+            // The next update passes over it.
+            Readiness::Offline | Readiness::Gone => None,
+        }
+    }
+
+    /// Makes `entry` the next one, and then ends the current song with the event `kind`.
+    fn skip_to(&mut self, entry: EntryId, kind: EventKind, by: &Author) {
         let before = self.queue().get(1).map(|next| next.id);
         if before != Some(entry) {
             self.append(EventKind::Moved { entry, before }, &Author::upkeep());
         }
-        self.append_command(kind, &by);
+        self.append_command(kind, by);
     }
 
-    /// Gives the first rows entries, in their order, and removes all other entries.
+    /// Gives queue entries to the first rows, in their order, and removes all other entries.
     fn queue_rows(&mut self) {
         let queue = self.queue();
-        // An empty room would play its first entry at once, ahead of the song that it waits for.
-        let Some((heard, waiting)) = queue.split_first() else { return self.order.entries.clear() };
+        let Some((heard, waiting)) = queue.split_first() else {
+            // An empty room would play its first entry at once, ahead of the song that it waits
+            // for. So it gets none.
+            self.order.entries.clear();
+            return;
+        };
+
         let plan = Plan::of(self.cx.view(), &self.order, self.room(), waiting);
         self.uncopied = self.uncopied.or(plan.uncopied);
         self.order.requests.retain(|row| !plan.gone.contains(&row.id));
@@ -254,25 +301,36 @@ impl<'a> Update<'a> {
 
         let current = if self.order.is_switching() { None } else { self.order.current.as_ref() };
         self.order.entries = current.into_iter().map(|row| (heard.id, row.id)).collect();
-        let mut kept = plan.rows.iter().filter_map(|row| row.entry).peekable();
+
+        // A new entry goes ahead of the next one that is kept, so that few moves are needed.
+        let mut kept_ahead = plan.rows.iter().filter_map(|planned| planned.entry).peekable();
         let mut wanted = Vec::new();
         for Planned { row, song, entry } in &plan.rows {
-            let entry = match entry.and_then(|_| kept.next()) {
-                Some(entry) => entry,
+            let entry = match *entry {
+                Some(entry) => {
+                    kept_ahead.next();
+                    entry
+                }
                 None if self.fits(row, song) => {
-                    self.enqueue(row, song.clone(), kept.peek().copied())
+                    self.enqueue(row, song.clone(), kept_ahead.peek().copied())
                 }
                 None => continue,
             };
             self.order.entries.insert(entry, row.id);
             wanted.push(entry);
         }
-        self.order.requests.iter_mut().for_each(|row| row.note.clear());
+
+        // `enqueue` has copied the notes of the rows to their new entries.
+        for row in &mut self.order.requests {
+            row.note.clear();
+        }
         self.sort_entries(&wanted);
     }
 
-    /// A room with fair turns sorts the entries that were never moved. Each move leaves it one
-    /// fewer, so this ends.
+    /// Moves the waiting entries into the wanted order.
+    ///
+    /// This can take several passes, because a room with fair turns sorts the entries that were
+    /// never moved. Each move leaves one fewer of those, so the loop ends.
     fn sort_entries(&mut self, wanted: &[EntryId]) {
         for _ in 0..=wanted.len() {
             let actual: Vec<EntryId> = self.queue().iter().skip(1).map(|entry| entry.id).collect();
@@ -285,15 +343,18 @@ impl<'a> Update<'a> {
         }
     }
 
+    /// Whether the limits allow an entry for this row.
     fn fits(&self, row: &Row, song: &Arc<Song>) -> bool {
         songs::expect_entry_fits(self.cx, song, Act { by: &row.by, ..self.act }).is_ok()
     }
 
+    /// Adds an entry for a row, ahead of `before` or at the end.
     fn enqueue(&mut self, row: &Row, song: Arc<Song>, before: Option<EntryId>) -> EntryId {
         let id = self.room().next_entry_at(self.at());
         let gain = song.own_gain.unwrap_or_default();
         let entry = Entry { id, song, added_by: row.by.clone(), gain };
-        // Nobody has added a song that only returns to the queue.
+
+        // A song that only returns to the queue is not announced as added by its author.
         let returns = self.cx.level >= FeatureLevel::SCHEDULED
             && (row.is_from_list || self.queued.contains(&row.id));
         let by = if returns { Author::upkeep() } else { row.by.clone() };
@@ -301,6 +362,7 @@ impl<'a> Update<'a> {
         if let Some(item) = row.item {
             self.cx.mark_item_used(item, self.act.times.aged);
         }
+
         if !row.note.is_empty() {
             // A room at its limit of notes still gets the song.
             let note = Command::Note { entry: id, text: row.note.clone() };
@@ -308,28 +370,20 @@ impl<'a> Update<'a> {
             self.events.extend(noted.unwrap_or_default());
         }
 
-        self.events.extend(self.cx.return_to_position(
-            self.orders,
-            self.act.code,
-            id,
-            &row.by,
-            self.act.times,
-        ));
+        let resumed =
+            self.cx.return_to_position(self.orders, self.act.code, id, &row.by, self.act.times);
+        self.events.extend(resumed);
         id
     }
 
     fn append(&mut self, kind: EventKind, by: &Author) {
-        self.events.push(self.cx.append(self.orders, self.act.code, kind, by, self.act.times));
+        let event = self.cx.append(self.orders, self.act.code, kind, by, self.act.times);
+        self.events.push(event);
     }
 
     fn append_command(&mut self, kind: EventKind, by: &Author) {
-        self.events.extend(self.cx.append_command(
-            self.orders,
-            self.act.code,
-            kind,
-            by,
-            self.act.times,
-        ));
+        let events = self.cx.append_command(self.orders, self.act.code, kind, by, self.act.times);
+        self.events.extend(events);
     }
 
     fn queue(&self) -> Vec<Entry> {
@@ -340,6 +394,7 @@ impl<'a> Update<'a> {
         &self.cx.rooms[self.act.code]
     }
 
+    /// The time at which this update takes effect.
     fn at(&self) -> SharedTime {
         self.act.times.effective_in(self.room())
     }

@@ -1,5 +1,6 @@
-//! What the requests that interrupt a station do to its room's order. They play ahead of all that
-//! was waiting, and the song that was current then returns at its position.
+//! Reorders a room's songs for the requests that interrupt a live station. These requests play
+//! ahead of everything that was waiting. The song that was current returns afterwards, at its
+//! former position.
 
 use super::entries::Cause;
 use super::{Context, RoomOrders};
@@ -23,6 +24,8 @@ impl Order {
     }
 }
 
+/// Whether a row is a request with the number `first` or a later one.
+///
 /// Picks, repeated songs and the songs of an ended list also get numbers, but nobody has asked for
 /// them. An announcement counts whatever its number, because it stays ahead of all requests.
 fn is_new(row: &Row, first: u64) -> bool {
@@ -35,7 +38,7 @@ fn is_new(row: &Row, first: u64) -> bool {
 }
 
 impl RoomOrders {
-    /// Gives a room an order, whose numbers tell later requests from earlier ones.
+    /// Gives a room an order, whose row numbers distinguish later requests from earlier ones.
     pub(in crate::shard) fn ensure_order(
         &mut self,
         cx: &mut dyn Context,
@@ -45,8 +48,8 @@ impl RoomOrders {
         self.store_order(cx, order, Cause::Upkeep, act)
     }
 
-    /// Makes the first new request current, if one is ready. The current song goes back to wait,
-    /// and *Previous* does not lead to it.
+    /// Makes the first new request current, if one is ready. The current song goes back to waiting,
+    /// and *Previous* does not lead to it. Returns the events, and that song with its position.
     pub(in crate::shard) fn defer_for_request(
         &mut self,
         cx: &mut dyn Context,
@@ -56,16 +59,17 @@ impl RoomOrders {
         let mut order = self.order_for(cx.view(), act).ok()?;
         let mut new = order.requests.iter().filter(|row| is_new(row, first)).map(|row| row.id);
         let request = new.find(|id| order.entries.values().any(|queued| queued == id))?;
+
         let room = &cx.rooms[act.code];
         let waiting = room.at(act.times.effective_in(room));
         let entry = waiting.entry?;
+
         // A song of the list would return behind the older requests, so it joins them.
         if order.requests.iter().any(|row| !is_new(row, first))
-            && let Some(row) = order.current.take_if(|row| row.id.key().is_some())
+            && let Some(row) = order.current.take_if(|row| matches!(row.id, RowId::List(_)))
         {
             order.current = Some(order.numbered(Row { is_from_list: true, ..row }));
         }
-
         let deferred = order.current.as_ref().map(|row| DeferredSong {
             row: row.id.to_string(),
             position: waiting.position.0,
@@ -74,13 +78,15 @@ impl RoomOrders {
 
         order.defer_current();
         order.begin(request);
-        // A removed entry leaves the room's history and its set list, and the song may never
-        // return.
+
+        // A song that has been heard is skipped rather than removed. A removed entry leaves the
+        // room's history and its set list, and the song may never return.
         let is_played = cx.level >= FeatureLevel::SCHEDULED
             && cx.has_sounded(self, act.code, entry.id, act.times);
-        let left = match is_played {
-            true => EventKind::Skipped { entry: entry.id },
-            false => EventKind::Removed { entry: entry.id },
+        let left = if is_played {
+            EventKind::Skipped { entry: entry.id }
+        } else {
+            EventKind::Removed { entry: entry.id }
         };
 
         let events = self.store_order(cx, order, Cause::Skip(left), act);
@@ -88,8 +94,8 @@ impl RoomOrders {
         Some((events, deferred))
     }
 
-    /// Moves the new requests ahead of any older ones. Only then do they lose their turns, because
-    /// they have to be pinned.
+    /// Moves the new requests ahead of any older ones. They have to be pinned for that, and so lose
+    /// their turns. If they are already ahead, nothing changes.
     pub(in crate::shard) fn bring_requests_forward(
         &mut self,
         cx: &mut dyn Context,
@@ -100,6 +106,7 @@ impl RoomOrders {
         if order.requests.is_sorted_by_key(|row| !is_new(row, first)) {
             return Vec::new();
         }
+
         order.requests.sort_by_key(|row| !is_new(row, first));
         for row in order.requests.iter_mut().filter(|row| is_new(row, first)) {
             row.placement = Placement::Pinned;
@@ -119,7 +126,9 @@ impl RoomOrders {
         let order = self.order_for(cx.view(), act).ok()?;
         if !order.is_back_at(&song) {
             let id = RowId::parse(&song.row)?;
-            *deferred = (order.is_current(id) || order.row(id).is_some()).then_some(song);
+            if order.is_current(id) || order.row(id).is_some() {
+                *deferred = Some(song);
+            }
             return None;
         }
 
@@ -128,8 +137,11 @@ impl RoomOrders {
         // Another list may have a row with the same key.
         let entry = current.entry.filter(|entry| entry.track.to_wire() == song.track)?;
         let position = Flicks(song.position);
+        if current.position == position {
+            return None;
+        }
+
         let sought = EventKind::Sought { entry: entry.id, position };
-        (current.position != position)
-            .then(|| cx.append(self, act.code, sought, &Author::upkeep(), act.times))
+        Some(cx.append(self, act.code, sought, &Author::upkeep(), act.times))
     }
 }

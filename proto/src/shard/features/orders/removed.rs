@@ -1,9 +1,9 @@
-//! The requests that were removed from a room lately. Their authors are told, and an undo restores
-//! them as they were.
+//! The requests that were recently removed from a room. Their authors are notified, and an undo
+//! restores them as they were.
 
 use std::collections::BTreeSet;
 
-use super::changes::ANY;
+use super::changes::ANY_ENTRY;
 use super::songs::{self, Readiness};
 use super::{Context, RoomOrders, requests};
 use crate::author::Author;
@@ -18,8 +18,8 @@ use crate::shard::Core;
 use crate::shard::features::{Act, View};
 use crate::wire::log::v1::{Placement, RequestGroup};
 
-/// The most removed requests that are kept for each room. The terminal removes at most this many
-/// with one key.
+/// The most removed requests that are kept for each room. The terminal app removes at most this
+/// many with one key press.
 const KEPT_MAX: usize = 200;
 
 impl RoomOrders {
@@ -28,7 +28,7 @@ impl RoomOrders {
         self.removed.get(code).map_or(&[], |removed| &removed.requests)
     }
 
-    /// Keeps the requests of `before` that have neither stayed nor been played in `after`.
+    /// Records as removed the requests of `before` that are neither waiting nor played in `after`.
     pub(super) fn note_removals(
         &mut self,
         core: &Core,
@@ -39,6 +39,7 @@ impl RoomOrders {
         let stayed = after.current.iter().chain(&after.requests).chain(&after.history);
         let stayed: BTreeSet<RowId> = stayed.map(|row| row.id).collect();
         let rows: Vec<&Row> = before.current.iter().chain(&before.requests).collect();
+
         let mut removed = Vec::new();
         for (at, row) in rows.iter().enumerate() {
             let is_chosen = row.is_request() && !row.is_automatic;
@@ -50,10 +51,11 @@ impl RoomOrders {
                 removed.push(removed_row(Row { placement, ..Row::clone(row) }, follower, act.by));
             }
         }
+
         self.keep_removed(core, removed, &before.groups, act.code);
     }
 
-    /// Keeps the requests that an event is about to remove from a room without an order.
+    /// Records the requests that an event is about to remove from a room without an order.
     pub(in crate::shard) fn note_removed_entries(
         &mut self,
         view: View<'_>,
@@ -63,6 +65,7 @@ impl RoomOrders {
         if !view.owns_requests() || self.stored_order(act.code).is_some() {
             return;
         }
+
         match *kind {
             EventKind::Removed { entry } => {
                 let removed = Vec::from_iter(removed_entry(view.core, entry, act));
@@ -77,6 +80,7 @@ impl RoomOrders {
         }
     }
 
+    /// Adds rows to a room's removed requests. The oldest ones beyond [`KEPT_MAX`] are dropped.
     fn keep_removed(
         &mut self,
         core: &Core,
@@ -87,15 +91,19 @@ impl RoomOrders {
         if rows.is_empty() || !core.owns_requests() {
             return;
         }
+
         let mut kept = self.removed.get(code).cloned().unwrap_or_default();
         let ids: BTreeSet<RowId> = rows.iter().map(|row| row.id).collect();
         kept.requests.retain(|row| !ids.contains(&row.id));
         kept.requests.extend(rows);
         kept.requests.drain(..kept.requests.len().saturating_sub(KEPT_MAX));
+
+        // Each group that a kept request belongs to is kept once.
         let mut used: BTreeSet<u64> = kept.requests.iter().map(|row| row.group).collect();
         kept.groups.extend_from_slice(groups);
         kept.groups.retain(|group| used.remove(&group.id));
-        // A cluster that is full of them still removes songs.
+
+        // If the table is full, the songs are still removed, but that can't be undone.
         if self.removed.expect_space(code, &kept).is_ok() {
             self.removed.insert(code, kept);
         }
@@ -106,16 +114,19 @@ impl RoomOrders {
         let Some(mut kept) = self.removed.get(code).cloned() else { return };
         let present: BTreeSet<RowId> = order.requests.iter().map(|row| row.id).collect();
         kept.requests.retain(|row| !present.contains(&row.id));
-        match kept.requests.is_empty() {
-            true => self.removed.remove(code),
-            false => self.removed.insert(code, kept),
+
+        if kept.requests.is_empty() {
+            self.removed.remove(code);
+        } else {
+            self.removed.insert(code, kept);
         }
     }
 
-    /// Makes a room's queue a plain one again. There, rows are named after their entries.
+    /// Makes a room's queue a plain one again. In a plain queue, a row has the number of its entry,
+    /// so the followers of the removed requests are renumbered.
     pub(super) fn drop_order(&mut self, code: &RoomCode) {
-        if let Some((order, mut kept)) =
-            self.stored_order(code).zip(self.removed.get(code).cloned())
+        if let Some(order) = self.stored_order(code)
+            && let Some(mut kept) = self.removed.get(code).cloned()
         {
             for removal in kept.requests.iter_mut().filter_map(|row| row.removal.as_mut()) {
                 let entry = order.entries.iter().find(|(_, row)| Some(**row) == removal.before);
@@ -126,7 +137,8 @@ impl RoomOrders {
         self.current.remove(code);
     }
 
-    /// A DJ may undo any removal, and anybody else that of their own request by themselves.
+    /// Undoes the removal of a request. A DJ may undo any removal. Anybody else may restore only a
+    /// request of their own that they removed themselves.
     pub(super) fn restore_request(
         &mut self,
         cx: &mut dyn Context,
@@ -138,13 +150,15 @@ impl RoomOrders {
         let kept = self.removed.get(act.code).ok_or_else(unknown)?;
         let mut row = kept.row(id).ok_or_else(unknown)?;
         let mut order = self.order_for(cx.view(), act)?;
+
         cx.expect_requests_open(act.code)?;
         if row.by == *act.by && row.removed_by() == Some(act.by) {
             cx.expect_role(act.code, act.by, Role::FOR_OWN_SONGS)?;
             requests::space_for_requests(cx, &order, act)?;
         } else {
-            self.expect_right(cx.view(), &Command::Remove { entry: ANY }, act)?;
+            self.expect_right(cx.view(), &Command::Remove { entry: ANY_ENTRY }, act)?;
         }
+
         if order.requests.len() >= QUEUE_ENTRIES_MAX {
             return Err(Rejection::QueueFull { limit: QUEUE_ENTRIES_MAX });
         }
@@ -169,12 +183,14 @@ impl RoomOrders {
     }
 }
 
-/// This builds no order, so that removing a song from a long queue stays cheap.
+/// The removed request for an entry of a plain queue. This builds no order, so that removing a song
+/// from a long queue stays cheap.
 fn removed_entry(core: &Core, id: EntryId, act: Act<'_>) -> Option<Row> {
     let room = core.room(act.code)?;
     let at = act.times.effective_in(room);
     let position = room.position_at(id, at)?;
     let entry = room.entry(id).filter(|entry| !entry.added_by.is_automatic())?;
+
     let is_pinned = position == 0 || room.is_pinned(id);
     let row = Row {
         placement: if is_pinned { Placement::Pinned } else { Placement::InTurn },
@@ -186,6 +202,7 @@ fn removed_entry(core: &Core, id: EntryId, act: Act<'_>) -> Option<Row> {
     Some(removed_row(row, follower, act.by))
 }
 
+/// Marks a row as removed by `by`. `before` is the request that followed it.
 fn removed_row(row: Row, before: Option<RowId>, by: &Author) -> Row {
     let by = if by.is_upkeep() { Author::default() } else { by.clone() };
     Row { removal: Some(Box::new(Removal { by, before })), ..row }
@@ -196,6 +213,8 @@ fn removed_row(row: Row, before: Option<RowId>, by: &Author) -> Row {
 fn former_position(row: &Row, removed: &Order, order: &Order) -> usize {
     let follower_of = |row: &Row| row.removal.as_ref().and_then(|removal| removal.before);
     let mut follower = follower_of(row);
+
+    // The follower may have been removed too, so this walks along the chain of followers.
     for _ in 0..=removed.requests.len() {
         let Some(id) = follower else { return order.requests.len() };
         if let Some(at) = order.requests.iter().position(|row| row.id == id) {

@@ -38,6 +38,7 @@ impl RoomOrders {
         self.add_requests(cx, order, vec![row], next, act)
     }
 
+    /// Adds an album or a playlist to a room's requests, as one group.
     pub(super) fn request_songs(
         &mut self,
         cx: &mut dyn Context,
@@ -49,26 +50,26 @@ impl RoomOrders {
 
         let (first, rest) = asked.items.split_first().ok_or(Malformed::Missing("the songs"))?;
         let mut order = self.order_for(cx.view(), act)?;
-        let first = Row::of_song(
-            &*first_song(cx.view(), ItemId(*first), act)?,
-            Some(ItemId(*first)),
-            act.by,
-        );
+        let first = ItemId(*first);
+        let song = first_song(cx.view(), first, act)?;
+        let first = Row::of_song(&song, Some(first), act.by);
+
         let mut rest: Vec<ItemId> = rest.iter().copied().map(ItemId).collect();
-        // This is the last time that the author's rights count.
+        // Requests belong to the room afterwards, so the author's rights are checked only here.
         if cx.owns_requests() {
             let viewer = cx.view().viewer(act.by.id(), false, Some(act.code));
             rest.retain(|item| cx.view().item_for(&viewer, *item).is_ok());
         }
         let rest = rest.into_iter().map(|item| Row::of_item(Some(item), act.by));
-        let group = new_cursor(cx, &order, act);
-        order
-            .groups
-            .push(log::RequestGroup { id: group, ..asked.group.clone().unwrap_or_default() });
+
+        let group = new_cursor_id(cx, &order, act);
+        let described = asked.group.clone().unwrap_or_default();
+        order.groups.push(log::RequestGroup { id: group, ..described });
         let rows = [first].into_iter().chain(rest).map(|row| Row { group, ..row });
         self.add_requests(cx, order, rows.collect(), asked.next, act)
     }
 
+    /// Adds rows to an order's requests, and stores it. The rows that exceed a limit are left out.
     fn add_requests(
         &mut self,
         cx: &mut dyn Context,
@@ -78,6 +79,7 @@ impl RoomOrders {
         act: Act<'_>,
     ) -> Added {
         rows.truncate(space_for_requests(cx, &order, act)?);
+
         // Rather than wait in silence for a copy, the room plays this song, which is ready.
         let is_silent = cx.rooms[act.code].queue_len_at(act.times.audible) == 0;
         if is_silent {
@@ -87,9 +89,12 @@ impl RoomOrders {
         if is_silent {
             order.begin(first);
         }
+
         self.store_with_entry(cx, order, first, Cause::Edit(None), act)
     }
 
+    /// Replaces a room's list, and ends its radio. With `start.now`, the list's first song plays at
+    /// once.
     pub(super) fn start_list(
         &mut self,
         cx: &mut dyn Context,
@@ -106,19 +111,19 @@ impl RoomOrders {
         }
 
         let mut order = self.order_for(cx.view(), act)?;
-        let id = new_cursor(cx, &order, act);
+        let id = new_cursor_id(cx, &order, act);
         let mut list = List { id, ..List::new(plan, act.by.clone(), start.seed, start.first) };
         list.set_excerpt(excerpt);
         list.cue(start.first);
-        first_song(
-            cx.view(),
-            list.slot(start.first).ok_or(Malformed::Missing("the song"))?.item,
-            act,
-        )?;
+        let slot = list.slot(start.first).ok_or(Malformed::Missing("the song"))?;
+        first_song(cx.view(), slot.item, act)?;
+
+        // What the list replaces is kept, so that its start can be undone.
         let station = cx.library.radio.station(act.code).cloned();
         let kept_at = cx.rooms[act.code].revision().0;
         let replaced =
             cx.has_controls().then(|| Order { station, kept_at, ..order.before_start(start.now) });
+
         let unplayed = if start.now { spare_current(cx, &mut order, act) } else { None };
         order.start(list);
         let first = RowId::List(start.first);
@@ -154,13 +159,15 @@ impl RoomOrders {
         let cause = Cause::Skip(EventKind::Removed { entry });
         let upkeep = Act { by: &Author::upkeep(), ..act };
         let (mut events, first) = self.store_with_entry(cx, order, row, cause, upkeep)?;
+
         if !cx.rooms[act.code].is_playing() {
             events.push(cx.append(self, act.code, EventKind::Played, act.by, act.times));
         }
         Ok((events, first))
     }
 
-    /// Ends a list or an album after its songs that are queued. Its author may do that, or a DJ.
+    /// Ends a list or an album after those of its songs that are already queued. Only its author or
+    /// a DJ may do that. `cursor` is the id of the list or of the album's group.
     pub(in crate::shard) fn stop_adding(
         &mut self,
         cx: &mut dyn Context,
@@ -168,24 +175,29 @@ impl RoomOrders {
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
         let mut order = self.order_for(cx.view(), act)?;
-        let list = order.list().filter(|list| list.id == cursor).map(|list| list.by.clone());
-        let is_of_it = |row: &Row| row.group == cursor || list.is_some() && row.id.key().is_some();
-        let album = order.requests.iter().find(|row| is_of_it(row)).map(|row| &row.by);
-        let Some(author) = list.as_ref().or(album) else { return Ok(Vec::new()) };
+        let list_author = order.list().filter(|list| list.id == cursor).map(|list| list.by.clone());
+        let is_selected = |row: &Row| {
+            row.group == cursor || (list_author.is_some() && matches!(row.id, RowId::List(_)))
+        };
+        let album_author = order.requests.iter().find(|row| is_selected(row)).map(|row| &row.by);
+        let Some(author) = list_author.as_ref().or(album_author) else { return Ok(Vec::new()) };
         if author != act.by {
             cx.expect_role(act.code, act.by, Role::Dj)?;
         }
-        order.stop(is_of_it);
+
+        order.stop(is_selected);
         Ok(self.store_order(cx, order, Cause::Edit(None), act))
     }
 
-    /// The entry of the request that a room got last.
+    /// The entry of a room's newest request.
     pub(in crate::shard) fn newest_entry(&self, code: &RoomCode) -> Option<EntryId> {
         let order = self.stored_order(code)?;
         let newest = RowId::Request(order.next_row.checked_sub(1)?);
         order.entries.iter().find(|(_, row)| **row == newest).map(|(entry, _)| *entry)
     }
 
+    /// Stores an order, and returns the events and the entry that `row` has got. That is entry 0 if
+    /// it has got none.
     fn store_with_entry(
         &mut self,
         cx: &mut dyn Context,
@@ -196,15 +208,16 @@ impl RoomOrders {
     ) -> Added {
         self.current.expect_space(act.code, &order)?;
         let events = self.store_order(cx, order, cause, act);
+
         let room = &cx.rooms[act.code];
         let order = self.stored_order(act.code);
         let mut entries = room.queue_at(room.last_effective()).into_iter().map(|entry| entry.id);
-        let entry = entries.find(|entry| order.and_then(|it| it.row_of(*entry)) == Some(row));
+        let entry = entries.find(|entry| order.and_then(|order| order.row_of(*entry)) == Some(row));
         Ok((events, entry.unwrap_or(EntryId(0))))
     }
 }
 
-/// How many more songs a person may request; never 0.
+/// How many more songs a person may request. If they may request none, this returns the refusal.
 pub(super) fn space_for_requests(
     core: &Core,
     order: &Order,
@@ -215,12 +228,14 @@ pub(super) fn space_for_requests(
     if in_room == 0 {
         return Err(Rejection::QueueFull { limit: QUEUE_ENTRIES_MAX });
     }
-    let own = room.settings().may_add(core.role(act.by, room)?, || order.waiting_of(act.by))?;
-    Ok(own.min(in_room))
+
+    let role = core.role(act.by, room)?;
+    let for_person = room.settings().may_add(role, || order.waiting_of(act.by))?;
+    Ok(for_person.min(in_room))
 }
 
-/// A scheduled list would cut off the current song, with nobody there to choose that. So a
-/// request or an announcement goes back to wait. Returns its entry, if it has one.
+/// Puts the current request or announcement back among the waiting ones, because a scheduled list
+/// would cut it off without anybody choosing that. Returns its entry, if it has one.
 fn spare_current(core: &Core, order: &mut Order, act: Act<'_>) -> Option<EntryId> {
     if !act.times.is_scheduled || core.level < FeatureLevel::ALARMS {
         return None;
@@ -238,15 +253,20 @@ fn spare_current(core: &Core, order: &mut Order, act: Act<'_>) -> Option<EntryId
     entry
 }
 
-/// The first of several songs has to be ready, so that the answer can name its entry.
+/// The song of the first of several items. It has to be ready, so that the answer can name its
+/// entry.
 fn first_song(view: View<'_>, item: ItemId, act: Act<'_>) -> Result<Arc<Song>, Rejection> {
-    let song = view.item_song(&view.viewer(act.by.id(), false, Some(act.code)), item)?;
-    songs::expect_entry_fits(view.core, &song, act).map(|()| song)
+    let viewer = view.viewer(act.by.id(), false, Some(act.code));
+    let song = view.item_song(&viewer, item)?;
+    songs::expect_entry_fits(view.core, &song, act)?;
+    Ok(song)
 }
 
-/// Lists, albums and radios share one range of numbers. Each normally has that of its first entry.
-fn new_cursor(core: &Core, order: &Order, act: Act<'_>) -> u64 {
-    let used = order.groups.iter().map(|it| it.id).chain(order.list.iter().map(|it| it.id));
+/// An unused id for a list or an album. Lists, albums and radios share one range of ids, and each
+/// normally has the number of its first entry.
+fn new_cursor_id(core: &Core, order: &Order, act: Act<'_>) -> u64 {
+    let used =
+        order.groups.iter().map(|group| group.id).chain(order.list.iter().map(|list| list.id));
     let next = core.rooms[act.code].next_entry_at(act.times.audible).0;
     used.map(|id| id + 1).fold(next, u64::max)
 }

@@ -1,4 +1,5 @@
-//! What the library has for an order: the songs of a list, and whether a row can be played.
+//! Looks up an order's songs in the library: which songs a list has, and whether a row can be
+//! played.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -28,9 +29,9 @@ pub(super) enum Readiness {
 }
 
 impl RoomOrders {
-    /// What a list's songs are chosen from.
+    /// The viewer with which a list's songs are chosen.
     pub fn list_viewer(&self, view: View<'_>, code: &RoomCode, list: &List) -> Viewer {
-        if let Some(viewer) = stand_in_for(view, &list.by, code) {
+        if let Some(viewer) = viewer_for_absent_author(view, &list.by, code) {
             return viewer;
         }
         match view.may_enter(list.by.id(), code) {
@@ -38,13 +39,16 @@ impl RoomOrders {
                 view.guest_access.automatic_viewer(view, list.by.id(), code)
             }
             Ok(()) => view.viewer(list.by.id(), false, Some(code)),
+            // The author may not enter the room, so their rights don't count.
             Err(_) => Viewer::default(),
         }
     }
 
     /// All songs of a list. With `is_ordered` they are in the order of their selection, which takes
-    /// longer. A plan's `sort` needs Unicode tables, so it is left to the node. So is an
-    /// `arrangement`, of which this knows only the excerpt.
+    /// longer.
+    ///
+    /// A plan's `sort` needs Unicode tables, so it is left to the node. The same goes for an
+    /// `arrangement`: of an arranged list, this returns only the excerpt.
     pub fn list_members(
         &self,
         view: View<'_>,
@@ -56,24 +60,30 @@ impl RoomOrders {
             return list.playable().collect();
         }
         if list.plan.arrangement.is_some() {
-            return list.playable().filter(|it| view.item_for(viewer, it.item).is_ok()).collect();
+            return list
+                .playable()
+                .filter(|slot| view.item_for(viewer, slot.item).is_ok())
+                .collect();
         }
 
-        // A list that has begun must not end while its disk is away. The whole library never ends.
+        // A list that has begun must not end while its disk is disconnected, so it keeps the songs
+        // whose files are expected back. The list of the whole library never ends anyway.
         let waits = list.id != 0 && !list.is_automatic();
         let Some(selection) = Selection::parse(&list.plan.selection) else {
+            // The list consists of songs that were chosen one by one.
             let chosen = (1..).zip(&list.plan.items).filter_map(|(key, id)| {
                 let item = view.item_for(viewer, ItemId(*id)).ok()?;
                 view.is_member(item, waits).then(|| Slot::new(key, item.id))
             });
             return chosen.collect();
         };
+
         let members = view.members_to_play_with(viewer, selection, !is_ordered, waits).into_iter();
         members.map(|member| Slot::new(member.key as u32, member.item.id)).collect()
     }
 
-    /// A list with all of its `members` that can be played now. `only_copied` is for a source that
-    /// does not answer.
+    /// A copy of a list that has all those of its `members` that can be played now. `only_copied`
+    /// leaves out the songs without a copy, for a source that does not respond.
     pub fn whole_list(
         &self,
         view: View<'_>,
@@ -85,11 +95,13 @@ impl RoomOrders {
         if list.seed != 0 && view.library.spoken().next().is_some() {
             members.retain(|slot| !view.library.is_spoken(slot.item));
         }
+
+        // In the common case, every song is available, and none has to be looked up.
         let has_all = !only_copied
             && view.library.unreachable_items().next().is_none()
             && view.library.sources().all(|(_, source)| source.is_online);
         let is_available =
-            |state| state == ItemState::Copied || !only_copied && state == ItemState::Indexed;
+            |state| state == ItemState::Copied || (!only_copied && state == ItemState::Indexed);
         list.with_songs(members, |id| {
             has_all || view.library.item(id).is_some_and(|item| is_available(view.state_of(item)))
         })
@@ -99,10 +111,14 @@ impl RoomOrders {
     /// list.
     pub(super) fn renew_excerpt(&self, view: View<'_>, code: &RoomCode, order: &mut Order) {
         let Some(list) = order.list() else { return };
-        let members =
-            self.list_members(view, &self.list_viewer(view, code, list), list, list.seed == 0);
-        let excerpt = order.excerpt(&self.whole_list(view, list, &members, false), &[]);
-        order.list_mut().into_iter().for_each(|list| list.set_excerpt(&excerpt));
+        let viewer = self.list_viewer(view, code, list);
+        let members = self.list_members(view, &viewer, list, list.seed == 0);
+        let whole = self.whole_list(view, list, &members, false);
+
+        let excerpt = order.excerpt(&whole, &[]);
+        if let Some(list) = order.list_mut() {
+            list.set_excerpt(&excerpt);
+        }
     }
 
     /// Whether a room's order has a song that can be played and has no queue entry yet. Autoplay
@@ -117,18 +133,21 @@ impl RoomOrders {
     }
 }
 
-/// The list of somebody who has left goes on with what the room's owner would offer to guests.
-fn stand_in_for(view: View<'_>, author: &Author, code: &RoomCode) -> Option<Viewer> {
+/// The viewer for the songs of somebody who has left the room: it sees what the room's owner would
+/// offer to guests. Returns `None` if the author has not left.
+fn viewer_for_absent_author(view: View<'_>, author: &Author, code: &RoomCode) -> Option<Viewer> {
     if !view.owns_requests() {
         return None;
     }
     let room = view.room(code)?;
     let has_left = author.is_forgotten() || view.role(author, room).is_err();
-    has_left.then(|| {
-        let mut viewer = view.viewer(room.owner().and_then(Author::id), false, Some(code));
-        viewer.scope = view.guest_access.for_guests(view.core, viewer.scope, code);
-        viewer
-    })
+    if !has_left {
+        return None;
+    }
+
+    let mut viewer = view.viewer(room.owner().and_then(Author::id), false, Some(code));
+    viewer.scope = view.guest_access.for_guests(view.core, viewer.scope, code);
+    Some(viewer)
 }
 
 /// The first row that can be played, now or once it is copied.
@@ -136,12 +155,15 @@ pub(super) fn next_row(view: View<'_>, order: &Order, room: &Room) -> Option<Row
     order.upcoming().find(|row| is_playable(view, order, row, room)).map(|row| row.id)
 }
 
+/// Whether a row can be played now or once it is copied, or already has an entry.
 pub(super) fn is_playable(view: View<'_>, order: &Order, row: &Row, room: &Room) -> bool {
     matches!(readiness(view, row, room), Readiness::Ready(_) | Readiness::Uncopied(_))
         || order.entries.values().any(|queued| *queued == row.id)
 }
 
+/// Finds the song of a row, or the reason why it has none now.
 pub(super) fn readiness(view: View<'_>, row: &Row, room: &Room) -> Readiness {
+    // A deferred track has to be on a majority again before it is queued.
     if let Some(track) = row.track.filter(|track| view.deferred.is_deferred(view.core, track)) {
         return match view.library.items_of(track).next() {
             Some(item) if view.is_replaceable(track) => Readiness::Uncopied(item.id),
@@ -153,6 +175,7 @@ pub(super) fn readiness(view: View<'_>, row: &Row, room: &Room) -> Readiness {
     let song = match row.track.and_then(|track| view.song(&track, &row.title)) {
         // Access to it was checked when it was requested.
         Some(song) if allows_track(view.core, row, song.track, room) => song,
+        // Otherwise the item's present copy is used.
         _ => {
             let Some(item) = item.filter(|item| allows_item(view, row, item, room)) else {
                 return Readiness::Gone;
@@ -167,6 +190,7 @@ pub(super) fn readiness(view: View<'_>, row: &Row, room: &Room) -> Readiness {
             }
         }
     };
+
     if room.repeat() != Repeat::Off && song.length() < Flicks::from_secs(REPEATED_SECS_MIN) {
         return Readiness::Gone;
     }
@@ -177,6 +201,7 @@ pub(super) fn readiness(view: View<'_>, row: &Row, room: &Room) -> Readiness {
     })
 }
 
+/// Whether the rules on regions and explicit songs allow a row's track in this room.
 fn allows_track(core: &Core, row: &Row, track: TrackId, room: &Room) -> bool {
     if row.by.is_announcement() {
         return true;
@@ -188,6 +213,8 @@ fn allows_track(core: &Core, row: &Row, track: TrackId, room: &Room) -> bool {
     core.expect_available(track, &row.by, room.code()).is_ok()
 }
 
+/// Whether a row's item may be played in this room, by the room's rights or by those of the row's
+/// author.
 fn allows_item(view: View<'_>, row: &Row, item: &Item, room: &Room) -> bool {
     let code = room.code();
     if view.owns_requests() && row.is_request() {
@@ -197,13 +224,15 @@ fn allows_item(view: View<'_>, row: &Row, item: &Item, room: &Room) -> bool {
             item.source.is_none() && viewer.scope.limits.on_item(item).is_none();
         return is_allowed_upload || viewer.sees(item);
     }
-    if let Some(viewer) = stand_in_for(view, &row.by, code) {
+
+    if let Some(viewer) = viewer_for_absent_author(view, &row.by, code) {
         return view.may_use(&viewer, item);
     }
     let viewer = view.viewer(row.by.id(), false, Some(code));
     view.may_use(&viewer, item) && view.role(&row.by, room).is_ok()
 }
 
+/// A row's own track, or else that of its item.
 pub(super) fn track_of(core: &Core, row: &Row) -> Option<TrackId> {
     row.track.or_else(|| core.library.item(row.item?)?.track)
 }
@@ -221,6 +250,7 @@ pub(super) fn expect_entry_fits(
 ) -> Result<(), Rejection> {
     let command = Command::Enqueue { track: song.track, next: false, title: String::new() };
     let room = &core.rooms[act.code];
+
     let song = Some(song.clone());
     let kind = room.judge(core.level, &command, act.by, song, act.times.effective_in(room))?;
     kind.map_or(Ok(()), |kind| core.expect_within_limits(act.code, &kind, act.by))

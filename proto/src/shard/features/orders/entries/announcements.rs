@@ -1,12 +1,13 @@
-//! Keeps a room from repeating an announcement. Listeners repeat entries by themselves, and take it
-//! for a song.
+//! Keeps a room from repeating an announcement. Listeners repeat entries by themselves, and treat
+//! an announcement like any song.
 
 use super::Update;
 use crate::author::Author;
 use crate::event::{EventKind, Repeat};
 
 impl Update<'_> {
-    /// A room that repeats one song would stay with an announcement for good.
+    /// Drops the announcements of a room that repeats one song, which would otherwise play one
+    /// forever.
     pub(super) fn drop_endless_announcements(&mut self) {
         if self.room().repeat() == Repeat::One {
             self.order.requests.retain(|row| !row.by.is_announcement());
@@ -14,8 +15,8 @@ impl Update<'_> {
         }
     }
 
-    /// With nothing else to play, a room that repeats begins an announcement again after its row
-    /// has ended.
+    /// Removes an announcement that is playing although its row has ended. That happens in a room
+    /// that repeats and has nothing else to play.
     pub(super) fn end_repeated_announcement(&mut self) {
         if self.order.current.is_some() {
             return;

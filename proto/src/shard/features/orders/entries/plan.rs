@@ -1,4 +1,5 @@
-//! Which rows of an order are to have queue entries, and the fewest moves that sort those.
+//! Decides which rows of an order get queue entries, and finds the fewest moves that sort those
+//! entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,6 +19,7 @@ use crate::time::Flicks;
 #[derive(Default)]
 pub(super) struct Plan {
     pub rows: Vec<Planned>,
+    /// The waiting entries that no row needs.
     pub unused: Vec<EntryId>,
     /// Rows that can never be played.
     pub gone: BTreeSet<RowId>,
@@ -25,10 +27,11 @@ pub(super) struct Plan {
     pub uncopied: Option<ItemId>,
 }
 
+/// A row that is to have a queue entry.
 pub(super) struct Planned {
     pub row: Row,
     pub song: Arc<Song>,
-    /// `None`: it needs a new one.
+    /// The entry that it keeps, or `None` if it needs a new one.
     pub entry: Option<EntryId>,
 }
 
@@ -36,24 +39,33 @@ pub(super) struct Planned {
 type Queued<'a> = BTreeMap<RowId, Vec<&'a Entry>>;
 
 impl Plan {
+    /// Plans the queue for an order. `waiting` holds the entries that are behind the current song
+    /// now.
     pub fn of(view: View<'_>, order: &Order, room: &Room, waiting: &[Entry]) -> Self {
-        let mut plan = Self::default();
         let mut queued = Queued::new();
         for entry in waiting.iter().rev() {
-            order.row_of(entry.id).inspect(|row| queued.entry(*row).or_default().push(entry));
+            if let Some(row) = order.row_of(entry.id) {
+                queued.entry(row).or_default().push(entry);
+            }
         }
+
+        let mut plan = Self::default();
         plan.add_section(view, room, &mut queued, &mut order.requests.iter().cloned());
         plan.add_section(view, room, &mut queued, &mut order.list_rows(Cursor::READY_ENTRIES_MAX));
         plan.add_section(view, room, &mut queued, &mut order.picks.iter().cloned());
         plan.drop_repetitions(order);
-        for Planned { row, song, .. } in plan.rows.iter_mut().filter(|it| it.entry.is_none()) {
+
+        for Planned { row, song, .. } in
+            plan.rows.iter_mut().filter(|planned| planned.entry.is_none())
+        {
             *song = albums::levelled(view.core, song.clone(), row, order, room);
         }
         plan.reuse(waiting);
         plan
     }
 
-    /// Each section has half an hour ready, so the list is there when requests are taken back.
+    /// Plans the entries of one section: the requests, the list or the picks. Each section gets its
+    /// own half hour of music, so the list is ready when requests are withdrawn.
     fn add_section(
         &mut self,
         view: View<'_>,
@@ -64,11 +76,15 @@ impl Plan {
         let mut length = Flicks::ZERO;
         let mut count = 0;
         let mut has_gap = false;
+
         for row in rows {
             let is_near = length < Cursor::READY && count < Cursor::READY_ENTRIES_MAX;
-            if !is_near && row.id.key().is_some() {
+            if !is_near && matches!(row.id, RowId::List(_)) {
                 return;
             }
+
+            // A request or a pick that is further away is planned only if it has an entry or a
+            // track.
             let entry = queued.get_mut(&row.id).and_then(Vec::pop);
             let entry = entry.filter(|entry| !is_outdated(view.core, &row, entry));
             let readiness = match entry {
@@ -76,23 +92,28 @@ impl Plan {
                 None if is_near || row.track.is_some() => songs::readiness(view, &row, room),
                 None => continue,
             };
+
             match readiness {
                 Readiness::Ready(song) => {
                     length += song.length();
                     count += 1;
+                    // Behind a song that waits for its copy, only a row with its own track gets a
+                    // new entry.
                     if entry.is_some() || row.track.is_some() || !has_gap {
                         self.rows.push(Planned { row, song, entry: entry.map(|entry| entry.id) });
                     }
                 }
                 Readiness::Uncopied(id) => {
-                    let millis = view.library.item(id).map_or(0, |it| it.details().length_ms);
+                    let millis = view.library.item(id).map_or(0, |item| item.details().length_ms);
                     length += Flicks::from_millis(millis.into());
                     count += 1;
                     has_gap = true;
                     self.uncopied = self.uncopied.or(Some(id));
                 }
                 Readiness::Offline => {}
-                Readiness::Gone => drop(self.gone.insert(row.id)),
+                Readiness::Gone => {
+                    self.gone.insert(row.id);
+                }
             }
         }
     }
@@ -103,20 +124,28 @@ impl Plan {
             return;
         }
         let Some(current) = &order.current else { return };
-        let Some(again) = self.rows.iter().position(|it| it.row.id == current.id) else { return };
-        if self.rows.iter().zip(&self.rows[again + 1..]).all(|(a, b)| a.row.id == b.row.id) {
+        let again = self.rows.iter().position(|planned| planned.row.id == current.id);
+        let Some(again) = again else { return };
+
+        let mut pairs = self.rows.iter().zip(&self.rows[again + 1..]);
+        if pairs.all(|(first, second)| first.row.id == second.row.id) {
             self.rows.truncate(again);
         }
     }
 
-    /// An entry that has lost its row may serve another one with the same song, as when repeat has
-    /// queued it again.
+    /// Gives spare entries to the rows that need one for the same song, and notes the others as
+    /// unused. An entry can lose its row, for example when repeat has queued it again.
     fn reuse(&mut self, waiting: &[Entry]) {
         let used: BTreeSet<EntryId> = self.rows.iter().filter_map(|row| row.entry).collect();
-        let mut spare: Vec<&Entry> = waiting.iter().filter(|it| !used.contains(&it.id)).collect();
+        let mut spare: Vec<&Entry> =
+            waiting.iter().filter(|entry| !used.contains(&entry.id)).collect();
+
         for planned in self.rows.iter_mut().filter(|planned| planned.entry.is_none()) {
-            let is_same = |it: &&Entry| it.song == planned.song && it.added_by == planned.row.by;
-            planned.entry = spare.iter().position(is_same).map(|at| spare.remove(at).id);
+            let is_same =
+                |entry: &&Entry| entry.song == planned.song && entry.added_by == planned.row.by;
+            if let Some(at) = spare.iter().position(is_same) {
+                planned.entry = Some(spare.remove(at).id);
+            }
         }
         self.unused = spare.iter().map(|entry| entry.id).collect();
     }
@@ -131,10 +160,13 @@ fn is_outdated(core: &Core, row: &Row, entry: &Entry) -> bool {
     item.current_track() != Some(entry.track) && !item.is_missing && item.edition() != 0
 }
 
-/// Each entry to move, and the one that it goes before. A longest increasing subsequence stays
-/// where it is.
+/// The moves that turn `actual` into `wanted`: each entry to move, with the entry that it goes
+/// before. The entries of a longest increasing subsequence stay where they are.
 pub(super) fn moves(actual: &[EntryId], wanted: &[EntryId]) -> Vec<(EntryId, Option<EntryId>)> {
     let index: BTreeMap<EntryId, usize> = wanted.iter().copied().zip(0..).collect();
+
+    // `ends[n]` is the lowest wanted index that ends an increasing subsequence of length `n + 1`.
+    // `earlier` links each index to its predecessor in its subsequence.
     let mut ends = Vec::<usize>::new();
     let mut earlier = vec![None; wanted.len()];
     for at in actual.iter().filter_map(|entry| index.get(entry).copied()) {
@@ -145,6 +177,7 @@ pub(super) fn moves(actual: &[EntryId], wanted: &[EntryId]) -> Vec<(EntryId, Opt
             None => ends.push(at),
         }
     }
+
     let stays: BTreeSet<_> = std::iter::successors(ends.pop(), |at| earlier[*at]).collect();
     let moved = (0..wanted.len()).rev().filter(|at| !stays.contains(at));
     moved.map(|at| (wanted[at], wanted.get(at + 1).copied())).collect()
