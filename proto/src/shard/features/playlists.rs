@@ -49,7 +49,7 @@ pub(in crate::shard) enum Report {
     /// The playlist that was created, or whose rules were saved.
     Playlist(PlaylistId),
     Edited(Edited),
-    /// The records of an import that name nothing that the sender sees.
+    /// How many records of an import name nothing that the sender can see.
     Unknown(Count),
 }
 
@@ -75,7 +75,7 @@ impl Feature for Playlists {
         }
     }
 
-    /// The shard then calls [`Self::hold_songs`].
+    /// The shard calls [`Self::hold_songs`] afterwards.
     fn read(&mut self, snapshot: &log::ShardSnapshot, _: &mut Upkeep<'_>) -> Result<(), Malformed> {
         if let Some(stored) = &snapshot.playlists {
             *self = Self::from_wire(stored)?;
@@ -83,7 +83,8 @@ impl Feature for Playlists {
         Ok(())
     }
 
-    /// Erasing releases songs, so the shard calls [`Self::forget`] for it.
+    /// Does nothing. Erasing a person releases songs, which needs a context, so the shard calls
+    /// [`Self::forget`] for that.
     fn rename_or_forget(&mut self, _: &Author, _: &Author, _: &mut Upkeep<'_>) {}
 
     /// The node exports them page by page.
@@ -100,15 +101,13 @@ impl Playlists {
         proposal: Proposal<'_>,
     ) -> Result<Revised<Report>, Rejection> {
         let sender = proposal.sender;
-        let edit = Edit {
-            id: PlaylistId(change.playlist),
-            user: match &change.kind {
-                Some(Kind::Mirror(_)) => mirrors::owner(),
-                _ => expect_named(sender)?,
-            },
-            viewer: cx.view(self).viewer(sender.author.id(), sender.operates, None),
-            now_unix: change.now_unix,
+        let user = match &change.kind {
+            Some(Kind::Mirror(_)) => mirrors::owner(),
+            _ => expect_named(sender)?,
         };
+        let viewer = cx.view(self).viewer(sender.author.id(), sender.operates, None);
+        let edit =
+            Edit { id: PlaylistId(change.playlist), user, viewer, now_unix: change.now_unix };
         let kind = change.kind.as_ref().ok_or(Malformed::Missing("the change"))?;
 
         // What the change touches is stamped with the new revision.
@@ -125,7 +124,8 @@ impl Playlists {
         }
         let answer = Revised { revision: self.revision, value: outcome? };
 
-        self.trim_trash(cx, &edit, matches!(kind, Kind::SaveSmart(_)));
+        let adds_rules = matches!(kind, Kind::SaveSmart(_));
+        self.trim_trash(cx, &edit, adds_rules);
         Ok(answer)
     }
 
@@ -140,6 +140,7 @@ impl Playlists {
         let done = |()| Report::Nothing;
         let saved = |()| Report::Playlist(edit.id);
         let counted = |Count(count)| Report::Edited(Edited { count, first_entry: 0 });
+
         match kind {
             Kind::Create(create) => self.create_playlist(cx, create, edit).map(saved),
             Kind::Configure(settings) => self.configure_playlist(cx, settings, edit).map(done),
@@ -159,7 +160,8 @@ impl Playlists {
         }
     }
 
-    /// Counts the entries of playlists that were read from a snapshot, and holds their songs.
+    /// Counts the entries of the playlists that were read from a snapshot, and holds their songs in
+    /// the library.
     pub(in crate::shard) fn hold_songs(&mut self, cx: &mut dyn Holds) {
         for list in self.clone().iter() {
             for entry in list.entries.iter() {
@@ -177,6 +179,7 @@ impl Playlists {
         let user = User::of(person);
         self.put_play_queue(&user, Arc::default());
         self.forget_inbox(&user);
+
         let own = self.collections.get(&user).cloned();
         let followed = Mark::Person(user.clone());
         if own.is_none() && self.followers(followed.clone()).next().is_none() {
@@ -186,24 +189,32 @@ impl Playlists {
         self.revision += 1;
         self.drop_followers(&followed);
         self.forget_in_trash(cx, &user);
+
         let own = own.unwrap_or_default();
-        own.edited.iter().for_each(|id| self.remove_editor(*id, &user));
-        own.owned.iter().chain(&own.likes).for_each(|id| self.drop_playlist(cx, *id));
+        for id in &own.edited {
+            self.remove_editor(*id, &user);
+        }
+        for id in own.owned.iter().chain(&own.likes) {
+            self.drop_playlist(cx, *id);
+        }
         for mark in own.marks.keys() {
             self.unmark(&user, mark);
         }
 
         for list in self.clone().iter() {
-            if let Some(at) = list.contributors.iter().position(|it| it.as_ref() == Some(&user)) {
+            if let Some(at) =
+                list.contributors.iter().position(|contributor| contributor.as_ref() == Some(&user))
+            {
                 Arc::make_mut(&mut self.list_mut(list.id).contributors)[at] = None;
             }
         }
+
         self.records -= own.ratings.records();
         self.collections.remove(&user);
     }
 
-    /// Whether the cluster has space for so many more entries, marks or editors, and for
-    /// collections of these people.
+    /// Checks that the cluster has space for `more` entries, marks or editors, and for a collection
+    /// of each of these people.
     fn expect_records<'a>(
         &self,
         more: usize,
@@ -223,6 +234,7 @@ impl Playlists {
     }
 }
 
+/// The sender as a user who may have playlists. Guests and people without a name may not.
 fn expect_named(sender: &Sender) -> Result<User, Rejection> {
     if sender.kind == Some(people::Kind::Guest) {
         let message =

@@ -14,7 +14,7 @@ use crate::shard::Core;
 use crate::shard::features::View;
 
 impl Playlists {
-    /// A playlist that a person may read. The refusal does not tell whether it exists.
+    /// A playlist that a person may read. The refusal does not reveal whether the playlist exists.
     #[doc(hidden)]
     pub fn playlist_for(
         &self,
@@ -23,12 +23,13 @@ impl Playlists {
         id: PlaylistId,
     ) -> Result<&Arc<Playlist>, Rejection> {
         let list = self.lists.get(&id).filter(|list| mirrors::sees_origin(view, user, list));
-        list.filter(|list| list.visibility != Visibility::Private || list.has_member(user))
-            .ok_or_else(|| {
-                let message =
-                    format!("there is no {id} that you may see; `jam playlist list` shows yours");
-                Rejection::other(ErrorCode::ItemUnknown, message)
-            })
+        let readable =
+            list.filter(|list| list.visibility != Visibility::Private || list.has_member(user));
+        readable.ok_or_else(|| {
+            let message =
+                format!("there is no {id} that you may see; `jam playlist list` shows yours");
+            Rejection::other(ErrorCode::ItemUnknown, message)
+        })
     }
 
     /// A playlist that a viewer of the library may read.
@@ -39,7 +40,8 @@ impl Playlists {
         viewer: &Viewer,
         id: PlaylistId,
     ) -> Option<&Arc<Playlist>> {
-        self.playlist_for(view, &self.acting_as(viewer, self.lists.get(&id)?), id).ok()
+        let user = self.acting_as(viewer, self.lists.get(&id)?);
+        self.playlist_for(view, &user, id).ok()
     }
 
     /// The playlists that a person finds without having their ids: those that they own, edit or
@@ -65,7 +67,8 @@ impl Playlists {
         own.chain(mirrors).collect()
     }
 
-    /// The entries of a playlist that a viewer can play.
+    /// The entries of a playlist that a viewer can play. With `waits`, this includes the missing
+    /// songs whose files are expected back.
     pub(in crate::shard) fn playlist_members<'a>(
         &self,
         view: View<'a>,
@@ -73,17 +76,15 @@ impl Playlists {
         id: PlaylistId,
         waits: bool,
     ) -> Vec<Member<'a>> {
+        let Some(list) = self.playlist_seen_by(view, viewer, id) else { return Vec::new() };
+
         let member = |entry: &Entry| {
             let item =
                 view.core.library.item(entry.item).filter(|item| view.may_use(viewer, item))?;
             let item = view.playable_encoding(viewer, item);
             view.is_member(item, waits).then_some(Member { key: entry.id.into(), item })
         };
-        self.playlist_seen_by(view, viewer, id)
-            .iter()
-            .flat_map(|list| list.entries.iter())
-            .filter_map(member)
-            .collect()
+        list.entries.iter().filter_map(member).collect()
     }
 
     /// Whether an upload is in a playlist that is listed for a viewer. A link alone does not count,
@@ -94,12 +95,12 @@ impl Playlists {
         viewer: &Viewer,
         item: ItemId,
     ) -> bool {
-        let naming = self.uploads.range((item, PlaylistId(0))..=(item, PlaylistId(u64::MAX)));
-        let mut lists = naming.filter_map(|((_, id), _)| self.lists.get(id));
+        let uses = self.uploads.range((item, PlaylistId(0))..=(item, PlaylistId(u64::MAX)));
+        let mut lists = uses.filter_map(|((_, id), _)| self.lists.get(id));
         lists.any(|list| self.is_listed_for(core, &self.acting_as(viewer, list), list))
     }
 
-    /// The playlist, unless it is a mirror.
+    /// Returns the playlist, if the sender may read it and it is not a mirror.
     pub(super) fn expect_editable(
         &self,
         view: View<'_>,
@@ -116,7 +117,7 @@ impl Playlists {
         Ok(list)
     }
 
-    /// The playlist, if the sender owns or edits it.
+    /// Returns the playlist, if the sender owns it or is one of its editors.
     pub(super) fn expect_editor(
         &self,
         view: View<'_>,
@@ -136,6 +137,7 @@ impl Playlists {
         Ok(list)
     }
 
+    /// Returns the playlist, if the sender owns it.
     pub(super) fn expect_owner(&self, view: View<'_>, edit: &Edit) -> Result<&Playlist, Rejection> {
         let owner = &self.expect_editable(view, edit)?.owner;
         if *owner != edit.user {
@@ -148,32 +150,31 @@ impl Playlists {
 
     fn is_listed_for(&self, core: &Core, user: &User, list: &Playlist) -> bool {
         list.has_member(user)
-            || list.visibility == Visibility::Public && !is_guest_or_gone(core, user)
+            || (list.visibility == Visibility::Public && !is_guest_or_gone(core, user))
             || self.has_mark(user, &Mark::Playlist(list.id))
     }
 
     /// The user that a viewer counts as. A viewer without a login could claim any name, so they
     /// count as the unverified person with the most rights to the playlist.
     fn acting_as(&self, viewer: &Viewer, list: &Playlist) -> User {
-        viewer.person().map(User::Person).unwrap_or_else(|| {
-            let follower = self.followers(Mark::Playlist(list.id)).next();
-            let mut people =
-                [Some(&list.owner), list.editors.first(), follower].into_iter().flatten();
-            people
-                .find(|user| user.id().is_none())
-                .cloned()
-                .unwrap_or_else(|| User::Unverified("".into()))
-        })
+        if let Some(person) = viewer.person() {
+            return User::Person(person);
+        }
+
+        let follower = self.followers(Mark::Playlist(list.id)).next();
+        let mut people = [Some(&list.owner), list.editors.first(), follower].into_iter().flatten();
+        let unverified = people.find(|user| user.id().is_none());
+        unverified.cloned().unwrap_or_else(|| User::Unverified("".into()))
     }
 }
 
-/// Whether somebody can be followed or be an editor.
+/// Checks that somebody can be followed or be an editor.
 pub(super) fn expect_person(core: &Core, user: &User) -> Result<(), Rejection> {
     if is_guest_or_gone(core, user) { Err(Denial::PersonUnknown.into()) } else { Ok(()) }
 }
 
 fn is_guest_or_gone(core: &Core, user: &User) -> bool {
-    user.id().is_some_and(|id| core.people.get(id).is_none_or(|it| it.kind == Kind::Guest))
+    user.id().is_some_and(|id| core.people.get(id).is_none_or(|person| person.kind == Kind::Guest))
 }
 
 impl Rejection {

@@ -1,4 +1,4 @@
-//! Adding, removing and moving entries. Every check comes before the first change.
+//! Adds, removes and moves the entries of playlists. Every check comes before the first change.
 
 use super::smart::expect_not_smart;
 use super::{Context, Edit, Holds, expect_at_most};
@@ -36,6 +36,7 @@ impl Playlists {
         expect_assigned(list, &[], add.before)?;
         let songs = expect_songs(cx.view(self), add.songs.as_ref(), edit)?;
         self.expect_space_in(list, songs.len())?;
+
         let first_entry = if songs.is_empty() { 0 } else { list.last_entry + 1 };
         self.insert_songs(cx, edit.id, &songs, add.before, edit)?;
         Ok(Edited { count: songs.len() as u32, first_entry })
@@ -49,7 +50,8 @@ impl Playlists {
     ) -> Result<Count, Rejection> {
         let list = expect_not_smart(self.expect_editor(cx.view(self), edit)?)?;
         expect_assigned(list, &remove.entries, 0)?;
-        Ok(Count::of(self.take_entries(cx, edit.id, &remove.entries, edit.now_unix)))
+        let removed = self.take_entries(cx, edit.id, &remove.entries, edit.now_unix);
+        Ok(Count::of(removed))
     }
 
     pub(super) fn move_entries(
@@ -60,11 +62,14 @@ impl Playlists {
     ) -> Result<Count, Rejection> {
         let list = expect_not_smart(self.expect_editor(cx.view(self), edit)?)?;
         expect_assigned(list, &reorder.entries, reorder.before)?;
+
         let list = self.list_mut(edit.id);
         list.changed_unix = edit.now_unix;
-        Ok(Count::of(list.reorder(&reorder.entries, reorder.before)))
+        let moved = list.reorder(&reorder.entries, reorder.before);
+        Ok(Count::of(moved))
     }
 
+    /// Checks that the playlist, its owner and the cluster have space for `more` entries.
     pub(super) fn expect_space_in(&self, list: &Playlist, more: usize) -> Result<(), Rejection> {
         let what = if list.is_likes { "liked songs" } else { "songs in a playlist" };
         expect_at_most(list.entries.len() + more, ENTRIES_MAX, what)?;
@@ -74,12 +79,14 @@ impl Playlists {
                 "this playlist has used all entry numbers; make a copy of it",
             ));
         }
+
         let own = self.collections.get(&list.owner).map_or(0, |own| own.entries);
         expect_at_most(own + more, OWN_ENTRIES_MAX, "songs in all of a person's playlists")?;
         self.expect_records(more, [&list.owner])
     }
 
-    /// Does not fail for what [`expect_songs`] returned.
+    /// Inserts songs ahead of the entry `before`, or at the end if that is 0. This does not fail
+    /// for songs that [`expect_songs`] has returned.
     pub(super) fn insert_songs(
         &mut self,
         cx: &mut dyn Context,
@@ -97,9 +104,11 @@ impl Playlists {
             let length_ms = cx.library.item(item).map_or(0, |item| item.details().length_ms);
             items.push(NewEntry { item, length_ms });
         }
+
         let list = self.list_mut(id);
         list.changed_unix = edit.now_unix;
         list.add(&items, &edit.user, before);
+
         let owner = list.owner.clone();
         for entry in &items {
             self.count_entry(cx, id, &owner, entry.item);
@@ -107,7 +116,7 @@ impl Playlists {
         Ok(())
     }
 
-    /// Returns how many of the entries were there.
+    /// Removes entries from a playlist, and returns how many of them it had.
     pub(super) fn take_entries(
         &mut self,
         cx: &mut dyn Holds,
@@ -117,9 +126,17 @@ impl Playlists {
     ) -> usize {
         let list = self.list_mut(id);
         list.changed_unix = now_unix;
-        let removed: Vec<_> = entries.iter().filter_map(|entry| list.remove(*entry)).collect();
+        let mut removed = Vec::new();
+        for entry in entries {
+            if let Some(entry) = list.remove(*entry) {
+                removed.push(entry);
+            }
+        }
+
         let owner = list.owner.clone();
-        removed.iter().for_each(|entry| self.discount_entry(cx, id, &owner, entry.item));
+        for entry in &removed {
+            self.discount_entry(cx, id, &owner, entry.item);
+        }
         removed.len()
     }
 
@@ -132,23 +149,26 @@ impl Playlists {
         upload: ItemId,
     ) {
         let all = (upload, PlaylistId(0))..=(upload, PlaylistId(u64::MAX));
-        let naming = self.uploads.range(all);
-        let lists = naming.filter_map(|((_, id), _)| self.lists.get(id));
+        let uses = self.uploads.range(all);
+        let lists = uses.filter_map(|((_, id), _)| self.lists.get(id));
         let lists: Vec<_> = lists.filter(|list| !list.is_likes).cloned().collect();
+
         for old in lists {
             self.revision += 1;
             for entry in old.entries.iter().filter(|entry| entry.item == upload) {
-                let next = old.entries.starting_with(entry.id).nth(1).map_or(0, |it| it.id);
+                let next = old.entries.starting_with(entry.id).nth(1).map_or(0, |next| next.id);
                 let entries = &mut self.list_mut(old.id).entries;
                 entries.remove(entry.id);
                 entries.insert(Entry { item: song, ..*entry }, next);
+
                 self.count_entry(cx, old.id, &old.owner, song);
                 self.discount_entry(cx, old.id, &old.owner, upload);
             }
         }
     }
 
-    /// Counts an entry towards the limits, and keeps its song.
+    /// Counts an entry towards the limits, and holds its song in the library. The entries of a
+    /// mirror count only towards the cluster's limit.
     pub(super) fn count_entry(
         &mut self,
         cx: &mut dyn Holds,
@@ -160,6 +180,7 @@ impl Playlists {
         if self.is_mirror(id) {
             return;
         }
+
         cx.hold_item(item, owner.id());
         self.collections.entry(owner.clone()).or_default().entries += 1;
         if cx.library.item(item).is_some_and(|item| item.source.is_none()) {
@@ -179,12 +200,14 @@ impl Playlists {
         if self.is_mirror(id) {
             return;
         }
+
         cx.release_item(item, owner.id());
         self.collections.entry(owner.clone()).or_default().entries -= 1;
         count_down(&mut self.uploads, &(item, id));
     }
 }
 
+/// Resolves the songs that a change names, and checks that the sender may add them.
 pub(super) fn expect_songs(
     view: View<'_>,
     songs: Option<&log::SongList>,
@@ -192,16 +215,21 @@ pub(super) fn expect_songs(
 ) -> Result<Vec<Song>, Rejection> {
     let Some(songs) = songs else { return Ok(Vec::new()) };
     expect_batch(songs.items.len() + songs.entries.len())?;
-    let mut tracks = songs.tracks.iter();
-    let song = |item: &u32| -> Result<Song, Rejection> {
-        if *item != 0 {
-            return Ok(Song::Item(view.item_for(&edit.viewer, ItemId(*item))?.id));
-        }
-        let track = tracks.next().ok_or(Malformed::Missing("the track"))?;
-        expect_heard(view, TrackId::from_wire(track).map_err(Malformed::from)?, edit)
-    };
 
-    let mut all = songs.items.iter().map(song).collect::<Result<Vec<_>, _>>()?;
+    // Each item 0 stands for the next of the tracks.
+    let mut tracks = songs.tracks.iter();
+    let mut all = Vec::new();
+    for &item in &songs.items {
+        let song = if item == 0 {
+            let track = tracks.next().ok_or(Malformed::Missing("the track"))?;
+            let track = TrackId::from_wire(track).map_err(Malformed::from)?;
+            expect_heard(view, track, edit)?
+        } else {
+            Song::Item(view.item_for(&edit.viewer, ItemId(item))?.id)
+        };
+        all.push(song);
+    }
+
     if !songs.room.is_empty() {
         let code = RoomCode::parse(&songs.room).map_err(Malformed::from)?;
         view.may_enter(edit.user.id(), &code)?;
@@ -216,27 +244,33 @@ pub(super) fn expect_songs(
     Ok(all)
 }
 
-/// A song heard in a room may be from a source that the sender does not see. Listing it gives them
-/// no access.
+/// The song of a track that the sender may hear. It may be from a source that they can't see, if
+/// they have heard it in a room. Adding it to a playlist gives them no access.
 fn expect_heard(view: View<'_>, track: TrackId, edit: &Edit) -> Result<Song, Rejection> {
     if view.track(&track).is_none() || edit.user.id().is_some_and(|id| !view.may_hear(id, &track)) {
         return Err(Rejection::TrackGone(track));
     }
+
+    // An item that the sender sees is best, and then an upload.
     let items = view.library.items_of(track);
-    let best = items.min_by_key(|it| (!edit.viewer.sees(it), it.source.is_some()));
+    let best = items.min_by_key(|item| (!edit.viewer.sees(item), item.source.is_some()));
     Ok(best.map_or(Song::Track(track), |item| Song::Item(item.id)))
 }
 
-/// An entry that is gone lost a race with another editor, which is no error. One that never existed
-/// is a mistake.
+/// Checks that a playlist has issued these entry numbers. `before` may be 0, which means the end.
+///
+/// An entry that is gone has lost a race with another editor, which is not an error. One that never
+/// existed is a mistake.
 fn expect_assigned(list: &Playlist, entries: &[u32], before: u32) -> Result<(), Rejection> {
     expect_batch(entries.len())?;
+
     let mut named = entries.iter().copied().chain((before != 0).then_some(before));
-    named.find(|id| !(1..=list.last_entry).contains(id)).map_or(Ok(()), |id| {
+    if let Some(id) = named.find(|id| !(1..=list.last_entry).contains(id)) {
         let message =
             format!("this playlist has no entry {id}; `jam playlist show` lists its entries");
-        Err(Rejection::other(ErrorCode::ItemUnknown, message))
-    })
+        return Err(Rejection::other(ErrorCode::ItemUnknown, message));
+    }
+    Ok(())
 }
 
 pub(super) fn expect_batch(count: usize) -> Result<(), Rejection> {

@@ -1,4 +1,4 @@
-//! Importing a person's stars, ratings and play counts from another player.
+//! Imports a person's stars, ratings and play counts from another player.
 //!
 //! An import is too large for one log entry. Each batch takes effect at once and stamps its records
 //! with the run's number, and the last one removes the records of earlier runs. An interrupted
@@ -22,15 +22,27 @@ use crate::shard::Core;
 use crate::wire::log::v1 as log;
 use crate::wire::v1::{ImportRatingsRequest, ImportedRecord};
 
-/// The likes that a batch adds, with their dates.
+/// The likes that a batch adds.
 #[derive(Default)]
 struct Stars {
-    songs: Vec<(ItemId, i64)>,
-    groups: Vec<(Group, i64)>,
+    songs: Vec<Star<ItemId>>,
+    groups: Vec<Star<Group>>,
+}
+
+/// A like from the other player, with the date that it has there.
+struct Star<T> {
+    liked: T,
+    added_unix: i64,
+}
+
+/// A record whose subject the sender can see.
+struct KnownRecord<'a> {
+    subject: Subject,
+    record: &'a ImportedRecord,
 }
 
 impl Playlists {
-    /// Answers with the number of records that name nothing that the sender sees.
+    /// Applies one batch. Returns the number of records that name nothing that the sender can see.
     pub(super) fn import_ratings(
         &mut self,
         cx: &mut dyn Context,
@@ -42,15 +54,19 @@ impl Playlists {
         for record in &batch.records {
             expect_stars(record.rating)?;
             let subject = parse_subject(&record.id)?.current(&cx.library);
-            known.extend(
-                self.expect_seen(cx.view(self), subject, edit).ok().map(|()| (subject, record)),
-            );
+            if self.expect_seen(cx.view(self), subject, edit).is_ok() {
+                known.push(KnownRecord { subject, record });
+            }
         }
         let unknown = Count::of(batch.records.len() - known.len());
-        let mut ratings = self.ratings_for_change(cx, &edit.user, known.iter().map(|it| it.0));
+
+        // This works on a copy of the ratings, which is stored only after all checks.
+        let subjects = known.iter().map(|record| record.subject);
+        let mut ratings = self.ratings_for_change(cx, &edit.user, subjects);
         let Some(run) = advance(ratings.run, batch)? else { return Ok(unknown) };
         ratings.run = run;
         let stars = self.add_records(cx, &mut ratings, &known, edit);
+
         let what = "records of interrupted imports (undo the import first)";
         expect_at_most(ratings.imported.len(), 2 * RATINGS_MAX, what)?;
         let new_likes = stars.songs.len() + stars.groups.len();
@@ -64,7 +80,8 @@ impl Playlists {
         Ok(unknown)
     }
 
-    /// The person has liked or unliked these in Jam, so no import removes them.
+    /// Records that the person has liked or unliked these songs and marks in Jam, so that no import
+    /// removes them.
     pub(super) fn release_likes(
         &mut self,
         core: &Core,
@@ -75,6 +92,7 @@ impl Playlists {
         if self.stored_ratings(user).imported.is_empty() {
             return;
         }
+
         let groups = marks.iter().filter_map(Mark::group).map(Subject::Group);
         let mut ratings = self.ratings_for_change(core, user, groups.clone());
         for subject in songs.iter().map(|id| Subject::Song(ItemId(*id))).chain(groups) {
@@ -83,19 +101,21 @@ impl Playlists {
         self.put_ratings(user, ratings);
     }
 
-    /// A star that an earlier run brought is not liked again, because the person may have unliked
-    /// it since.
+    /// Adds a batch's records to `ratings`, and returns the likes to add. A star that an earlier
+    /// run brought is not liked again, because the person may have unliked it since.
     fn add_records(
         &self,
         core: &Core,
         ratings: &mut Ratings,
-        records: &[(Subject, &ImportedRecord)],
+        records: &[KnownRecord<'_>],
         edit: &Edit,
     ) -> Stars {
         let run = ratings.run.number;
         let mut stars = Stars::default();
+        // This is built only if the batch has a starred album or artist.
         let mut saved = None;
-        for &(subject, record) in records {
+
+        for &KnownRecord { subject, record } in records {
             let stored = ratings.imported.entry(subject).or_default();
             let mut is_liked = || match subject {
                 Subject::Song(id) => self.likes(&edit.user, id),
@@ -104,13 +124,16 @@ impl Playlists {
                     .contains_key(&group),
             };
             let owns_like = record.starred && !stored.is_starred() && !is_liked();
-            let date = Some(record.starred_unix).filter(|it| (1..edit.now_unix).contains(it));
-            let date = date.unwrap_or(edit.now_unix);
-            match subject {
-                Subject::Song(id) if owns_like => stars.songs.push((id, date)),
-                Subject::Group(group) if owns_like => stars.groups.push((group, date)),
-                _ => {}
+
+            let has_valid_date = (1..edit.now_unix).contains(&record.starred_unix);
+            let added_unix = if has_valid_date { record.starred_unix } else { edit.now_unix };
+            if owns_like {
+                match subject {
+                    Subject::Song(id) => stars.songs.push(Star { liked: id, added_unix }),
+                    Subject::Group(group) => stars.groups.push(Star { liked: group, added_unix }),
+                }
             }
+
             *stored = stored.with(Imported {
                 rating: record.rating,
                 plays: if matches!(subject, Subject::Song(_)) { record.plays } else { 0 },
@@ -123,7 +146,8 @@ impl Playlists {
         stars
     }
 
-    /// Each song goes where its date belongs among the likes. A refusal changes nothing.
+    /// Adds a batch's likes. Each song goes where its date belongs among the existing likes. A
+    /// refusal changes nothing.
     fn like_stars(
         &mut self,
         cx: &mut dyn Context,
@@ -132,32 +156,40 @@ impl Playlists {
     ) -> Result<(), Rejection> {
         let marked = self.collections.get(&edit.user).map_or(0, |own| own.marks.len());
         expect_at_most(marked + stars.groups.len(), MARKS_MAX, "saved albums and follows")?;
+
         if !stars.songs.is_empty() {
             let id = self.likes_with_space(stars.songs.len(), edit)?;
-            let earlier = self.list_mut(id).entries.clone();
-            let mut older = earlier.iter().peekable();
+            let existing = self.list_mut(id).entries.clone();
+            let mut older = existing.iter().peekable();
             let mut dated = edit.clone();
-            stars.songs.sort_by_key(|(_, date)| Reverse(*date));
-            for (song, date) in stars.songs {
-                while older.next_if(|entry| entry.added_unix >= date).is_some() {}
+
+            // Both sequences have the newest first, so one pass merges them.
+            stars.songs.sort_by_key(|star| Reverse(star.added_unix));
+            for Star { liked: song, added_unix } in stars.songs {
+                while older.peek().is_some_and(|entry| entry.added_unix >= added_unix) {
+                    older.next();
+                }
                 let before = older.peek().map_or(0, |entry| entry.id);
-                dated.now_unix = date;
+                dated.now_unix = added_unix;
                 self.insert_songs(cx, id, &[Song::Item(song)], before, &dated)?;
             }
             self.list_mut(id).changed_unix = edit.now_unix;
         }
 
-        for (group, added_unix) in stars.groups {
+        for Star { liked: group, added_unix } in stars.groups {
             let marked = Marked { revision: self.revision, added_unix };
             self.mark(&edit.user, &Mark::Group(group), marked);
         }
         Ok(())
     }
 
+    /// Completes an import. It removes the records and stars that only earlier runs had, and the
+    /// likes that those stars had added.
     fn remove_earlier_runs(&mut self, cx: &mut dyn Holds, ratings: &mut Ratings, edit: &Edit) {
         ratings.follow_renames(&cx.library);
         let run = ratings.run.number;
         let saved = self.saved_groups(cx, &edit.user);
+
         let mut songs = Vec::new();
         for (&subject, record) in ratings.imported.clone().iter() {
             let has_lost_star = record.is_starred() && record.starred_in != run;
@@ -167,8 +199,11 @@ impl Playlists {
                 let unstarred = Imported { starred_in: 0, owns_like: false, ..*record };
                 ratings.imported.insert(subject, unstarred);
             }
+
+            if !has_lost_star || !record.owns_like {
+                continue;
+            }
             match subject {
-                _ if !(has_lost_star && record.owns_like) => {}
                 Subject::Song(id) => songs.push(id.0),
                 // If renames have joined several marks, one of them may be the person's own.
                 Subject::Group(group) => {
@@ -197,7 +232,8 @@ impl Playlists {
     }
 }
 
-/// The run with this batch in it; `None`: the batch was applied already.
+/// Counts a batch in its run, or begins a new run with it. Returns `None` if the batch was already
+/// applied.
 fn advance(
     mut run: log::ImportRun,
     batch: &ImportRatingsRequest,
@@ -205,6 +241,7 @@ fn advance(
     if batch.run == 0 {
         return Err(invalid("an import needs a random `run` other than 0"));
     }
+
     if batch.run != run.id && batch.batch == 0 {
         let number = run.number.saturating_add(1);
         run = log::ImportRun { id: batch.run, number, ..log::ImportRun::default() };
@@ -213,6 +250,7 @@ fn advance(
         let message = "another import of yours has begun meanwhile; let it end, or import again";
         return Err(Rejection::other(ErrorCode::Changed, message));
     }
+
     if batch.batch < run.batches {
         return Ok(None);
     }

@@ -1,4 +1,4 @@
-//! Reading and dismissing what an inbox shows, blocking people, and recording the edits of shared
+//! Marks the items of an inbox as read or dismissed, blocks people, and records the edits of shared
 //! playlists.
 
 use super::{Context, Edit, access, expect_at_most, invalid};
@@ -20,9 +20,9 @@ use log::social_change::Kind;
 const DISMISSED_MAX: usize = 500;
 const ID_BYTES_MAX: usize = 40;
 const BLOCKED_MAX: usize = 1_000;
-/// The people whose latest edits a playlist remembers.
+/// How many people's latest edits a playlist remembers.
 const RUNS_MAX: usize = 8;
-/// After so long a break, a person's edits are counted from zero.
+/// After a break of this length, a person's edits are counted from zero.
 const RUN_BREAK_SECS: i64 = 3600;
 
 impl Playlists {
@@ -35,6 +35,7 @@ impl Playlists {
         applied: &mut Applied,
     ) -> Result<(), Rejection> {
         edit.user.id().ok_or(Denial::NeedsLogin)?;
+
         match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
             Kind::MarkRead(position) => {
                 let revision = position.revision.min(self.revision);
@@ -46,22 +47,34 @@ impl Playlists {
                 Ok(())
             }
             Kind::Invite(asked) => self.invite_account(cx, asked, edit),
-            Kind::Answer(asked) => match asked.action.as_str() {
-                "accept" => self.accept_invitation(cx, &asked.id, edit, times, applied),
-                "dismiss" => self.dismiss_in_inbox(asked, &edit.user),
-                "restore" => {
-                    self.edit_inbox(&edit.user, |inbox| {
-                        inbox.dismissed.retain(|it| it.id != asked.id);
-                    });
-                    Ok(())
-                }
-                _ => Err(invalid("the action must be accept, dismiss or restore")),
-            },
+            Kind::Answer(asked) => self.answer_in_inbox(cx, asked, edit, times, applied),
             Kind::Restrict(asked) => self.restrict_person(cx, asked, &edit.user),
         }
     }
 
-    /// Whether `sender` may follow a person, invite them or make them an editor.
+    /// Accepts or dismisses an item of the sender's inbox, or undoes its dismissal.
+    fn answer_in_inbox(
+        &mut self,
+        cx: &mut dyn Context,
+        asked: &wire::InboxAnswerRequest,
+        edit: &Edit,
+        times: Times,
+        applied: &mut Applied,
+    ) -> Result<(), Rejection> {
+        match asked.action.as_str() {
+            "accept" => self.accept_invitation(cx, &asked.id, edit, times, applied),
+            "dismiss" => self.dismiss_in_inbox(asked, &edit.user),
+            "restore" => {
+                self.edit_inbox(&edit.user, |inbox| {
+                    inbox.dismissed.retain(|dismissal| dismissal.id != asked.id);
+                });
+                Ok(())
+            }
+            _ => Err(invalid("the action must be accept, dismiss or restore")),
+        }
+    }
+
+    /// Checks that `sender` may follow a person, invite them or make them an editor.
     pub(super) fn expect_reachable(
         &self,
         core: &Core,
@@ -77,7 +90,8 @@ impl Playlists {
         Ok(())
     }
 
-    /// Notes an applied change of a playlist's entries for the others who have it.
+    /// Records a change of a playlist's entries, for the inboxes of its other editors and its
+    /// followers.
     pub(super) fn record_entry_edit(
         &mut self,
         core: &Core,
@@ -85,9 +99,12 @@ impl Playlists {
         count: u32,
         edit: &Edit,
     ) {
+        if count == 0 {
+            return;
+        }
+
         let add = |sum: &mut u32| *sum = sum.saturating_add(count);
         match change {
-            _ if count == 0 => {}
             Change::Add(_) => self.record_edit(core, edit, |run| add(&mut run.added)),
             Change::Remove(_) => self.record_edit(core, edit, |run| add(&mut run.removed)),
             Change::Move(_) => self.record_edit(core, edit, |run| add(&mut run.moved)),
@@ -95,7 +112,8 @@ impl Playlists {
         }
     }
 
-    /// A full cluster leaves the edit out of inboxes rather than refusing it.
+    /// Adds an edit to the sender's run of edits on a shared playlist. A full cluster leaves the
+    /// edit out of inboxes rather than refusing it.
     pub(super) fn record_edit(
         &mut self,
         core: &Core,
@@ -112,14 +130,19 @@ impl Playlists {
             return;
         }
 
+        // The sender's last run continues unless it is too old. Either way, theirs becomes the
+        // newest.
         let person = edit.user.to_string();
         let mut runs = self.edit_runs(edit.id).to_vec();
-        let own = runs.iter().position(|run| run.person == person).map(|at| runs.remove(at));
+        let own_index = runs.iter().position(|run| run.person == person);
+        let own = own_index.map(|at| runs.remove(at));
         let own = own.filter(|run| edit.now_unix.saturating_sub(run.at_unix) < RUN_BREAK_SECS);
+
         let revision = self.revision;
         let at_unix = edit.now_unix;
         let mut run = log::EditRun { person, revision, at_unix, ..own.unwrap_or_default() };
         note(&mut run);
+
         runs.push(run);
         runs.drain(..runs.len().saturating_sub(RUNS_MAX));
         self.put_edit_runs(edit.id, runs);
@@ -135,16 +158,18 @@ impl Playlists {
             return Err(invalid("give the id and the serial of an item in your inbox"));
         }
         self.expect_records(1, [])?;
+
         self.edit_inbox(user, |inbox| {
             let serial = inbox.dismissed_up_to(&asked.id).max(asked.serial);
             let all = &mut inbox.dismissed;
-            all.retain(|it| it.id != asked.id);
+            all.retain(|dismissal| dismissal.id != asked.id);
             all.push(log::StoredDismissal { id: asked.id.clone(), serial });
             all.drain(..all.len().saturating_sub(DISMISSED_MAX));
         });
         Ok(())
     }
 
+    /// Blocks or unblocks somebody, or only removes them as a follower.
     fn restrict_person(
         &mut self,
         core: &Core,
@@ -152,9 +177,12 @@ impl Playlists {
         user: &User,
     ) -> Result<(), Rejection> {
         let other = User::parse(&asked.person).ok_or(Denial::PersonUnknown)?;
+        if other == *user {
+            return Err(invalid("choose somebody other than yourself"));
+        }
+
         let id = other.to_string();
         match asked.action.as_str() {
-            _ if other == *user => return Err(invalid("choose somebody other than yourself")),
             "remove_follower" => {}
             "block" if self.blocks(user, &other) => {}
             "block" => {
@@ -165,15 +193,18 @@ impl Playlists {
                 let blocked = self.inbox(user).blocked.len();
                 expect_at_most(blocked + 1, BLOCKED_MAX, "blocked people")?;
                 self.expect_records(1, [])?;
+
                 self.edit_inbox(user, |inbox| inbox.blocked.push(id));
                 self.ensure_inbox(&other);
             }
             "unblock" => {
-                self.edit_inbox(user, |inbox| inbox.blocked.retain(|it| *it != id));
+                self.edit_inbox(user, |inbox| inbox.blocked.retain(|blocked| *blocked != id));
                 return Ok(());
             }
             _ => return Err(invalid("the action must be remove_follower, block or unblock")),
         }
+
+        // Somebody who is blocked also stops following.
         self.unmark(&other, &Mark::Person(user.clone()));
         Ok(())
     }

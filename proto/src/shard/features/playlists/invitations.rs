@@ -1,8 +1,8 @@
 //! Invitations of an account to a room or a playlist.
 //!
-//! One check decides whether an invitation may be sent, shown and accepted, so it ends with its
-//! sender's right. One that was withdrawn or dismissed counts against its sender for a day, so
-//! sending it again and again notifies nobody.
+//! One check decides whether an invitation may be sent, shown and accepted, so an invitation ends
+//! when its sender loses the right to send it. One that was withdrawn or dismissed counts against
+//! its sender for a day, so sending it again and again notifies nobody.
 
 use super::smart::expect_not_smart;
 use super::{Context, Edit, expect_at_most, invalid};
@@ -22,8 +22,11 @@ use crate::shard::{Applied, Core, Times, weight};
 use crate::wire::log::v1::{SetLikes, StoredInvitation};
 use crate::wire::v1::InvitationRequest;
 
+/// The most invitations in one inbox.
 const INVITATIONS_MAX: usize = 100;
+/// The most invitations from one sender in one inbox.
 const FROM_ONE_SENDER_MAX: usize = 5;
+/// For this long, sending an invitation again only updates the earlier one.
 const RESEND_AFTER_SECS: i64 = 24 * 3600;
 const EDITOR: &str = "editor";
 
@@ -44,10 +47,12 @@ impl Offer {
                 _ => Err(invalid("the role for a playlist must be editor or follower")),
             };
         }
+
         let code = RoomCode::parse(&invitation.target).map_err(|why| invalid(why.to_string()))?;
         let role = Role::parse(role).filter(|role| Role::INVITED.contains(role));
-        role.map(|role| Self::Room(code, role))
-            .ok_or_else(|| invalid("the role for a room must be listener, guest or dj"))
+        let role =
+            role.ok_or_else(|| invalid("the role for a room must be listener, guest or dj"))?;
+        Ok(Self::Room(code, role))
     }
 }
 
@@ -58,14 +63,15 @@ impl Playlists {
         &self,
         view: View<'_>,
         to: &User,
-        it: &StoredInvitation,
+        invitation: &StoredInvitation,
         now_unix: i64,
     ) -> bool {
-        !it.withdrawn
-            && now_unix.saturating_sub(it.sent_unix) < INBOX_SECS
-            && self.check_invitation(view, to, it).is_ok()
+        !invitation.withdrawn
+            && now_unix.saturating_sub(invitation.sent_unix) < INBOX_SECS
+            && self.check_invitation(view, to, invitation).is_ok()
     }
 
+    /// Sends an invitation, or withdraws the sender's earlier one.
     pub(super) fn invite_account(
         &mut self,
         cx: &mut dyn Context,
@@ -77,56 +83,70 @@ impl Playlists {
         if !asked.withdraw {
             return self.deliver_invitation(cx, &to, new);
         }
-        if let Some(at) = self.inbox(&to).invitations.iter().position(|it| repeats(it, &new)) {
+
+        let inbox = self.inbox(&to);
+        let sent = inbox.invitations.iter().position(|old| is_same_invitation(old, &new));
+        if let Some(at) = sent {
             self.edit_inbox(&to, |inbox| inbox.invitations[at].withdrawn = true);
         }
         Ok(())
     }
 
-    /// Tells somebody that the owner has made them an editor.
+    /// Notifies somebody that the owner has made them an editor.
     pub(super) fn announce_editor(&mut self, cx: &mut dyn Context, editor: &User, edit: &Edit) {
         if cx.level >= FeatureLevel::DAILY {
             let notice = self.new_invitation(edit.id.to_string(), EDITOR, edit);
+            let notice = StoredInvitation { granted: true, ..notice };
             // They are an editor even if they have no inbox, or no space in it.
-            let _ =
-                self.deliver_invitation(cx, editor, StoredInvitation { granted: true, ..notice });
+            let _ = self.deliver_invitation(cx, editor, notice);
         }
     }
 
-    /// An editor who leaves or is removed can't return by an earlier invitation.
+    /// Withdraws an invitation to edit a playlist, so that an editor who leaves or is removed can't
+    /// return by it.
     pub(super) fn end_editor_invitation(&mut self, editor: &User, id: PlaylistId) {
         let inbox = self.inbox(editor);
         let target = id.to_string();
-        if let Some(at) =
-            inbox.invitations.iter().position(|it| it.target == target && it.role == EDITOR)
-        {
+        let is_to_edit = |invitation: &StoredInvitation| {
+            invitation.target == target && invitation.role == EDITOR
+        };
+        if let Some(at) = inbox.invitations.iter().position(is_to_edit) {
             self.edit_inbox(editor, |inbox| inbox.invitations[at].withdrawn = true);
         }
     }
 
-    /// Withdraws all that an account has sent. A notice to an editor stays, since it gives nothing.
+    /// Withdraws all invitations that an account has sent. A notice to an editor stays, since it
+    /// grants nothing.
     pub(in crate::shard) fn end_invitations_of(&mut self, core: &Core, person: PersonId) {
         if core.level < FeatureLevel::TRUST {
             return;
         }
         let sender = User::Person(person).to_string();
-        self.withdraw_invitations(|it| it.sender == sender && !it.granted);
+        self.withdraw_invitations(|invitation| invitation.sender == sender && !invitation.granted);
     }
 
-    /// An invitation from before a playlist's deletion must not admit anybody after its return.
+    /// Withdraws all invitations to a playlist. One from before the playlist's deletion must not
+    /// admit anybody after it is restored.
     pub(super) fn end_invitations_to(&mut self, id: PlaylistId) {
         let target = Some(Selection::Playlist(id));
-        self.withdraw_invitations(|it| Selection::parse(&it.target) == target);
+        self.withdraw_invitations(|invitation| Selection::parse(&invitation.target) == target);
     }
 
-    fn withdraw_invitations(&mut self, is_meant: impl Fn(&StoredInvitation) -> bool) {
-        let is_open = |it: &StoredInvitation| is_meant(it) && !it.withdrawn;
-        let inboxes = self.inboxes().filter(|it| it.invitations.iter().any(is_open));
-        let recipients: Vec<User> = inboxes.filter_map(|it| User::parse(&it.person)).collect();
+    fn withdraw_invitations(&mut self, is_selected: impl Fn(&StoredInvitation) -> bool) {
+        let is_open =
+            |invitation: &StoredInvitation| is_selected(invitation) && !invitation.withdrawn;
+        let inboxes = self.inboxes().filter(|inbox| inbox.invitations.iter().any(is_open));
+        let recipients: Vec<User> =
+            inboxes.filter_map(|inbox| User::parse(&inbox.person)).collect();
+
         for recipient in recipients {
             self.revision += 1;
             self.edit_inbox(&recipient, |inbox| {
-                inbox.invitations.iter_mut().for_each(|it| it.withdrawn |= is_open(it));
+                for invitation in &mut inbox.invitations {
+                    if is_open(invitation) {
+                        invitation.withdrawn = true;
+                    }
+                }
             });
         }
     }
@@ -141,12 +161,15 @@ impl Playlists {
     ) -> Result<(), Rejection> {
         let user = &edit.user;
         let inbox = self.inbox(&edit.user);
-        let found = inbox.invitations.iter().find(|it| it.id() == id);
-        let found =
-            found.filter(|it| self.is_invitation_open(cx.view(self), user, it, edit.now_unix));
+        let found = inbox.invitations.iter().find(|invitation| invitation.id() == id);
         let found = found.ok_or(Denial::InviteVoid)?;
+        if !self.is_invitation_open(cx.view(self), user, found, edit.now_unix) {
+            return Err(Denial::InviteVoid.into());
+        }
+
         match Offer::of(found)? {
             Offer::Room(code, role) => self.join_invited(cx, user, code, role, times, applied)?,
+            // This is only a notice, and they are an editor already.
             Offer::Editor(_) if found.granted => {}
             Offer::Editor(id) => {
                 let editors = self.lists[&id].editors.len();
@@ -160,13 +183,17 @@ impl Playlists {
             }
         }
 
+        // The same offer from other senders is removed too.
         self.edit_inbox(user, |inbox| {
-            inbox.invitations.retain(|it| it.target != found.target || it.role != found.role);
+            inbox
+                .invitations
+                .retain(|other| other.target != found.target || other.role != found.role);
         });
         Ok(())
     }
 
-    /// A member keeps their role, and a visitor loses nothing.
+    /// Makes the recipient of an invitation a member of its room. A member keeps their role, and a
+    /// visitor gets at least the role that visitors have.
     fn join_invited(
         &self,
         cx: &mut dyn Context,
@@ -176,16 +203,18 @@ impl Playlists {
         times: Times,
         applied: &mut Applied,
     ) -> Result<(), Rejection> {
-        let author = invitation_party(cx, user)?.author.clone();
+        let author = expect_account(cx, user)?.author.clone();
         let room = cx.room(&code).ok_or(Denial::RoomUnknown)?;
         if room.member_role(&author).is_some() {
             return Ok(());
         }
+
         room.expect_capacity_for(&author, cx.settings.cap(Cap::Members))?;
         if let Some(full) = cx.refusal_to_grow(weight::ENTRY_BYTES) {
             return Err(full);
         }
-        let role = room.role_of(&author).map_or(role, |has| has.max(role));
+
+        let role = room.role_of(&author).map_or(role, |as_visitor| as_visitor.max(role));
         cx.mark_used(&code, times);
         let event = cx.give_role(self, &code, &author, role, times.without_lead());
         applied.events.push((code, vec![event]));
@@ -203,6 +232,7 @@ impl Playlists {
         }
     }
 
+    /// Puts an invitation into its recipient's inbox.
     fn deliver_invitation(
         &mut self,
         cx: &mut dyn Context,
@@ -210,18 +240,24 @@ impl Playlists {
         new: StoredInvitation,
     ) -> Result<(), Rejection> {
         let sender = self.check_invitation(cx.view(self), to, &new)?;
+
+        // An invitation counts against the limits for a day, whatever has happened to it. After
+        // that, it stays only while it is open, not dismissed and not replaced by the new one.
         let inbox = self.inbox(to);
         let mut all = inbox.invitations.clone();
-        all.retain(|it| {
-            new.sent_unix.saturating_sub(it.sent_unix) < RESEND_AFTER_SECS
-                || !repeats(it, &new)
-                    && inbox.dismissed_up_to(&it.id()) == 0
-                    && self.is_invitation_open(cx.view(self), to, it, new.sent_unix)
+        all.retain(|old| {
+            let is_recent = new.sent_unix.saturating_sub(old.sent_unix) < RESEND_AFTER_SECS;
+            is_recent
+                || (!is_same_invitation(old, &new)
+                    && inbox.dismissed_up_to(&old.id()) == 0
+                    && self.is_invitation_open(cx.view(self), to, old, new.sent_unix))
         });
-        if let Some(old) = all.iter_mut().find(|it| repeats(it, &new)) {
+
+        if let Some(old) = all.iter_mut().find(|old| is_same_invitation(old, &new)) {
+            // It keeps its revision and its date, so that the recipient is not notified again.
             *old = StoredInvitation { revision: old.revision, sent_unix: old.sent_unix, ..new };
         } else {
-            let own = all.iter().filter(|it| it.sender == new.sender).count();
+            let own = all.iter().filter(|old| old.sender == new.sender).count();
             if own >= FROM_ONE_SENDER_MAX || all.len() >= INVITATIONS_MAX {
                 let message = format!(
                     "an inbox holds {INVITATIONS_MAX} invitations, and {FROM_ONE_SENDER_MAX} from one person; send {} a link instead",
@@ -243,17 +279,17 @@ impl Playlists {
         &self,
         view: View<'_>,
         to: &User,
-        it: &StoredInvitation,
+        invitation: &StoredInvitation,
     ) -> Result<User, Rejection> {
-        let sender = User::parse(&it.sender).ok_or(Denial::PersonUnknown)?;
-        let inviter = invitation_party(view.core, &sender)?;
-        let invited = invitation_party(view.core, to)?;
+        let sender = User::parse(&invitation.sender).ok_or(Denial::PersonUnknown)?;
+        let inviter = expect_account(view.core, &sender)?;
+        let invited = expect_account(view.core, to)?;
         if sender == *to {
             return Err(invalid("you can't invite yourself"));
         }
-
         self.expect_reachable(view.core, to, &sender)?;
-        match Offer::of(it)? {
+
+        match Offer::of(invitation)? {
             Offer::Room(code, role) => {
                 let room = view.room(&code).ok_or(Denial::RoomUnknown)?;
                 may_invite(Some(inviter), room, role)?;
@@ -261,13 +297,18 @@ impl Playlists {
                     return Err(Denial::UnbanFirst.into());
                 }
             }
+
             Offer::Editor(id) => {
                 let edit =
                     Edit { id, user: sender.clone(), viewer: Default::default(), now_unix: 0 };
-                if expect_not_smart(self.expect_owner(view, &edit)?)?.has_member(to) != it.granted {
+                let list = expect_not_smart(self.expect_owner(view, &edit)?)?;
+                // A notice is valid only while its recipient is an editor, and an invitation only
+                // while they are not.
+                if list.has_member(to) != invitation.granted {
                     return Err(invalid("they are an editor of this playlist already"));
                 }
             }
+
             Offer::Follower(id) => {
                 if self.playlist_for(view, &sender, id)?.visibility == Visibility::Private
                     || self.playlist_for(view, to, id).is_err()
@@ -280,10 +321,10 @@ impl Playlists {
     }
 }
 
-fn invitation_party<'a>(core: &'a Core, user: &User) -> Result<&'a Person, Denial> {
+fn expect_account<'a>(core: &'a Core, user: &User) -> Result<&'a Person, Denial> {
     user.id().and_then(|id| core.people.get(id)).ok_or(Denial::PersonUnknown)
 }
 
-fn repeats(one: &StoredInvitation, other: &StoredInvitation) -> bool {
+fn is_same_invitation(one: &StoredInvitation, other: &StoredInvitation) -> bool {
     one.sender == other.sender && one.target == other.target
 }

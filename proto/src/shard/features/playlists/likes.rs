@@ -1,4 +1,4 @@
-//! Liking songs, saving albums, and following artists, playlists and people.
+//! Likes of songs, and *marks*: saved albums, and followed artists, playlists and people.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::shard::features::View;
 use crate::wire::log::v1 as log;
 
 impl Playlists {
-    /// Answers with how many likes and marks came or went.
+    /// Adds or removes likes and marks, and returns how many of them have changed.
     pub(super) fn set_likes(
         &mut self,
         cx: &mut dyn Context,
@@ -22,9 +22,11 @@ impl Playlists {
     ) -> Result<Count, Rejection> {
         let songs = set.songs.clone().unwrap_or_default();
         expect_batch(songs.items.len().max(songs.tracks.len()) + set.marks.len())?;
+
         let marks =
             set.marks.iter().map(|id| Mark::parse(id).ok_or_else(|| Rejection::item_unknown(id)));
         let marks = marks.collect::<Result<_, _>>()?;
+
         if set.undo {
             Ok(self.unlike(cx, &songs, &marks, edit))
         } else {
@@ -40,28 +42,33 @@ impl Playlists {
         edit: &Edit,
     ) -> Result<Count, Rejection> {
         let user = &edit.user;
-        let mut seen = BTreeSet::new();
         let mut songs = entries::expect_songs(cx.view(self), Some(songs), edit)?;
+
+        // Everything that is named becomes the person's own like, even if an import has added it
+        // already.
         let items = songs.iter().filter_map(|song| match song {
             Song::Item(id) => Some(id.0),
             Song::Track(_) => None,
         });
-
         let named_items = items.collect::<Vec<_>>();
         let named_marks = marks.clone();
-        songs.retain(|song| {
-            seen.insert(*song) && !matches!(*song, Song::Item(id) if self.likes(user, id))
-        });
 
+        // Only the new ones are added, each once.
+        let mut seen = BTreeSet::new();
+        songs.retain(|song| seen.insert(*song));
+        songs.retain(|song| !matches!(*song, Song::Item(id) if self.likes(user, id)));
         marks.retain(|mark| !self.has_mark(user, mark));
-        marks.iter().try_for_each(|mark| self.expect_markable(cx.view(self), mark, edit))?;
+
+        for mark in &marks {
+            self.expect_markable(cx.view(self), mark, edit)?;
+        }
         let marked = self.collections.get(user).map_or(0, |own| own.marks.len());
         expect_at_most(marked + marks.len(), MARKS_MAX, "saved albums and follows")?;
         self.expect_records(songs.len() + marks.len(), [user])?;
 
         if !songs.is_empty() {
             let id = self.likes_with_space(songs.len(), edit)?;
-            let newest = self.lists[&id].entries.iter().next().map_or(0, |it| it.id);
+            let newest = self.lists[&id].entries.iter().next().map_or(0, |entry| entry.id);
             self.insert_songs(cx, id, &songs, newest, edit)?;
         }
 
@@ -73,16 +80,18 @@ impl Playlists {
         Ok(Count::of(songs.len() + marks.len()))
     }
 
-    /// The sender's list of likes, which is created if they have none. This must be the last check
-    /// of a change.
+    /// Checks that the sender's list of likes has space for `more` songs, and returns its id. The
+    /// list is created if they have none, so this must be the last check of a change.
     pub(super) fn likes_with_space(
         &mut self,
         more: usize,
         edit: &Edit,
     ) -> Result<PlaylistId, Rejection> {
         if let Some(likes) = self.likes_of(&edit.user) {
-            return self.expect_space_in(likes, more).map(|()| likes.id);
+            self.expect_space_in(likes, more)?;
+            return Ok(likes.id);
         }
+
         let empty = Playlist::empty_likes(edit.id, edit.user.clone(), edit.now_unix);
         self.expect_space_in(&empty, more)?;
         self.expect_unused(edit.id)?;
@@ -90,7 +99,8 @@ impl Playlists {
         Ok(edit.id)
     }
 
-    /// Needs no access to the songs: they may have been deleted or restricted since.
+    /// Removes likes and marks. This needs no access to the songs, which may have been deleted or
+    /// restricted since they were liked.
     fn unlike(
         &mut self,
         cx: &mut dyn Holds,
@@ -98,6 +108,7 @@ impl Playlists {
         marks: &BTreeSet<Mark>,
         edit: &Edit,
     ) -> Count {
+        // In a list of likes, each entry has the number of its item.
         let items =
             songs.items.iter().map(|id| cx.library.item(ItemId(*id)).map_or(*id, |item| item.id.0));
         let tracks = songs.tracks.iter().filter_map(|track| TrackId::from_wire(track).ok());
@@ -109,10 +120,17 @@ impl Playlists {
             Some(id) if !entries.is_empty() => self.take_entries(cx, id, &entries, edit.now_unix),
             _ => 0,
         };
-        let unmarked = marks.iter().filter(|mark| self.unmark(&edit.user, mark)).count();
+        let mut unmarked = 0;
+        for mark in marks {
+            let was_marked = self.unmark(&edit.user, mark);
+            if was_marked {
+                unmarked += 1;
+            }
+        }
         Count::of(unliked + unmarked)
     }
 
+    /// Checks that the sender may save or follow something.
     pub(super) fn expect_markable(
         &self,
         view: View<'_>,
@@ -120,12 +138,10 @@ impl Playlists {
         edit: &Edit,
     ) -> Result<(), Rejection> {
         match mark {
-            Mark::Group(group)
-                if view.library.items_in(*group).any(|item| edit.viewer.sees(item)) =>
-            {
-                Ok(())
+            Mark::Group(group) => {
+                let is_seen = view.library.items_in(*group).any(|item| edit.viewer.sees(item));
+                if is_seen { Ok(()) } else { Err(Rejection::item_unknown(group)) }
             }
-            Mark::Group(group) => Err(Rejection::item_unknown(group)),
             Mark::Person(user) if *user == edit.user => Err(invalid("you can't follow yourself")),
             Mark::Person(user) => self.expect_reachable(view.core, user, &edit.user),
             Mark::Playlist(id) => match self.playlist_for(view, &edit.user, *id)?.visibility {
@@ -137,23 +153,28 @@ impl Playlists {
         }
     }
 
-    /// Two items turned out to be one song. Likes and ratings are found by item, so they move to
-    /// the one that stays.
-    pub(in crate::shard) fn merge_likes(&mut self, cx: &mut dyn Holds, keep: ItemId, drop: ItemId) {
-        self.merge_ratings(keep, drop);
-        if !cx.library.is_held(drop) {
+    /// Moves the likes and ratings of a duplicate item to the item that stays, after the two have
+    /// turned out to be one song.
+    pub(in crate::shard) fn merge_likes(
+        &mut self,
+        cx: &mut dyn Holds,
+        keep: ItemId,
+        duplicate: ItemId,
+    ) {
+        self.merge_ratings(keep, duplicate);
+        if !cx.library.is_held(duplicate) {
             return;
         }
+
         self.revision += 1;
         for list in self.clone().iter().filter(|list| list.is_likes) {
-            let Some(entry) = list.entries.starting_with(drop.0).next() else { continue };
+            let Some(entry) = list.entries.starting_with(duplicate.0).next() else { continue };
             if !list.entries.contains(keep.0) {
-                self.list_mut(list.id)
-                    .entries
-                    .insert(Entry { id: keep.0, item: keep, ..*entry }, drop.0);
+                let replacement = Entry { id: keep.0, item: keep, ..*entry };
+                self.list_mut(list.id).entries.insert(replacement, duplicate.0);
                 self.count_entry(cx, list.id, &list.owner, keep);
             }
-            self.take_entries(cx, list.id, &[drop.0], list.changed_unix);
+            self.take_entries(cx, list.id, &[duplicate.0], list.changed_unix);
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Read-only mirrors of the playlists that a source has. They belong to no person, and make no node
-//! copy a song.
+//! Read-only mirrors of the playlists that a source has. They belong to no person, and never cause
+//! a node to copy a song.
 
 use super::entries::{Song, expect_batch};
 use super::settings::described;
@@ -18,6 +18,8 @@ pub(super) fn owner() -> User {
 }
 
 impl Playlists {
+    /// Creates, updates or deletes a mirror. It keeps its first `mirror.keep` entries, and
+    /// `mirror.items` replace the others. A change without settings deletes it.
     pub(super) fn mirror_playlist(
         &mut self,
         cx: &mut dyn Context,
@@ -30,18 +32,22 @@ impl Playlists {
             Some(list) if list.source == Some(source) => Playlist::clone(list),
             _ => self.new_mirror(source, edit)?,
         };
+
         let Some(settings) = &mirror.settings else {
             self.drop_playlist(cx, edit.id);
             return Ok(());
         };
+
         let list = described(list, settings)?;
         let keep = list.entries.len().min(mirror.keep as usize);
         let more = mirror.items.len();
         let stale: Vec<_> = list.entries.iter().skip(keep).map(|entry| entry.id).collect();
+
         expect_batch(more)?;
         expect_at_most(keep + more, ENTRIES_MAX, "songs in a playlist")?;
         expect_at_most(more, (u32::MAX - list.last_entry) as usize, "entry numbers left")?;
         self.expect_records(more.saturating_sub(stale.len()), None::<&User>)?;
+
         let items = mirror.items.iter().filter_map(|id| cx.library.item(ItemId(*id)));
         let songs: Vec<_> = items.map(|item| Song::Item(item.id)).collect();
 
@@ -57,6 +63,7 @@ impl Playlists {
         Ok(Playlist { source: Some(source), visibility: Visibility::Public, ..list })
     }
 
+    /// Deletes all mirrors of a source's playlists.
     pub(in crate::shard) fn drop_mirrors(&mut self, cx: &mut dyn Holds, source: SourceId) {
         for list in self.clone().iter().filter(|list| list.source == Some(source)) {
             self.revision += 1;
@@ -69,7 +76,8 @@ impl Playlists {
     }
 }
 
-/// A mirror is restricted together with its source.
+/// Whether a person may see the source of a mirror, which is restricted together with that source.
+/// This is true for any other playlist.
 pub(super) fn sees_origin(view: View<'_>, user: &User, list: &Playlist) -> bool {
     list.source.is_none() || view.viewer(user.id(), false, None).sees_source(list.source)
 }

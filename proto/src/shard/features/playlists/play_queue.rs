@@ -29,6 +29,7 @@ impl Playlists {
         if queue.app.len() > USER_NAME_BYTES_MAX {
             return Err(invalid(format!("an app's name may have {USER_NAME_BYTES_MAX} bytes")));
         }
+
         let saved = self.play_queue_of(user).map_or(0, |saved| saved.items.len());
         self.expect_records(queue.items.len().saturating_sub(saved), [user])?;
         self.put_play_queue(user, Arc::new(queue.clone()));

@@ -1,4 +1,5 @@
-//! Rating songs, albums and artists. A rating gives no access to its song, and does not keep it.
+//! Ratings of songs, albums and artists. A rating gives no access to its song, and does not keep it
+//! in the library.
 
 use super::{Context, Edit, expect_at_most, invalid};
 use crate::author::User;
@@ -10,7 +11,8 @@ use crate::shard::features::View;
 use crate::wire::log::v1 as log;
 
 impl Playlists {
-    /// A person's ratings and import, by current ids. It looks at each album and artist among them.
+    /// A person's own and imported ratings, under the current ids of renamed albums and artists.
+    /// This looks at each album and artist among them.
     #[doc(hidden)]
     pub fn ratings_of(&self, core: &Core, user: &User) -> Ratings {
         let mut ratings = self.stored_ratings(user);
@@ -27,10 +29,14 @@ impl Playlists {
         expect_stars(set.rating)?;
         let subject = parse_subject(&set.id)?.current(&cx.library);
         let mut ratings = self.ratings_for_change(cx, &edit.user, [subject]);
-        // What has been deleted or restricted since can still lose its rating.
+
+        // Something that has been deleted or restricted since it was rated can still lose its
+        // rating.
         if set.rating != 0 || !ratings.has(subject) {
             self.expect_seen(cx.view(self), subject, edit)?;
         }
+
+        // A rating of 0 is stored only to override an imported one.
         if set.rating == 0 && ratings.imported(subject).is_none() {
             ratings.own.remove(&subject);
         } else {
@@ -43,20 +49,22 @@ impl Playlists {
         Ok(())
     }
 
-    /// Follows renames only if the change names an album or an artist, so that one of songs stays
-    /// cheap.
+    /// A copy of a person's ratings for editing. It follows renames only if the change names an
+    /// album or an artist, so that a change of songs stays cheap.
     pub(super) fn ratings_for_change(
         &self,
         core: &Core,
         user: &User,
         subjects: impl IntoIterator<Item = Subject>,
     ) -> Ratings {
-        match subjects.into_iter().any(|it| matches!(it, Subject::Group(_))) {
-            true => self.ratings_of(core, user),
-            false => self.stored_ratings(user),
+        if subjects.into_iter().any(|subject| matches!(subject, Subject::Group(_))) {
+            self.ratings_of(core, user)
+        } else {
+            self.stored_ratings(user)
         }
     }
 
+    /// Checks that the sender can see a song, an album or an artist.
     pub(super) fn expect_seen(
         &self,
         view: View<'_>,
@@ -79,21 +87,25 @@ impl Playlists {
         self.expect_records(more + new_likes, [user])
     }
 
-    /// Two items turned out to be one song. Runs before their likes are merged.
-    pub(super) fn merge_ratings(&mut self, keep: ItemId, drop: ItemId) {
+    /// Moves the ratings of a duplicate item to the item that stays. This must run before their
+    /// likes are merged.
+    pub(super) fn merge_ratings(&mut self, keep: ItemId, duplicate: ItemId) {
         let kept = Subject::Song(keep);
-        let dropped = Subject::Song(drop);
+        let dropped = Subject::Song(duplicate);
         for (user, own) in &self.collections.clone() {
             if !own.ratings.has(dropped) && !own.ratings.has(kept) {
                 continue;
             }
+
             let mut ratings = own.ratings.clone();
             ratings.merge(kept, dropped);
+            // If the person has liked either of them in Jam, no import may remove the merged like.
             let is_own_like =
                 |id| self.likes(user, id) && !own.ratings.owns_like(Subject::Song(id));
-            if is_own_like(keep) || is_own_like(drop) {
+            if is_own_like(keep) || is_own_like(duplicate) {
                 ratings.release_like(kept);
             }
+
             self.revision += 1;
             self.put_ratings(user, ratings);
         }

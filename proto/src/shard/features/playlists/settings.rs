@@ -1,4 +1,4 @@
-//! Creating, describing, sharing and deleting playlists.
+//! Creates, describes, shares and deletes playlists.
 
 use std::collections::BTreeSet;
 
@@ -28,12 +28,14 @@ impl Playlists {
     ) -> Result<(), Rejection> {
         let settings = create.settings.as_ref().ok_or(Malformed::Missing("the name"))?;
         let list = described(Playlist::new(edit.id, edit.user.clone(), edit.now_unix), settings)?;
+
         let owned = self.collections.get(&edit.user).map_or(0, |own| own.owned.len());
         expect_at_most(owned + 1, OWN_PLAYLISTS_MAX, "playlists of one person")?;
         expect_at_most(self.lists.len() + 1, PLAYLISTS_MAX, "playlists in the cluster")?;
         self.expect_unused(edit.id)?;
         let songs = entries::expect_songs(cx.view(self), create.songs.as_ref(), edit)?;
         self.expect_space_in(&list, songs.len())?;
+
         self.insert(list);
         self.insert_songs(cx, edit.id, &songs, 0, edit)
     }
@@ -44,6 +46,7 @@ impl Playlists {
         settings: &log::PlaylistSettings,
         edit: &Edit,
     ) -> Result<(), Rejection> {
+        // An editor may remove themselves. Every other change is for the owner alone.
         let leaving = log::PlaylistSettings {
             remove_editors: vec![edit.user.to_string()],
             ..Default::default()
@@ -54,20 +57,20 @@ impl Playlists {
             self.expect_owner(cx.view(self), edit)?
         };
 
-        let mut added = people(&settings.add_editors)?;
-        let removed = people(&settings.remove_editors)?;
+        let mut added = parse_users(&settings.add_editors)?;
+        let removed = parse_users(&settings.remove_editors)?;
         added.retain(|user| !list.has_member(user));
         if !added.is_empty() {
             expect_not_smart(list)?;
         }
 
-        added.iter().try_for_each(|user| self.expect_reachable(cx, user, &edit.user))?;
-        expect_at_most(
-            list.editors.difference(&removed).count() + added.len(),
-            EDITORS_MAX,
-            "editors of a playlist",
-        )?;
+        for user in &added {
+            self.expect_reachable(cx, user, &edit.user)?;
+        }
+        let editor_count = list.editors.difference(&removed).count() + added.len();
+        expect_at_most(editor_count, EDITORS_MAX, "editors of a playlist")?;
         self.expect_records(added.len(), &added)?;
+
         let is_renamed = settings.name.as_ref().is_some_and(|name| *name != list.name);
         let list = described(list.clone(), settings)?;
 
@@ -77,16 +80,38 @@ impl Playlists {
         let revision = self.revision;
         let changed_unix = edit.now_unix;
         self.lists.insert(edit.id, Playlist { revision, changed_unix, ..list }.into());
-        added.iter().for_each(|user| self.add_editor(edit.id, user));
-        removed.iter().for_each(|user| self.remove_editor(edit.id, user));
-        added.iter().for_each(|user| self.announce_editor(cx, user, edit));
-        removed.iter().for_each(|user| self.end_editor_invitation(user, edit.id));
+        self.change_editors(cx, &added, &removed, edit);
         if is_renamed {
             self.record_edit(cx, edit, |run| run.renamed = true);
         }
         Ok(())
     }
 
+    /// Adds and removes editors, and then updates their inboxes.
+    fn change_editors(
+        &mut self,
+        cx: &mut dyn Context,
+        added: &BTreeSet<User>,
+        removed: &BTreeSet<User>,
+        edit: &Edit,
+    ) {
+        for user in added {
+            self.add_editor(edit.id, user);
+        }
+        for user in removed {
+            self.remove_editor(edit.id, user);
+        }
+
+        for user in added {
+            self.announce_editor(cx, user, edit);
+        }
+        for user in removed {
+            self.end_editor_invitation(user, edit.id);
+        }
+    }
+
+    /// Moves a playlist to the trash. Its owner may do that, and so may an operator if it is
+    /// shared.
     pub(super) fn delete_playlist(
         &mut self,
         cx: &mut dyn Context,
@@ -96,19 +121,27 @@ impl Playlists {
         let is_shared =
             self.expect_editable(cx.view(self), edit)?.visibility != Visibility::Private;
         let sender = edit.user.id().and_then(|id| cx.people.get(id));
-        if !(is_shared && sender.is_some_and(|it| it.kind == Kind::Operator)) {
+        let is_operator = sender.is_some_and(|person| person.kind == Kind::Operator);
+        if !(is_shared && is_operator) {
             self.expect_owner(cx.view(self), edit)?;
         }
+
         self.copy_to_trash(cx, edit, aged);
         self.drop_playlist(cx, edit.id);
         Ok(())
     }
 
+    /// Removes a playlist with its entries, editors and followers, without any check.
     pub(super) fn drop_playlist(&mut self, cx: &mut dyn Holds, id: PlaylistId) {
         let Some(list) = self.lists.get(&id).cloned() else { return };
-        list.entries.iter().for_each(|entry| self.discount_entry(cx, id, &list.owner, entry.item));
-        list.editors.iter().for_each(|editor| self.remove_editor(id, editor));
+        for entry in list.entries.iter() {
+            self.discount_entry(cx, id, &list.owner, entry.item);
+        }
+        for editor in list.editors.iter() {
+            self.remove_editor(id, editor);
+        }
         self.drop_followers(&Mark::Playlist(id));
+
         if list.source.is_none() {
             self.collection_mut(&list.owner).owned.remove(&id);
         }
@@ -138,16 +171,18 @@ pub(super) fn described(
     }
     check_text("a playlist's name", NAME_BYTES_MAX, &list.name)
         .map_err(|why| invalid(why.to_string()))?;
+
     if let Some(text) = &settings.description {
-        if text.len() > DESCRIPTION_BYTES_MAX
-            || text.chars().any(|it| it.is_control() && it != '\n')
-        {
+        let has_control_chars =
+            text.chars().any(|character| character.is_control() && character != '\n');
+        if text.len() > DESCRIPTION_BYTES_MAX || has_control_chars {
             return Err(invalid(format!(
                 "a description may have {DESCRIPTION_BYTES_MAX} bytes and no control characters"
             )));
         }
         list.description.clone_from(text);
     }
+
     if let Some(name) = &settings.visibility {
         list.visibility = Visibility::parse(name)
             .ok_or_else(|| invalid("the visibility must be private, link or public"))?;
@@ -155,6 +190,6 @@ pub(super) fn described(
     Ok(list)
 }
 
-fn people(ids: &[String]) -> Result<BTreeSet<User>, Denial> {
+fn parse_users(ids: &[String]) -> Result<BTreeSet<User>, Denial> {
     ids.iter().map(|id| User::parse(id).ok_or(Denial::PersonUnknown)).collect()
 }

@@ -1,4 +1,4 @@
-//! Stores the rules of smart playlists. What they mean needs Unicode tables and a date, so that is
+//! Stores the rules of smart playlists. Evaluating them needs Unicode tables and a date, so that is
 //! left to the node.
 
 use std::sync::Arc;
@@ -13,11 +13,11 @@ use crate::error_code::ErrorCode;
 use crate::playlists::{Playlist, Playlists};
 use crate::wire::log::v1 as log;
 
-/// The encoded rules of one playlist. 200 rules on artists fit.
+/// The maximum encoded size of one playlist's rules. This is enough for 200 rules on artists.
 const RULES_BYTES_MAX: usize = 8 << 10;
-/// Listing a person's playlists may evaluate each of these.
+/// The most smart playlists of one person. Listing their playlists may evaluate each of these.
 pub(super) const OWN_SMART_MAX: usize = 100;
-/// Bounds the rules in the state to 80 MiB.
+/// The most smart playlists in the cluster, which bounds the rules in the state to 80 MiB.
 pub(super) const SMART_MAX: usize = 10_000;
 
 impl Playlists {
@@ -47,6 +47,7 @@ impl Playlists {
                 "this playlist has its own songs and no rules; make a new smart playlist",
             ));
         }
+
         self.list_mut(edit.id).rules = Some(Arc::new(rules.clone()));
         Ok(())
     }
@@ -58,15 +59,13 @@ impl Playlists {
     fn expect_space_for_rules(&self, owner: &User) -> Result<(), Rejection> {
         let owned = self.smart_playlists().filter(|list| list.owner == *owner).count();
         expect_at_most(owned + 1, OWN_SMART_MAX, "smart playlists of one person")?;
-        expect_at_most(
-            self.smart_playlists().count() + 1,
-            SMART_MAX,
-            "smart playlists in the cluster",
-        )
+
+        let total = self.smart_playlists().count();
+        expect_at_most(total + 1, SMART_MAX, "smart playlists in the cluster")
     }
 }
 
-/// The playlist, if it can have entries and editors.
+/// Returns the playlist, unless it is a smart one, which can have neither entries nor editors.
 pub(super) fn expect_not_smart(list: &Playlist) -> Result<&Playlist, Rejection> {
     if list.rules.is_none() {
         return Ok(list);

@@ -1,7 +1,8 @@
-//! Keeping, restoring and erasing deleted playlists.
+//! Keeps, restores and erases deleted playlists.
 //!
-//! No check of a limit counts them. Instead, each change ends by erasing the oldest ones that no
-//! longer fit. So the trash never causes a refusal, and whatever is in it has space to return.
+//! Deleted playlists do not count when a limit is checked. Instead, each change ends by erasing the
+//! oldest ones that no longer fit. So the trash never causes a refusal, and every playlist in it
+//! has space to be restored.
 
 use std::sync::Arc;
 
@@ -71,6 +72,7 @@ impl Playlists {
         for entry in deleted.entries.iter() {
             self.count_entry(cx, edit.id, &deleted.owner, entry.item);
         }
+
         self.remove_from_trash(cx, &deleted);
         self.list_mut(edit.id).changed_unix = edit.now_unix;
         Ok(())
@@ -87,26 +89,33 @@ impl Playlists {
         Ok(())
     }
 
-    /// Runs before each log entry. An idle leader commits one every hour.
+    /// Erases the playlists whose time in the trash is over. This runs before each log entry, and
+    /// an idle leader commits one every hour.
     pub(in crate::shard) fn expire_trash(&mut self, cx: &mut dyn Holds, aged: SharedTime) {
         if self.trash.all.lists.is_empty() {
             return;
         }
+
         let oldest_first = self.trash.all.lists.values();
         let expired = oldest_first.take_while(|deleted| deleted.expires_at() <= aged);
         let expired: Vec<_> = expired.map(|deleted| deleted.list.clone()).collect();
-        expired.iter().for_each(|list| self.remove_from_trash(cx, list));
+        for list in &expired {
+            self.remove_from_trash(cx, list);
+        }
     }
 
-    /// Erases what a change has left no space for.
+    /// Erases the deleted playlists that no longer fit after a change: first within the owner's
+    /// limits, and then within the cluster's.
     pub(super) fn trim_trash(&mut self, cx: &mut dyn Holds, edit: &Edit, adds_rules: bool) {
         if self.trash.all.lists.is_empty() {
             return;
         }
+
         // An editor uses the space of the playlist's owner.
         let edited = self.lists.get(&edit.id);
         let owner = edited.map_or(&edit.user, |list| &list.owner).clone();
-        // Counting them looks at every playlist, so it is done only if there may be more of them.
+        // Counting smart playlists looks at every playlist, so it is done only if the change may
+        // have added one.
         let smart_owners: Vec<User> = if adds_rules {
             self.smart_playlists().map(|list| list.owner.clone()).collect()
         } else {
@@ -116,37 +125,49 @@ impl Playlists {
         let own = self.collections.get(&owner);
         let used = Usage {
             playlists: own.map_or(0, |own| own.owned.len()),
-            smart: smart_owners.iter().filter(|it| **it == owner).count(),
+            smart: smart_owners.iter().filter(|user| **user == owner).count(),
             entries: own.map_or(0, |own| own.entries),
         };
         let bin = self.trash.by_owner.get(&owner);
         let overflow = bin.map(|bin| bin.overflow(OWN_LIMITS.minus(used))).unwrap_or_default();
-        overflow.iter().for_each(|list| self.remove_from_trash(cx, list));
+        for list in &overflow {
+            self.remove_from_trash(cx, list);
+        }
 
         let used =
             Usage { playlists: self.lists.len(), smart: smart_owners.len(), entries: self.records };
         let overflow = self.trash.all.overflow(CLUSTER_LIMITS.minus(used));
-        overflow.iter().for_each(|list| self.remove_from_trash(cx, list));
+        for list in &overflow {
+            self.remove_from_trash(cx, list);
+        }
     }
 
     /// Erases a person's deleted playlists, and their name in those of others.
     pub(super) fn forget_in_trash(&mut self, cx: &mut dyn Holds, user: &User) {
-        let own: Vec<_> = self.trash.of(user).map(|it| it.list.clone()).collect();
-        own.iter().for_each(|list| self.remove_from_trash(cx, list));
+        let own: Vec<_> = self.trash.of(user).map(|deleted| deleted.list.clone()).collect();
+        for list in &own {
+            self.remove_from_trash(cx, list);
+        }
         self.trash.forget_contributor(user);
     }
 
     fn remove_from_trash(&mut self, cx: &mut dyn Holds, list: &Playlist) {
-        list.entries.iter().for_each(|entry| cx.release_item(entry.item, list.owner.id()));
+        for entry in list.entries.iter() {
+            cx.release_item(entry.item, list.owner.id());
+        }
         self.trash.remove(list);
 
-        // The owner's revision rises, so that an export that is under way starts again.
+        // `collection_mut` gives the owner's collection the new revision, so that an export that is
+        // under way starts again.
         self.revision += 1;
         self.collection_mut(&list.owner);
     }
 }
 
-/// Keeps the uploads and the catalog entries that a deleted playlist needs to return whole.
+/// Holds the uploads and the catalog entries that a deleted playlist needs in order to be restored
+/// in full.
 pub(super) fn hold_songs_of(cx: &mut dyn Holds, list: &Playlist) {
-    list.entries.iter().for_each(|entry| cx.hold_item(entry.item, list.owner.id()));
+    for entry in list.entries.iter() {
+        cx.hold_item(entry.item, list.owner.id());
+    }
 }
