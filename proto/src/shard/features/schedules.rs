@@ -1,7 +1,8 @@
-//! What a room's owner sets up in advance: weekly times, announcements, and the text on the wall.
+//! Schedules: the weekly times, announcements and wall text that a room's owner sets up in advance.
 //!
-//! The leader works out what is due, and proposes it. Each occurrence is one log entry, which both
-//! acts and marks it as done.
+//! A *time* is a weekly action, such as starting a list or pausing. The leader works out which
+//! occurrences are due, and proposes them. Each occurrence is one log entry, which both performs
+//! the action and marks it as done.
 
 mod alarms;
 mod clips;
@@ -69,20 +70,21 @@ impl Feature for Schedules {
         Ok(())
     }
 
-    /// Deletes all that a forgotten person has set up. The reasons of misses may name their lists
-    /// and speakers.
+    /// Deletes everything that a forgotten person has set up. The misses of their rooms are deleted
+    /// too, because their reasons may name that person's lists and speakers.
     fn rename_or_forget(&mut self, was: &Author, now: &Author, upkeep: &mut Upkeep<'_>) {
         if !now.is_forgotten() {
             return;
         }
+
         let person = User::of(was).to_string();
         let before = self.clone();
-        for (code, schedule) in before.0.iter().filter(|(_, it)| mentions(it, &person)) {
-            clips::release(
-                &mut upkeep.clips,
-                schedule.clips.iter().filter(|clip| clip.by == person),
-            );
-            let schedule = self.of_room(code);
+        for (code, schedule) in before.0.iter().filter(|(_, schedule)| mentions(schedule, &person))
+        {
+            let own_clips = schedule.clips.iter().filter(|clip| clip.by == person);
+            clips::release(&mut upkeep.clips, own_clips);
+
+            let schedule = self.schedule_mut(code);
             schedule.times.retain(|time| time.by != person);
             schedule.clips.retain(|clip| clip.by != person);
             schedule.misses.clear();
@@ -104,9 +106,9 @@ impl Feature for Schedules {
         let person = user.to_string();
         let own = self.iter().filter(|(_, schedule)| mentions(schedule, &person));
         let rooms = own.map(|(code, schedule)| {
-            let own_times = schedule.times.iter().filter(|it| it.by == person);
-            let own_times = own_times.filter_map(|it| it.time.as_ref());
-            let own_clips = schedule.clips.iter().filter(|it| it.by == person);
+            let own_times = schedule.times.iter().filter(|stored| stored.by == person);
+            let own_times = own_times.filter_map(|stored| stored.time.as_ref());
+            let own_clips = schedule.clips.iter().filter(|clip| clip.by == person);
             let wall_text =
                 if schedule.wall_text_by == person { &schedule.wall_text[..] } else { "" };
             Value::record([
@@ -121,7 +123,8 @@ impl Feature for Schedules {
 }
 
 impl Schedules {
-    /// Answers with the id of what was saved.
+    /// Applies a change of a room's schedule. Returns the id of the time or clip that was saved, if
+    /// one was.
     pub(in crate::shard) fn apply(
         &mut self,
         cx: &mut dyn Context,
@@ -131,7 +134,10 @@ impl Schedules {
         let code = &RoomCode::parse(&change.room).map_err(Malformed::from)?;
         let kind = change.kind.as_ref().ok_or(Malformed::Missing("the change"))?;
         let act = Act { code, by: &proposal.sender.author, times: proposal.times };
-        if !matches!(kind, Kind::Fire(_) | Kind::FollowStart(_) | Kind::PlayDueClip(_)) {
+
+        let is_from_leader =
+            matches!(kind, Kind::Fire(_) | Kind::FollowStart(_) | Kind::PlayDueClip(_));
+        if !is_from_leader {
             check_user_name(act.by).map_err(Malformed::from)?;
             self.may_schedule(cx, code, act.by)?;
         } else if proposal.caller.is_some() {
@@ -143,6 +149,7 @@ impl Schedules {
         let mut steps = Applied::only(Outcome::Nothing);
         let id =
             atomically(cx, |cx| changed.apply_kind(cx, kind, change.now_unix, act, &mut steps))?;
+
         *self = changed;
         proposal.applied.events = by_room(steps.events);
         Ok(id)
@@ -158,7 +165,7 @@ impl Schedules {
         self.0.iter().map(|(code, schedule)| (code, schedule.as_ref()))
     }
 
-    /// Whether a person may see and change a room's schedule, and have their times fire.
+    /// Checks that a person may see and change a room's schedule, and have their times fire.
     pub fn may_schedule(
         &self,
         core: &Core,
@@ -184,17 +191,20 @@ impl Schedules {
     ) -> Result<Option<Id>, Rejection> {
         let Act { code, by, times } = act;
         cx.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
+
         let mut id = None;
         match kind {
             Kind::SaveTime(time) => {
                 id = Some(Id(self.save_time(cx, cx.speakers(), time, now_unix, act)?));
             }
-            Kind::SaveClip(clip) => id = Some(Id(self.save_clip(cx, clip, act, applied)?)),
+            Kind::SaveClip(clip) => {
+                id = Some(Id(self.save_clip(cx, clip, act, applied)?));
+            }
             Kind::Remove(id) => self.remove(cx, *id, act, applied)?,
             Kind::Dismiss(through) => {
-                self.of_room(code).misses.retain(|miss| miss.number > *through);
+                self.schedule_mut(code).misses.retain(|miss| miss.number > *through);
             }
-            Kind::WallText(text) => set_wall_text(self.of_room(code), text, by)?,
+            Kind::WallText(text) => set_wall_text(self.schedule_mut(code), text, by)?,
             Kind::Fire(fire) => self.fire(cx, fire, now_unix, act, applied)?,
             Kind::FollowStart(seen) => self.follow_start(cx, seen, now_unix, act, applied),
             Kind::PlayDueClip(id) => {
@@ -211,6 +221,7 @@ impl Schedules {
         Ok(id)
     }
 
+    /// Removes the time or the clip with this id.
     fn remove(
         &mut self,
         cx: &mut dyn Context,
@@ -218,11 +229,12 @@ impl Schedules {
         act: Act<'_>,
         applied: &mut Applied,
     ) -> Result<(), Rejection> {
-        let schedule = self.of_room(act.code);
+        let schedule = self.schedule_mut(act.code);
         if let Some(at) = schedule.times.iter().position(|time| time.id() == id) {
             schedule.times.remove(at);
             return Ok(());
         }
+
         let at = schedule.clips.iter().position(|clip| clip.id == id).ok_or_else(|| unknown(id))?;
         let clip = schedule.clips.remove(at);
         let track = TrackId::from_wire(&clip.track).map_err(Malformed::from)?;
@@ -230,29 +242,31 @@ impl Schedules {
 
         let events = cx.withdraw_announcement(track, act.code, act.times);
         applied.events.push((act.code.clone(), events));
-
         Ok(())
     }
 
-    fn of_room(&mut self, code: &RoomCode) -> &mut StoredSchedule {
+    /// A room's schedule for editing. It is created if the room has none.
+    fn schedule_mut(&mut self, code: &RoomCode) -> &mut StoredSchedule {
         let new = || Arc::new(StoredSchedule { room: code.to_string(), ..Default::default() });
         Arc::make_mut(self.0.entry(code.clone()).or_insert_with(new))
     }
 
-    /// The id for one more time or clip.
+    /// Allocates the id for one more time or clip, if the cluster has space for it.
     fn new_id(&mut self, code: &RoomCode) -> Result<u64, Denial> {
-        let items: usize = self.0.values().map(|it| it.times.len() + it.clips.len()).sum();
+        let items: usize =
+            self.0.values().map(|schedule| schedule.times.len() + schedule.clips.len()).sum();
         if items >= ALL_ITEMS_MAX {
             return Err(Denial::Full("times and announcements on this server", ALL_ITEMS_MAX));
         }
-        let schedule = self.of_room(code);
+
+        let schedule = self.schedule_mut(code);
         schedule.last_id += 1;
         Ok(schedule.last_id)
     }
 }
 
 impl log::ChangeSchedule {
-    /// As [`crate::op_info::queued_song`].
+    /// The part of [`crate::op_info::queued_song`] that concerns schedules.
     pub(crate) fn queued_song(&self) -> Option<(&str, bool)> {
         match self.kind.as_ref()? {
             Kind::Fire(fire) => Some((self.room.as_str(), fire.list.is_some())),
@@ -272,8 +286,8 @@ fn set_wall_text(schedule: &mut StoredSchedule, text: &str, by: &Author) -> Resu
     Ok(())
 }
 
-/// Joins the events of each room. Later steps of `apply` add to a room's first list, which must
-/// thus be its only one.
+/// Merges the events of each room into one list. Later steps of the shard's `apply` add to a room's
+/// first list, so that must be its only one.
 fn by_room(steps: Vec<(RoomCode, Vec<Event>)>) -> Vec<(RoomCode, Vec<Event>)> {
     let mut rooms: Vec<(RoomCode, Vec<Event>)> = Vec::new();
     for (code, events) in steps.into_iter().filter(|(_, events)| !events.is_empty()) {

@@ -1,5 +1,8 @@
-//! Applies changes of speakers. Each works on a copy of the account's list, which is stored only if
-//! the change succeeds.
+//! Applies changes of speakers. Each change works on a copy of the account's list, which is stored
+//! only if the change succeeds.
+//!
+//! A *run* is one execution of a player, which has a random id. A *bridge* is a speaker that passes
+//! the sound on to another system, and plays a room of its own while it is sent no other one.
 
 mod context;
 mod handoffs;
@@ -28,10 +31,14 @@ use crate::wire::log::v1::speakers_change::Kind;
 use crate::wire::log::v1::{self as log, AccountSpeakers};
 use crate::wire::v1 as wire;
 
+/// Volumes are in percent.
+pub(in crate::shard) const VOLUME_MAX: u32 = 100;
+
 /// One change of speakers while it is applied.
 struct Edit<'a> {
     times: Times,
-    /// A bridge plays the personal room that may lose its last speaker.
+    /// Whether a bridge plays the personal room. That room then keeps playing when it loses its
+    /// last speaker.
     is_bridged: bool,
     applied: &'a mut Applied,
 }
@@ -58,7 +65,8 @@ impl Feature for Speakers {
         Ok(())
     }
 
-    /// Erasing can pause rooms, so the shard calls [`Self::forget`] for it.
+    /// Does nothing. Erasing a person can pause rooms, which needs a context, so the shard calls
+    /// [`Self::forget`] for that.
     fn rename_or_forget(&mut self, _: &Author, _: &Author, _: &mut Upkeep<'_>) {}
 
     /// The node exports them as its API lists them.
@@ -77,6 +85,7 @@ impl Speakers {
         let Proposal { sender, times, applied, .. } = proposal;
         let kind = change.kind.as_ref().ok_or(Malformed::Missing("the change"))?;
         let edit = &mut Edit { times, is_bridged: change.is_bridged, applied };
+
         match kind {
             Kind::SetCap(cap) => self.set_cap(cx, *cap, sender, edit),
             Kind::OpenRoom(code) => personal::open_personal(cx, code, sender, times, edit.applied),
@@ -84,14 +93,18 @@ impl Speakers {
             Kind::SetSleep(asked) => {
                 self.set_sleep(cx.view(), cx.orders(), sender.account()?, asked, edit)
             }
+
+            // The leader proposes these on its own, so they name the account.
             Kind::EndSleep(person) => {
-                self.end_sleep(cx, PersonId::from_wire(person).map_err(Malformed::from)?, edit);
+                let person = PersonId::from_wire(person).map_err(Malformed::from)?;
+                self.end_sleep(cx, person, edit);
                 Ok(())
             }
             Kind::Drop(log::DropSpeaker { person, .. }) | Kind::Rewind(person) => {
                 let person = PersonId::from_wire(person).map_err(Malformed::from)?;
                 self.change_speakers_of(cx, person, &[], kind, edit)
             }
+
             _ => {
                 let device = change.caller.as_ref().map_or(&[][..], |caller| &caller.device);
                 self.change_speaker(cx, sender.account()?, device, kind, edit)
@@ -105,8 +118,8 @@ impl Speakers {
         self.speaker_list_with(core, person, "")
     }
 
-    /// A bridge that plays its own room takes no part in hand-offs, and is listed only for itself,
-    /// as `run`.
+    /// An account's list as the speaker `run` sees it. A bridge that plays its own room takes no
+    /// part in hand-offs, so it is listed only for itself.
     fn speaker_list_with(&self, core: &Core, person: PersonId, run: &str) -> wire::SpeakerList {
         let account = self.of(person);
         let plays = |room: &str| {
@@ -114,12 +127,18 @@ impl Speakers {
             room.is_some_and(|room| room.is_sounding())
         };
 
+        // The account listens in the room of the speaker that began to sound last, preferring rooms
+        // that play.
         let sounding = account.into_iter().flat_map(AccountSpeakers::sounding);
         let latest = sounding.max_by_key(|speaker| (plays(&speaker.room), speaker.at_ms));
+
         let all = account.into_iter().flat_map(|account| &account.speakers);
-        let shown = all.filter(|it| !it.is_bridge || it.is_wanted() || it.id == run).map(|it| {
-            let device = if it.is_borrowed { String::new() } else { it.device.clone() };
-            wire::Speaker { device, ..it.clone() }
+        let shown =
+            all.filter(|speaker| !speaker.is_bridge || speaker.is_wanted() || speaker.id == run);
+        let shown = shown.map(|speaker| {
+            // The login of a borrowed speaker is its owner's.
+            let device = if speaker.is_borrowed { String::new() } else { speaker.device.clone() };
+            wire::Speaker { device, ..speaker.clone() }
         });
 
         wire::SpeakerList {
@@ -133,7 +152,8 @@ impl Speakers {
         }
     }
 
-    /// Finds the speaker that a person names, which may be in somebody else's list.
+    /// Routes a change to the speaker that a person names, which may be a house speaker, or in
+    /// somebody else's list.
     fn change_speaker(
         &mut self,
         cx: &mut dyn Context,
@@ -153,6 +173,8 @@ impl Speakers {
             Kind::Adjust(adjust) if House::is_id(&adjust.speaker) => {
                 self.adjust_in_house(cx, person, adjust, edit)
             }
+
+            // A borrowed speaker names itself by its run, and is in its borrower's list.
             Kind::Detach(run)
             | Kind::Take(wire::TakeSoundRequest { speaker: run, .. })
             | Kind::Adjust(wire::AdjustSpeakerRequest { speaker: run, .. })
@@ -165,6 +187,7 @@ impl Speakers {
         }
     }
 
+    /// Applies a change to the list of one account.
     fn change_speakers_of(
         &mut self,
         cx: &mut dyn Context,
@@ -175,6 +198,7 @@ impl Speakers {
     ) -> Result<(), Rejection> {
         let mut account = self.speakers_of(person);
         let now_ms = edit.now_ms();
+
         match kind {
             Kind::Attach(attach) => {
                 let mut speaker = new_speaker(cx, person, device, attach, now_ms)?;
@@ -186,6 +210,8 @@ impl Speakers {
             Kind::Take(take) => self.take(&mut account, take, now_ms)?,
             Kind::Adjust(change) => handoffs::adjust(&mut account, change, now_ms)?,
             Kind::Drop(drop) => handoffs::remove_dead(&mut account, &drop.speaker),
+            // A rewind changes only the personal room, which `store_speakers` does. The others
+            // never get here.
             Kind::Rewind(_) | Kind::SetCap(_) | Kind::OpenRoom(_) | Kind::Share(_) => {}
             Kind::SetSleep(_) | Kind::EndSleep(_) => {}
         }
@@ -195,10 +221,12 @@ impl Speakers {
         Ok(())
     }
 
+    /// A copy of a person's list, for editing.
     fn speakers_of(&self, person: PersonId) -> AccountSpeakers {
         self.of(person).cloned().unwrap_or_default()
     }
 
+    /// Stores a person's changed list, after making their personal room follow it.
     fn store_speakers(
         &mut self,
         cx: &mut dyn Context,
@@ -216,6 +244,7 @@ impl Speakers {
         self.put(person, account);
     }
 
+    /// Sets how many speakers of each account may sound at once, and silences those above that.
     fn set_cap(
         &mut self,
         cx: &mut dyn Context,
@@ -226,6 +255,7 @@ impl Speakers {
         if !sender.operates {
             return Err(Denial::NeedsOperator.into());
         }
+
         self.cap = cap;
         for (person, _) in self.clone().accounts() {
             let mut account = self.speakers_of(person);
@@ -237,7 +267,7 @@ impl Speakers {
     }
 }
 
-/// It is in no room yet.
+/// Builds the speaker that a request attaches. It is in no room yet.
 fn new_speaker(
     core: &Core,
     person: PersonId,
@@ -248,6 +278,7 @@ fn new_speaker(
     if hex::decode_to_slice(&attach.speaker, &mut [0; 8]).is_err() {
         return Err(Rejection::other(ErrorCode::Invalid, "a speaker's id has 16 hex digits"));
     }
+
     let name = if attach.name.is_empty() {
         let id = DeviceId::from_wire(device).map_err(Malformed::from)?;
         let login = core.people.get(person).and_then(|person| person.devices.get(&id));
@@ -272,9 +303,11 @@ fn new_speaker(
 }
 
 fn checked_volume(volume: u32) -> Result<u32, Malformed> {
-    let wrong =
-        || Malformed::OutOfRange { what: "a volume", range: "0 to 100".into(), got: volume.into() };
-    Some(volume).filter(|volume| *volume <= 100).ok_or_else(wrong)
+    if volume > VOLUME_MAX {
+        let range = "0 to 100".into();
+        return Err(Malformed::OutOfRange { what: "a volume", range, got: volume.into() });
+    }
+    Ok(volume)
 }
 
 /// The level that a change needs.

@@ -1,5 +1,5 @@
-//! The times of a personal room are its owner's alarms. If that room becomes a jam or is closed,
-//! they pass to a new personal room.
+//! The times of a personal room are its owner's alarms. If that room stops being personal or is
+//! closed, they move to a new personal room.
 
 use super::{Context, Schedules};
 use crate::author::{Author, User};
@@ -14,17 +14,17 @@ use crate::wire::log::v1::{StoredSchedule, StoredTime};
 /// The alarms of a personal room that a command is about to end.
 pub(in crate::shard) struct Alarms {
     owner: Author,
-    /// As it was before the command.
+    /// The room's schedule before the command.
     schedule: StoredSchedule,
 }
 
 impl Schedules {
-    /// Whether a room's times would outlast it.
+    /// Whether a room's times would move to a new personal room if it ended.
     pub fn keeps_times(&self, core: &Core, code: &RoomCode) -> bool {
-        let is_creators = |it: &Author| self.may_schedule(core, code, it).is_ok();
+        let may_schedule = |creator: &Author| self.may_schedule(core, code, creator).is_ok();
         core.level >= FeatureLevel::ALARMS
             && core.is_personal(code)
-            && is_creators(core.rooms[code].created_by())
+            && may_schedule(core.rooms[code].created_by())
     }
 
     /// The alarms that would lose their room if this command succeeded.
@@ -64,11 +64,12 @@ impl Schedules {
         }
 
         // At the limit of rooms, the times stay where they are. Closing a room makes space.
-        let home = new_code(request);
-        if cx.create_personal(&home, &owner, times, applied).is_err() {
+        let new_room = new_code(request);
+        if cx.create_personal(&new_room, &owner, times, applied).is_err() {
             return;
         }
-        let moved = self.of_room(&home);
+
+        let moved = self.schedule_mut(&new_room);
         moved.times = own;
         moved.last_id = schedule.last_id;
         moved.misses = schedule.misses;
@@ -76,22 +77,26 @@ impl Schedules {
 
         if cx.room(&request.room).is_some() {
             self.forget_times(&request.room, is_own);
+
             // Clients learn of a change by the revision.
             let event = cx.append(&request.room, EventKind::OrderChanged, &Author::upkeep(), times);
             let earlier = applied.events.iter_mut().find(|(code, _)| *code == request.room);
-            earlier.into_iter().for_each(|(_, events)| events.push(event.clone()));
+            if let Some((_, events)) = earlier {
+                events.push(event);
+            }
         }
     }
 
     fn forget_times(&mut self, code: &RoomCode, is_moved: impl Fn(&StoredTime) -> bool) {
-        let schedule = self.of_room(code);
+        let schedule = self.schedule_mut(code);
         schedule.times.retain(|time| !is_moved(time));
         schedule.misses.clear();
         schedule.open_start = None;
     }
 }
 
-/// `apply` has no random numbers. A session's id is random, and the room's guests never see it.
+/// Derives the code of a new personal room from the command's session, because `apply` has no
+/// random numbers. A session's id is random, and the room's guests never see it.
 fn new_code(request: &RoomCommand) -> RoomCode {
     let mut hasher = blake3::Hasher::new_derive_key("jam: the code of a new personal room");
     hasher.update(&request.session.0).update(&request.number.to_le_bytes());

@@ -1,5 +1,5 @@
-//! The clips of a room's announcements. Each pins its track, which would otherwise be forgotten
-//! between two plays.
+//! The clips of a room's announcements. Each clip pins its track, which the cluster would otherwise
+//! forget between two plays.
 
 use super::{Context, Schedules};
 use crate::author::User;
@@ -42,16 +42,17 @@ impl Schedules {
         due
     }
 
-    /// Whether a device reports that it has heard an announcement. Of an entry that the room has
-    /// forgotten, only the track tells.
+    /// Whether a span that a device reports is that of an announcement. If the room has forgotten
+    /// the entry, the track decides.
     pub(in crate::shard) fn is_announcement(&self, room: &Room, heard: &HeardSpan) -> bool {
         if let Some(entry) = room.entry(EntryId(heard.entry)) {
             return entry.added_by.is_announcement();
         }
-        let mut clips = self.schedule(room.code()).into_iter().flat_map(|it| &it.clips);
+        let mut clips = self.schedule(room.code()).into_iter().flat_map(|schedule| &schedule.clips);
         clips.any(|clip| hex::encode(&clip.track) == heard.track)
     }
 
+    /// Adds a clip, or changes the one with the same track, and queues it if `asked.next` is set.
     /// Returns the clip's id.
     pub(super) fn save_clip(
         &mut self,
@@ -62,6 +63,7 @@ impl Schedules {
     ) -> Result<u64, Rejection> {
         let Act { code, by, times } = act;
         let track = TrackId::from_wire(&asked.track).map_err(Malformed::from)?;
+
         let mut known = self.schedule(code).into_iter().flat_map(|schedule| &schedule.clips);
         let known = known.find(|clip| clip.track == asked.track).cloned();
         let mut clip = match known {
@@ -81,6 +83,7 @@ impl Schedules {
                 "an announcement repeats at least once in 24 hours; choose a shorter interval";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
+
         if asked.next || asked.every_minutes.is_some() {
             postpone(&mut clip, times.aged);
         }
@@ -89,7 +92,7 @@ impl Schedules {
         }
 
         let id = clip.id;
-        let clips = &mut self.of_room(code).clips;
+        let clips = &mut self.schedule_mut(code).clips;
         match clips.iter_mut().find(|known| known.id == id) {
             Some(known) => *known = clip,
             None => clips.push(clip),
@@ -110,13 +113,14 @@ impl Schedules {
         }
         let song = cx.view().song(&track, "").ok_or(Rejection::TrackGone(track))?;
         cx.expect_available(track, act.by, act.code)?;
+
         let lengths = Flicks::from_secs(REPEATED_SECS_MIN)..=Flicks::from_secs(CLIP_SECS_MAX);
         if !lengths.contains(&song.length()) {
             let message =
                 "an announcement lasts from one second to two minutes; choose another clip";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
-        if self.of_room(act.code).clips.len() >= CLIPS_MAX {
+        if self.schedule_mut(act.code).clips.len() >= CLIPS_MAX {
             return Err(Denial::Full("announcements in a room", CLIPS_MAX).into());
         }
 
@@ -140,18 +144,21 @@ impl Schedules {
     ) {
         let Act { code, times, .. } = act;
         let mut clips = self.schedule(code).into_iter().flat_map(|schedule| &schedule.clips);
-        let clip = clips
-            .find(|clip| clip.id == id && is_due(cx, cx.evenings(), code, clip, times.stamp))
-            .cloned();
-        let Some(clip) = clip else { return };
-        queue(cx, &clip, act, applied).ok();
-        let clips = self.of_room(code).clips.iter_mut();
-        clips.filter(|clip| clip.id == id).for_each(|clip| postpone(clip, times.aged));
+        let clip =
+            clips.find(|clip| clip.id == id && is_due(cx, cx.evenings(), code, clip, times.stamp));
+        let Some(clip) = clip.cloned() else { return };
+
+        // The clip is postponed even if the room refuses it, so that the leader does not propose it
+        // again at once.
+        let _ = queue(cx, &clip, act, applied);
+        for clip in self.schedule_mut(code).clips.iter_mut().filter(|clip| clip.id == id) {
+            postpone(clip, times.aged);
+        }
     }
 }
 
-/// A silent room has no gap between songs, and nothing follows the last song. Of live sound, only a
-/// station can be interrupted.
+/// Whether a repeating clip is to be queued now. The room must be playing songs or a station, which
+/// is the only live sound that can be interrupted. Nothing follows the last song.
 fn is_due(
     core: &Core,
     evenings: &Evenings,
@@ -163,6 +170,7 @@ fn is_due(
     let sounds = |room: &Room| {
         (room.is_playing() && room.queue_len_at(now) > 0) || room.live().is_some_and(is_on_air)
     };
+
     clip.every_minutes > 0
         && clip.due <= core.aged(now).0
         && core.room(code).is_some_and(|room| sounds(room))
@@ -182,6 +190,7 @@ fn queue(
     Ok(())
 }
 
+/// Makes a clip due one interval after `aged`.
 fn postpone(clip: &mut StoredClip, aged: SharedTime) {
     clip.due = (aged + Flicks::from_secs(60 * i64::from(clip.every_minutes))).0;
 }

@@ -16,22 +16,24 @@ use crate::shard::{Applied, Times};
 use crate::speakers::Speakers;
 use crate::wire::log::v1 as log;
 
-/// A time acts as its owner would, so it asks what a person can ask of a room.
+/// A time acts as its owner would, so this has the operations that a person can ask of a room.
 pub(in crate::shard) trait Context: Rooms {
     fn stations(&self) -> &StationLists;
 
     fn speakers(&self) -> &Speakers;
 
+    /// The tracks that clips have pinned.
     fn clips(&mut self) -> Clips<'_>;
 
-    /// Remembers all that the operations below can change, until [`Self::commit`] or
-    /// [`Self::roll_back`]. Calls may be nested.
+    /// Begins a transaction: saves all state that the operations below can change, until
+    /// [`Self::commit`] or [`Self::roll_back`]. Transactions may be nested.
     fn begin(&mut self);
 
     fn commit(&mut self);
 
     fn roll_back(&mut self);
 
+    /// Queues a clip to play after the current song.
     fn queue_announcement(
         &mut self,
         clip: &Arc<Song>,
@@ -39,6 +41,7 @@ pub(in crate::shard) trait Context: Rooms {
         times: Times,
     ) -> Result<Vec<Event>, Rejection>;
 
+    /// Takes a waiting clip out of the queue.
     fn withdraw_announcement(
         &mut self,
         track: TrackId,
@@ -52,6 +55,7 @@ pub(in crate::shard) trait Context: Rooms {
         proposal: Proposal<'_>,
     ) -> Result<(), Rejection>;
 
+    /// Closes a room's requests, or opens them again.
     fn set_last_song(
         &mut self,
         change: &log::ChangeParty,
@@ -61,6 +65,7 @@ pub(in crate::shard) trait Context: Rooms {
         applied: &mut Applied,
     ) -> Result<Effect, Rejection>;
 
+    /// Empties the queue of a room whose evening is over.
     fn end_evening(&mut self, act: Act<'_>) -> Vec<Event>;
 
     fn change_live(
@@ -70,6 +75,7 @@ pub(in crate::shard) trait Context: Rooms {
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection>;
 
+    /// Makes a house speaker play a room.
     fn send_house_speaker(
         &mut self,
         call: HouseCall<'_>,
@@ -86,7 +92,7 @@ pub(in crate::shard) trait Context: Rooms {
     ) -> Result<(), Rejection>;
 }
 
-/// Takes several steps, and undoes what they have asked of the context if one is refused.
+/// Runs `steps` in a transaction, which is rolled back if they return a refusal.
 pub(super) fn atomically<T>(
     cx: &mut dyn Context,
     steps: impl FnOnce(&mut dyn Context) -> Result<T, Rejection>,

@@ -26,8 +26,8 @@ use crate::wire::log::v1::{
 };
 use crate::wire::v1::{MissedTime, WeeklyTime};
 
-/// A month of a daily time. A list rather than the last date, so that a clock that was far ahead
-/// once blocks nothing afterwards.
+/// How many dates a time remembers as done, which is a month for a daily time. Remembering only the
+/// last date would block every occurrence after a clock had once been far ahead.
 const SETTLED_DATES_MAX: usize = 32;
 const TOO_LATE: &str =
     "it was over ten minutes late; the server may have been off, asleep or without a majority";
@@ -55,6 +55,9 @@ impl Schedules {
         Ok(author)
     }
 
+    /// Fires an occurrence that the leader has proposed, and records a miss if it fails in whole or
+    /// in part.
+    ///
     /// If the action is refused, the occurrence stays pending. The leader then tries again, or
     /// proposes its failure.
     pub(super) fn fire(
@@ -66,51 +69,38 @@ impl Schedules {
         applied: &mut Applied,
     ) -> Result<(), Rejection> {
         let Act { code, times, .. } = act;
-        let is_pending = |it: &StoredTime| {
-            it.id() == fire.id
-                && it.version == fire.version
-                && it.is_pending(fire.date, fire.due_unix)
-        };
-
-        let schedule = self.of_room(code);
-        let Some(at) = schedule.times.iter().position(is_pending) else {
-            return Err(Rejection::other(ErrorCode::Stale, "this time has fired or was changed"));
-        };
-        let stored = schedule.times[at].clone();
+        let (at, stored) = self.mark_occurrence_done(code, fire)?;
         let time = stored.time.clone().unwrap_or_default();
+
         let now_unix = now_unix.saturating_add(secs_waited(fire, times));
         let is_late = now_unix.saturating_sub(fire.due_unix) > FireTime::LATE_SECS_MAX;
         let times = Times { is_scheduled: cx.level >= FeatureLevel::SCHEDULED, ..times };
-        let schedule = self.of_room(code);
-        push_bounded(&mut schedule.times[at].settled_dates, fire.date, SETTLED_DATES_MAX);
 
-        let mut has_fired = fire.failure.is_empty() && !is_late;
-        let problems = if has_fired {
+        let (has_fired, problems) = if !fire.failure.is_empty() {
+            (false, vec![fire.failure.clone()])
+        } else if is_late {
+            match self.close_late(cx, &stored, fire, Act { times, ..act }, applied) {
+                Some(left_out) => (true, left_out),
+                None => (false, vec![TOO_LATE.to_owned()]),
+            }
+        } else {
             let by = &self.scheduler_of(cx, code, &stored)?;
             let act = Act { code, by, times };
             let mut problems = self.perform(cx, &time, fire, now_unix, act, applied)?;
 
             // The room has moved on, so an earlier start calls no more speakers.
-            self.of_room(code).open_start = None;
+            self.schedule_mut(code).open_start = None;
             if cx.level >= FeatureLevel::ALARMS && Action::of(&time)? == Action::Start {
+                // The open start records its own outcome.
                 let begun = Begun { stored: &stored, fire, now_unix, problems };
                 self.open_start(cx, begun, act, applied);
                 return Ok(());
             }
             problems.extend(speakers::send_all(cx, &time, act, applied));
-            problems
-        } else if !fire.failure.is_empty() {
-            vec![fire.failure.clone()]
-        } else if let Some(left_out) =
-            self.close_late(cx, &stored, fire, Act { times, ..act }, applied)
-        {
-            has_fired = true;
-            left_out
-        } else {
-            vec![TOO_LATE.to_owned()]
+            (true, problems)
         };
 
-        let schedule = self.of_room(code);
+        let schedule = self.schedule_mut(code);
         if has_fired && let Some(time) = &mut schedule.times[at].time {
             time.fired_unix = now_unix;
         }
@@ -127,8 +117,31 @@ impl Schedules {
         Ok(())
     }
 
-    /// Leaves the room as a pause or a last song would have if it had fired in time. If it has done
-    /// that, it returns what had to be left out.
+    /// Marks a pending occurrence as done. Returns the index of its time in the schedule, and that
+    /// time as it was before.
+    fn mark_occurrence_done(
+        &mut self,
+        code: &RoomCode,
+        fire: &FireTime,
+    ) -> Result<(usize, StoredTime), Rejection> {
+        let is_pending = |stored: &StoredTime| {
+            stored.id() == fire.id
+                && stored.version == fire.version
+                && stored.is_pending(fire.date, fire.due_unix)
+        };
+        let schedule = self.schedule_mut(code);
+        let Some(at) = schedule.times.iter().position(is_pending) else {
+            return Err(Rejection::other(ErrorCode::Stale, "this time has fired or was changed"));
+        };
+
+        let stored = schedule.times[at].clone();
+        push_bounded(&mut schedule.times[at].settled_dates, fire.date, SETTLED_DATES_MAX);
+        Ok((at, stored))
+    }
+
+    /// Leaves the room as a pause or a last song would have if it had fired in time. Returns what
+    /// had to be left out, or `None` if the time is a start or can't be performed, which the caller
+    /// records as a miss.
     fn close_late(
         &self,
         cx: &mut dyn Context,
@@ -170,17 +183,19 @@ impl Schedules {
         // The last song would be over by now.
         if cx.level >= FeatureLevel::ALARMS {
             problems.extend(dropped_announcements(cx, act));
-            applied.events.push((act.code.clone(), cx.end_evening(act)));
+            let events = cx.end_evening(act);
+            applied.events.push((act.code.clone(), events));
         } else {
             let room = &cx.rooms[act.code];
             if let Some(entry) = room.at(act.times.effective_in(room)).entry {
-                send(cx, &Command::Skip { entry: entry.id }, act, applied)?;
+                apply_command(cx, &Command::Skip { entry: entry.id }, act, applied)?;
             }
         }
         Ok(problems)
     }
 
-    /// Does all but sending the room to speakers. Returns what had to be left out.
+    /// Performs a time's action, but does not make any speaker play the room. Returns what had to
+    /// be left out.
     fn perform(
         &self,
         cx: &mut dyn Context,
@@ -192,17 +207,19 @@ impl Schedules {
     ) -> Result<Vec<String>, Rejection> {
         let Act { code, by, times } = act;
         let party = ChangeParty { room: code.to_string(), now_unix, kind: None };
+
         let mut problems = Vec::new();
         match Action::of(time)? {
             Action::Pause => pause(cx, Act { by: &Author::schedule(), ..act }, applied)?,
             Action::LastSong => {
                 cx.set_last_song(&party, true, by, times, applied)?;
+
                 // Nobody may be there to stop the sender at closing time.
                 let pipe = cx.rooms[code].live().filter(|live| live.kind != Kind::Station);
                 if let Some(entry) = pipe.map(|live| live.stream)
                     && cx.level >= FeatureLevel::ALARMS
                 {
-                    send(cx, &Command::Skip { entry }, act, applied)?;
+                    apply_command(cx, &Command::Skip { entry }, act, applied)?;
                 }
             }
             Action::Start => {
@@ -218,7 +235,8 @@ impl Schedules {
         Ok(problems)
     }
 
-    /// Returns why the music does not play, if it does not.
+    /// Starts a time's station or list, or resumes the queue if it has neither. Returns why the
+    /// music does not play, if it does not.
     fn start_music(
         &self,
         cx: &mut dyn Context,
@@ -231,7 +249,8 @@ impl Schedules {
         if time.list.is_empty() {
             let room = &cx.rooms[code];
             let entry = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
-            send(cx, &Command::Play { entry }, act, applied)?;
+            apply_command(cx, &Command::Play { entry }, act, applied)?;
+
             let is_silent =
                 entry.is_none() && !has_more_to_play(cx.view(), cx.orders(), code, times.audible);
             let problem = "the room had nothing to play; choose music for this time";
@@ -253,13 +272,14 @@ impl Schedules {
     }
 }
 
-/// The proposal may have waited for a leader since the clock was read.
+/// How long ago the leader read the clock for this proposal, which may have waited for a leader
+/// since.
 fn secs_waited(fire: &FireTime, times: Times) -> i64 {
     let waited_ms = times.stamp.as_millis() - SharedTime(fire.read_at).as_millis();
     waited_ms.max(0) / 1000
 }
 
-/// Names the announcements that end with an evening, without having played.
+/// Describes the announcements that are dropped unplayed when an evening ends.
 fn dropped_announcements(core: &Core, act: Act<'_>) -> Vec<String> {
     let room = &core.rooms[act.code];
     let queue = room.queue_at(act.times.effective_in(room));
@@ -269,10 +289,11 @@ fn dropped_announcements(core: &Core, act: Act<'_>) -> Vec<String> {
         .collect()
 }
 
-/// It also takes over an earlier pause, because some of those end by themselves: an idle one, and
-/// that of a host that quit.
+/// Pauses a room. If it is already paused, the schedule takes over that pause, because some pauses
+/// end by themselves: an idle one, and that of a host that quit.
 fn pause(cx: &mut dyn Context, act: Act<'_>, applied: &mut Applied) -> Result<(), Rejection> {
-    send(cx, &Command::Pause { entry: None }, act, applied)?;
+    apply_command(cx, &Command::Pause { entry: None }, act, applied)?;
+
     let is_own = cx.rooms[act.code].stopped().is_some_and(|pause| pause.by.is_schedule());
     if cx.level >= FeatureLevel::SCHEDULED && !is_own {
         let paused = EventKind::Paused { nobody_listening: false };
@@ -297,13 +318,14 @@ fn start_station(
     };
     let kind = Some(change_live::Kind::Start(start));
     let change = ChangeLive { room: act.code.to_string(), stream: 0, kind };
+
     let events = cx.change_live(&change, sender, act)?;
     applied.events.push((act.code.clone(), events));
     Ok(())
 }
 
-/// A list waits for a pipe or a capture, so a paused one would keep an alarm silent. Returns why
-/// the list waits, if it does.
+/// Ends a pipe or a capture that is paused. A list waits for such live sound, so it would keep an
+/// alarm silent. If the live sound is playing, this returns a message that the list has to wait.
 fn end_paused_pipe(
     cx: &mut dyn Context,
     act: Act<'_>,
@@ -314,11 +336,14 @@ fn end_paused_pipe(
     if live.hold.is_none() {
         return Ok(Some(format!("its music had to wait for the live sound '{}'", live.name)));
     }
+
     let skip = Command::Skip { entry: live.stream };
-    send(cx, &skip, act, applied).map(|()| None)
+    apply_command(cx, &skip, act, applied)?;
+    Ok(None)
 }
 
-/// The request that interrupts a station makes way for the list, and the station would then resume.
+/// Ends a station that a request has interrupted. That request makes way for the list, and the
+/// station would then resume.
 fn end_interrupted_station(
     cx: &mut dyn Context,
     act: Act<'_>,
@@ -327,13 +352,13 @@ fn end_interrupted_station(
     let station = cx.rooms[act.code].live().filter(|live| live.hold == Some(Hold::Interrupted));
     match station.map(|live| live.stream) {
         Some(entry) if cx.level >= FeatureLevel::ALARMS => {
-            send(cx, &Command::Skip { entry }, act, applied)
+            apply_command(cx, &Command::Skip { entry }, act, applied)
         }
         _ => Ok(()),
     }
 }
 
-fn send(
+fn apply_command(
     cx: &mut dyn Context,
     command: &Command,
     act: Act<'_>,

@@ -1,4 +1,4 @@
-//! The list of times that did not fire, or only in part.
+//! *Misses*: the occurrences of times that did not fire, or fired only in part.
 
 use crate::wire::log::v1::StoredSchedule;
 use crate::wire::v1::MissedTime;
@@ -17,6 +17,7 @@ impl StoredSchedule {
     }
 }
 
+/// Appends an item, and drops the oldest one if the list then has more than `max`.
 pub(super) fn push_bounded<T>(list: &mut Vec<T>, item: T, max: usize) {
     list.push(item);
     if list.len() > max {

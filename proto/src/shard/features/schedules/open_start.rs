@@ -1,8 +1,9 @@
-//! Follows a start until it is heard on all its speakers, or until it is ten minutes late.
+//! Monitors a scheduled start until it is heard on all its speakers, or until it is ten minutes
+//! late. Until then, the start is *open*.
 //!
 //! The music begins on time. The leader then logs what it sees of the room, whenever that changes
-//! anything here. The owner is told as soon as something is wrong, and that report is replaced or
-//! withdrawn if a speaker joins later.
+//! anything here. The owner gets a report as soon as something is wrong, and that report is
+//! replaced or withdrawn if a speaker joins later.
 
 use super::speakers::{self, Call};
 use super::{Context, Schedules};
@@ -19,8 +20,8 @@ use crate::wire::v1::{MissedTime, WeeklyTime};
 const READY_SECS: i64 = 20;
 
 impl Schedules {
-    /// Tries to log what the leader sees, so the state must be a copy. Returns whether that would
-    /// change a room's open start, or the room.
+    /// Applies what the leader sees as a trial, so the caller must pass a copy of the state.
+    /// Returns whether logging it would change a room's open start, or the room.
     pub(in crate::shard) fn try_follow_start(
         &mut self,
         cx: &mut dyn Context,
@@ -40,7 +41,7 @@ impl Schedules {
         has_events || before.schedule(code) != self.schedule(code)
     }
 
-    /// Sends the room to the speakers that are there, and keeps the start open for the others.
+    /// Makes the speakers that are running play the room, and keeps the start open for the others.
     pub(super) fn open_start(
         &mut self,
         cx: &mut dyn Context,
@@ -67,10 +68,10 @@ impl Schedules {
             ..OpenStart::default()
         };
 
-        let mut follower = Follower { schedules: self, cx, applied, act, time, start, now_unix };
-        let has_called = follower.call_speakers();
-        follower.report(Verdict { is_unheard: fire.is_deserted && !has_called, is_overdue: false });
-        follower.keep_open();
+        let mut monitor = Monitor { schedules: self, cx, applied, act, time, start, now_unix };
+        let has_called = monitor.call_speakers();
+        monitor.report(Status { is_unheard: fire.is_deserted && !has_called, is_overdue: false });
+        monitor.keep_open();
     }
 
     /// Takes the next step of a room's open start.
@@ -82,28 +83,29 @@ impl Schedules {
         act: Act<'_>,
         applied: &mut Applied,
     ) {
-        let schedule = self.of_room(act.code);
-        let Some(start) = schedule.open_start.take_if(|it| it.due_unix == seen.due_unix) else {
-            return;
-        };
+        let schedule = self.schedule_mut(act.code);
+        let start = schedule.open_start.take_if(|start| start.due_unix == seen.due_unix);
+        let Some(start) = start else { return };
 
         // If the time was changed or the room has a new owner, the start ends with its last report.
-        let is_unchanged = |it: &&StoredTime| it.id() == start.time && it.version == start.version;
+        let is_unchanged =
+            |stored: &&StoredTime| stored.id() == start.time && stored.version == start.version;
         let Some(stored) = schedule.times.iter().find(is_unchanged).cloned() else { return };
         let Ok(by) = self.scheduler_of(cx, act.code, &stored) else { return };
 
         let time = &stored.time.unwrap_or_default();
         let act = Act { by: &by, times: Times { is_scheduled: true, ..act.times }, ..act };
-        Follower { schedules: self, cx, applied, act, time, start, now_unix }.step(seen);
+        Monitor { schedules: self, cx, applied, act, time, start, now_unix }.step(seen);
     }
 }
 
-/// A start that is being followed, while it is out of its schedule.
-struct Follower<'a> {
+/// Works on an open start, which is taken out of its schedule meanwhile. The start ends unless
+/// [`Self::keep_open`] puts it back.
+struct Monitor<'a> {
     schedules: &'a mut Schedules,
     cx: &'a mut dyn Context,
     applied: &'a mut Applied,
-    /// In the name of the person who has saved the time.
+    /// It acts in the name of the person who has saved the time.
     act: Act<'a>,
     time: &'a WeeklyTime,
     start: OpenStart,
@@ -121,18 +123,24 @@ pub(super) struct Begun<'a> {
 
 /// What is known of a start when it is reported.
 #[derive(Clone, Copy)]
-struct Verdict {
+struct Status {
+    /// No device has played it.
     is_unheard: bool,
     /// The speakers that were sent the room have had their time to get ready.
     is_overdue: bool,
 }
 
-impl Follower<'_> {
+impl Monitor<'_> {
+    /// Calls the speakers that have come, updates the report, and decides whether the start stays
+    /// open.
     fn step(mut self, seen: &FollowStart) {
         // A muted speaker reports that it plays, too.
-        let muted =
-            self.person().map_or(0, |it| self.cx.speakers().muted_speakers(it, self.act.code));
-        self.start.is_heard |= seen.playing as usize > muted;
+        let muted = self
+            .person()
+            .map_or(0, |person| self.cx.speakers().muted_speakers(person, self.act.code));
+        if seen.playing as usize > muted {
+            self.start.is_heard = true;
+        }
 
         let is_in_time = self.now_unix - self.start.due_unix <= FireTime::LATE_SECS_MAX;
         let was_stopped = self.was_stopped();
@@ -145,9 +153,9 @@ impl Follower<'_> {
 
         let is_heard = self.start.is_heard;
         let is_overdue = self.now_unix - self.start.called_unix >= READY_SECS;
-        let is_anyone_preparing = self.start.speakers.iter().any(|it| !it.run.is_empty());
-        if is_overdue || is_heard && !is_anyone_preparing {
-            self.report(Verdict { is_unheard: !is_heard, is_overdue });
+        let is_anyone_preparing = self.start.speakers.iter().any(|speaker| !speaker.run.is_empty());
+        if is_overdue || (is_heard && !is_anyone_preparing) {
+            self.report(Status { is_unheard: !is_heard, is_overdue });
         }
 
         let is_complete = is_heard && self.start.speakers.is_empty();
@@ -160,7 +168,8 @@ impl Follower<'_> {
     /// Whether somebody has stopped the music. An alarm that was turned off must not ring again.
     fn was_stopped(&self) -> bool {
         let room = &self.cx.rooms[self.act.code];
-        let is_idle = room.stopped().is_some_and(|it| it.what == Action::PausedNobodyListening);
+        let is_idle =
+            room.stopped().is_some_and(|pause| pause.what == Action::PausedNobodyListening);
         let awaits_listener = is_idle && !self.start.is_heard;
         !room.is_sounding() && !awaits_listener
     }
@@ -180,7 +189,8 @@ impl Follower<'_> {
         }
     }
 
-    /// Sends the room to the speakers that have come. Returns whether there was one.
+    /// Sends the room to the awaited speakers that have begun to run, and stops waiting for those
+    /// that are done. Returns whether it was sent to any.
     fn call_speakers(&mut self) -> bool {
         let Some(person) = self.person() else { return false };
         self.await_idle_speaker(person);
@@ -209,7 +219,8 @@ impl Follower<'_> {
         has_called
     }
 
-    /// A time that names no speaker wakes one, unless a speaker of its owner plays the room.
+    /// If the time names no speaker, chooses an idle one to wake, unless a speaker of its owner
+    /// already plays the room.
     fn await_idle_speaker(&mut self, person: PersonId) {
         if !self.time.speakers.is_empty() {
             return;
@@ -222,25 +233,22 @@ impl Follower<'_> {
             && self.start.problems.is_empty()
             && !self.cx.speakers().has_audible_speaker(self.cx, person, self.act.code);
         if needs_speaker {
-            self.start.speakers.extend(speakers::idle_one(
-                self.cx,
-                self.cx.speakers(),
-                person,
-                self.act.code,
-            ));
+            let idle = speakers::first_idle(self.cx, self.cx.speakers(), person, self.act.code);
+            self.start.speakers.extend(idle);
         }
     }
 
-    /// Replaces the start's miss, if there is something else to say.
-    fn report(&mut self, verdict: Verdict) {
-        let reason = self.problems(verdict).join("; ");
+    /// Records whether the time counts as fired, and replaces the start's miss if its reason has
+    /// changed.
+    fn report(&mut self, status: Status) {
+        let reason = self.problems(status).join("; ");
         let start = &mut self.start;
-        let schedule = self.schedules.of_room(self.act.code);
+        let schedule = self.schedules.schedule_mut(self.act.code);
 
         let stored = schedule.times.iter_mut().find(|stored| stored.id() == start.time);
         if let Some(time) = stored.and_then(|stored| stored.time.as_mut()) {
             time.fired_unix =
-                if verdict.is_unheard { start.fired_before_unix } else { start.began_unix };
+                if status.is_unheard { start.fired_before_unix } else { start.began_unix };
         }
 
         if reason == start.reported {
@@ -253,30 +261,33 @@ impl Follower<'_> {
                 time: start.time,
                 due_unix: start.due_unix,
                 action: self.time.action.clone(),
-                partly: !verdict.is_unheard,
+                partly: !status.is_unheard,
                 reason,
                 ..MissedTime::default()
             });
         }
     }
 
-    fn problems(&self, verdict: Verdict) -> Vec<String> {
+    /// The parts of the reason of the start's miss. There are none if all is well.
+    fn problems(&self, status: Status) -> Vec<String> {
         let mut problems = Vec::new();
-        if verdict.is_unheard {
+        if status.is_unheard {
             problems.push("no device played it".to_owned());
         }
         problems.extend(self.start.problems.iter().cloned());
 
         let lacks_speaker = self.time.speakers.is_empty() && self.start.problems.is_empty();
-        if verdict.is_unheard && lacks_speaker && self.person().is_some() {
+        if status.is_unheard && lacks_speaker && self.person().is_some() {
             problems.push("choose a speaker for this time".to_owned());
         }
 
-        let is_named = |it: &&AwaitedSpeaker| self.time.speakers.iter().any(|own| own.id == it.id);
+        let is_named = |awaited: &&AwaitedSpeaker| {
+            self.time.speakers.iter().any(|named| named.id == awaited.id)
+        };
         for AwaitedSpeaker { name, run, .. } in self.start.speakers.iter().filter(is_named) {
             if run.is_empty() {
                 problems.push(speakers::problem(name, &format_args!("{name} is not running")));
-            } else if verdict.is_overdue {
+            } else if status.is_overdue {
                 problems.push(speakers::problem(name, &"check its sound card and its volume"));
             }
         }
@@ -284,10 +295,11 @@ impl Follower<'_> {
     }
 
     fn keep_open(self) {
-        self.schedules.of_room(self.act.code).open_start = Some(self.start);
+        self.schedules.schedule_mut(self.act.code).open_start = Some(self.start);
     }
 
-    /// `None`: the cluster has no logins, and so no speakers.
+    /// The account that has saved the time. `None` means that the cluster has no logins, and so no
+    /// speakers.
     fn person(&self) -> Option<PersonId> {
         self.act.by.id()
     }

@@ -40,8 +40,9 @@ pub(super) fn resolve(
         for text in [&asked.id, &asked.name].into_iter().filter(|text| !text.is_empty()) {
             check_text("a speaker", USER_NAME_BYTES_MAX, text).map_err(Malformed::from)?;
         }
+
         let speaker = match find(&house, asked) {
-            // A time can be turned off also after a speaker was withdrawn.
+            // A time can still be turned off after access to its speaker was withdrawn.
             Err(_) if time.off && !asked.id.is_empty() => asked.clone(),
             found => found?,
         };
@@ -52,12 +53,18 @@ pub(super) fn resolve(
     Ok(resolved)
 }
 
+/// Finds the one house speaker that a time means: by id, or else by its `name`, which may hold an
+/// id too.
 fn find(house: &[HouseSpeaker], asked: &ScheduledSpeaker) -> Result<ScheduledSpeaker, Rejection> {
-    let is_meant = |it: &&HouseSpeaker| match asked.id.is_empty() {
-        true => it.id == asked.name || it.name.eq_ignore_ascii_case(&asked.name),
-        false => it.id == asked.id,
+    let is_meant = |speaker: &&HouseSpeaker| {
+        if asked.id.is_empty() {
+            speaker.id == asked.name || speaker.name.eq_ignore_ascii_case(&asked.name)
+        } else {
+            speaker.id == asked.id
+        }
     };
     let meant: Vec<&HouseSpeaker> = house.iter().filter(is_meant).collect();
+
     let message = match meant.as_slice() {
         [one] => return Ok(ScheduledSpeaker { id: one.id.clone(), name: one.name.clone() }),
         [] => format!(
@@ -65,7 +72,7 @@ fn find(house: &[HouseSpeaker], asked: &ScheduledSpeaker) -> Result<ScheduledSpe
             asked.name
         ),
         several => {
-            let ids = several.iter().map(|it| format!("{} ({}'s)", it.id, it.owner));
+            let ids = several.iter().map(|speaker| format!("{} ({}'s)", speaker.id, speaker.owner));
             let ids = ids.collect::<Vec<_>>().join(", ");
             format!("several speakers are called '{}'; give an id: {ids}", asked.name)
         }
@@ -73,8 +80,9 @@ fn find(house: &[HouseSpeaker], asked: &ScheduledSpeaker) -> Result<ScheduledSpe
     Err(Rejection::other(ErrorCode::Invalid, message))
 }
 
-/// Below [`FeatureLevel::ALARMS`](crate::level::FeatureLevel::ALARMS): sends the room to each
-/// speaker that can take it. Returns why the others cannot.
+/// Sends the room to each speaker that can play it, and returns why the others cannot. From
+/// [`FeatureLevel::ALARMS`](crate::level::FeatureLevel::ALARMS) on, an open start does this
+/// instead.
 pub(super) fn send_all(
     cx: &mut dyn Context,
     time: &WeeklyTime,
@@ -83,6 +91,7 @@ pub(super) fn send_all(
 ) -> Vec<String> {
     let Act { code, by, times } = act;
     let Some(person) = by.id() else { return Vec::new() };
+
     let mut problems = Vec::new();
     for ScheduledSpeaker { id, name } in &time.speakers {
         let call = HouseCall { person, speaker: id, room: code, volume: time.volume };
@@ -136,7 +145,7 @@ pub(super) fn call(
 }
 
 /// The speaker that a time wakes if it names none.
-pub(super) fn idle_one(
+pub(super) fn first_idle(
     core: &Core,
     speakers: &Speakers,
     owner: PersonId,
@@ -148,6 +157,7 @@ pub(super) fn idle_one(
     Some(AwaitedSpeaker { id: record.id.clone(), name: record.name.clone(), run: String::new() })
 }
 
+/// The message that reports why a speaker did not play.
 pub(super) fn problem(name: &str, why: &dyn Display) -> String {
     format!("it did not play on {name}: {why}")
 }

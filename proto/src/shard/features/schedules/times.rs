@@ -13,6 +13,7 @@ use crate::limits::TAG_BYTES_MAX;
 use crate::shard::Core;
 use crate::shard::features::Act;
 use crate::shard::features::export::Value;
+use crate::shard::features::speakers::VOLUME_MAX;
 use crate::shard::features::stations::StationLists;
 use crate::speakers::Speakers;
 use crate::wire::log::v1::{SavedStation, StoredTime};
@@ -21,7 +22,7 @@ use crate::wire::v1::WeeklyTime;
 /// Enough for opening hours that differ on each day, several times over.
 const TIMES_MAX: usize = 50;
 const MINUTES_PER_DAY: u32 = 24 * 60;
-/// The longest IANA name has half of this.
+/// The longest IANA name is half as long.
 const ZONE_BYTES_MAX: usize = 64;
 
 /// What a time does.
@@ -44,12 +45,11 @@ impl Action {
 }
 
 impl WeeklyTime {
-    /// As a `list`, the first daily mix of the day on which the time fires.
+    /// The value of `list` that means the first daily mix of the day on which the time fires.
     #[doc(hidden)]
     pub const DAILY_MIX: &'static str = "daily-mix";
 
-    /// Whether its `list` is a station or the daily mix, which only [`FeatureLevel::SCHEDULED`]
-    /// knows.
+    /// Whether its `list` is a station or the daily mix. Both need [`FeatureLevel::SCHEDULED`].
     #[doc(hidden)]
     pub fn has_station_or_mix(&self) -> bool {
         self.station().is_some() || self.list == Self::DAILY_MIX
@@ -61,7 +61,8 @@ impl WeeklyTime {
 }
 
 impl Schedules {
-    /// The station that a time starts, if it starts one. It is one that `by` has saved.
+    /// The station that a time starts, if it starts one. It must be among the stations that `by`
+    /// has saved.
     pub fn scheduled_station<'a>(
         &self,
         stations: &'a StationLists,
@@ -71,10 +72,11 @@ impl Schedules {
         let Some(id) = time.station() else { return Ok(None) };
         let saved = stations.stations_of(&User::of(by)).iter().find(|station| station.id == id);
         let message = "the station is not among your saved ones; `jam station` lists them";
-        saved.map(Some).ok_or_else(|| Rejection::other(ErrorCode::ItemUnknown, message))
+        let saved = saved.ok_or_else(|| Rejection::other(ErrorCode::ItemUnknown, message))?;
+        Ok(Some(saved))
     }
 
-    /// Returns the time's id.
+    /// Adds a time if its id is 0, or else replaces the one with its id. Returns the time's id.
     pub(super) fn save_time(
         &mut self,
         core: &Core,
@@ -84,6 +86,7 @@ impl Schedules {
         act: Act<'_>,
     ) -> Result<u64, Rejection> {
         check(asked, core.level)?;
+
         let mut time = WeeklyTime { next_unix: 0, fired_unix: 0, ..asked.clone() };
         time.days.sort_unstable();
         time.days.dedup();
@@ -92,19 +95,20 @@ impl Schedules {
         let mut stored = StoredTime { by, since_unix: now_unix, ..StoredTime::default() };
 
         if time.id == 0 {
-            if self.of_room(act.code).times.len() >= TIMES_MAX {
+            if self.schedule_mut(act.code).times.len() >= TIMES_MAX {
                 return Err(Denial::Full("times in a schedule", TIMES_MAX).into());
             }
             let id = self.new_id(act.code)?;
             stored.time = Some(WeeklyTime { id, ..time });
-            self.of_room(act.code).times.push(stored);
+            self.schedule_mut(act.code).times.push(stored);
             return Ok(id);
         }
 
         let id = time.id;
-        let mut known = self.of_room(act.code).times.iter_mut();
-        let Some(old) = known.find(|it| it.id() == id) else { return Err(super::unknown(id)) };
+        let mut known = self.schedule_mut(act.code).times.iter_mut();
+        let Some(old) = known.find(|old| old.id() == id) else { return Err(super::unknown(id)) };
         let before = old.time.take().unwrap_or_default();
+
         // An alarm that is moved to later this morning sounds again. One that only gets other music
         // does not.
         if before.minute == time.minute && before.zone == time.zone {
@@ -132,7 +136,7 @@ impl StoredTime {
     }
 }
 
-/// The node has checked that the zone exists.
+/// Validates a time. The node has already checked that its zone exists.
 fn check(time: &WeeklyTime, level: FeatureLevel) -> Result<(), Rejection> {
     if time.days.is_empty() || time.days.iter().any(|day| !(1..=7).contains(day)) {
         return Err(invalid("choose at least one day; 1 is Monday, and 7 is Sunday"));
@@ -140,15 +144,15 @@ fn check(time: &WeeklyTime, level: FeatureLevel) -> Result<(), Rejection> {
     if time.minute >= MINUTES_PER_DAY {
         return Err(invalid("the time must be from 00:00 to 23:59"));
     }
-
     check_text("a time zone", ZONE_BYTES_MAX, &time.zone).map_err(Malformed::from)?;
+
     let has_music = !time.list.is_empty() || !time.list_title.is_empty() || time.shuffle;
     if Action::of(time)? != Action::Start && (has_music || !time.speakers.is_empty()) {
         return Err(invalid("only `start` takes music or speakers"));
     }
     if has_music {
         let is_known = Selection::parse(&time.list).is_some()
-            || level >= FeatureLevel::SCHEDULED && time.has_station_or_mix();
+            || (level >= FeatureLevel::SCHEDULED && time.has_station_or_mix());
         if !is_known {
             return Err(invalid("choose the music that this time starts"));
         }
@@ -157,7 +161,7 @@ fn check(time: &WeeklyTime, level: FeatureLevel) -> Result<(), Rejection> {
     }
 
     match time.volume {
-        Some(101..) => Err(invalid("the volume must be from 0 to 100")),
+        Some(volume) if volume > VOLUME_MAX => Err(invalid("the volume must be from 0 to 100")),
         Some(_) if time.speakers.is_empty() => {
             Err(invalid("choose the speakers that this volume is for"))
         }
@@ -175,8 +179,8 @@ pub(super) fn export(time: &WeeklyTime) -> Value {
         ("list", Value::text(&time.list)),
         ("list_title", Value::text(&time.list_title)),
         ("order", Value::text(if time.shuffle { "shuffled" } else { "in order" })),
-        ("speakers", Value::list(time.speakers.iter().map(|it| Value::text(&it.name)))),
-        ("volume", Value::text(time.volume.map(|it| it.to_string()).unwrap_or_default())),
+        ("speakers", Value::list(time.speakers.iter().map(|speaker| Value::text(&speaker.name)))),
+        ("volume", Value::text(time.volume.map(|volume| volume.to_string()).unwrap_or_default())),
         ("fired_unix", Value::Signed(time.fired_unix)),
     ])
 }

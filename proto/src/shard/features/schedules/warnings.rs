@@ -1,4 +1,5 @@
-//! Says in advance why a time would not go as planned. The node adds what it knows of the music.
+//! Warns in advance that a time would not go as planned. The node adds its own warnings about the
+//! music.
 
 use super::times::Action;
 use super::{Schedules, firing};
@@ -30,6 +31,7 @@ impl Schedules {
     ) -> Vec<TimeWarning> {
         let Some(time) = &stored.time else { return Vec::new() };
         let warning = |partly, text: &str| TimeWarning { time: time.id, partly, text: text.into() };
+
         let Ok(by) = self.scheduler_of(view.core, code, stored) else {
             return vec![warning(false, FORMER_OWNER)];
         };
@@ -48,6 +50,7 @@ impl Schedules {
     }
 }
 
+/// Whether a start without music of its own would find nothing to play.
 fn has_nothing_to_resume(
     view: View<'_>,
     orders: &RoomOrders,
@@ -70,11 +73,8 @@ fn speaker_warnings(
     time: &WeeklyTime,
 ) -> Vec<String> {
     if !time.speakers.is_empty() {
-        return time
-            .speakers
-            .iter()
-            .filter_map(|it| absence_of(core, speakers, person, it))
-            .collect();
+        let named = time.speakers.iter();
+        return named.filter_map(|speaker| absence_of(core, speakers, person, speaker)).collect();
     }
 
     let can_wake = core.level >= FeatureLevel::ALARMS
@@ -85,6 +85,7 @@ fn speaker_warnings(
     vec![NO_SPEAKER.to_owned()]
 }
 
+/// The warning for a named speaker that can't play now, or `None` if it can.
 fn absence_of(
     core: &Core,
     speakers: &Speakers,

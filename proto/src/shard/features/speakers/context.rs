@@ -10,6 +10,7 @@ use crate::shard::features::Rooms;
 
 /// Speakers start and pause their owner's personal room, and create it.
 pub(in crate::shard) trait Context: Rooms {
+    /// Creates a room with these settings.
     fn create(
         &mut self,
         code: &RoomCode,

@@ -1,4 +1,4 @@
-//! How the sound moves among the speakers of one account's list.
+//! *Hand-offs*: how the sound moves among the speakers of one account's list.
 
 use super::checked_volume;
 use crate::command::Rejection;
@@ -13,20 +13,21 @@ use crate::wire::v1 as wire;
 const AHEAD_MS_MAX: i64 = 10_000;
 
 impl Speakers {
-    /// Adds a speaker to an account's list. `known` is the revision at which the speaker last saw
-    /// itself listed.
+    /// Adds a speaker to an account's list. `known_revision` is the revision at which the speaker
+    /// last saw itself listed, or 0 if it is new.
     pub(super) fn attach(
         &self,
         account: &mut AccountSpeakers,
         mut new: wire::Speaker,
-        known: u64,
+        known_revision: u64,
     ) -> Result<(), Rejection> {
         let id = new.id.clone();
         let now_ms = new.at_ms;
+
         // A laptop that wakes up stays silent if the sound has moved on meanwhile.
         let successors = account.sounding().filter(|speaker| speaker.room == new.room);
         if let Some(at_ms) = successors.map(|speaker| speaker.at_ms).min()
-            && (1..account.moved).contains(&known)
+            && (1..account.moved).contains(&known_revision)
         {
             new.stop(at_ms.max(now_ms));
         }
@@ -42,10 +43,15 @@ impl Speakers {
             Err(_) if is_full => return Err(Denial::Full("running players", SPEAKERS_MAX).into()),
             Err(_) => account.speakers.push(new),
         }
-        account.enforce(self.cap, if known == 0 { &id } else { "" }, now_ms);
+
+        // If the cap is exceeded, a new speaker keeps its sound, but one that returns may lose it.
+        let spared = if known_revision == 0 { id.as_str() } else { "" };
+        account.enforce(self.cap, spared, now_ms);
         Ok(())
     }
 
+    /// Asks a speaker to take the sound of a room. Unless it is to play in addition to the others,
+    /// this cancels their requests for that room.
     pub(super) fn send(
         &self,
         core: &Core,
@@ -58,35 +64,43 @@ impl Speakers {
             account.expect_below(self.cap, &send.speaker)?;
         } else {
             let asked = account.speakers.iter_mut().filter(|speaker| speaker.asked_room == room);
-            asked.for_each(wire::Speaker::clear_request);
+            for speaker in asked {
+                speaker.clear_request();
+            }
         }
+
         let speaker = account.expect_mut(&send.speaker)?;
         speaker.asked_room = room;
         speaker.asked_also = send.also;
         Ok(())
     }
 
+    /// Lets a speaker take the sound of its room. Unless it plays in addition, the account's other
+    /// speakers in that room stop at the same instant.
     pub(super) fn take(
         &self,
         account: &mut AccountSpeakers,
         take: &wire::TakeSoundRequest,
         now_ms: i64,
     ) -> Result<(), Rejection> {
-        // A speaker that was dropped sees that in the answer, attaches, and sends this again.
-        let Some(taker) = account.get(&take.speaker).filter(|it| it.take < take.take).cloned()
-        else {
+        // A speaker that was dropped learns that from the answer, attaches, and sends this again.
+        let Some(taker) = account.get(&take.speaker).cloned() else { return Ok(()) };
+        let is_repeat = take.take <= taker.take;
+        if is_repeat {
             return Ok(());
-        };
+        }
 
         // For a speaker that was asked to take the sound, the cap was checked when it was asked.
         if take.also && taker.asked_room != taker.room {
             account.expect_below(self.cap, &taker.id)?;
         }
+
         // A borrowed speaker runs on its owner's machine, so it silences the borrower's others only
         // when it was asked to.
         let is_asked_alone = !taker.asked_room.is_empty() && !taker.asked_also;
         let silences_others = !take.also && (!taker.is_borrowed || is_asked_alone);
         let at_ms = take.at_ms.min(now_ms + AHEAD_MS_MAX).max(0);
+
         for speaker in account.speakers.iter_mut().filter(|speaker| speaker.room == taker.room) {
             if speaker.id == taker.id {
                 speaker.sounds = true;
@@ -98,6 +112,7 @@ impl Speakers {
                 speaker.stop(at_ms);
             }
         }
+
         if silences_others {
             account.moved = self.revision.saturating_add(1);
         }
@@ -106,6 +121,7 @@ impl Speakers {
     }
 }
 
+/// Changes a speaker's volume or muting, or stops it.
 pub(super) fn adjust(
     account: &mut AccountSpeakers,
     change: &wire::AdjustSpeakerRequest,
@@ -121,18 +137,25 @@ pub(super) fn adjust(
     Ok(())
 }
 
-/// A player that was restarted after a crash has waited in silence for its predecessor, and
-/// inherits the sound. One that was told to stay silent does not, so that a power cut starts no
+/// Removes a speaker that has stopped responding.
+///
+/// A player that was restarted after a crash has waited in silence for its predecessor, and now
+/// inherits the sound. One that was started to stay silent does not, so that a power cut starts no
 /// music.
 pub(super) fn remove_dead(account: &mut AccountSpeakers, id: &str) {
     let Some(index) = account.speakers.iter().position(|speaker| speaker.id == id) else { return };
     let dead = account.speakers.remove(index);
-    let is_same = |it: &&mut wire::Speaker| {
-        (&it.device, &it.name, &it.room) == (&dead.device, &dead.name, &dead.room)
+
+    let is_same_player = |speaker: &&mut wire::Speaker| {
+        speaker.device == dead.device && speaker.name == dead.name && speaker.room == dead.room
     };
-    let heir = account.speakers[index..].iter_mut().rfind(is_same);
-    if let Some(heir) = heir.filter(|heir| dead.sounds && !heir.sounds && !heir.stays_silent) {
-        heir.asked_room = dead.room;
-        heir.asked_also = true;
+    let successor = account.speakers[index..].iter_mut().rfind(is_same_player);
+    if let Some(successor) = successor
+        && dead.sounds
+        && !successor.sounds
+        && !successor.stays_silent
+    {
+        successor.asked_room = dead.room;
+        successor.asked_also = true;
     }
 }

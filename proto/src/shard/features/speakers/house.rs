@@ -1,9 +1,13 @@
 //! House speakers: those that outlive their rooms, and that their owners may lend to other
 //! accounts.
 //!
+//! Each has a *record*, which lasts from one run to the next. While it runs, it also has a *row*,
+//! which is its entry in the list of speakers of its *holder*. The holder is its borrower, or else
+//! its owner.
+//!
 //! A borrowed speaker moves into the borrower's list. Hand-offs, the volume, the cap and the
-//! personal room therefore treat it as one of the borrower's own. It returns as soon as it neither
-//! sounds nor is asked to.
+//! personal room therefore treat it as one of the borrower's own. It returns to its owner as soon
+//! as it neither sounds nor is asked to.
 
 mod access;
 mod attach;
@@ -32,8 +36,8 @@ pub(in crate::shard) struct HouseCall<'a> {
 }
 
 impl Speakers {
-    /// Adds a house speaker to a room for a person who is not there to be asked. Only its owner
-    /// takes it from somebody else.
+    /// Makes a house speaker play a room for a schedule, whose author is not there to confirm a
+    /// takeover. So only the speaker's owner takes it from somebody else.
     ///
     /// # Errors
     /// If the person may not use it or enter the room, if it is not running, or if it is in use.
@@ -48,7 +52,8 @@ impl Speakers {
         let HouseCall { person, speaker, room, volume } = call;
         let record = self.usable_speaker(person, speaker)?;
         let take_over = record.owner_id() == person;
-        let is_elsewhere = self.room_played_by(cx, record).is_some_and(|it| it.code() != room);
+        let is_elsewhere =
+            self.room_played_by(cx, record).is_some_and(|played| played.code() != room);
         if !take_over && is_elsewhere && self.is_busy_for(cx, person, record) {
             let user = view::speaker_user_name(cx, record.holder());
             let message = format!("{user} was using it, and only its owner's times take it over");
@@ -62,8 +67,7 @@ impl Speakers {
             take_over,
             request: String::new(),
         };
-
-        let level = AdjustSpeakerRequest {
+        let adjust = AdjustSpeakerRequest {
             speaker: speaker.to_owned(),
             volume: volume.map(checked_volume).transpose()?,
             muted: Some(false),
@@ -72,9 +76,10 @@ impl Speakers {
 
         let edit = &mut Edit { times: times.without_lead(), is_bridged: false, applied };
         self.send_in_house(cx, person, speaker, &send, edit)?;
-        self.adjust_in_house(cx, person, &level, edit)
+        self.adjust_in_house(cx, person, &adjust, edit)
     }
 
+    /// Asks a house speaker to play a room for a person, who borrows it unless they own it.
     pub(super) fn send_in_house(
         &mut self,
         cx: &mut dyn Context,
@@ -86,6 +91,8 @@ impl Speakers {
         let mut record = self.usable_speaker(person, id)?.clone();
         let mut row = self.running_row(&record)?.clone();
         let code = cx.entered_room(Some(person), &send.room)?;
+
+        // If somebody else already plays this room on it, there is nothing to do.
         let holder = record.holder();
         let displaced = if holder == person { None } else { self.room_played_by(cx, &record) };
         if displaced.is_some_and(|room| *room.code() == code) {
@@ -97,16 +104,18 @@ impl Speakers {
 
         let is_takeover = displaced.is_some();
         if holder != person || row.room != code.as_str() {
-            pass_on(&mut record, &mut row, person, &code, edit.now_ms());
+            reassign(&mut record, &mut row, person, &code, edit.now_ms());
         }
-        let is_bridge_at_home = !row.is_borrowed && record.bridged_room == code.as_str();
+        let is_bridges_own_room = !row.is_borrowed && record.bridged_room == code.as_str();
         let mut account = self.speakers_with(person, row)?;
         let run = SendSoundRequest { speaker: record.run.clone(), ..send.clone() };
         self.send(cx, person, &mut account, &run)?;
-        if is_bridge_at_home {
+        // A bridge plays its own room while it is in no other one.
+        if is_bridges_own_room {
             account.expect_mut(&record.run)?.leave_room(edit.now_ms());
         }
 
+        // All checks have passed, so the stored lists may change now.
         account.takeover = None;
         if holder != person {
             self.unlist_speaker(cx, holder, &record.run, edit);
@@ -121,7 +130,8 @@ impl Speakers {
         Ok(())
     }
 
-    /// Everybody who may use a speaker sets its volume. Only its user and its owner stop it.
+    /// Changes a house speaker's volume, or stops it. Everybody who may use it may set its volume,
+    /// but only its holder and its owner may stop it.
     pub(super) fn adjust_in_house(
         &mut self,
         cx: &mut dyn Context,
@@ -137,6 +147,7 @@ impl Speakers {
             let message = "only this speaker's owner and the person who uses it may stop it";
             return Err(Rejection::other(ErrorCode::NotAllowed, message));
         }
+
         let adjust = Kind::Adjust(AdjustSpeakerRequest { speaker, ..change.clone() });
         self.change_speakers_of(cx, holder, &[], &adjust, edit)?;
         if takes_back {
@@ -159,6 +170,7 @@ impl Speakers {
             Some(row) if row.is_bridge => !row.room.is_empty(),
             _ => record.loan.is_some(),
         };
+
         let due: Vec<_> = self.house.usable_by(person).filter(is_due).cloned().collect();
         for record in due {
             self.give_back(cx, record, edit);
@@ -195,6 +207,7 @@ impl Speakers {
         Ok(account)
     }
 
+    /// Removes a speaker from a person's list.
     fn unlist_speaker(
         &mut self,
         cx: &mut dyn Context,
@@ -207,7 +220,8 @@ impl Speakers {
         self.store_moved(cx, person, account, edit);
     }
 
-    /// To the personal room, a speaker that moves away is one that has quit.
+    /// Stores a list that a speaker has moved into or out of. The personal room treats a speaker
+    /// that has moved away like one that has quit.
     fn store_moved(
         &mut self,
         cx: &mut dyn Context,
@@ -218,6 +232,7 @@ impl Speakers {
         self.store_speakers(cx, person, account, &Kind::Detach(String::new()), edit);
     }
 
+    /// Leaves a notice for `loser` that `by` has taken a speaker from them.
     fn note_takeover(&mut self, loser: PersonId, name: &str, by: PersonId, edit: &Edit<'_>) {
         let mut account = self.speakers_of(loser);
         let speaker = name.to_owned();
@@ -231,12 +246,14 @@ impl Speakers {
 fn restore_speaker(core: &Core, record: &mut StoredHouseSpeaker, row: &mut Speaker, now_ms: i64) {
     row.leave_room(now_ms);
     row.is_borrowed = false;
+
     let Some(before) = record.before_loan.take() else { return };
     row.volume = before.volume;
     row.muted = before.muted;
     if row.is_bridge {
         return;
     }
+
     let Ok(room) = core.entered_room(Some(record.owner_id()), &before.room) else { return };
     row.room = room.to_string();
     if before.is_wanted() && !core.is_personal(&room) {
@@ -252,7 +269,7 @@ fn refusal_while_busy(core: &Core, record: &StoredHouseSpeaker) -> Rejection {
 }
 
 /// Moves a speaker to another person or room, where it is silent until it is ready.
-fn pass_on(
+fn reassign(
     record: &mut StoredHouseSpeaker,
     row: &mut Speaker,
     person: PersonId,
@@ -263,6 +280,7 @@ fn pass_on(
     if is_loan && record.loan.is_none() {
         record.before_loan = Some(row.clone());
     }
+
     record.end_loan(now_ms);
     if is_loan {
         let room = room.to_string();

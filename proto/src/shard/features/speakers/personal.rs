@@ -1,4 +1,4 @@
-//! The personal room follows its owner's speakers: it pauses when the last one stops, and goes on
+//! The personal room follows its owner's speakers: it pauses when the last one stops, and resumes
 //! when one takes the sound.
 //!
 //! A speaker that vanishes may still play from its buffer. So the room plays on, and only later
@@ -42,38 +42,56 @@ impl Speakers {
         let bookmark = account.bookmark.take();
         let Some(room) = cx.personal_room(person) else { return };
         let code = room.code().clone();
-        let sounded = self.of(person).is_some_and(|it| it.sounds_in(code.as_str()));
+
+        let was_sounding = self.of(person).is_some_and(|stored| stored.sounds_in(code.as_str()));
         let sounding = account.sounding().find(|speaker| speaker.room == code.as_str());
         // Where others may be listening, only the idle pause stops the music.
         let is_alone = room.member_count() == 0 && room.settings().access == Access::Private;
         let is_live = cx.level >= FeatureLevel::ALARMS && room.is_sounding();
-        let is_left = sounded && sounding.is_none() && is_alone && (room.is_playing() || is_live);
-        let is_new = matches!(change, Kind::Attach(it) if it.revision == 0 && !it.sounds);
+        let is_abandoned =
+            was_sounding && sounding.is_none() && is_alone && (room.is_playing() || is_live);
+        let is_new_and_silent =
+            matches!(change, Kind::Attach(attach) if attach.revision == 0 && !attach.sounds);
+
         let mut kinds = Vec::new();
         let mut by = Author::default();
         match (change, sounding, bookmark) {
-            (Kind::Take(_), Some(speaker), _) if !sounded && is_waiting(room) => {
+            // The first speaker takes the sound, so the room resumes when that speaker begins.
+            (Kind::Take(_), Some(speaker), _)
+                if !was_sounding && is_paused_for_no_listener(room) =>
+            {
                 times.audible = times.stamp.max(SharedTime::from_millis(speaker.at_ms));
                 kinds = vec![EventKind::Played];
                 by = room.created_by().clone();
             }
+            // A speaker still sounds, so any bookmark is obsolete.
             (_, Some(_), _) => {}
             // Live sound has no position to return to, so the idle pause is enough.
-            (Kind::Drop(_), ..) if is_left && !room.is_playing() => {}
-            (Kind::Drop(drop), ..) if is_left => account.bookmark = mark(room, drop.seen_ms),
-            _ if is_left => kinds.push(room.idle_pause(times.effective_in(room))),
-            (_, _, Some(bookmark)) if is_new || matches!(change, Kind::Rewind(_)) => {
+            (Kind::Drop(_), ..) if is_abandoned && !room.is_playing() => {}
+            // The last speaker has vanished, and may still play from its buffer.
+            (Kind::Drop(drop), ..) if is_abandoned => {
+                account.bookmark = bookmark_at(room, drop.seen_ms)
+            }
+            // The last speaker has stopped on purpose.
+            _ if is_abandoned => kinds.push(room.idle_pause(times.effective_in(room))),
+            (_, _, Some(bookmark)) if is_new_and_silent || matches!(change, Kind::Rewind(_)) => {
                 kinds = rewind_events(room, bookmark, times.effective_in(room));
             }
             _ => account.bookmark = bookmark,
         }
-        if !kinds.is_empty() {
-            let events = kinds.into_iter().map(|kind| cx.append(&code, kind, &by, times)).collect();
-            applied.events.push((code, events));
+        if kinds.is_empty() {
+            return;
         }
+
+        let mut events = Vec::new();
+        for kind in kinds {
+            events.push(cx.append(&code, kind, &by, times));
+        }
+        applied.events.push((code, events));
     }
 }
 
+/// Creates the sender's personal room with this code, unless they already have one.
 pub(super) fn open_personal(
     cx: &mut dyn Context,
     code: &str,
@@ -88,7 +106,7 @@ pub(super) fn open_personal(
     Ok(())
 }
 
-/// For an owner who has no personal room.
+/// Creates a personal room. The caller has checked that the owner has none.
 pub(in crate::shard) fn create_personal(
     cx: &mut dyn Context,
     code: &RoomCode,
@@ -102,12 +120,14 @@ pub(in crate::shard) fn create_personal(
     Ok(())
 }
 
-/// Whether it was paused only for lack of a listener.
-fn is_waiting(room: &Room) -> bool {
+/// Whether a room was paused only for lack of a listener.
+fn is_paused_for_no_listener(room: &Room) -> bool {
     room.stopped().is_some_and(|stopped| stopped.what == Action::PausedNobodyListening)
 }
 
-fn mark(room: &Room, seen_ms: i64) -> Option<Bookmark> {
+/// Where a room was when its last speaker was last seen, or just after the room's last action if
+/// that is later.
+fn bookmark_at(room: &Room, seen_ms: i64) -> Option<Bookmark> {
     let acted = room.last_action().map_or(SharedTime(0), |last| last.at);
     let seen_ms = seen_ms.max(acted.as_millis() + 1);
     let heard = room.at(SharedTime::from_millis(seen_ms));
@@ -121,12 +141,22 @@ fn rewind_events(room: &Room, bookmark: Bookmark, now: SharedTime) -> Vec<EventK
     if by_person.is_some_and(|last| last.at.as_millis() >= bookmark.seen_ms) {
         return Vec::new();
     }
-    let mut kinds = Vec::from_iter(room.is_playing().then_some(PAUSED));
+
+    let mut kinds = Vec::new();
+    if room.is_playing() {
+        kinds.push(PAUSED);
+    }
+
+    // If the room has moved on, it goes back song by song.
     let entry = EntryId(bookmark.entry);
     if room.at(now).entry.is_none_or(|current| current.id != entry) {
-        let played = room.history_at(now);
-        let Some(index) = played.iter().position(|it| it.id == entry) else { return kinds };
-        kinds.extend(played[index..].iter().rev().map(|it| EventKind::WentBack { entry: it.id }));
+        let history = room.history_at(now);
+        let Some(index) = history.iter().position(|played| played.id == entry) else {
+            return kinds;
+        };
+        kinds.extend(
+            history[index..].iter().rev().map(|played| EventKind::WentBack { entry: played.id }),
+        );
     }
     kinds.push(EventKind::Sought { entry, position: Flicks(bookmark.position.max(0)) });
     kinds

@@ -16,12 +16,13 @@ use crate::time::{Flicks, SharedTime};
 use crate::wire::v1::{SetSleepRequest, SleepTimer, Speaker};
 
 const PAUSE: Command = Command::Pause { entry: None };
+/// The longest timer.
 const AFTER_SECS_MAX: u32 = 24 * 3600;
 /// How far ahead the leader may announce the end.
 const AHEAD_MAX: Flicks = Flicks::from_secs(2);
 /// A timer waits this long for a song to play, or for a cluster that was down. After that it would
 /// stop the next day's music.
-const PATIENCE: Flicks = Flicks::from_secs(10 * 60);
+const GRACE_PERIOD: Flicks = Flicks::from_secs(10 * 60);
 
 impl Speakers {
     /// When a person's sleep timer ends, as far as that is known at `now`.
@@ -42,9 +43,10 @@ impl Speakers {
         let current = room.at(now.max(room.last_effective()));
         let is_playing = current.playing && current.entry.is_some();
         let song_end = if is_playing { current.until } else { None };
-        Some(song_end.unwrap_or(at.max(room.last_effective()) + PATIENCE))
+        Some(song_end.unwrap_or(at.max(room.last_effective()) + GRACE_PERIOD))
     }
 
+    /// Sets a person's sleep timer, or cancels it if the request names no room.
     pub(super) fn set_sleep(
         &mut self,
         view: View<'_>,
@@ -54,16 +56,17 @@ impl Speakers {
         edit: &Edit<'_>,
     ) -> Result<(), Rejection> {
         let mut account = self.speakers_of(person);
-        account.sleep = match asked.room.is_empty() {
-            true => None,
-            false => Some(new_sleep(view, orders, person, asked, edit.times.stamp)?),
+        account.sleep = if asked.room.is_empty() {
+            None
+        } else {
+            Some(new_sleep(view, orders, person, asked, edit.times.stamp)?)
         };
         self.put(person, account);
         Ok(())
     }
 
-    /// Does nothing unless the timer is due, since it may have been changed after the leader
-    /// looked.
+    /// Ends a person's sleep timer, and pauses its room or mutes their speakers. This does nothing
+    /// unless the timer is due, since it may have been changed after the leader looked.
     pub(super) fn end_sleep(
         &mut self,
         cx: &mut dyn Context,
@@ -71,33 +74,36 @@ impl Speakers {
         edit: &mut Edit<'_>,
     ) {
         let now = edit.times.stamp;
-        let Some(at) = self.sleep_ends_at(cx, person, now).filter(|at| *at <= now + AHEAD_MAX)
-        else {
-            return;
-        };
+        let due_at = self.sleep_ends_at(cx, person, now).filter(|at| *at <= now + AHEAD_MAX);
+        let Some(at) = due_at else { return };
 
         let mut account = self.speakers_of(person);
         let Some(timer) = account.sleep.take() else { return };
         let sounding = room_of_sleep(cx, &timer).filter(|room| room.is_sounding());
         if let Some(code) = sounding.map(|room| room.code().clone())
-            && now <= at + PATIENCE
+            && now <= at + GRACE_PERIOD
         {
             let times = Times { audible: at.max(now), ..edit.times };
+            let has_paused =
+                !timer.mutes && pause_for_sleep(cx, person, &code, times, edit).is_ok();
             // Somebody who has lost the right to pause still wants their own speakers quiet.
-            if timer.mutes || pause_for_sleep(cx, person, &code, times, edit).is_err() {
-                let playing = account.speakers.iter_mut().filter(|it| self.plays_room(it, &code));
-                playing.for_each(|speaker| speaker.muted = true);
+            if !has_paused {
+                for speaker in &mut account.speakers {
+                    if self.plays_room(speaker, &code) {
+                        speaker.muted = true;
+                    }
+                }
             }
         }
         self.put(person, account);
     }
 
-    /// A bridge plays its own room without being sent there.
+    /// Whether a speaker plays a room. A bridge plays its own room without being sent there.
     fn plays_room(&self, speaker: &Speaker, code: &RoomCode) -> bool {
         if speaker.is_wanted() {
             return speaker.room == code.as_str();
         }
-        self.house.get(&speaker.house).is_some_and(|it| it.bridged_room == code.as_str())
+        self.house.get(&speaker.house).is_some_and(|record| record.bridged_room == code.as_str())
     }
 }
 
@@ -115,6 +121,7 @@ fn new_sleep(
     if !asked.mutes {
         expect_may_pause(view, orders, person, &code, now)?;
     }
+
     Ok(SleepTimer {
         room: code.to_string(),
         at_ms: now.as_millis() + 1000 * i64::from(asked.after_secs),
@@ -138,6 +145,7 @@ fn pause_for_sleep(
     Ok(())
 }
 
+/// Checks that a person may pause a room, and returns them as an author.
 fn expect_may_pause(
     view: View<'_>,
     orders: &RoomOrders,

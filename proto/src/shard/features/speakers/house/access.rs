@@ -23,11 +23,12 @@ impl Speakers {
         device: DeviceId,
         run: &str,
     ) -> Option<(RoomCode, &'a Author)> {
-        self.loan_in_force(core, self.record_of_run(core, &device.0, run)?)
+        let record = self.record_of_run(core, &device.0, run)?;
+        self.loan_in_force(core, record)
     }
 
-    /// The room that a speaker knows by an alias, from its current or its last loan. This admits
-    /// to nothing: [`Self::borrowed_room`] does.
+    /// The room that a speaker knows by an alias, from its current or its last loan. This grants no
+    /// access: [`Self::borrowed_room`] decides that.
     #[doc(hidden)]
     pub fn aliased_room(
         &self,
@@ -55,8 +56,8 @@ impl Speakers {
         room.is_some_and(|(code, _)| core.uses.entries_in(track, &code) > 0)
     }
 
-    /// The last loan of a speaker for a room that began by `at_ms`: its borrower, and its shared
-    /// time in ms. It may have ended, because the final plays arrive after that.
+    /// The borrower and the interval, in ms of shared time, of a speaker's last loan for a room
+    /// that began by `at_ms`. That loan may have ended, because the final plays arrive afterwards.
     #[doc(hidden)]
     pub fn borrowed_time<'a>(
         &self,
@@ -71,7 +72,9 @@ impl Speakers {
         let mut loans = current.chain(record.last_loan.iter().map(|loan| (loan, loan.until_ms)));
         let (loan, until_ms) =
             loans.find(|(loan, _)| loan.room == room.as_str() && loan.from_ms <= at_ms)?;
-        Some((&core.people.get(loan.borrower())?.author, loan.from_ms..until_ms))
+
+        let borrower = core.people.get(loan.borrower())?;
+        Some((&borrower.author, loan.from_ms..until_ms))
     }
 
     /// Whether a house speaker is borrowed by somebody who may still use it.
@@ -80,8 +83,8 @@ impl Speakers {
         self.house.get(id).is_some_and(|record| self.loan_in_force(core, record).is_some())
     }
 
-    /// In whose list the speaker is that a person names from a login. Only a borrowed speaker's own
-    /// login finds it by its run.
+    /// The person whose list contains the speaker that `person` names from the login `device`. Only
+    /// a borrowed speaker's own login can name it by its run.
     #[doc(hidden)]
     pub fn speaker_holder(
         &self,
@@ -90,9 +93,11 @@ impl Speakers {
         device: &[u8],
         speaker: &str,
     ) -> PersonId {
-        let record = match House::is_id(speaker) {
-            true => self.usable_speaker(person, speaker).ok(),
-            false => self.record_of_run(core, device, speaker),
+        let record = if House::is_id(speaker) {
+            // A speaker that they may not use is treated like an unknown one.
+            self.usable_speaker(person, speaker).ok()
+        } else {
+            self.record_of_run(core, device, speaker)
         };
         record.map_or(person, StoredHouseSpeaker::holder)
     }
@@ -105,19 +110,19 @@ impl Speakers {
         House::is_id(id).then(|| id.to_owned())
     }
 
-    /// The right to see a house speaker, play on it and set its volume. Guests are never among its
-    /// users.
+    /// The record of a house speaker, if a person may see it, play on it and set its volume. Guests
+    /// are never among its users.
     pub(super) fn usable_speaker(
         &self,
         person: PersonId,
         id: &str,
     ) -> Result<&StoredHouseSpeaker, Rejection> {
         let message = "this speaker is not shared with you (any more); ask its owner";
-        let record = self.house.get(id).filter(|it| it.users().any(|user| user == person));
+        let record = self.house.get(id).filter(|record| record.users().any(|user| user == person));
         record.ok_or_else(|| Rejection::other(ErrorCode::NotAllowed, message))
     }
 
-    /// `None`: it is not running.
+    /// A house speaker's entry in its holder's list, or `None` if it is not running.
     pub(super) fn house_row(&self, record: &StoredHouseSpeaker) -> Option<&Speaker> {
         let row = self.of(record.holder())?.get(&record.run)?;
         (row.house == record.id).then_some(row)
@@ -129,7 +134,7 @@ impl Speakers {
         })
     }
 
-    /// The room in which it sounds, or is about to.
+    /// The room in which a house speaker sounds, or is about to.
     pub(super) fn room_played_by<'a>(
         &self,
         core: &'a Core,
@@ -141,7 +146,7 @@ impl Speakers {
         core.room(&code).map(AsRef::as_ref)
     }
 
-    /// Whether a person would interrupt somebody else by taking it.
+    /// Whether a person would interrupt somebody else by taking a house speaker.
     pub(super) fn is_busy_for(
         &self,
         core: &Core,
@@ -153,6 +158,7 @@ impl Speakers {
             && self.room_played_by(core, record).is_some_and(|room| is_asked || room.is_sounding())
     }
 
+    /// The record of the house speaker that has this login and this run.
     pub(super) fn record_of_run(
         &self,
         core: &Core,
@@ -164,17 +170,23 @@ impl Speakers {
         usable.find(|record| record.run == run && record.device == device)
     }
 
-    /// A loan ends with its borrower's last login or access to the room, and with the speaker's own
-    /// login.
+    /// The room and the borrower of a speaker's loan, if that is still valid. A loan ends with its
+    /// borrower's last login or their access to the room, and with the speaker's own login.
     fn loan_in_force<'a>(
         &self,
         core: &'a Core,
         record: &StoredHouseSpeaker,
     ) -> Option<(RoomCode, &'a Author)> {
         let loan = record.loan.as_ref()?;
-        core.people.of_device(DeviceId::from_wire(&record.device).ok()?)?;
-        self.house_row(record).filter(|row| row.room == loan.room)?;
-        let borrower = core.people.get(loan.borrower()).filter(|it| !it.devices.is_empty())?;
+        let device = DeviceId::from_wire(&record.device).ok()?;
+        let is_logged_in = core.people.of_device(device).is_some();
+        let is_in_room = self.house_row(record).is_some_and(|row| row.room == loan.room);
+        if !is_logged_in || !is_in_room {
+            return None;
+        }
+
+        let borrower =
+            core.people.get(loan.borrower()).filter(|person| !person.devices.is_empty())?;
         let room = core.entered_room(Some(borrower.id), &loan.room).ok()?;
         Some((room, &borrower.author))
     }

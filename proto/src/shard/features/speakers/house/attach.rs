@@ -1,4 +1,4 @@
-//! How a running house speaker lists itself.
+//! Attaches a running house speaker: lists it for its owner, and updates its record.
 
 use super::restore_speaker;
 use crate::command::Rejection;
@@ -6,6 +6,7 @@ use crate::convert::Malformed;
 use crate::denial::Denial;
 use crate::error_code::ErrorCode;
 use crate::ids::{PersonId, RoomCode, device_label};
+use crate::shard::Core;
 use crate::shard::features::speakers::{Context, Edit, new_speaker};
 use crate::speakers::house::House;
 use crate::speakers::{SPEAKERS_MAX, Speakers};
@@ -14,8 +15,8 @@ use crate::wire::log::v1::speakers_change::Kind;
 use crate::wire::v1::{AttachSpeakerRequest, Speaker};
 
 impl Speakers {
-    /// A borrowed speaker stays where it is. This is also how it gets home once its borrower has
-    /// lost the room or the right.
+    /// Attaches a house speaker. One that is borrowed stays with its borrower. Once they have lost
+    /// the room or the right to use it, attaching returns it to its owner.
     pub(in crate::shard::features::speakers) fn attach_in_house(
         &mut self,
         cx: &mut dyn Context,
@@ -24,21 +25,14 @@ impl Speakers {
         attach: &AttachSpeakerRequest,
         edit: &mut Edit<'_>,
     ) -> Result<(), Rejection> {
-        let mut new = new_speaker(cx, owner, device, attach, edit.now_ms())?;
-        new.is_bridge = !attach.bridged_room.is_empty();
-        if new.is_bridge {
-            // The bridges of two machines have the same default name.
-            let unnamed = AttachSpeakerRequest { name: String::new(), ..attach.clone() };
-            let login = new_speaker(cx, owner, device, &unnamed, 0)?.name;
-            new.name = device_label(&format!("{login} {}", attach.name));
-        }
-
-        new.house = House::id_for(owner, &new.name);
+        let mut new = new_house_speaker(cx, owner, device, attach, edit.now_ms())?;
         let known = self.house.get(&new.house).cloned();
-        let is_same_run = known.as_ref().is_some_and(|it| it.run == new.id && it.device == device);
+        let is_same_run =
+            known.as_ref().is_some_and(|record| record.run == new.id && record.device == device);
         if is_same_run && self.is_lent(cx, &new.house) {
             return Ok(());
         }
+
         if !attach.room.is_empty() {
             new.room = cx.entered_room(Some(owner), &attach.room)?.to_string();
         }
@@ -48,8 +42,9 @@ impl Speakers {
         if self.speakers_of(owner).get(&new.id).is_some_and(|listed| listed.is_borrowed) {
             return Err(Rejection::other(ErrorCode::Invalid, "another speaker has this id"));
         }
-
+        // This only checks that the owner's list has space, before anything changes.
         self.speakers_with(owner, new.clone())?;
+
         match known {
             Some(record) if is_same_run && record.loan.is_some() => {
                 self.give_back(cx, record, edit)
@@ -85,7 +80,8 @@ impl Speakers {
         Ok(())
     }
 
-    /// A speaker that names no room stays in the one that it was sent to, if it can.
+    /// Lists a speaker that has attached without a room. It stays in the one that it was sent to,
+    /// if it can.
     fn list_without_room(
         &mut self,
         cx: &mut dyn Context,
@@ -104,7 +100,8 @@ impl Speakers {
             }
         };
 
-        // A bridge whose own room was closed makes the next one its own.
+        // A bridge whose own room was closed makes the next one its own, and then no longer counts
+        // as sent there.
         if row.room == record.bridged_room || cx.entered_room(Some(owner), &row.room).is_err() {
             row.leave_room(edit.now_ms());
         }
@@ -112,8 +109,8 @@ impl Speakers {
         self.store_moved(cx, owner, account, edit);
     }
 
-    /// A new run replaces the last one. That stays an ordinary speaker of its owner, since it may
-    /// still be alive.
+    /// Ends a house speaker's last run, which a new one replaces. The old run stays an ordinary
+    /// speaker of its owner, since it may still be alive.
     fn end_speaker_run(
         &mut self,
         cx: &mut dyn Context,
@@ -130,23 +127,49 @@ impl Speakers {
             }
             None => {}
         }
+
         record.loan = None;
         record.last_loan = None;
         record.before_loan = None;
         self.put_house(record);
     }
 
-    /// At the limit, a speaker that is neither running nor shared is forgotten.
+    /// Makes space for one more record of an owner. At the limit, it drops a speaker that is
+    /// neither running nor shared.
     fn make_space_in_house(&mut self, owner: PersonId) -> Result<(), Denial> {
         let usable = self.house.usable_by(owner);
         let own: Vec<_> = usable.filter(|record| record.owner_id() == owner).collect();
         if own.len() < SPEAKERS_MAX {
             return Ok(());
         }
-        let unused =
-            own.iter().find(|it| it.shared_with.is_empty() && self.house_row(it).is_none());
+
+        let unused = own
+            .iter()
+            .find(|record| record.shared_with.is_empty() && self.house_row(record).is_none());
         let id = unused.ok_or(Denial::Full("shared speakers", SPEAKERS_MAX))?.id.clone();
         self.remove_house(&id);
         Ok(())
     }
+}
+
+/// Builds the house speaker that a request attaches, with its name and the id of its record.
+fn new_house_speaker(
+    core: &Core,
+    owner: PersonId,
+    device: &[u8],
+    attach: &AttachSpeakerRequest,
+    now_ms: i64,
+) -> Result<Speaker, Rejection> {
+    let mut new = new_speaker(core, owner, device, attach, now_ms)?;
+    new.is_bridge = !attach.bridged_room.is_empty();
+    if new.is_bridge {
+        // The bridges of two machines have the same default name, so the name of the login is
+        // added. `new_speaker` uses that name if the request has none.
+        let unnamed = AttachSpeakerRequest { name: String::new(), ..attach.clone() };
+        let login = new_speaker(core, owner, device, &unnamed, 0)?.name;
+        new.name = device_label(&format!("{login} {}", attach.name));
+    }
+
+    new.house = House::id_for(owner, &new.name);
+    Ok(new)
 }

@@ -1,4 +1,4 @@
-//! With whom a house speaker is shared.
+//! Shares a house speaker with accounts, and with the people who register by an invite.
 
 use crate::command::Rejection;
 use crate::convert::Malformed;
@@ -18,7 +18,8 @@ const SHARES_MAX: usize = 32;
 const USABLE_MAX: usize = 100;
 
 impl Speakers {
-    /// Its owner shares a speaker and withdraws that. Anybody may give up their own share.
+    /// Shares a speaker or withdraws a share. Only its owner may do that, but anybody may give up
+    /// their own share.
     pub(in crate::shard::features::speakers) fn share_speaker(
         &mut self,
         cx: &mut dyn Context,
@@ -29,6 +30,7 @@ impl Speakers {
         let mut record = self.usable_speaker(by, &share.speaker)?.clone();
         let person = PersonId::optional(&share.person).map_err(Malformed::from)?;
         let invite = InviteId::optional(&share.invite).map_err(Malformed::from)?;
+
         let gives_up = share.withdraw && person == Some(by) && invite.is_none();
         if by != record.owner_id() && !gives_up {
             let message = "only its owner decides who may use this speaker";
@@ -50,6 +52,7 @@ impl Speakers {
             _ => return Err(Malformed::Missing("either an account or an invite").into()),
         }
 
+        // A borrower who has lost their share loses the speaker at once.
         let holder = record.holder();
         if record.users().any(|user| user == holder) {
             self.put_house(record);
@@ -71,8 +74,10 @@ impl Speakers {
     ) {
         let Some(person) = core.people.of_device(device).map(|person| person.id) else { return };
         let invite = invite.to_wire();
+
         let promised = self.house.iter().filter(|record| record.invites.contains(&invite));
         for mut record in promised.cloned().collect::<Vec<_>>() {
+            // The registration stands even if a limit keeps a speaker from being shared.
             if self.add_speaker_user(core, &mut record, person).is_ok() {
                 self.put_house(record);
             }
@@ -89,6 +94,7 @@ impl Speakers {
     ) -> Vec<(RoomCode, Vec<Event>)> {
         let mut applied = Applied::only(Outcome::Nothing);
         let edit = &mut Edit { times, is_bridged: false, applied: &mut applied };
+
         for record in self.house.usable_by(person).cloned().collect::<Vec<_>>() {
             if record.owner_id() == person {
                 self.unlist_speaker(cx, record.holder(), &record.run, edit);
@@ -97,9 +103,11 @@ impl Speakers {
                 self.give_back(cx, record, edit);
             }
         }
+
         let id = person.to_wire();
         let named = self.house.iter().filter(|record| {
-            record.shared_with.contains(&id) || record.last_loan.iter().any(|it| it.person == id)
+            record.shared_with.contains(&id)
+                || record.last_loan.iter().any(|loan| loan.person == id)
         });
         for mut record in named.cloned().collect::<Vec<_>>() {
             record.shared_with.retain(|user| *user != id);
@@ -129,6 +137,7 @@ impl Speakers {
         if self.house.usable_by(person).count() >= USABLE_MAX {
             return Err(Denial::Full("speakers shared with one account", USABLE_MAX));
         }
+
         record.shared_with.push(person.to_wire());
         Ok(())
     }
@@ -143,6 +152,7 @@ fn add_speaker_invite(
     if !is_open_to_register(core, invite, times) {
         return Err(Denial::InviteVoid);
     }
+
     record.invites.retain(|id| id != invite);
     if record.invites.len() >= SHARES_MAX {
         return Err(Denial::Full("invites that share a speaker", SHARES_MAX));
@@ -151,6 +161,7 @@ fn add_speaker_invite(
     Ok(())
 }
 
+/// Whether an invite can still be used to register an account.
 fn is_open_to_register(core: &Core, id: &[u8], times: Times) -> bool {
     let invite = InviteId::from_wire(id).ok().and_then(|id| core.people.invite(id));
     invite.is_some_and(|invite| {

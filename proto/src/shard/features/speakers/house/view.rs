@@ -1,4 +1,5 @@
-//! What each person, and a borrowed speaker itself, is shown of the house's speakers.
+//! Builds the lists in which people see house speakers, and in which a borrowed speaker sees
+//! itself.
 
 use crate::ids::{PersonId, RoomCode};
 use crate::level::FeatureLevel;
@@ -13,8 +14,8 @@ use crate::wire::v1::{HouseSpeaker, Speaker, SpeakerList, Takeover};
 const TAKEOVER_SHOWN_MS: i64 = 3_600_000;
 
 impl Speakers {
-    /// The list for one running speaker, which asks with its own login. Of its borrower's list it
-    /// gets only what a hand-off needs.
+    /// The list for one running speaker, which asks with its own login. A borrowed speaker gets
+    /// only those parts of its borrower's list that a hand-off needs.
     #[doc(hidden)]
     pub fn speaker_list_for(
         &self,
@@ -31,11 +32,14 @@ impl Speakers {
         };
 
         let whole = self.speaker_list_with(core, record.holder(), "");
-        let peers = whole.speakers.iter().filter(|it| it.sounds && it.room == row.room);
-        let peers = peers.filter(|it| it.id != row.id).map(|it| Speaker {
-            room: it.room.clone(),
+        let peers = whole
+            .speakers
+            .iter()
+            .filter(|peer| peer.sounds && peer.room == row.room && peer.id != row.id);
+        let peers = peers.map(|peer| Speaker {
+            room: peer.room.clone(),
             sounds: true,
-            delay_ms: it.delay_ms,
+            delay_ms: peer.delay_ms,
             ..Default::default()
         });
 
@@ -58,6 +62,7 @@ impl Speakers {
         list
     }
 
+    /// The house speakers that a person may use, sorted by name.
     pub(in crate::shard::features::speakers) fn house_speakers(
         &self,
         core: &Core,
@@ -70,6 +75,7 @@ impl Speakers {
         shown
     }
 
+    /// The notice that a speaker was taken from a person, if that was recent.
     pub(in crate::shard::features::speakers) fn last_takeover(
         &self,
         core: &Core,
@@ -81,6 +87,7 @@ impl Speakers {
         is_recent.then(|| Takeover { speaker: stored.speaker.clone(), by, at_ms: stored.at_ms })
     }
 
+    /// A house speaker as `viewer` may see it.
     fn house_speaker(
         &self,
         core: &Core,
@@ -91,12 +98,15 @@ impl Speakers {
         let room = self.room_played_by(core, record);
         let is_own = record.owner_id() == viewer;
         let is_holder = record.holder() == viewer;
-        // A room's code admits to an open room, so only those who are in it already get it.
-        let is_member = |room: &&Room| {
-            core.people.get(viewer).is_some_and(|it| room.member_role(&it.author).is_some())
-        };
 
+        // A room's code admits anybody to an open room, so only those who are already in the room
+        // get it.
+        let is_member = |room: &&Room| {
+            core.people.get(viewer).is_some_and(|person| room.member_role(&person.author).is_some())
+        };
         let shown_room = room.filter(|room| is_holder || is_member(room));
+
+        // The first user is the owner.
         let users = record.users().skip(1).map(|user| speaker_user_name(core, user));
         HouseSpeaker {
             id: record.id.clone(),

@@ -1,4 +1,4 @@
-//! What a scheduled start needs to know of a person's speakers.
+//! The queries about a person's speakers that a scheduled start needs.
 
 use std::cmp::Reverse;
 
@@ -13,17 +13,17 @@ use crate::wire::v1::Speaker;
 /// The name of the login that `jam host` makes for itself, and so of its speaker.
 const HOST: &str = "jam host";
 
-/// What speaks for waking a speaker, the most important first.
+/// The criteria for choosing a speaker to wake, with the most important first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     is_in_room: bool,
     is_host: bool,
     /// It was not started with `--silent`.
-    volunteers: bool,
+    may_sound: bool,
 }
 
 impl Speakers {
-    /// A house speaker's row, if it is running.
+    /// A house speaker's entry in its holder's list, if it is running.
     ///
     /// # Errors
     /// The person may not use it.
@@ -60,7 +60,7 @@ impl Speakers {
             let rank = Rank {
                 is_in_room: row.room == code.as_str(),
                 is_host: record.name == HOST,
-                volunteers: !row.stays_silent,
+                may_sound: !row.stays_silent,
             };
             let has_no_room = core.entered_room(Some(record.holder()), &row.room).is_err();
             if rank.is_in_room || rank.is_host || has_no_room {
@@ -92,13 +92,13 @@ impl Speakers {
         person: PersonId,
         code: &RoomCode,
     ) -> bool {
-        let mut listed = self.of(person).into_iter().flat_map(|it| &it.speakers);
+        let mut listed = self.of(person).into_iter().flat_map(|account| &account.speakers);
         listed.any(|row| row.plays(code) && !row.is_silenced())
             || self.has_house_speaker_in(core, person, code)
     }
 
-    /// Whether a house speaker that a person may use plays a room aloud. Unlike a page, it is
-    /// likely to be there tomorrow.
+    /// Whether a house speaker that a person may use plays a room aloud. Unlike a browser tab, such
+    /// a speaker is likely to be there tomorrow.
     pub(in crate::shard) fn has_house_speaker_in(
         &self,
         core: &Core,
@@ -113,14 +113,15 @@ impl Speakers {
 
     /// How many of a person's speakers have the sound of a room, but are muted or at volume 0.
     pub(in crate::shard) fn muted_speakers(&self, person: PersonId, code: &RoomCode) -> usize {
-        let sounding = self.of(person).into_iter().flat_map(|it| it.sounding());
+        let sounding = self.of(person).into_iter().flat_map(|account| account.sounding());
         sounding.filter(|row| row.room == code.as_str() && row.is_silenced()).count()
     }
 }
 
 impl Speaker {
+    /// Whether it sounds in a room, or is asked to.
     fn plays(&self, code: &RoomCode) -> bool {
-        self.asked_room == code.as_str() || self.sounds && self.room == code.as_str()
+        self.asked_room == code.as_str() || (self.sounds && self.room == code.as_str())
     }
 
     fn is_silenced(&self) -> bool {
