@@ -1,10 +1,13 @@
-//! The features: all that the shard holds beyond its rooms, people, catalog and tracks.
+//! The features: everything that the shard holds beyond its rooms, people, catalog and tracks.
 //!
-//! A feature has one module here. It changes its own state through `&mut self`, and never sees
-//! the shard. It reads the [`Core`] or a [`View`], and asks for all else through the trait
-//! `Context` that its module declares. It answers with a type from [`crate::answer`].
+//! A feature has one module here. It changes its own state through `&mut self`, and never sees the
+//! shard. It reads the [`Core`] or a [`View`], and does everything else through the `Context` trait
+//! that its module declares. The result of a change has a type from [`crate::answer`].
 //!
-//! To add one:
+//! A method named `expect_…` is a check: it returns the refusal as an error, and does not panic. A
+//! method named `settle_…` restores a feature's invariants after a change.
+//!
+//! To add a feature:
 //!
 //! 1. Write that module, and implement [`Feature`] for its state.
 //! 2. Give the state a field in [`Features`], a line in `hooks.rs` and a getter in `queries.rs`.
@@ -83,9 +86,9 @@ pub(super) struct Features {
     pub plays: Plays,
 }
 
-/// What the shard asks of the state of every feature.
+/// The hooks that the shard calls on the state of every feature.
 pub(super) trait Feature {
-    /// Its part of a snapshot is ignored if the snapshot's level is below this.
+    /// The feature's part of a snapshot is ignored if the snapshot's level is below this one.
     fn stored_since(&self) -> FeatureLevel;
 
     /// Adds its state to a snapshot, which already has the sections that exist at its level.
@@ -98,13 +101,13 @@ pub(super) trait Feature {
         upkeep: &mut Upkeep<'_>,
     ) -> Result<(), Malformed>;
 
-    /// Follows a person's new name, or erases their data if `now.is_forgotten()`.
+    /// Updates a person's name, or erases their data if `now.is_forgotten()`.
     fn rename_or_forget(&mut self, was: &Author, now: &Author, upkeep: &mut Upkeep<'_>);
 
-    /// Drops what it holds for a room that was closed.
+    /// Drops the state of a room that was closed.
     fn remove_room(&mut self, _: &RoomCode, _: &mut Upkeep<'_>) {}
 
-    /// Its fields in a person's data export.
+    /// Returns the feature's fields in a person's data export.
     fn export(&self, core: &Core, user: &User) -> Vec<Field>;
 }
 
@@ -115,7 +118,7 @@ pub(super) struct Upkeep<'a> {
     pub clips: Clips<'a>,
 }
 
-/// All that decides which songs a person may see and play: the core, and three features.
+/// The state that decides which songs a person may see and play: the core, and three features.
 #[derive(Clone, Copy)]
 pub struct View<'a> {
     pub(super) core: &'a Core,
@@ -153,11 +156,11 @@ pub(super) trait Rooms: Deref<Target = Core> {
         times: Times,
     ) -> Result<Vec<Event>, Rejection>;
 
-    /// Puts off a room's expiry.
+    /// Postpones a room's expiry.
     fn mark_used(&mut self, code: &RoomCode, times: Times);
 }
 
-/// As [`Rooms`], for the features that queue songs of the library.
+/// Extends [`Rooms`] for the features that queue songs of the library.
 pub(super) trait Queues: Rooms {
     /// Adds an entry if the limits allow it.
     fn enqueue(
@@ -169,6 +172,7 @@ pub(super) trait Queues: Rooms {
         times: Times,
     ) -> Result<(EntryId, Event), Rejection>;
 
+    /// Records that an item's copy is wanted, which keeps it from being evicted or deferred soon.
     fn mark_item_used(&mut self, item: ItemId, aged: SharedTime);
 }
 

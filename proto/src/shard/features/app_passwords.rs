@@ -45,7 +45,7 @@ impl Feature for AppPasswords {
     }
 }
 
-/// Answers with the short id.
+/// Adds an app password to the sender's account, and returns its short id.
 pub(in crate::shard) fn create(
     people: &mut People,
     new: &log::StoredAppPassword,
@@ -54,7 +54,7 @@ pub(in crate::shard) fn create(
     people.create_app_password(sender.author.id(), new).map(Id)
 }
 
-/// Answers with the short id.
+/// Revokes one of the sender's app passwords, and returns its short id.
 pub(in crate::shard) fn revoke(
     people: &mut People,
     short_id: u64,

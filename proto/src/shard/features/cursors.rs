@@ -1,4 +1,8 @@
-//! Items become queue entries: by a person's choice, or from a room's cursor.
+//! Turns library items into queue entries, either by a person's choice or from a room's cursor.
+//!
+//! A cursor remembers which songs of an album or a playlist have been queued, and the leader queues
+//! the others a few at a time. A *background* cursor plays only while nobody requests anything.
+//! Orders have replaced cursors from [`FeatureLevel::LISTS`] on.
 
 use std::sync::Arc;
 
@@ -27,9 +31,10 @@ use crate::wire::log::v1 as log;
 
 /// What cursors may ask of the rest of the shard.
 pub(in crate::shard) trait Context: Queues {
-    /// Their own state, which lies in the library.
+    /// The cursors' own state, which is stored in the library.
     fn libraries_mut(&mut self) -> &mut RoomLibraries;
 
+    /// Adds a song to the requests of the room's order. Returns the events and the song's entry.
     fn request_song(
         &mut self,
         song: &Arc<Song>,
@@ -38,10 +43,13 @@ pub(in crate::shard) trait Context: Queues {
         act: Act<'_>,
     ) -> Result<(Vec<Event>, EntryId), Rejection>;
 
+    /// Ends a list or an album of the room's order after the songs that are already queued.
     fn stop_adding(&mut self, cursor: u64, act: Act<'_>) -> Result<Vec<Event>, Rejection>;
 
+    /// Ends the room's radio, if it has one.
     fn end_station(&mut self, code: &RoomCode, times: Times) -> Vec<Event>;
 
+    /// Makes a new entry of a spoken item start at the position that `by` has saved.
     fn start_at_position(
         &mut self,
         code: &RoomCode,
@@ -50,6 +58,7 @@ pub(in crate::shard) trait Context: Queues {
         times: Times,
     ) -> Option<Event>;
 
+    /// Removes the waiting entries that the room's rules exclude.
     fn remove_unavailable(
         &mut self,
         code: &RoomCode,
@@ -92,7 +101,8 @@ impl Feature for RoomLibraries {
 }
 
 impl RoomLibraries {
-    /// The entry that a person's song goes ahead of. Fair turns have an order of their own.
+    /// The first waiting entry of the background cursor, which a person's song goes ahead of.
+    /// Returns `None` with fair turns, which sort the queue themselves.
     pub(in crate::shard) fn first_background_entry(
         &self,
         room: &Room,
@@ -101,7 +111,7 @@ impl RoomLibraries {
         let cursor = self.cursors_of(room.code()).iter().find(|cursor| cursor.plan.background)?;
         let waiting = cursor.queued(room, at).filter(|(_, position)| *position > 0);
         let (first, _) = waiting.min_by_key(|(_, position)| *position)?;
-        (!room.settings().is_on(Switch::FairTurns)).then_some(first)
+        if room.settings().is_on(Switch::FairTurns) { None } else { Some(first) }
     }
 
     pub(in crate::shard) fn cursors_of(&self, code: &RoomCode) -> &[Cursor] {
@@ -114,8 +124,11 @@ impl RoomLibraries {
     }
 }
 
-/// Answers with the room's revision and the new entry. Rights are checked first: a refusal with
-/// [`ErrorCode::NotCopied`] means that it is worth making the copy.
+/// Queues an item, and starts a cursor if the change has a plan for further songs. Returns the
+/// room's revision and the new entry.
+///
+/// Rights are checked first, so a refusal with [`ErrorCode::NotCopied`] means that it is worth
+/// making the copy.
 pub(in crate::shard) fn queue_item(
     cx: &mut dyn Context,
     queue: &log::QueueItem,
@@ -125,16 +138,9 @@ pub(in crate::shard) fn queue_item(
     let code = &RoomCode::parse(&queue.room).map_err(Malformed::from)?;
     let by = &sender.author;
     check_user_name(by).map_err(Malformed::from)?;
+
     let room = expect_enqueue(cx.view(), cx.orders(), cx.evenings(), code, by, queue.next, times)?;
-    let is_background = queue.plan.as_ref().is_some_and(|plan| plan.background);
-    if queue.now || is_background {
-        cx.expect_role(code, by, Role::Dj)?;
-    }
-    let is_album = queue.plan.is_some() && !is_background;
-    if is_album && cx.library.rooms.cursors_of(code).len() >= Cursor::COUNT_MAX {
-        let what = "albums and playlists waiting in a room";
-        return Err(Denial::Full(what, Cursor::COUNT_MAX).into());
-    }
+    expect_may_queue(cx, queue, code, by)?;
 
     let is_fair = cx.has_lists() && room.settings().is_on(Switch::FairTurns);
     let has_order = cx.orders().stored_order(code).is_some();
@@ -143,30 +149,35 @@ pub(in crate::shard) fn queue_item(
         return Err(Rejection::other(ErrorCode::Unavailable, message));
     }
 
-    let position = match (queue.next || queue.now, is_background) {
-        (true, _) => Position::Next,
-        (false, true) => Position::Before(None),
-        (false, false) => Position::Before(
-            cx.library.rooms.first_background_entry(room, times.effective_in(room)),
-        ),
+    let plays_next = queue.next || queue.now;
+    let position = if plays_next {
+        Position::Next
+    } else if is_background(queue) {
+        Position::Before(None)
+    } else {
+        Position::Before(cx.library.rooms.first_background_entry(room, times.effective_in(room)))
     };
 
     let song = song_to_queue(cx.view(), queue, code, sender)?;
     let item = (queue.item != 0).then_some(ItemId(queue.item));
-    let (mut events, entry) = if has_order || is_fair && item.is_some() && queue.plan.is_none() {
-        cx.request_song(&song, item, queue.next || queue.now, Act { code, by, times })?
+    let is_request = has_order || (is_fair && item.is_some() && queue.plan.is_none());
+    let (mut events, entry) = if is_request {
+        cx.request_song(&song, item, plays_next, Act { code, by, times })?
     } else {
-        cx.enqueue(code, song, position, by, times).map(|(entry, event)| (vec![event], entry))?
+        let (entry, event) = cx.enqueue(code, song, position, by, times)?;
+        (vec![event], entry)
     };
-    if is_background {
+
+    if is_background(queue) {
         events.extend(end_background(cx, code, by, times));
         events.extend(cx.end_station(code, times));
     }
     if queue.now {
+        // The song stays queued even if the room refuses the jump.
         events.extend(cx.edit(code, &Command::Jump { entry }, by, times).unwrap_or_default());
     }
-
     events.extend(cx.start_at_position(code, entry, by, times));
+
     if let Some(plan) = queue.plan.clone() {
         let by = by.clone();
         let taken = OrdSet::unit(queue.member);
@@ -181,7 +192,32 @@ pub(in crate::shard) fn queue_item(
     Ok(Revised { revision, value: entry })
 }
 
-/// Answers with the new entry, if there is one.
+/// Checks what a change needs beyond the right to add one song: a role, or space for a cursor.
+fn expect_may_queue(
+    core: &Core,
+    queue: &log::QueueItem,
+    code: &RoomCode,
+    by: &Author,
+) -> Result<(), Rejection> {
+    if queue.now || is_background(queue) {
+        core.expect_role(code, by, Role::Dj)?;
+    }
+
+    let is_album = queue.plan.is_some() && !is_background(queue);
+    if is_album && core.library.rooms.cursors_of(code).len() >= Cursor::COUNT_MAX {
+        let what = "albums and playlists waiting in a room";
+        return Err(Denial::Full(what, Cursor::COUNT_MAX).into());
+    }
+    Ok(())
+}
+
+/// Whether a change starts a background cursor.
+fn is_background(queue: &log::QueueItem) -> bool {
+    queue.plan.as_ref().is_some_and(|plan| plan.background)
+}
+
+/// Advances a cursor by one song, as proposed by the leader. Returns the new entry, if the song was
+/// queued.
 pub(in crate::shard) fn refill(
     cx: &mut dyn Context,
     refill: &log::Refill,
@@ -189,28 +225,30 @@ pub(in crate::shard) fn refill(
 ) -> Result<Revised<Option<EntryId>>, Rejection> {
     let Proposal { times, applied, .. } = proposal;
     let code = &RoomCode::parse(&refill.room).map_err(Malformed::from)?;
-    let cursor = cx
-        .library
-        .rooms
-        .cursors_of(code)
-        .iter()
-        .find(|it| it.id.0 == refill.cursor && !it.has_ended);
-    let mut cursor = cursor.ok_or(Malformed::Missing("the cursor"))?.clone();
-    if cursor.taken() != refill.taken || cursor.taken.insert(refill.member).is_some() {
+    let cursors = cx.library.rooms.cursors_of(code);
+    let running = cursors.iter().find(|cursor| cursor.id.0 == refill.cursor && !cursor.has_ended);
+    let mut cursor = running.ok_or(Malformed::Missing("the cursor"))?.clone();
+
+    // After a failover, the new leader may propose the same refill again.
+    if cursor.taken() != refill.taken || cursor.taken.contains(&refill.member) {
         return Err(Rejection::Stale { number: refill.taken.into(), last: cursor.taken().into() });
     }
+    cursor.taken.insert(refill.member);
 
+    // Item 0 stands for a song that can't be played, and is passed over.
     let mut answer = Revised { revision: 0, value: None };
     if refill.item != 0 && !refill.ends {
         let room =
             expect_enqueue(cx.view(), cx.orders(), cx.evenings(), code, &cursor.by, false, times)?;
-        let position = refill_position(cx, &cursor, room, times.effective_in(room));
-        cursor.entries = cursor.queued(room, times.effective_in(room)).map(|(id, _)| id).collect();
-        let song = cx
-            .view()
-            .item_song(&cx.view().viewer(cursor.by.id(), false, Some(code)), ItemId(refill.item))?;
+        let at = times.effective_in(room);
+        let position = refill_position(cx, &cursor, room, at);
+        cursor.entries = cursor.queued(room, at).map(|(id, _)| id).collect();
+
+        let viewer = cx.view().viewer(cursor.by.id(), false, Some(code));
+        let song = cx.view().item_song(&viewer, ItemId(refill.item))?;
         let (entry, event) = cx.enqueue(code, song, position, &cursor.by, times)?;
         cx.mark_item_used(ItemId(refill.item), times.aged);
+
         cursor.entries.push(entry);
         answer = Revised { revision: event.revision.0, value: Some(entry) };
         applied.events.push((code.clone(), vec![event]));
@@ -221,6 +259,7 @@ pub(in crate::shard) fn refill(
     Ok(answer)
 }
 
+/// Changes a room's library settings, or stops one of its cursors.
 pub(in crate::shard) fn change_room_library(
     cx: &mut dyn Context,
     change: &log::ChangeRoomLibrary,
@@ -230,19 +269,26 @@ pub(in crate::shard) fn change_room_library(
 ) -> Result<(), Rejection> {
     let code = &RoomCode::parse(&change.room).map_err(Malformed::from)?;
     let by = &sender.author;
-    let stopped =
-        cx.library.rooms.cursors_of(code).iter().find(|it| it.id.0 == change.stop_cursor).cloned();
-    let needed = match &stopped {
-        _ if change.guests_search.or(change.exclude_explicit).is_some() => Role::Owner,
-        Some(cursor) if cursor.by != *by => Role::Dj,
-        _ => Role::Listener,
-    };
 
+    let cursors = cx.library.rooms.cursors_of(code);
+    let stopped = cursors.iter().find(|cursor| cursor.id.0 == change.stop_cursor).cloned();
+    let changes_settings = change.guests_search.is_some() || change.exclude_explicit.is_some();
+    let needed = if changes_settings {
+        Role::Owner
+    } else if stopped.as_ref().is_some_and(|cursor| cursor.by != *by) {
+        Role::Dj
+    } else {
+        Role::Listener
+    };
     cx.expect_role(code, by, needed)?;
+
     if change.stop_cursor != 0 && cx.orders().stored_order(code).is_some() {
         let events = cx.stop_adding(change.stop_cursor, Act { code, by, times })?;
-        applied.events.extend((!events.is_empty()).then(|| (code.clone(), events)));
+        if !events.is_empty() {
+            applied.events.push((code.clone(), events));
+        }
     }
+
     if let Some(is_on) = change.guests_search {
         cx.libraries_mut().edit(code, |room| room.guests_search = is_on);
     }
@@ -250,24 +296,29 @@ pub(in crate::shard) fn change_room_library(
         cx.libraries_mut().edit(code, |room| room.excludes_explicit = is_on);
         cx.remove_unavailable(code, by, times, applied);
     }
+
     if let Some(cursor) = stopped {
         cx.libraries_mut().put_cursor(code, Cursor { has_ended: true, ..cursor });
     }
     Ok(())
 }
 
-/// An album stays together, also when songs were added behind its first one.
+/// Where a cursor's next song goes. An album stays together, even if other songs were added behind
+/// its first one.
 fn refill_position(core: &Core, cursor: &Cursor, room: &Room, at: SharedTime) -> Position {
     if cursor.plan.background || room.settings().is_on(Switch::FairTurns) {
         return Position::Before(None);
     }
-    Position::Before(match cursor.queued(room, at).map(|(_, position)| position).max() {
+
+    let last_position = cursor.queued(room, at).map(|(_, position)| position).max();
+    let follower = match last_position {
         Some(last) => room.entry_after(last, at),
         None => core.library.rooms.first_background_entry(room, at),
-    })
+    };
+    Position::Before(follower)
 }
 
-/// Removes the room's background and its waiting entries.
+/// Removes the room's background cursor and its waiting entries.
 pub(in crate::shard) fn end_background(
     cx: &mut dyn Context,
     code: &RoomCode,
@@ -280,14 +331,17 @@ pub(in crate::shard) fn end_background(
         .queued(room, times.effective_in(room))
         .filter(|(_, position)| *position > 0)
         .collect();
+
     cx.libraries_mut().edit(code, |room| room.cursors.retain(|cursor| !cursor.plan.background));
-    waiting
-        .into_iter()
-        .map(|(entry, _)| cx.append(code, EventKind::Removed { entry }, by, times))
-        .collect()
+
+    let mut events = Vec::new();
+    for (entry, _) in waiting {
+        events.push(cx.append(code, EventKind::Removed { entry }, by, times));
+    }
+    events
 }
 
-/// The room, if its rules let a person add a song.
+/// Returns the room, if its rules let a person add a song.
 fn expect_enqueue<'a>(
     view: View<'a>,
     orders: &RoomOrders,
@@ -318,6 +372,7 @@ fn song_to_queue(
     if by.id().is_some_and(|id| !view.may_queue(id, code, &track)) {
         return Err(Rejection::TrackGone(track));
     }
+
     let song = view.song(&track, "").ok_or(Rejection::TrackGone(track))?;
     view.expect_available(track, by, code)?;
     Ok(song)

@@ -25,13 +25,13 @@ use crate::wire::log::v1 as log;
 /// A copy that was made or requested this recently is about to be queued, so it is not deferred.
 const FRESH: Flicks = Flicks::from_secs(5);
 
-/// Committed tracks that may be on no majority of the voters.
+/// The committed tracks that may be on fewer than a majority of the voters.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct DeferredTracks(OrdSet<TrackId>);
 
 /// What deferring may ask of the rest of the shard.
 pub(in crate::shard) trait Context: Deref<Target = Core> {
-    /// The track is no longer deferred afterwards.
+    /// Commits a track. It is not deferred afterwards.
     fn register_track(
         &mut self,
         deferred: &mut DeferredTracks,
@@ -77,8 +77,8 @@ impl DeferredTracks {
         self.0.iter().copied().filter(move |track| self.is_deferred(core, track))
     }
 
-    /// Whether a node needs a track before it may vote: all but lost tracks, and deferred ones
-    /// whose files still exist.
+    /// Whether a node needs a track before it may vote. It needs every track except the lost ones,
+    /// and the deferred ones whose files still exist.
     pub fn is_essential(&self, core: &Core, track: TrackId) -> bool {
         let lacks_file = || core.library.items_of(track).any(|item| !core.has_file(item, track));
         !core.is_lost(&track) && (!self.is_deferred(core, &track) || lacks_file())
@@ -93,7 +93,8 @@ impl DeferredTracks {
             && !core.is_queued(track)
     }
 
-    /// Going back queues a song of the history, which may have been deferred since it played.
+    /// Refuses an event that goes back to a deferred track. Going back queues a song of the
+    /// history, which may have been deferred since it played.
     pub(in crate::shard) fn expect_confirmed(
         &self,
         core: &Core,
@@ -113,6 +114,8 @@ impl DeferredTracks {
         self.0.remove(track).is_some()
     }
 
+    /// Defers tracks, confirms tracks, or registers a new track that only one node holds.
+    ///
     /// The caller is not checked, and the outcome is not kept for retries.
     pub(in crate::shard) fn apply(
         &mut self,
@@ -133,8 +136,11 @@ impl DeferredTracks {
         }
 
         for track in confirm {
-            if self.remove(&track) && set.is_requested {
-                for id in cx.library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
+            let was_deferred = self.remove(&track);
+            if was_deferred && set.is_requested {
+                // The track is about to be queued, so it must not be deferred again at once.
+                let items: Vec<ItemId> = cx.library.items_of(track).map(|item| item.id).collect();
+                for id in items {
                     cx.mark_item_used(id, times.aged);
                 }
             }
@@ -144,10 +150,12 @@ impl DeferredTracks {
             return Ok(Outcome::Nothing);
         }
         let Some(track) = set.register.as_deref() else { return Ok(Outcome::Nothing) };
+
         let id = TrackId::from_wire(&track.id)?;
         let is_on_majority =
             cx.songs.contains_key(&id) && !cx.is_lost(&id) && !self.is_deferred(cx, &id);
         let is_confirmed = is_on_majority || cx.is_queued(id);
+
         let register = log::RegisterTrack { track: Some(track.clone()), holders: Vec::new() };
         let outcome = cx.register_track(self, &register, times.aged)?;
         if !is_confirmed && cx.tracks.contains_key(&id) {

@@ -33,17 +33,20 @@ pub(in crate::shard) trait Context: Deref<Target = Core> {
     fn put_item(&mut self, item: Item);
 }
 
-/// The waiting entries of a room that are spoken, with their indexes among the waiting ones.
-pub(super) fn waiting_episodes(
-    core: &Core,
-    code: &RoomCode,
-    times: Times,
-) -> Vec<(usize, EntryId)> {
+/// A waiting entry of a spoken item.
+pub(super) struct WaitingEpisode {
+    /// Its index among the waiting entries of the queue.
+    index: usize,
+    entry: EntryId,
+}
+
+/// The waiting entries of a room that are spoken, in queue order.
+pub(super) fn waiting_episodes(core: &Core, code: &RoomCode, times: Times) -> Vec<WaitingEpisode> {
     let queue = core.room(code).map(|room| room.queue_at(times.effective_in(room)));
     let waiting = queue.unwrap_or_default().into_iter().skip(1).enumerate();
     waiting
         .filter(|(_, entry)| core.spoken_item_of(&entry.added_by, entry.track).is_some())
-        .map(|(index, entry)| (index, entry.id))
+        .map(|(index, entry)| WaitingEpisode { index, entry: entry.id })
         .take(UNSHUFFLED_MAX)
         .collect()
 }
@@ -52,7 +55,7 @@ pub(super) fn waiting_episodes(
 pub(super) fn unshuffle(
     cx: &mut dyn Rooms,
     code: &RoomCode,
-    episodes: &[(usize, EntryId)],
+    episodes: &[WaitingEpisode],
     by: &Author,
     times: Times,
 ) -> Vec<Event> {
@@ -60,21 +63,27 @@ pub(super) fn unshuffle(
         return Vec::new();
     }
     let Some(room) = cx.room(code) else { return Vec::new() };
+
+    // Work out the wanted order: the shuffled songs, with the episodes at their former indexes.
     let mut order: Vec<EntryId> =
         room.queue_at(times.effective_in(room)).iter().skip(1).map(|entry| entry.id).collect();
-    order.retain(|id| episodes.iter().all(|(_, episode)| episode != id));
-    for &(index, entry) in episodes {
+    order.retain(|id| episodes.iter().all(|episode| episode.entry != *id));
+    for &WaitingEpisode { index, entry } in episodes {
         order.insert(index.min(order.len()), entry);
     }
 
+    // The last episode moves first, so that each one goes before an entry that is already in place.
     let mut events = Vec::new();
-    for &(index, entry) in episodes.iter().rev() {
+    for &WaitingEpisode { index, entry } in episodes.iter().rev() {
         let command = Command::Move { entry, before: order.get(index + 1).copied() };
+        // The shuffle stands even if the room refuses a move.
         events.extend(cx.edit(code, &command, by, times).unwrap_or_default());
     }
     events
 }
 
+/// Stores an uploaded track as one of the sender's episodes. An episode that they had before keeps
+/// its item.
 pub(in crate::shard) fn keep_episode(
     cx: &mut dyn Context,
     keep: &log::KeepUpload,
@@ -84,28 +93,31 @@ pub(in crate::shard) fn keep_episode(
     let details = keep.details.as_ref().ok_or(Malformed::Missing("the details"))?;
     let key = details.spoken.as_ref().ok_or(Malformed::Missing("the episode"))?.key;
     let show = details.album_group().ok_or(Malformed::Missing("the show"))?;
+
     if sender.kind == Some(Kind::Guest) || sender.author == Author::default() {
         return Err(Denial::NeedsAccount.into());
     }
-
     cx.view().expect_uploader(sender, track)?;
     let stored = details.to_stored()?;
+
     // A show's album key includes its owner, so this also finds an episode that they removed.
     let known = cx.library.items_in(show).find(|item| {
         let old = item.details();
         old.album_key == show.key && old.spoken.is_some_and(|spoken| spoken.key == key)
     });
-
     let known = known.cloned();
-    if known.as_ref().is_none_or(|item| !item.is_episode())
-        && episodes_of(cx, &sender.author).len() >= EPISODES_MAX
-    {
+
+    let is_new = known.as_ref().is_none_or(|item| !item.is_episode());
+    if is_new && episodes_of(cx, &sender.author).len() >= EPISODES_MAX {
         return Err(Denial::Full("episodes", EPISODES_MAX).into());
     }
 
     let (id, added_unix) = match known {
         Some(item) => (item.id, item.added_unix),
-        None => (cx.expect_space_for(1).map(|()| cx.next_item_id())?, keep.now_unix),
+        None => {
+            cx.expect_space_for(1)?;
+            (cx.next_item_id(), keep.now_unix)
+        }
     };
     cx.put_item(Item {
         track: Some(track),
@@ -116,7 +128,7 @@ pub(in crate::shard) fn keep_episode(
     Ok(id)
 }
 
-/// Items that are not the sender's episodes are left alone. Answers with the number of the others.
+/// Removes some of the sender's episodes, and returns how many. Other items are left alone.
 pub(in crate::shard) fn remove_episodes(
     cx: &mut dyn Context,
     remove: &log::RemoveItems,
@@ -145,7 +157,8 @@ fn episodes_of(core: &Core, person: &Author) -> Vec<ItemId> {
     uploads
 }
 
-/// The item stays for the plays that name it, without its notes and chapters.
+/// Takes an episode from its owner. The item stays for the plays that refer to it, but loses its
+/// notes and chapters.
 fn release_episode(cx: &mut dyn Context, id: ItemId) {
     let Some(item) = cx.library.item(id) else { return };
     let mut item = Item::clone(item);
@@ -155,9 +168,11 @@ fn release_episode(cx: &mut dyn Context, id: ItemId) {
         spoken.notes = String::new();
         spoken.chapters = Vec::new();
     }
+    // If the shortened details can't be stored, the item keeps its former ones.
     if let Ok(stored) = details.to_stored() {
         item.details = stored;
     }
+
     item.uploader = None;
     cx.put_item(item);
 }

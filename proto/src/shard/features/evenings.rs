@@ -1,7 +1,7 @@
 //! The end of an evening: the last song, and the recap that outlasts it.
 //!
-//! The last song is a clear and the end of repeat, so every listener falls silent after it by its
-//! own arithmetic. What is stored here only keeps further songs out.
+//! Calling the last song clears the queue and turns repeat off, so every listener works out by
+//! itself that silence follows. The state here only keeps further songs out.
 
 mod context;
 mod recap;
@@ -50,8 +50,8 @@ impl Feature for Evenings {
         }
     }
 
-    /// The recap outlasts its room. [`Self::follow_evening`] has dropped the rest while the members
-    /// were still known.
+    /// Does nothing, because the recap outlasts its room. [`Self::follow_evening`] has already
+    /// dropped the rest of the evening, while the room's members were still known.
     fn remove_room(&mut self, _: &RoomCode, _: &mut Upkeep<'_>) {}
 
     fn export(&self, _: &Core, user: &User) -> Vec<Field> {
@@ -62,6 +62,7 @@ impl Feature for Evenings {
                 ("upvotes", Value::Unsigned(song.upvotes.into())),
             ])
         };
+
         let evenings = self.evenings_of(user).into_iter().map(|(code, songs)| {
             let requests = Value::list(songs.into_iter().map(request));
             Value::record([("room", Value::text(code)), ("requests", requests)])
@@ -71,7 +72,7 @@ impl Feature for Evenings {
 }
 
 impl Evenings {
-    /// Applies a `ChangeParty` that is no wish.
+    /// Applies a `ChangeParty` that calls or cancels the last song. Its other kinds concern wishes.
     pub(in crate::shard) fn apply(
         &mut self,
         cx: &mut dyn Context,
@@ -81,6 +82,7 @@ impl Evenings {
         let Proposal { sender, times, applied, .. } = proposal;
         let by = &sender.author;
         check_user_name(by).map_err(Malformed::from)?;
+
         let Some(log::change_party::Kind::LastSong(closes)) = party.kind else {
             return Err(Malformed::Missing("the change").into());
         };
@@ -94,7 +96,8 @@ impl Evenings {
 
     /// Whether the last song is so long ago that cancelling it brings nothing back.
     pub fn is_new_evening(&self, code: &RoomCode, now_unix: i64) -> bool {
-        self.last_song(code).is_some_and(|it| now_unix.saturating_sub(it.called_unix) >= BREAK_SECS)
+        self.last_song(code)
+            .is_some_and(|last| now_unix.saturating_sub(last.called_unix) >= BREAK_SECS)
     }
 
     /// Refuses if the last song was called. Everything that could queue a song behind the last one
@@ -125,9 +128,11 @@ impl Evenings {
         let now_unix = change.now_unix;
         let code = &RoomCode::parse(&change.room).map_err(Malformed::from)?;
         cx.expect_role(code, by, Role::Dj)?;
+
         let act = Act { code, by, times };
         let begins_evening = self.is_new_evening(code, now_unix);
-        let mut events = match (closes, self.last_song(code).map(|it| it.repeat)) {
+        let repeat_before_last_song = self.last_song(code).map(|last| last.repeat);
+        let mut events = match (closes, repeat_before_last_song) {
             (true, None) => self.close_requests(cx, now_unix, act)?,
             (false, Some(repeat)) => {
                 self.open_requests(cx, Repeat::from_wire(repeat)?, now_unix, act)
@@ -146,6 +151,7 @@ impl Evenings {
         Ok(Effect::Changed)
     }
 
+    /// Makes the current song the last one, and takes the recap.
     fn close_requests(
         &mut self,
         cx: &mut dyn Context,
@@ -153,11 +159,8 @@ impl Evenings {
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
         let Act { code, by, times } = act;
-        if cx
-            .orders()
-            .order_at(cx.view(), code, times.audible)
-            .is_some_and(|order| order.is_switching())
-        {
+        let order = cx.orders().order_at(cx.view(), code, times.audible);
+        if order.is_some_and(|order| order.is_switching()) {
             let message = "the next song is about to begin; try again";
             return Err(Rejection::other(ErrorCode::Unavailable, message));
         }
@@ -165,9 +168,11 @@ impl Evenings {
         let repeat = cx.rooms[code].repeat().to_wire();
         let mut recap = self.make_recap(cx, cx.orders(), code, called_unix, times);
         let announcements = cx.orders().waiting_announcements(cx.view(), act);
+
         // Cancelling undoes this clear, and no earlier one.
         cx.forget_clear(code);
-        // No room refuses a clear, or the end of repeat.
+
+        // No error is lost below, because no room refuses a clear or the end of repeat.
         let mut events = match cx.clear_after_announced_song(self, act) {
             Some(events) => {
                 recap.songs.extend(recap::next_song(cx, cx.orders(), code, times));
@@ -189,6 +194,8 @@ impl Evenings {
         Ok(events)
     }
 
+    /// Cancels the last song. Within the same evening, this restores the queue and `repeat`. After
+    /// a long break, it discards what is left in the queue instead.
     fn open_requests(
         &mut self,
         cx: &mut dyn Context,
@@ -199,6 +206,8 @@ impl Evenings {
         let Act { code, by, times } = act;
         let is_new = self.is_new_evening(code, now_unix);
         let is_over = is_new || cx.rooms[code].queue_len_at(times.audible) == 0;
+
+        // If the last song has not ended yet, its recap is withdrawn.
         self.edit_evening(cx, code, |evening| {
             let earlier = evening.earlier_recap.take();
             evening.last_song = None;
@@ -212,22 +221,23 @@ impl Evenings {
             return self.end_evening(cx, act);
         }
         if is_new {
-            let left = cx.rooms[code].at(times.audible).entry;
-            let skipped =
-                left.map(|it| cx.edit(self, code, &Command::Skip { entry: it.id }, by, times));
-            return skipped.and_then(Result::ok).unwrap_or_default();
+            let Some(unfinished) = cx.rooms[code].at(times.audible).entry else {
+                return Vec::new();
+            };
+            let skip = Command::Skip { entry: unfinished.id };
+            // Requests open even if the room refuses the skip.
+            return cx.edit(self, code, &skip, by, times).unwrap_or_default();
         }
 
         // Requests open even if a limit keeps something from coming back. The clear can then be
         // undone later.
         let mut events =
             cx.edit(self, code, &Command::Repeat { repeat }, by, times).unwrap_or_default();
-        let restored = cx
-            .orders()
-            .order_at(cx.view(), code, times.audible)
-            .map(|order| cx.undo_clear(self, order, act));
-        if let Some(Ok((more, _))) = restored {
-            events.extend(more);
+        let order = cx.orders().order_at(cx.view(), code, times.audible);
+        if let Some(order) = order
+            && let Ok((restored, _)) = cx.undo_clear(self, order, act)
+        {
+            events.extend(restored);
         }
 
         // The room may have been paused during the silence, such as by a host that quit.
@@ -250,10 +260,12 @@ impl Evenings {
             let current = room.at(times.effective_in(room));
             let Some(entry) = current.entry.map(|entry| entry.id) else { break };
 
-            // A song that has not begun stays out of the history, and its author is told.
+            // A song that has not begun is removed, so that it stays out of the history and its
+            // author is notified.
             let has_begun = current.position > Flicks::ZERO;
             let command =
                 if has_begun { Command::Skip { entry } } else { Command::Remove { entry } };
+            // The evening ends even if the room refuses a command.
             events.extend(cx.edit(self, code, &command, by, times).unwrap_or_default());
         }
         events

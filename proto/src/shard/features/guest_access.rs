@@ -1,5 +1,5 @@
-//! What a room keeps from its guests: what it played before they came, and the sources that are not
-//! meant for them.
+//! Limits what the guests of a room can see. A room hides the songs that it played before they
+//! came, and the sources that are not meant for them.
 
 mod context;
 mod history;
@@ -39,7 +39,7 @@ struct RoomGuests {
     played: BTreeMap<EntryId, Revision>,
 }
 
-/// Where a room was when a guest became a member.
+/// The state of a room at the time when a guest became a member.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Arrival {
     revision: Revision,
@@ -77,36 +77,35 @@ impl GuestAccess {
     /// Runs when the level reaches [`FeatureLevel::HOUSEHOLD`]. It is not known when earlier guests
     /// came, so they count as arriving now.
     pub(in crate::shard) fn record_members(&mut self, core: &Core, room: &Room, times: Times) {
-        for id in room.members().into_iter().filter_map(|(member, _)| member.id()) {
-            self.record_arrival(core, room.code(), id, times.without_lead().effective_in(room));
+        let at = times.without_lead().effective_in(room);
+        for (member, _) in room.members() {
+            self.record_arrival(core, room.code(), member, at);
         }
     }
 
-    /// Follows an event that the room has just applied.
+    /// Records or erases a guest's arrival after an event that the room has just applied.
     pub(in crate::shard) fn follow_arrivals(
         &mut self,
         core: &Core,
         code: &RoomCode,
         event: &Event,
     ) {
-        let left = match &event.kind {
-            _ if !core.has_household_rules() => None,
+        if !core.has_household_rules() {
+            return;
+        }
+
+        match &event.kind {
             EventKind::MemberChanged { person, change: MemberChange::Role(_) } => {
-                if let Some(id) = person.id() {
-                    self.record_arrival(core, code, id, event.effective_at);
-                }
-                None
+                self.record_arrival(core, code, person, event.effective_at);
             }
-            EventKind::MemberChanged { person, .. } => person.id(),
-            EventKind::AuthorChanged { was, now } if now.is_forgotten() => was.id(),
-            EventKind::WentBack { entry } => {
-                self.edit(code, |guests| guests.played.remove(entry));
-                None
+            // After any other change, the person is not a member.
+            EventKind::MemberChanged { person, .. } => self.erase_arrival(code, person),
+            EventKind::AuthorChanged { was, now } if now.is_forgotten() => {
+                self.erase_arrival(code, was)
             }
-            _ => None,
-        };
-        if let Some(id) = left {
-            self.edit(code, |guests| guests.arrivals.remove(&id));
+            // The entry plays again, so it is no longer hidden.
+            EventKind::WentBack { entry } => self.edit(code, |guests| guests.played.remove(entry)),
+            _ => {}
         }
     }
 
@@ -123,8 +122,11 @@ impl GuestAccess {
     /// The song that an invite may reveal: the one that plays, unless it is from a source that is
     /// not meant for guests.
     pub fn song_for_invite(&self, core: &Core, code: &RoomCode, now: SharedTime) -> Option<Entry> {
-        let sounding =
-            Some(core.room(code)?.at(now)).filter(|it| it.playing && core.has_household_rules())?;
+        let sounding = core.room(code)?.at(now);
+        if !sounding.playing || !core.has_household_rules() {
+            return None;
+        }
+
         let scope = self.for_guests(core, core.own_scope(None, true), code);
         sounding.entry.filter(|entry| !core.is_track_outside(&scope, entry.track))
     }
@@ -142,10 +144,13 @@ impl GuestAccess {
         core.is_guest(id).then_some((guests, arrival))
     }
 
-    fn record_arrival(&mut self, core: &Core, code: &RoomCode, id: PersonId, at: SharedTime) {
+    /// Does nothing unless the person is a guest who has no arrival in this room yet.
+    fn record_arrival(&mut self, core: &Core, code: &RoomCode, person: &Author, at: SharedTime) {
+        let Some(id) = person.id() else { return };
         if !core.is_guest(id) || self.arrival(core, Some(id), code).is_some() {
             return;
         }
+
         let room = &core.rooms[code];
         let revision = room.revision();
         let next_entry = room.next_entry_at(at);
@@ -156,6 +161,14 @@ impl GuestAccess {
         });
     }
 
+    fn erase_arrival(&mut self, code: &RoomCode, person: &Author) {
+        if let Some(id) = person.id() {
+            self.edit(code, |guests| guests.arrivals.remove(&id));
+        }
+    }
+
+    /// Changes a room's record, and ignores the result of `edit`. A record without open sources and
+    /// arrivals is not stored.
     fn edit<T>(&mut self, code: &RoomCode, edit: impl FnOnce(&mut RoomGuests) -> T) {
         let mut guests = self.0.remove(code).unwrap_or_default();
         edit(&mut guests);
@@ -165,17 +178,17 @@ impl GuestAccess {
     }
 
     fn to_wire(&self) -> Vec<log::StoredParty> {
-        let arrival = |(guest, it): (&PersonId, &Arrival)| log::StoredArrival {
+        let arrival = |(guest, arrival): (&PersonId, &Arrival)| log::StoredArrival {
             guest: guest.to_wire(),
-            revision: it.revision.0,
-            next_entry: it.next_entry.0,
-            at: it.at.0,
+            revision: arrival.revision.0,
+            next_entry: arrival.next_entry.0,
+            at: arrival.at.0,
         };
-
         let played = |(entry, revision): (&EntryId, &Revision)| log::PlayedBefore {
             entry: entry.0,
             revision: revision.0,
         };
+
         let rooms = self.0.iter().map(|(code, guests)| log::StoredParty {
             room: code.to_string(),
             open_sources: guests.open.iter().map(|id| id.0).collect(),
@@ -190,16 +203,18 @@ impl GuestAccess {
         for stored in wire {
             let mut guests = RoomGuests::default();
             guests.open.extend(stored.open_sources.iter().copied().map(SourceId));
-            guests
-                .played
-                .extend(stored.played.iter().map(|it| (EntryId(it.entry), Revision(it.revision))));
-            for it in &stored.arrivals {
-                let revision = Revision(it.revision);
-                let next_entry = EntryId(it.next_entry);
-                let arrival =
-                    Arrival { revision, next_entry, at: instant("a guest's arrival", it.at)? };
-                guests.arrivals.insert(PersonId::from_wire(&it.guest)?, arrival);
+            for played in &stored.played {
+                guests.played.insert(EntryId(played.entry), Revision(played.revision));
             }
+
+            for arrival in &stored.arrivals {
+                let revision = Revision(arrival.revision);
+                let next_entry = EntryId(arrival.next_entry);
+                let at = instant("a guest's arrival", arrival.at)?;
+                let guest = PersonId::from_wire(&arrival.guest)?;
+                guests.arrivals.insert(guest, Arrival { revision, next_entry, at });
+            }
+
             rooms.0.insert(RoomCode::parse(&stored.room)?, guests);
         }
         Ok(rooms)

@@ -1,7 +1,8 @@
-//! Starts and ends the live sound of rooms, and keeps what their members must not see of it.
+//! Starts and ends the live sound of rooms, and stores the parts of its state that members must not
+//! see.
 //!
 //! The sound's visible state is part of its [`Room`], which also validates the controls. After each
-//! log entry, `settle` has live sound follow whatever else that entry did to its room.
+//! log entry, `settle` adjusts live sound to whatever else that entry did to its room.
 
 mod context;
 mod settle;
@@ -32,7 +33,7 @@ use crate::shard::answers::{Proposal, Sender};
 use crate::wire::log::v1 as log;
 use log::change_live::Kind as Asked;
 
-/// The rooms that have live sound, or something left of it.
+/// The rooms that have live sound, or a deferred song or a failure from earlier live sound.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct LiveRooms(OrdMap<RoomCode, log::StoredLive>);
 
@@ -72,7 +73,7 @@ impl Feature for LiveRooms {
 }
 
 impl LiveRooms {
-    /// Answers with the stream that has started or ended, if one has.
+    /// Applies a change of live sound. Returns the stream that has started or ended, if one has.
     pub(in crate::shard) fn apply(
         &mut self,
         cx: &mut dyn Context,
@@ -116,7 +117,8 @@ impl LiveRooms {
         stations.take(live::STREAMS_MAX).map(station).collect()
     }
 
-    /// Whether a client sends a room's live sound: by its device, or without a login by its name.
+    /// Whether a client is the one that sends a room's live sound. It is identified by its device,
+    /// or by its name if it has no login.
     pub fn is_live_sender(
         &self,
         core: &Core,
@@ -126,8 +128,11 @@ impl LiveRooms {
     ) -> bool {
         let live = core.room(code).and_then(|room| room.live());
         let Some((live, stored)) = live.zip(self.0.get(code)) else { return false };
+        if live.kind == Kind::Station {
+            return false;
+        }
+
         match device {
-            _ if live.kind == Kind::Station => false,
             Some(device) => stored.device == device.to_wire(),
             None => live.by == Author::from(user),
         }
@@ -138,6 +143,7 @@ impl LiveRooms {
         self.0.get(code)?.failed.as_ref()
     }
 
+    /// Starts or ends live sound. `device` may then push its audio.
     pub(in crate::shard) fn change_live(
         &mut self,
         cx: &mut dyn Context,
@@ -152,8 +158,10 @@ impl LiveRooms {
             cx.expect_role(act.code, act.by, Role::FOR_LIVE)?;
         }
 
+        // Stream 0 means whichever stream the room has.
         let is_named = |live: &&Live| change.stream == 0 || change.stream == live.stream.0;
         let live = cx.room(act.code).and_then(|room| room.live()).filter(is_named).cloned();
+
         let event = match (asked, live) {
             (Asked::Start(start), _) => {
                 let kind = self.check_start(cx, cx.evenings(), start, sender, act.code)?;
@@ -177,6 +185,7 @@ impl LiveRooms {
         Ok(vec![event])
     }
 
+    /// Validates the start of live sound, and returns its kind.
     fn check_start(
         &self,
         core: &Core,
@@ -191,6 +200,7 @@ impl LiveRooms {
         check_text("the name of live sound", live::NAME_BYTES_MAX, &start.name)
             .map_err(Malformed::from)?;
         live::check_delay(start.delay_ms)?;
+
         if kind == Kind::Station {
             if sender.kind == Some(people::Kind::Guest) {
                 return Err(Denial::NeedsAccount.into());
@@ -206,6 +216,8 @@ impl LiveRooms {
         }
 
         evenings.expect_requests_open(code)?;
+
+        // The new sound replaces this room's own, and a station in a silent room is not fetched.
         let others = self.live_rooms(core).filter(|(room, _)| room.code() != code);
         let running =
             others.filter(|(room, live)| live.kind != Kind::Station || room.is_sounding());
@@ -225,9 +237,11 @@ impl LiveRooms {
     ) -> Vec<Event> {
         let room = &cx.rooms[act.code];
         let at = act.times.effective_in(room);
-        // In an empty room, nothing was paused, and what is requested meanwhile should play
+
+        // An empty room has not paused anything, so a song that is requested meanwhile should play
         // afterwards.
         let would_play = room.live().map_or(room.queue_len_at(at) == 0, |live| live.resumes_queue);
+
         let live = Live {
             stream: room.next_entry_at(at),
             kind,
@@ -244,6 +258,8 @@ impl LiveRooms {
         if kind == Kind::Station {
             events.extend(cx.ensure_order(act));
         }
+
+        // Requests with this number or a higher one interrupt a station.
         let first_request = cx.orders().stored_order(act.code).map_or(0, |order| order.next_row);
         self.edit_live(cx, act.code, |stored| {
             stored.device = if kind == Kind::Station { Vec::new() } else { device };
@@ -251,6 +267,7 @@ impl LiveRooms {
             stored.first_request = first_request;
             stored.failed = None;
         });
+
         cx.mark_used(act.code, act.times);
         events
     }
@@ -261,11 +278,12 @@ impl LiveRooms {
         self.edit_live(core, act.code, |stored| stored.failed = Some(failed));
     }
 
-    /// Changes a room's record, and drops what is no longer needed of it.
+    /// Changes a room's record, and then drops the parts of it that are no longer needed.
     fn edit_live(&mut self, core: &Core, code: &RoomCode, edit: impl FnOnce(&mut log::StoredLive)) {
         let mut stored = self.0.remove(code).unwrap_or_default();
         stored.room = code.to_string();
         edit(&mut stored);
+
         let is_live = core.room(code).is_some_and(|room| room.live().is_some());
         if !is_live {
             stored.device.clear();
@@ -276,7 +294,7 @@ impl LiveRooms {
         }
     }
 
-    /// The rooms that have live sound, or something left of it.
+    /// The codes of all rooms that have a record here.
     pub(in crate::shard) fn codes(&self) -> Vec<RoomCode> {
         self.0.keys().cloned().collect()
     }
@@ -286,7 +304,8 @@ impl LiveRooms {
     }
 }
 
-/// Appends the event of a command that is about a room's live sound. A deciding vote ends that.
+/// Appends the event of a command that concerns a room's live sound. A vote that reaches its quorum
+/// also ends the sound.
 pub(in crate::shard) fn command_live(
     cx: &mut dyn Rooms,
     validated: Option<EventKind>,
@@ -294,10 +313,14 @@ pub(in crate::shard) fn command_live(
 ) -> Result<Vec<Event>, Rejection> {
     let Some(kind) = validated else { return Ok(Vec::new()) };
     cx.expect_within_limits(act.code, &kind, act.by)?;
+
     let is_decided = matches!(kind, EventKind::Voted { votes, needed, .. } if votes >= needed);
     let skipped = if is_decided { cx.rooms[act.code].live().cloned() } else { None };
+
     let mut events = vec![cx.append(act.code, kind, act.by, act.times)];
-    events.extend(skipped.map(|live| append_live(cx, Change::Skipped, live, act)));
+    if let Some(live) = skipped {
+        events.push(append_live(cx, Change::Skipped, live, act));
+    }
     Ok(events)
 }
 

@@ -11,13 +11,16 @@ use crate::ids::TrackId;
 use crate::wire::log::v1 as log;
 use crate::wire::v1::Track;
 
-/// Only nodes propose it, and a repeat changes nothing.
+/// Replaces a track's estimated loudness. Returns the track, or `None` if it had no estimate.
+///
+/// Only nodes propose this change, and applying it again changes nothing.
 pub(in crate::shard) fn set_loudness(
     table: TrackTable<'_>,
     set: &log::SetLoudness,
 ) -> Option<Track> {
     let id = TrackId::from_wire(&set.track).ok()?;
     table.derived.estimated.remove(&id)?;
+
     let track = Arc::make_mut(table.tracks.get_mut(&id)?);
     track.loudness = set.loudness;
     track.estimated = false;
@@ -50,10 +53,11 @@ mod tests {
     }
 
     #[test]
-    fn an_estimate_is_replaced_once_and_waits_for_that_across_a_snapshot() {
+    fn an_estimate_survives_a_snapshot_and_is_replaced_only_once() {
         let mut shard = Shard::default();
         let raise = log::RaiseLevel { level: FeatureLevel::MASTERED.0 };
         apply(&mut shard, Op::RaiseLevel(raise));
+
         let track = Some(Track {
             id: ID.to_wire(),
             frames: 48_000,
@@ -64,6 +68,7 @@ mod tests {
             ..Default::default()
         });
         apply(&mut shard, Op::RegisterTrack(log::RegisterTrack { track, holders: vec![1] }));
+
         let mut shard = Shard::from_wire(&shard.to_wire()).expect("its own snapshot");
         assert_eq!(Vec::from_iter(shard.estimated_tracks()), [ID]);
         assert_eq!(shard.core.songs[&ID].own_gain, Some(Gain(-300)));

@@ -20,7 +20,9 @@ impl Derived {
     }
 }
 
-/// The outcome is the track, so that every node fetches the bytes.
+/// Sets or removes one kind of a track's lyrics. The outcome is the track, so that every node
+/// fetches the bytes.
+///
 /// The caller is not checked, and the outcome is not kept for retries.
 pub(in crate::shard) fn set_lyrics(
     table: TrackTable<'_>,
@@ -31,24 +33,26 @@ pub(in crate::shard) fn set_lyrics(
     if !lyrics.is_lyrics() {
         return Err(Malformed::Contradiction("the name of lyrics"));
     }
+
     let track = Arc::make_mut(table.tracks.get_mut(&id).ok_or(Malformed::Missing("the track"))?);
     let mut derived = track.derived.clone();
-    derived.retain(|made| made.name != lyrics.name);
-    derived.extend((!set.blob.is_empty()).then_some(lyrics));
+    derived.retain(|blob| blob.name != lyrics.name);
+    // An empty blob only removes the lyrics.
+    if !set.blob.is_empty() {
+        derived.push(lyrics);
+    }
     convert::check_derived(&derived)?;
+
     let before = std::mem::replace(&mut track.derived, derived);
     table.derived.add(id, track);
     let gone = table.derived.release(&before);
     Ok(Applied { gone, ..Applied::only(Outcome::Track(track.clone())) })
 }
 
-/// What a track has after it was rendered. Its lyrics may have changed meanwhile, so they come from
-/// what it has `now`.
+/// The derived blobs that a track has after it was rendered. Its lyrics may have changed meanwhile,
+/// so they are taken from the blobs that it has `now`.
 pub(in crate::shard) fn keeping_lyrics(now: &[Derived], rendered: &[Derived]) -> Vec<Derived> {
-    let lyrics = now.iter().filter(|made| made.is_lyrics());
-    lyrics
-        .chain(rendered.iter().filter(|made| !made.is_lyrics()))
-        .take(DERIVED_MAX)
-        .cloned()
-        .collect()
+    let lyrics = now.iter().filter(|blob| blob.is_lyrics());
+    let others = rendered.iter().filter(|blob| !blob.is_lyrics());
+    lyrics.chain(others).take(DERIVED_MAX).cloned().collect()
 }

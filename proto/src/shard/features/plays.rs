@@ -27,8 +27,8 @@ use crate::wire::v1 as wire;
 
 /// Listening that is reported later than this does not count.
 const LATE_MS_MAX: i64 = 7 * 24 * 3600 * 1000;
-/// A play that is reported later than this after its start keeps the time of its report. Connected
-/// players take minutes.
+/// A play that is reported later than this after its start also stores the time of its report.
+/// Connected players report within minutes.
 const ON_TIME_SECS: i64 = 3600;
 /// Once this many people have privacy settings, people without a login can store none.
 const PRIVACY_MAX: usize = 100_000;
@@ -41,12 +41,16 @@ pub(in crate::shard) trait Context: Deref<Target = Core> {
 
     fn schedules(&self) -> &Schedules;
 
+    /// The item of a track. An upload that has none yet gets one.
     fn item_for_track(&mut self, track: TrackId, now_unix: i64) -> Result<ItemId, Rejection>;
 
     fn put_item(&mut self, item: Item);
 
+    /// Gives the room's set list the calendar date of a report.
     fn date_set_list(&mut self, report: &log::RecordPlays, now: SharedTime);
 
+    /// Queues a play for the listener's scrobbling services, if it has just become long enough.
+    /// `before_ms` of it had been recorded earlier.
     fn scrobble(&mut self, listener: &Author, play: Play, before_ms: u64);
 }
 
@@ -79,7 +83,8 @@ impl Feature for Plays {
 }
 
 impl Plays {
-    /// A report of plays outside any room is answered with the number of new ones.
+    /// Applies a change of plays. For a report of plays outside any room, this returns the number
+    /// of new ones.
     pub(in crate::shard) fn apply(
         &mut self,
         cx: &mut dyn Context,
@@ -92,6 +97,8 @@ impl Plays {
             Kind::Describe(tags) => describe_upload(cx, tags.clone())?,
             Kind::SetLease(_) if !sender.operates => return Err(Denial::NeedsOperator.into()),
             Kind::SetLease(secs) => self.set_lease(*secs),
+
+            // The remaining changes concern the sender's own history.
             _ if sender.author == Author::default() => return Err(Denial::NeedsLogin.into()),
             Kind::Record(record) => {
                 self.record(cx, record, sender, times.stamp)?;
@@ -105,7 +112,8 @@ impl Plays {
         Ok(None)
     }
 
-    /// Whether somebody may have the report of a room, which may be closed.
+    /// Whether somebody may read the report of a room's plays. Its owner and operators may, even
+    /// after the room was closed.
     #[doc(hidden)]
     pub fn may_report(
         &self,
@@ -119,8 +127,9 @@ impl Plays {
             (None, Some(closed)) => Some(closed.owner.clone()),
             (None, None) => return Err(Denial::RoomUnknown),
         };
+
         let owns = *user != Author::default() && owner == Some(key_of(user));
-        (owns || operates).then_some(()).ok_or(Denial::NeedsRole(Role::Owner))
+        if owns || operates { Ok(()) } else { Err(Denial::NeedsRole(Role::Owner)) }
     }
 
     fn change_privacy(
@@ -128,12 +137,14 @@ impl Plays {
         change: &wire::PrivacyRequest,
         sender: &Sender,
     ) -> Result<(), Denial> {
+        // Only an account may show others what it is listening to.
         if change.listening_now == Some(true) {
             sender.account()?;
         }
         if sender.kind.is_none() && self.privacy_count() >= PRIVACY_MAX {
             return Err(Denial::NeedsLogin);
         }
+
         let mut settings = self.privacy(&sender.author);
         settings.history = change.history.unwrap_or(settings.history);
         settings.listening_now = change.listening_now.unwrap_or(settings.listening_now);
@@ -141,6 +152,7 @@ impl Plays {
         Ok(())
     }
 
+    /// Adds what a device has heard in a room to its listener's history.
     fn record(
         &mut self,
         cx: &mut dyn Context,
@@ -152,6 +164,7 @@ impl Plays {
             let message = format!("a batch has {BATCH_SPANS_MAX} spans at most; send several");
             return Err(Rejection::other(ErrorCode::Limit, message));
         }
+
         let code = cx.entered_room(sender.author.id(), &record.room)?;
         let key = sender.key();
         let room = cx.rooms[&code].clone();
@@ -165,10 +178,11 @@ impl Plays {
                 let Some(item) = self.item_heard(cx, &room, &key, claim, record.now_unix) else {
                     break;
                 };
-                let at_unix = record.now_unix.saturating_sub((now.as_millis() - span.start) / 1000);
+                let age_secs = (now.as_millis() - span.start) / 1000;
+                let at_unix = record.now_unix.saturating_sub(age_secs);
                 let play = Play::new(claim.entry, item, at_unix.clamp(0, u32::MAX.into()) as u32);
                 let play = with_report_time(cx, play, record.now_unix);
-                self.hear(cx, &code, &key, play, span);
+                self.add_heard_span(cx, &code, &key, play, span);
             }
         }
 
@@ -178,7 +192,9 @@ impl Plays {
         Ok(())
     }
 
-    fn hear(
+    /// Adds a span of shared time, in ms, to a listener's play. The play is scrobbled if that makes
+    /// it long enough.
+    fn add_heard_span(
         &mut self,
         cx: &mut dyn Context,
         code: &RoomCode,
@@ -193,12 +209,13 @@ impl Plays {
             history.hear(play, span);
             after = history.play_of(play.entry);
         });
+
         if let Some(after) = after {
             cx.scrobble(key, after, before_ms);
         }
     }
 
-    /// Answers how many plays were new.
+    /// Records plays from outside any room, and returns how many were new.
     fn record_outside(
         &mut self,
         cx: &mut dyn Context,
@@ -215,21 +232,24 @@ impl Plays {
         }
 
         let viewer = cx.view().viewer(sender.author.id(), sender.operates, None);
+        // A song that the sender may not use is ignored.
         let plays = report.plays.iter().filter_map(|claim| {
             let item = cx.view().item_for(&viewer, ItemId::parse(&claim.id)?).ok()?;
             Some(with_report_time(cx, reported(claim, item, report.now_unix), report.now_unix))
         });
-
         let plays: Vec<Play> = plays.collect();
+
         let batch =
             (report.number > 0).then_some(BatchId { sender: report.sender, number: report.number });
         let added = self.add_outside(&sender.key(), batch, plays, now.as_millis());
-        added.iter().for_each(|play| cx.scrobble(&sender.author, *play, 0));
+        for play in &added {
+            cx.scrobble(&sender.author, *play, 0);
+        }
         Ok(Count::of(added.len()))
     }
 
-    /// The item that was heard. The track that the device reports counts only for an entry that the
-    /// room has forgotten.
+    /// The item that a claim counts for, or `None` if it counts for none. The track that the device
+    /// reports is used only for an entry that the room has forgotten.
     fn item_heard(
         &self,
         cx: &mut dyn Context,
@@ -238,8 +258,8 @@ impl Plays {
         claim: &wire::HeardSpan,
         now_unix: i64,
     ) -> Option<ItemId> {
-        if cx.view().guest_access.is_before_arrival(cx, key.id(), room.code(), EntryId(claim.entry))
-        {
+        let entry = EntryId(claim.entry);
+        if cx.view().guest_access.is_before_arrival(cx, key.id(), room.code(), entry) {
             return None;
         }
         if cx.schedules().is_announcement(room, claim) {
@@ -250,18 +270,32 @@ impl Plays {
         if let Some(item) = history.and_then(|history| history.item_of(claim.entry)) {
             return Some(item);
         }
-        let track = room.entry(EntryId(claim.entry)).map(|entry| entry.track).or_else(|| {
-            let track = TrackId::from_wire(&hex::decode(&claim.track).ok()?).ok()?;
-            key.id().is_none_or(|person| cx.view().may_hear(person, &track)).then_some(track)
-        })?;
+
+        let track = match room.entry(entry) {
+            Some(entry) => entry.track,
+            None => claimed_track(cx.view(), key, claim)?,
+        };
+        // If the track can get no item, the rest of the batch is still recorded.
         cx.item_for_track(track, now_unix).ok()
     }
 }
 
+/// The track that a device claims to have played, if it is well-formed and the listener may hear
+/// it.
+fn claimed_track(view: View<'_>, listener: &Author, claim: &wire::HeardSpan) -> Option<TrackId> {
+    let bytes = hex::decode(&claim.track).ok()?;
+    let track = TrackId::from_wire(&bytes).ok()?;
+    let may_hear = listener.id().is_none_or(|person| view.may_hear(person, &track));
+    may_hear.then_some(track)
+}
+
+/// Adds further tags to the hidden item of an upload. Any other item is left alone.
 fn describe_upload(cx: &mut dyn Context, tags: log::DescribeUpload) -> Result<(), Rejection> {
     let log::DescribeUpload { track, isrc, label, genres, now_unix } = tags;
-    let id = cx.item_for_track(TrackId::from_wire(&track).map_err(Malformed::from)?, now_unix)?;
-    if let Some(item) = cx.library.item(id).filter(|it| it.is_hidden && it.source.is_none()) {
+    let track = TrackId::from_wire(&track).map_err(Malformed::from)?;
+    let id = cx.item_for_track(track, now_unix)?;
+
+    if let Some(item) = cx.library.item(id).filter(|item| item.is_hidden && item.source.is_none()) {
         let details = log::ItemDetails { isrc, label, genres, ..item.details() }.to_stored()?;
         let described = Item { details, ..Item::clone(item) };
         cx.put_item(described);
@@ -269,7 +303,8 @@ fn describe_upload(cx: &mut dyn Context, tags: log::DescribeUpload) -> Result<()
     Ok(())
 }
 
-/// A royalty report's daily cap needs this, since a device may claim any date.
+/// Adds the time of its report to a play that was reported late. The daily cap of a royalty report
+/// needs that, since a device may claim any date.
 fn with_report_time(core: &Core, play: Play, now_unix: i64) -> Play {
     let is_late = now_unix.saturating_sub(play.at_unix.into()) > ON_TIME_SECS;
     if !is_late || core.level < FeatureLevel::COLLECTION {
@@ -278,24 +313,28 @@ fn with_report_time(core: &Core, play: Play, now_unix: i64) -> Play {
     Play { reported_unix: now_unix.try_into().unwrap_or(u32::MAX), ..play }
 }
 
-/// A play outside any room. It lasts no longer than its song, and does not lie in the future.
+/// Builds a play outside any room from an app's claim. The play is no longer than its song, and is
+/// not dated in the future.
 fn reported(claim: &wire::ReportedPlay, item: &Item, now_unix: i64) -> Play {
     let at_unix = if claim.at_unix > 0 { claim.at_unix.min(now_unix) } else { now_unix };
+    // Each of the two lengths is 0 if it is unknown.
     let longest_ms = match (claim.heard_ms, item.details().length_ms) {
         (0, known) | (known, 0) => known,
         (heard, length) => heard.min(length),
     };
+
     let heard_ms = u64::from(longest_ms);
+    // An app that has not measured the time has counted the play by itself.
     let counts = claim.heard_ms == 0 || heard_ms >= COUNTS_AFTER_MS;
     let listeners = if counts { 1 } else { 0 };
     let play = Play::new(0, item.id, at_unix.clamp(0, u32::MAX.into()) as u32);
     Play { listeners, longest_ms, heard_ms, ..play }
 }
 
-/// The parts of a claim in which its entry may have sounded, in ms.
+/// The parts of a claim in which its entry may have been playing, in ms of shared time.
 ///
 /// A room remembers its timeline only from shortly before its last event. An earlier part is
-/// believed unless the entry is still waiting, or is known to have begun later.
+/// accepted unless the entry is still waiting, or is known to have begun later.
 fn sounded(room: &Room, claim: &wire::HeardSpan, now: SharedTime) -> Vec<Range<i64>> {
     let id = EntryId(claim.entry);
     let now_ms = now.as_millis();
@@ -311,11 +350,14 @@ fn sounded(room: &Room, claim: &wire::HeardSpan, now: SharedTime) -> Vec<Range<i
     for span in spans.take_while(|span| span.from <= now) {
         let until_ms = span.until.map_or(now_ms, SharedTime::as_millis);
         let part = claimed.start.max(span.from.as_millis())..claimed.end.min(until_ms);
+        // This span stands for all the time that the room has forgotten.
         if span.from == SharedTime(i64::MIN) {
             forgotten = Some(part);
         } else if span.entry.is_some_and(|entry| entry.id == id) {
             first_position.get_or_insert(span.position);
-            parts.extend(span.playing.then_some(part));
+            if span.playing {
+                parts.push(part);
+            }
         }
     }
 
@@ -330,12 +372,14 @@ fn sounded(room: &Room, claim: &wire::HeardSpan, now: SharedTime) -> Vec<Range<i
     {
         parts.push(part);
     }
+
     parts.retain(|part| !part.is_empty());
     parts
 }
 
 /// The level that a change needs.
 pub(in crate::shard) fn level(change: &log::PlaysChange) -> FeatureLevel {
+    // A borrowed speaker reports plays for its borrower.
     if change.caller.as_ref().is_some_and(|caller| !caller.borrower.is_empty()) {
         return FeatureLevel::HOUSE;
     }

@@ -20,16 +20,18 @@ use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1 as log;
 
 const COMMENT_BYTES_MAX: usize = 500;
-/// An episode is finished when no more than this is left of it, and no more than a twentieth.
+/// An episode counts as finished when no more than this is left of it, and no more than its length
+/// divided by [`CREDITS_DIVISOR`].
 const CREDITS_MS: u32 = 15_000;
-/// So long before an entry starts by itself, its seek is scheduled, and listeners fetch the audio
-/// there. Commands cannot take effect before a scheduled event, so this also is the longest that
-/// they wait for it.
+const CREDITS_DIVISOR: u32 = 20;
+/// The seek to a saved position is scheduled this long before its entry starts by itself, so that
+/// listeners fetch the audio there. Commands cannot take effect before a scheduled event, so this
+/// is also the longest that they wait for it.
 const RESUME_LEAD: Flicks = Flicks::from_millis(1_500);
 
 /// What positions may ask of the rest of the shard.
 pub(in crate::shard) trait Context: Rooms {
-    /// Their own state, which lies in the library.
+    /// The positions' own state, which is stored in the library.
     fn positions_mut(&mut self) -> &mut Positions;
 }
 
@@ -64,8 +66,8 @@ impl Feature for Positions {
 }
 
 impl Positions {
-    /// A person's last position in an item. For a spoken one, other items with the same sound count
-    /// too.
+    /// A person's last position in an item. For a spoken item, other items with the same track
+    /// count too.
     #[doc(hidden)]
     pub fn position_in(
         &self,
@@ -73,27 +75,28 @@ impl Positions {
         person: &Author,
         item: &Item,
     ) -> Option<&log::StoredPosition> {
-        let own = with_twins(core, item).into_iter().filter_map(|id| self.get(person, id));
+        let own = equivalent_items(core, item).into_iter().filter_map(|id| self.get(person, id));
         own.max_by_key(|position| position.changed)
     }
 
-    /// For each entry that was to start at a position and is about to start or no longer waiting at
-    /// `now`, the change that settles it.
+    /// The changes that the leader should propose at `now`. There is one for each entry that is to
+    /// start at a saved position, and that is about to start or no longer waiting.
     #[doc(hidden)]
     pub fn due_resumes(&self, core: &Core, now: SharedTime) -> Vec<log::ResumeEntry> {
-        let due = self
-            .waiting()
-            .filter(|it| !is_ahead(core, it, now) || imminent_start(core, it, now).is_some());
-        due.map(|it| log::ResumeEntry {
-            person_id: it.person_id.clone(),
-            person: it.person.clone(),
-            item: it.item,
-            room: it.room.clone(),
-        })
-        .collect()
+        let due = self.waiting().filter(|saved| {
+            !is_entry_waiting(core, saved, now) || imminent_start(core, saved, now).is_some()
+        });
+        let changes = due.map(|saved| log::ResumeEntry {
+            person_id: saved.person_id.clone(),
+            person: saved.person.clone(),
+            item: saved.item,
+            room: saved.room.clone(),
+        });
+        changes.collect()
     }
 }
 
+/// Saves or clears the position that a player reports. With a comment, the position is a bookmark.
 pub(in crate::shard) fn set_position(
     cx: &mut dyn Context,
     set: &log::SetPosition,
@@ -105,9 +108,13 @@ pub(in crate::shard) fn set_position(
     if *person == Author::default() {
         return Err(Denial::NeedsLogin.into());
     }
+
     if set.clear {
-        let twins = cx.library.item(id).map(|item| with_twins(cx, item)).unwrap_or_default();
-        twins.into_iter().chain([id]).for_each(|id| cx.positions_mut().remove(person, id));
+        let equivalents =
+            cx.library.item(id).map(|item| equivalent_items(cx, item)).unwrap_or_default();
+        for item in equivalents.into_iter().chain([id]) {
+            cx.positions_mut().remove(person, item);
+        }
         return Ok(());
     }
     if set.comment.as_ref().is_some_and(|comment| comment.len() > COMMENT_BYTES_MAX) {
@@ -115,17 +122,20 @@ pub(in crate::shard) fn set_position(
         return Err(Rejection::other(ErrorCode::Limit, message));
     }
 
-    // Somebody else's episode, heard in a room.
+    // A person may also save their position in somebody else's episode that they hear in a room.
     let heard = cx.library.item(id).filter(|item| {
         let mut rooms = item.track.into_iter().flat_map(|track| cx.uses.rooms_with(track));
         cx.library.is_spoken(id) && rooms.any(|code| cx.may_enter(person.id(), code).is_ok())
     });
-
     let item = match heard {
         Some(item) => item,
-        None => cx.view().item_for(&cx.view().viewer(person.id(), sender.operates, None), id)?,
+        None => {
+            let viewer = cx.view().viewer(person.id(), sender.operates, None);
+            cx.view().item_for(&viewer, id)?
+        }
     };
-    let mut position = moved(cx, person, item, set.position_ms, set.now_unix, times);
+
+    let mut position = updated_position(cx, person, item, set.position_ms, set.now_unix, times);
     position.reported = true;
     if let Some(comment) = &set.comment {
         position.comment = comment.clone();
@@ -148,22 +158,24 @@ pub(in crate::shard) fn append_command(
     if cx.library.spoken().next().is_none() {
         return vec![cx.append(code, kind, by, times)];
     }
+
     if let Some(position) = position_set_by(cx, code, &kind, by, times) {
         // A limit on positions must not refuse the command.
-        cx.positions_mut().put(by, position).ok();
+        let _ = cx.positions_mut().put(by, position);
     }
 
     let episodes = match kind {
         EventKind::Shuffled { .. } => episodes::waiting_episodes(cx, code, times),
         _ => Vec::new(),
     };
-    let left = current_entry(cx, code, times);
+    let previous = current_entry(cx, code, times);
     let mut events = vec![cx.append(code, kind, by, times)];
     events.extend(episodes::unshuffle(cx, code, &episodes, by, times));
+
     let current = current_entry(cx, code, times);
-    if current != left {
-        // After *Previous*, the song that was left is waiting again.
-        for entry in left.into_iter().chain(current) {
+    if current != previous {
+        // After *Previous*, the song that was playing is waiting again, and needs its position too.
+        for entry in previous.into_iter().chain(current) {
             events.extend(return_to_position(cx, code, entry, by, times));
         }
     }
@@ -175,8 +187,8 @@ fn current_entry(core: &Core, code: &RoomCode, times: Times) -> Option<EntryId> 
     room.at(times.effective_in(room)).entry.map(|entry| entry.id)
 }
 
-/// Makes a queued entry start where `by` or the person who added it has stopped, whichever was
-/// later.
+/// Makes a queued entry start where `by` or the person who added it has stopped, whichever of them
+/// stopped more recently.
 pub(in crate::shard) fn return_to_position(
     cx: &mut dyn Context,
     code: &RoomCode,
@@ -187,9 +199,12 @@ pub(in crate::shard) fn return_to_position(
     if cx.level < FeatureLevel::RESUME || cx.library.spoken().next().is_none() {
         return None;
     }
+
     let room = cx.room(code)?;
+    // The entry must still be in the queue.
     room.position_at(id, times.effective_in(room))?;
     let entry = room.entry(id)?;
+
     let changed = |person: &&Author| {
         let item = cx.spoken_item_of(person, entry.track)?;
         cx.library.positions.position_in(cx, person, item).map(|position| position.changed)
@@ -207,24 +222,26 @@ pub(in crate::shard) fn start_at_position(
     by: &Author,
     times: Times,
 ) -> Option<Event> {
-    let item = cx.spoken_item_of(by, cx.room(code)?.entry(entry)?.track)?;
-    let saved = cx
-        .library
-        .positions
-        .position_in(cx, by, item)
-        .filter(|it| !it.finished && it.position_ms > 0)?;
+    let track = cx.room(code)?.entry(entry)?.track;
+    let item = cx.spoken_item_of(by, track)?;
+    let saved = cx.library.positions.position_in(cx, by, item);
+    let saved = saved.filter(|saved| !saved.finished && saved.position_ms > 0)?;
+
+    // The position remembers its entry until that becomes current.
     let saved = log::StoredPosition {
         room: code.to_string(),
         entry: entry.0,
         reported: false,
         ..saved.clone()
     };
-
     let id = ItemId(saved.item);
+    // At the limit on positions, the entry starts at its beginning.
     cx.positions_mut().put(by, saved).ok()?;
     resume(cx, by, id, times).map(|(_, event)| event)
 }
 
+/// Applies the leader's change that seeks an entry to its saved position. If the entry is about to
+/// start, the seek takes effect at that instant.
 pub(in crate::shard) fn resume_entry(
     cx: &mut dyn Context,
     asked: &log::ResumeEntry,
@@ -233,14 +250,19 @@ pub(in crate::shard) fn resume_entry(
     let Proposal { times, applied, .. } = proposal;
     let person = Author::from_wire(&asked.person_id, &asked.person).map_err(Malformed::from)?;
     let id = ItemId(asked.item);
+
     let saved = cx.library.positions.get(&person, id);
     let start = saved.and_then(|saved| imminent_start(cx, saved, times.audible));
     let times = Times { audible: start.unwrap_or(times.audible), ..times };
-    let resumed = resume(cx, &person, id, times);
-    applied.events.extend(resumed.map(|(code, event)| (code, vec![event])));
+
+    if let Some((code, event)) = resume(cx, &person, id, times) {
+        applied.events.push((code, vec![event]));
+    }
     Ok(())
 }
 
+/// Once the entry of a saved position is no longer waiting, unlinks the two and seeks to that
+/// position. Returns the room and the seek, if one was needed.
 fn resume(
     cx: &mut dyn Context,
     person: &Author,
@@ -248,8 +270,9 @@ fn resume(
     times: Times,
 ) -> Option<(RoomCode, Event)> {
     let saved = cx.library.positions.get(person, id);
-    let saved = saved.filter(|it| !is_ahead(cx, it, times.audible))?.clone();
+    let saved = saved.filter(|saved| !is_entry_waiting(cx, saved, times.audible))?.clone();
     let settled = log::StoredPosition { room: String::new(), entry: 0, ..saved.clone() };
+    // This only replaces a position, so no limit can refuse it.
     cx.positions_mut().put(person, settled).ok()?;
     if saved.finished {
         return None;
@@ -265,13 +288,14 @@ fn resume(
         return None;
     }
 
+    // The room refuses the seek if the entry is no longer current, and then there is nothing to do.
     let seek = Command::Seek { entry, position };
     let kind = room.judge(cx.level, &seek, &by, None, times.effective_in(room)).ok()??;
     let event = cx.append(&code, kind, &by, times);
     Some((code, event))
 }
 
-/// When the entry that is to start at a position follows the current song, if that is within
+/// The time at which the entry of a saved position follows the current song, if that is within
 /// [`RESUME_LEAD`].
 fn imminent_start(
     core: &Core,
@@ -281,20 +305,23 @@ fn imminent_start(
     if core.level < FeatureLevel::CONTROLS {
         return None;
     }
+
     let room = core.room(&RoomCode::parse(&position.room).ok()?)?;
     let start = room.at(now.max(room.last_effective())).until?;
     let is_next = || room.at(start).entry.is_some_and(|entry| entry.id.0 == position.entry);
     (start <= now + RESUME_LEAD && is_next()).then_some(start)
 }
 
-/// Whether the entry that is to start at a position is still waiting.
-fn is_ahead(core: &Core, position: &log::StoredPosition, now: SharedTime) -> bool {
+/// Whether the entry that is to start at a saved position is still waiting.
+fn is_entry_waiting(core: &Core, position: &log::StoredPosition, now: SharedTime) -> bool {
     let room = RoomCode::parse(&position.room).ok().and_then(|code| core.room(&code));
     let entry = EntryId(position.entry);
-    room.and_then(|room| room.position_at(entry, now.max(room.last_effective())))
-        .is_some_and(|index| index > 0)
+    let index = room.and_then(|room| room.position_at(entry, now.max(room.last_effective())));
+    index.is_some_and(|index| index > 0)
 }
 
+/// The position to save when a person pauses, seeks in or leaves a spoken item, if the event says
+/// where they are.
 fn position_set_by(
     core: &Core,
     code: &RoomCode,
@@ -306,37 +333,36 @@ fn position_set_by(
     let current = room.at(times.effective_in(room));
     let entry = current.entry?;
     let item = core.spoken_item_of(by, entry.track)?;
-    let has_resumed = core
-        .library
-        .positions
-        .position_in(core, by, item)
-        .is_none_or(|it| it.entry != entry.id.0 || it.room != code.as_str());
+
+    // While the saved position still names this entry, the room has not been taken to it yet.
+    let saved = core.library.positions.position_in(core, by, item);
+    let has_resumed =
+        saved.is_none_or(|saved| saved.entry != entry.id.0 || saved.room != code.as_str());
     let leaves = match kind {
         EventKind::Skipped { .. } | EventKind::Jumped { .. } => true,
         EventKind::WentBack { .. } => core.level >= FeatureLevel::RESUME,
         _ => false,
     };
-
     let stops = leaves || matches!(kind, EventKind::Paused { .. });
+
     let at = match kind {
         EventKind::Sought { position, .. } => *position,
         // The room may have played on without them. If their player still runs, it reports the end.
-        _ if leaves
-            && core.library.positions.position_in(core, by, item).is_some_and(|it| it.reported) =>
-        {
-            return None;
-        }
+        _ if leaves && saved.is_some_and(|saved| saved.reported) => return None,
         // A room that was paused long ago says nothing about where the person is now.
         _ if stops && current.playing && has_resumed => current.position,
         _ => return None,
     };
 
+    // Rounded to the nearest millisecond.
     let position_ms = ((at.as_nanos() + 500_000) / 1_000_000) as u32;
     // Commands carry no date.
-    Some(moved(core, by, item, position_ms, item.added_unix, times))
+    Some(updated_position(core, by, item, position_ms, item.added_unix, times))
 }
 
-fn moved(
+/// A person's position in an item after it has changed to `position_ms`. The result is not stored
+/// yet.
+fn updated_position(
     core: &Core,
     person: &Author,
     item: &Item,
@@ -347,10 +373,11 @@ fn moved(
     let length_ms = item.details().length_ms;
     let new = log::StoredPosition { created_unix: now_unix, ..Default::default() };
     let old = core.library.positions.get(person, item.id).cloned().unwrap_or(new);
+
     log::StoredPosition {
         item: item.id.0,
         position_ms: position_ms.min(length_ms),
-        finished: position_ms >= length_ms - CREDITS_MS.min(length_ms / 20),
+        finished: position_ms >= length_ms - CREDITS_MS.min(length_ms / CREDITS_DIVISOR),
         reported: false,
         changed: times.stamp.0,
         changed_unix: now_unix.max(old.changed_unix),
@@ -358,10 +385,12 @@ fn moved(
     }
 }
 
-fn with_twins(core: &Core, item: &Item) -> Vec<ItemId> {
+/// The items that share a position with this one, including itself. A spoken item shares its
+/// position with every item that has the same track.
+fn equivalent_items(core: &Core, item: &Item) -> Vec<ItemId> {
     match item.track {
         Some(track) if core.library.is_spoken(item.id) => {
-            core.library.items_of(track).map(|twin| twin.id).collect()
+            core.library.items_of(track).map(|other| other.id).collect()
         }
         _ => vec![item.id],
     }

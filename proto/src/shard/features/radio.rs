@@ -1,4 +1,7 @@
 //! Recommendations: radios, autoplay, mixes and audio features.
+//!
+//! A *station* here is the radio that runs in a room, which picks songs of the library from a seed.
+//! It is not a live station.
 
 mod context;
 mod mixes;
@@ -63,14 +66,16 @@ impl Radio {
         self.room_mut(code).station = Some(station);
     }
 
+    /// Drops the radio of a room whose queue was cleared.
     fn clear_station(&mut self, code: &RoomCode) {
         self.room_mut(code).station = None;
     }
 
+    /// Ends a room's radio.
     fn stop_station(&mut self, code: &RoomCode) {
         let radio = self.room_mut(code);
         radio.station = None;
-        // The new count refuses a pick that is on its way.
+        // A pick that is in flight has the old count, and so is refused.
         radio.picks += 1;
     }
 
@@ -86,12 +91,12 @@ impl Radio {
         radio.picks += 1;
     }
 
-    /// The entry no longer counts as a pick.
+    /// Stops treating an entry as a pick.
     fn release_pick(&mut self, code: &RoomCode, entry: EntryId) {
         self.room_mut(code).entries.retain(|id| *id != entry);
     }
 
-    /// Has a room's radio go on as a radio of the whole library.
+    /// Turns a room's radio into a radio of the whole library.
     pub(in crate::shard) fn widen_station(&mut self, code: &RoomCode) {
         if let Some(station) = &mut self.room_mut(code).station {
             station.seed = Selection::Library.to_string();

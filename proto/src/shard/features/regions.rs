@@ -1,4 +1,5 @@
-//! Regions and explicit songs: who sets the rules. The catalog applies them to its viewers.
+//! Sets the regions of sources, items, accounts and rooms. The catalog applies them to its viewers,
+//! together with the rule on explicit songs.
 
 use std::ops::Deref;
 
@@ -17,10 +18,10 @@ use crate::shard::answers::Proposal;
 use crate::shard::{Applied, Core, Times};
 use crate::wire::log::v1 as log;
 
-/// What regions may ask of the rest of the shard. Those of sources, items and rooms are fields of
-/// those.
+/// What regions may ask of the rest of the shard. The regions of a source, an item or a room are
+/// stored with that source, item or room.
 pub(in crate::shard) trait Context: Deref<Target = Core> {
-    /// Their own state, which lies in the library.
+    /// The regions of accounts, which are stored in the library.
     fn account_regions_mut(&mut self) -> &mut AccountRegions;
 
     fn put_source(&mut self, id: SourceId, source: Source);
@@ -29,6 +30,7 @@ pub(in crate::shard) trait Context: Deref<Target = Core> {
 
     fn set_room_region(&mut self, code: &RoomCode, region: Regions);
 
+    /// Removes the waiting entries that the room's rules exclude.
     fn remove_unavailable(
         &mut self,
         code: &RoomCode,
@@ -69,6 +71,8 @@ impl Feature for AccountRegions {
     }
 }
 
+/// Sets the regions of a source or of some items, or the one region of an account or a room. Only
+/// an operator may do that.
 pub(in crate::shard) fn set_regions(
     cx: &mut dyn Context,
     set: &log::SetRegions,
@@ -79,19 +83,29 @@ pub(in crate::shard) fn set_regions(
         return Err(Denial::NeedsOperator.into());
     }
     let regions = Regions::parse(&set.regions)?;
+
     if set.source != 0 {
         let (id, source) = cx.expect_source(set.source)?;
         cx.put_source(id, Source { regions, ..source });
-    } else if !set.items.is_empty() {
+        return Ok(());
+    }
+    if !set.items.is_empty() {
         for id in &set.items {
             cx.set_item_regions(ItemId(*id), &regions);
         }
-    } else if regions.names().count() > 1 {
+        return Ok(());
+    }
+
+    if regions.names().count() > 1 {
         let message = "an account or a room is in one region; name only one";
         return Err(Rejection::other(ErrorCode::Invalid, message));
-    } else if set.room.is_empty() {
+    }
+    if set.room.is_empty() {
         let id = PersonId::from_wire(&set.account).map_err(Malformed::from)?;
-        cx.people.get(id).filter(|it| it.kind != Kind::Guest).ok_or(Denial::PersonUnknown)?;
+        cx.people
+            .get(id)
+            .filter(|person| person.kind != Kind::Guest)
+            .ok_or(Denial::PersonUnknown)?;
         cx.account_regions_mut().set(id, regions);
     } else {
         let code = RoomCode::parse(&set.room).map_err(Malformed::from)?;

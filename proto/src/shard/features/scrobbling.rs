@@ -40,7 +40,7 @@ impl Feature for Scrobbling {
         }
     }
 
-    /// Only for somebody who has a connection. It has no token.
+    /// Exports a person's connections without their tokens. Somebody who has none gets no field.
     fn export(&self, _: &Core, user: &User) -> Vec<Field> {
         let own = user.id().map(|id| self.of(id)).unwrap_or_default();
         if own.is_empty() {
@@ -51,14 +51,18 @@ impl Feature for Scrobbling {
 }
 
 impl Scrobbling {
-    /// A new connection is answered with its id.
+    /// Applies a change of scrobbling. Returns the id of the connection that it has added, if it
+    /// has added one.
     pub(in crate::shard) fn apply(
         &mut self,
         change: &log::ScrobblingChange,
         sender: &Sender,
     ) -> Result<Option<Id>, Rejection> {
         match change.kind.as_ref().ok_or(Malformed::Missing("the change"))? {
-            Kind::Add(new) => return Ok(Some(Id(self.add(sender.account()?, new)?))),
+            Kind::Add(new) => {
+                let id = self.add(sender.account()?, new)?;
+                return Ok(Some(Id(id)));
+            }
             Kind::Remove(id) => self.remove(sender.account()?, *id),
             Kind::SetLastfmKey(_) if !sender.operates => return Err(Denial::NeedsOperator.into()),
             Kind::SetLastfmKey(key) => self.set_lastfm_key(key),
@@ -67,11 +71,13 @@ impl Scrobbling {
         Ok(None)
     }
 
-    /// An item as a listen without a time. `None` if it is not scrobbled.
+    /// Describes an item as a listen, which has no time yet. Returns `None` if the item is not
+    /// scrobbled.
     pub fn listen_of(&self, core: &Core, id: ItemId) -> Option<log::Listen> {
         let item = core.library.item(id)?;
-        // A file that was heard before it became an episode has a second item, which gets the
-        // plays.
+
+        // Spoken items are not scrobbled. A file that was heard before it became an episode has a
+        // second item, which gets the plays, so all items of the track are checked.
         let mut same_file = item.track.into_iter().flat_map(|track| core.library.items_of(track));
         if same_file.any(|other| core.library.is_spoken(other.id)) {
             return None;
@@ -92,8 +98,9 @@ impl Scrobbling {
             return;
         };
         let Some(listen) = self.listen_of(core, play.item) else { return };
+
         let due_ms = scrobbling::due_after_ms(&listen);
-        // An app has counted a song whose length is unknown.
+        // An app has counted this play, but the song's length is unknown.
         let is_unmeasured = play.heard_ms == 0 && play.counts();
         if is_unmeasured || (before_ms < due_ms && due_ms <= play.heard_ms) {
             let listen = log::Listen { at_unix: play.at_unix.into(), ..listen };

@@ -1,5 +1,5 @@
-//! The radio stations that accounts have saved. An address may hold a password, so nobody sees
-//! another person's.
+//! The internet radio stations that accounts have saved. An address may contain a password, so
+//! nobody sees another person's stations.
 
 use std::sync::Arc;
 
@@ -29,7 +29,8 @@ const STATIONS_MAX: usize = 500;
 /// The most stations of all people together, which take at most 55 MB.
 const ALL_STATIONS_MAX: usize = 20_000;
 
-/// By owner. An empty list stays, so that no id is used twice, and counts as one station.
+/// The saved stations, by owner. An empty list stays, so that no id is used twice, and counts as
+/// one station.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct StationLists(OrdMap<String, Arc<SavedStations>>);
 
@@ -70,7 +71,7 @@ impl Feature for StationLists {
 }
 
 impl StationLists {
-    /// Answers with the number of stations that were added.
+    /// Applies a change of the sender's stations, and returns how many were added.
     pub(in crate::shard) fn apply(
         &mut self,
         change: &log::ChangeStations,
@@ -90,6 +91,7 @@ impl StationLists {
             None => return Err(Malformed::Missing("the change of a station").into()),
         }
 
+        // A list that has never had a station is not stored.
         if list.last_id > 0 {
             self.put(list);
         }
@@ -112,13 +114,14 @@ impl StationLists {
         self.0.insert(list.owner.clone(), Arc::new(list));
     }
 
+    /// What all lists count against [`ALL_STATIONS_MAX`].
     fn count(&self) -> usize {
         self.0.values().map(|list| list.stations.len().max(1)).sum()
     }
 }
 
-/// Leaves out the addresses that the list has, so a file can be imported again. `total` counts the
-/// stations of all people.
+/// Adds stations to a list. It leaves out the addresses that the list already has, so that a file
+/// can be imported again. `total` counts the stations of all people.
 fn add(list: &mut SavedStations, new: &[SavedStation], total: usize) -> Result<Count, Rejection> {
     let mut added = 0;
     for station in new {
@@ -132,6 +135,7 @@ fn add(list: &mut SavedStations, new: &[SavedStation], total: usize) -> Result<C
         if total + added >= ALL_STATIONS_MAX {
             return Err(Denial::Full("stations on this server", ALL_STATIONS_MAX).into());
         }
+
         list.last_id += 1;
         list.stations.push(SavedStation { id: list.last_id, ..station.clone() });
         added += 1;
@@ -148,11 +152,11 @@ fn edit(list: &mut SavedStations, changes: &log::StationEdit) -> Result<(), Reje
         homepage: changes.homepage.clone().unwrap_or(old.homepage),
         ..old
     };
-
     check(&station)?;
-    if let Some(other) =
-        list.stations.iter().find(|it| it.url == station.url && it.id != station.id)
-    {
+
+    let duplicate =
+        list.stations.iter().find(|other| other.url == station.url && other.id != station.id);
+    if let Some(other) = duplicate {
         let message = format!("this address is saved as {} already; edit that station", other.name);
         return Err(Rejection::other(ErrorCode::Invalid, message));
     }
@@ -172,7 +176,8 @@ fn position(list: &SavedStations, id: u64) -> Result<usize, Rejection> {
     found.ok_or_else(|| Rejection::other(ErrorCode::ItemUnknown, message))
 }
 
-/// A node parses the address before it proposes the change, and again before it fetches it.
+/// Checks only the texts of a station. A node parses the address before it proposes the change, and
+/// again before it fetches the station.
 fn check(station: &SavedStation) -> Result<(), Malformed> {
     check_text("a station's name", NAME_BYTES_MAX, &station.name)?;
     check_text("a station's address", URL_BYTES_MAX, &station.url)?;

@@ -59,7 +59,8 @@ impl Feature for WishLists {
         }
     }
 
-    /// Their own list, with the most wanted first, and what they have wished for.
+    /// Exports a person's own list, with the most wanted songs first, and the songs that they have
+    /// wished for.
     fn export(&self, core: &Core, user: &User) -> Vec<Field> {
         let name = |person: &String| {
             Value::text(User::parse(person).as_ref().map_or("", |user| core.name_of(user)))
@@ -92,14 +93,14 @@ impl WishLists {
         list.map(|list| list.wishes.as_slice()).unwrap_or_default()
     }
 
-    /// What a person has wished for. Looks at all lists.
+    /// The songs that a person has wished for. This looks at all lists.
     pub fn wishes_by(&self, user: &User) -> Vec<&StoredWish> {
         let person = user.to_string();
         let all = self.0.values().flat_map(|list| &list.wishes);
         all.filter(|wish| wish.by.contains(&person)).collect()
     }
 
-    /// Answers with the id of the wish.
+    /// Adds a wish to a host's list, and returns its id.
     pub(in crate::shard) fn wish(
         &mut self,
         core: &Core,
@@ -115,7 +116,7 @@ impl WishLists {
         self.add(&host, text, by, party.now_unix)
     }
 
-    /// Answers with the number of wishes that have changed.
+    /// Removes or withdraws wishes, and returns how many have changed.
     pub(in crate::shard) fn remove_wishes(
         &mut self,
         core: &Core,
@@ -133,7 +134,8 @@ impl WishLists {
         Ok(self.remove(&host, ids, by))
     }
 
-    /// Whose list a change is for: the owner of the room, or the sender if it names no room.
+    /// The host whose list a change is for: the owner of the room, or the sender if the change
+    /// names no room.
     fn host_for(&self, core: &Core, room: &str, by: &Author) -> Result<User, Rejection> {
         if room.is_empty() {
             let is_guest = by.id().is_some_and(|id| core.is_guest(id));
@@ -142,6 +144,7 @@ impl WishLists {
             }
             return Ok(User::of(by));
         }
+
         let code = &RoomCode::parse(room).map_err(Malformed::from)?;
         core.expect_role(code, by, Role::Guest)?;
         let message = "this room has no owner who could read a wish";
@@ -149,6 +152,8 @@ impl WishLists {
         owner.ok_or_else(|| Rejection::other(ErrorCode::Invalid, message))
     }
 
+    /// Adds a person's wish. If the list has a wish with the same text, their name is added to that
+    /// one.
     fn add(
         &mut self,
         host: &User,
@@ -158,6 +163,7 @@ impl WishLists {
     ) -> Result<Id, Rejection> {
         let mut list = self.copy_of(host);
         let person = User::of(by).to_string();
+
         let known = list.wishes.iter().position(|wish| wish.text.eq_ignore_ascii_case(text));
         if let Some(wish) = known.map(|at| &list.wishes[at])
             && (wish.by.contains(&person) || wish.by.len() >= NAMES_MAX)
@@ -169,6 +175,7 @@ impl WishLists {
         if own >= OWN_WISHES_MAX && person != list.host {
             return Err(full(OWN_WISHES_MAX, "wishes from one person"));
         }
+
         let at = known.unwrap_or(list.wishes.len());
         if known.is_none() {
             self.expect_space(&list)?;
@@ -184,20 +191,24 @@ impl WishLists {
         Ok(id)
     }
 
-    /// The host removes whole wishes, and others only their own name.
+    /// The host removes whole wishes. Anybody else removes only their own name, and a wish is
+    /// removed when it has no names left.
     fn remove(&mut self, host: &User, ids: &[u64], by: &Author) -> Count {
         let mut list = self.copy_of(host);
         let person = User::of(by).to_string();
         let is_host = person == list.host;
+
         let mut removed = 0;
         list.wishes.retain_mut(|wish| {
-            if !(ids.contains(&wish.id) && (is_host || wish.by.contains(&person))) {
+            let is_affected = ids.contains(&wish.id) && (is_host || wish.by.contains(&person));
+            if !is_affected {
                 return true;
             }
             removed += 1;
-            wish.by.retain(|other| !is_host && *other != person);
-            !wish.by.is_empty()
+            wish.by.retain(|other| *other != person);
+            !is_host && !wish.by.is_empty()
         });
+
         if removed > 0 {
             self.put(list);
         }
@@ -218,7 +229,9 @@ impl WishLists {
         if list.wishes.len() >= WISHES_MAX {
             return Err(full(WISHES_MAX, "wishes on a list"));
         }
-        if self.0.values().map(|it| it.wishes.len().max(1)).sum::<usize>() >= ALL_WISHES_MAX {
+
+        let total: usize = self.0.values().map(|other| other.wishes.len().max(1)).sum();
+        if total >= ALL_WISHES_MAX {
             return Err(full(ALL_WISHES_MAX, "wishes on this server"));
         }
         Ok(())
@@ -229,10 +242,13 @@ impl WishLists {
     fn forget(&mut self, user: &User) {
         let person = user.to_string();
         self.0.remove(&person);
+
         for list in self.0.clone().values() {
             if list.wishes.iter().any(|wish| wish.by.contains(&person)) {
                 let mut list = StoredWishList::clone(list);
-                list.wishes.iter_mut().for_each(|wish| wish.by.retain(|other| *other != person));
+                for wish in &mut list.wishes {
+                    wish.by.retain(|other| *other != person);
+                }
                 self.put(list);
             }
         }

@@ -12,12 +12,14 @@ use crate::shard::features::orders::RoomOrders;
 use crate::shard::features::{Act, View};
 use crate::shard::{Core, Times};
 
-/// An operation that appends events takes the evenings back, because they follow each event.
+/// An operation that appends events takes the evenings as an argument, because every event updates
+/// them.
 pub(in crate::shard) trait Context: Deref<Target = Core> {
     fn view(&self) -> View<'_>;
 
     fn orders(&self) -> &RoomOrders;
 
+    /// Appends an event to a room that exists, without any check.
     fn append(
         &mut self,
         evenings: &mut Evenings,
@@ -27,6 +29,7 @@ pub(in crate::shard) trait Context: Deref<Target = Core> {
         times: Times,
     ) -> Event;
 
+    /// Validates and applies a command. The caller has checked the rights.
     fn edit(
         &mut self,
         evenings: &mut Evenings,
@@ -36,17 +39,21 @@ pub(in crate::shard) trait Context: Deref<Target = Core> {
         times: Times,
     ) -> Result<Vec<Event>, Rejection>;
 
+    /// Postpones a room's expiry.
     fn mark_used(&mut self, code: &RoomCode, times: Times);
 
     /// Makes the room's last clear final.
     fn forget_clear(&mut self, code: &RoomCode);
 
+    /// If an announcement is playing, clears all but the song that follows it. Returns `None` if
+    /// there is no such song.
     fn clear_after_announced_song(
         &mut self,
         evenings: &mut Evenings,
         act: Act<'_>,
     ) -> Option<Vec<Event>>;
 
+    /// Restores the announcements that a clear has just removed.
     fn keep_announcements(
         &mut self,
         evenings: &mut Evenings,
@@ -54,6 +61,7 @@ pub(in crate::shard) trait Context: Deref<Target = Core> {
         act: Act<'_>,
     ) -> Vec<Event>;
 
+    /// Undoes the room's last clear. Returns the events, and how many requests came back.
     fn undo_clear(
         &mut self,
         evenings: &mut Evenings,

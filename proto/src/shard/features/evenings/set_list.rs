@@ -1,5 +1,5 @@
-//! What a room has played this evening. Its history is too short for that, and has neither times
-//! nor upvotes.
+//! The set list: the songs that a room has played this evening. The room's history is too short for
+//! that, and has neither times nor upvotes.
 //!
 //! Songs begin without an event, so the set list catches up just before the room or its order
 //! changes.
@@ -16,16 +16,17 @@ use crate::shard::{Core, Times};
 use crate::time::{Flicks, SharedTime};
 use crate::wire::log::v1::{RecordPlays, SetListSong};
 
-/// The length of a set list, which is more than a day of music.
+/// The maximum length of a set list, which is more than a day of music.
 const SONGS_MAX: usize = 500;
+/// Longer titles and names are truncated.
 const TEXT_BYTES_MAX: usize = 200;
 /// Every listener reports its plays, but one report in this interval is enough to date the set
 /// list.
 const DATED_EVERY_SECS: i64 = 60;
 
 impl Evenings {
-    /// Who requested an entry, or which list it came from. Both are empty if the set list has not
-    /// recorded it.
+    /// Describes an entry as a song of the set list, which says who requested it or which list it
+    /// came from. Both are empty if the set list has not recorded that.
     pub fn origin_of(
         &self,
         core: &Core,
@@ -34,12 +35,13 @@ impl Evenings {
         entry: &Entry,
     ) -> SetListSong {
         let evening = self.get(code);
-        let listed = evening.and_then(|it| it.songs.iter().rfind(|song| song.entry == entry.id.0));
+        let listed =
+            evening.and_then(|evening| evening.songs.iter().rfind(|song| song.entry == entry.id.0));
         // The stored order still has the songs that have ended since the last event.
         listed.cloned().unwrap_or_else(|| set_list_song(core, orders, code, entry, SharedTime(0)))
     }
 
-    /// Follows an event just before it is appended.
+    /// Updates a room's evening for an event, just before the event is appended.
     pub(in crate::shard) fn follow_evening(
         &mut self,
         view: View<'_>,
@@ -53,22 +55,21 @@ impl Evenings {
             _ => times.audible,
         };
         self.extend_set_list(view.core, orders, code, until);
+
         match *kind {
             // A removed song leaves the set list, as it leaves the history. It may have been
             // removed because it is not meant for guests.
-            EventKind::Removed { entry }
-                if self
-                    .last_listed(code)
-                    .is_some_and(|it| it.entry == entry.0 && it.ended.is_none()) =>
-            {
-                self.edit_evening(view.core, code, |evening| drop(evening.songs.pop()));
+            EventKind::Removed { entry } if self.is_open_in_set_list(code, entry) => {
+                self.edit_evening(view.core, code, |evening| {
+                    evening.songs.pop();
+                });
             }
             EventKind::Closed => self.keep_only_recap(view, code),
             _ => {}
         }
     }
 
-    /// Adds the songs that begin between the room's last event and `until`. It can be repeated.
+    /// Adds the songs that begin between the room's last event and `until`. This is idempotent.
     pub(in crate::shard) fn extend_set_list(
         &mut self,
         core: &Core,
@@ -85,16 +86,13 @@ impl Evenings {
             return;
         }
 
-        // What somebody hears alone is their history, which they can turn off.
+        // Songs that somebody hears alone are not listed. They belong to that person's history,
+        // which can be turned off.
         let is_alone = room.member_count() == 0 && core.is_personal(code);
         let spans = room.spans(room.last_effective()).take_while(|span| span.from < until);
         for span in spans.take(SONGS_MAX).collect::<Vec<_>>() {
-            self.list_span(
-                core,
-                orders,
-                code,
-                &Span { playing: span.playing && !is_alone, ..span },
-            );
+            let span = Span { playing: span.playing && !is_alone, ..span };
+            self.list_span(core, orders, code, &span);
         }
     }
 
@@ -108,10 +106,17 @@ impl Evenings {
         times: Times,
     ) -> bool {
         self.extend_set_list(core, orders, code, times.audible);
-        let last = self.last_listed(code);
-        last.is_some_and(|it| it.entry == entry.0 && it.ended.is_none())
+        self.is_open_in_set_list(code, entry)
     }
 
+    /// Whether an entry is the last song of the set list, and has no end time yet.
+    fn is_open_in_set_list(&self, code: &RoomCode, entry: EntryId) -> bool {
+        self.last_listed(code).is_some_and(|song| song.entry == entry.0 && song.ended.is_none())
+    }
+
+    /// Records the calendar date of a set list, and drops its earlier songs if the cluster was off
+    /// for a long break.
+    ///
     /// Shared time stands still while all nodes are off. Reports of plays carry the date, and so
     /// reveal such a break.
     pub(in crate::shard) fn date_set_list(
@@ -122,6 +127,7 @@ impl Evenings {
     ) {
         let Ok(code) = RoomCode::parse(&report.room) else { return };
         let Some(evening) = self.get(&code) else { return };
+
         let heard = evening.heard;
         let passed_secs = report.now_unix.saturating_sub(evening.heard_unix);
         if passed_secs < DATED_EVERY_SECS || evening.songs.is_empty() {
@@ -131,26 +137,35 @@ impl Evenings {
         let running_secs = (now.as_millis() - SharedTime(heard).as_millis()) / 1000;
         let was_off =
             evening.heard_unix != 0 && passed_secs.saturating_sub(running_secs) >= BREAK_SECS;
+
         self.edit_evening(core, &code, |evening| {
-            evening.songs.retain(|song| !was_off || song.began > heard);
+            if was_off {
+                evening.songs.retain(|song| song.began > heard);
+            }
             evening.heard = now.0;
             evening.heard_unix = report.now_unix;
         });
     }
 
+    /// Adds one span of the room's timeline to the set list. The span ends the last song and begins
+    /// a new one, unless it continues that song.
     fn list_span(&mut self, core: &Core, orders: &RoomOrders, code: &RoomCode, span: &Span) {
         let last = self.last_listed(code);
-        if last.is_some_and(|it| span.from.0 < it.ended.unwrap_or(it.began)) {
+        let is_listed = last.is_some_and(|song| span.from.0 < song.ended.unwrap_or(song.began));
+        if is_listed {
             return;
         }
-        let long = Flicks::from_secs(BREAK_SECS);
-        let is_after_break = last.is_some_and(|it| span.from.since(SharedTime(it.began)) >= long);
-        let open = last.filter(|it| it.ended.is_none()).map(|it| it.entry);
+
+        let long_break = Flicks::from_secs(BREAK_SECS);
+        let is_after_break =
+            last.is_some_and(|song| span.from.since(SharedTime(song.began)) >= long_break);
+        let open = last.filter(|song| song.ended.is_none()).map(|song| song.entry);
         if open == span.entry.as_ref().map(|entry| entry.id.0) && !is_after_break {
             return;
         }
 
-        let heard = span.entry.as_ref().filter(|it| span.playing && !it.added_by.is_announcement());
+        let heard =
+            span.entry.as_ref().filter(|entry| span.playing && !entry.added_by.is_announcement());
         let song = heard.map(|entry| set_list_song(core, orders, code, entry, span.from));
         if open.is_none() && song.is_none() {
             return;
@@ -160,6 +175,7 @@ impl Evenings {
             if let Some(last) = evening.songs.last_mut() {
                 last.ended = last.ended.or(Some(span.from.0));
             }
+
             let Some(song) = song else { return };
             if is_after_break {
                 evening.songs = Vec::new();
@@ -171,6 +187,7 @@ impl Evenings {
     }
 }
 
+/// Describes an entry that began at `began`, for a set list.
 pub(super) fn set_list_song(
     core: &Core,
     orders: &RoomOrders,
@@ -188,9 +205,11 @@ pub(super) fn set_list_song(
     let is_request =
         row.as_ref().map_or(order.is_none(), |row| row.id.key().is_none() && !row.is_from_list);
     let by = Some(&entry.added_by).filter(|by| is_request && !by.is_automatic());
-    let is_of_list = order.and_then(|it| it.row_of(entry.id)?.key()).is_some();
+
+    let is_of_list = order.and_then(|order| order.row_of(entry.id)?.key()).is_some();
     let names_list = is_of_list && core.level >= FeatureLevel::CONTROLS;
-    let list = if names_list { order.and_then(|it| it.list()) } else { None };
+    let list = if names_list { order.and_then(|order| order.list()) } else { None };
+
     let of_track = || core.library.items_of(entry.track).next().map(|item| item.id);
     SetListSong {
         entry: entry.id.0,
@@ -208,6 +227,7 @@ pub(super) fn set_list_song(
     }
 }
 
+/// Truncates a text to [`TEXT_BYTES_MAX`], at a character boundary.
 fn shortened(text: &str) -> String {
     let mut ends = (0..=text.len().min(TEXT_BYTES_MAX)).rev();
     ends.find_map(|end| text.get(..end)).unwrap_or_default().to_owned()

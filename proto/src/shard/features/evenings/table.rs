@@ -11,22 +11,24 @@ use crate::settings::Cap;
 use crate::shard::Core;
 use crate::wire::log::v1::{SetListSong, StoredEvening, StoredLastSong, StoredRecap};
 
-/// The weights of a song and of a reader: round numbers above what each takes in memory.
+/// What a song and a reader count against the budget: round numbers above their sizes in memory.
 const SONG_BYTES: u64 = 1024;
 const READER_BYTES: u64 = 128;
 /// Set lists grow by themselves, so they must not use up the rooms' budget. They get this fraction
 /// of it in addition.
 const BUDGET_DIVISOR: u64 = 4;
 
-/// Empty below [`FeatureLevel::DAILY`](crate::level::FeatureLevel::DAILY). A clone shares all of
-/// it.
+/// The evening of each room. This is empty below
+/// [`FeatureLevel::DAILY`](crate::level::FeatureLevel::DAILY). Clones share all data.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Evenings {
     rooms: OrdMap<RoomCode, Arc<StoredEvening>>,
+    /// What all evenings count against the budget.
     bytes: u64,
 }
 
 impl Evenings {
+    /// Changes a room's evening, and then brings all evenings back within the budget.
     pub(super) fn edit_evening(
         &mut self,
         core: &Core,
@@ -38,8 +40,9 @@ impl Evenings {
             evening.changed = changed;
             edit(evening);
         });
-        let budget = ((core.settings.cap(Cap::StateMib) as u64) << 20) / BUDGET_DIVISOR;
-        self.shrink_to(budget);
+
+        let state_bytes = (core.settings.cap(Cap::StateMib) as u64) << 20;
+        self.shrink_to(state_bytes / BUDGET_DIVISOR);
     }
 
     pub(super) fn get(&self, code: &RoomCode) -> Option<&StoredEvening> {
@@ -69,6 +72,7 @@ impl Evenings {
         Some(evening)
     }
 
+    /// Changes or creates a room's evening. One that is empty afterwards is not stored.
     fn edit(&mut self, code: &RoomCode, edit: impl FnOnce(&mut StoredEvening)) {
         let new = || Arc::new(StoredEvening { room: code.to_string(), ..Default::default() });
         let mut evening = self.remove(code).unwrap_or_else(new);
@@ -79,34 +83,47 @@ impl Evenings {
         }
     }
 
-    /// Past the budget, the oldest quarter goes at once, so that this rarely looks at all rooms.
+    /// Drops the oldest set lists and recaps if they exceed the budget. It frees a quarter of the
+    /// budget at once, so that it rarely has to look at all rooms.
     fn shrink_to(&mut self, budget: u64) {
         if self.bytes <= budget {
             return;
         }
-        let mut oldest: Vec<_> = self.iter().map(|(code, it)| (it.changed, code.clone())).collect();
+
+        let mut oldest: Vec<_> =
+            self.iter().map(|(code, evening)| (evening.changed, code.clone())).collect();
         oldest.sort_unstable();
+
         for (_, code) in oldest {
             if self.bytes <= budget / 4 * 3 {
                 return;
             }
-            self.edit(&code, |it| (it.songs, it.recap, it.earlier_recap) = Default::default());
+            self.edit(&code, |evening| {
+                evening.songs = Vec::new();
+                evening.recap = None;
+                evening.earlier_recap = None;
+            });
         }
     }
 
-    /// Their requests remain, as by "someone". The recap of a closed room goes with its last
-    /// reader.
+    /// Erases a person's name. Their requests remain, and are attributed to "someone". The recap of
+    /// a closed room is deleted with its last reader.
     pub(super) fn forget(&mut self, user: &User) {
         let person = user.to_string();
         let someone = User::new(None, FORGOTTEN_NAME).to_string();
+
         for (code, _) in self.clone().iter().filter(|(_, evening)| mentions(evening, &person)) {
             self.edit(code, |evening| {
-                evening.recap.take_if(|it| it.readers.len() == 1 && it.readers[0].person == person);
+                evening
+                    .recap
+                    .take_if(|recap| recap.readers.len() == 1 && recap.readers[0].person == person);
+
                 let mut lists = vec![&mut evening.songs];
                 for recap in evening.recap.iter_mut().chain(&mut evening.earlier_recap) {
                     recap.readers.retain(|reader| reader.person != person);
                     lists.push(&mut recap.songs);
                 }
+
                 for song in lists.into_iter().flatten().filter(|song| song.by == person) {
                     song.by.clone_from(&someone);
                 }
@@ -127,6 +144,7 @@ impl Evenings {
     }
 }
 
+/// What an evening counts against the budget.
 fn bytes(evening: &StoredEvening) -> u64 {
     let recaps = evening.recap.iter().chain(&evening.earlier_recap).map(|recap| {
         SONG_BYTES * (1 + recap.songs.len() as u64) + READER_BYTES * recap.readers.len() as u64
@@ -145,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_oldest_set_lists_make_space_and_their_requests_stay_closed() {
+    fn the_oldest_set_lists_are_evicted_and_their_requests_stay_closed() {
         let mut evenings = Evenings::default();
         let code = RoomCode::from_random;
         for room in 0..5 {
@@ -156,7 +174,9 @@ mod tests {
             });
             evenings.shrink_to(4 * SONG_BYTES);
         }
-        let songs = [0, 1, 2, 4].map(|room| evenings.get(&code(room)).map(|it| it.songs.len()));
+
+        let songs =
+            [0, 1, 2, 4].map(|room| evenings.get(&code(room)).map(|evening| evening.songs.len()));
         assert_eq!(songs, [Some(0), None, Some(1), Some(1)]);
         assert_eq!(Evenings::from_wire(&evenings.to_wire()), Ok(evenings));
     }

@@ -10,12 +10,14 @@ use crate::shard::features::View;
 use crate::shard::features::orders::RoomOrders;
 use crate::shard::{Applied, Core, Times};
 
-/// An operation that reads guest access or appends events takes it back as an argument.
+/// An operation that reads guest access or appends events takes the [`GuestAccess`] as an argument,
+/// because the context does not contain it.
 pub(in crate::shard) trait Context: Deref<Target = Core> {
     fn view<'a>(&'a self, guest_access: &'a GuestAccess) -> View<'a>;
 
     fn orders(&self) -> &RoomOrders;
 
+    /// Appends an event to a room that exists, without any check.
     fn append(
         &mut self,
         guest_access: &mut GuestAccess,
@@ -25,6 +27,7 @@ pub(in crate::shard) trait Context: Deref<Target = Core> {
         times: Times,
     ) -> Event;
 
+    /// Brings the queues of the rooms in `applied` in step with their orders.
     fn settle_orders(
         &mut self,
         guest_access: &mut GuestAccess,
@@ -32,8 +35,9 @@ pub(in crate::shard) trait Context: Deref<Target = Core> {
         times: Times,
     );
 
+    /// Corrects the end times of the recap's songs that were cut short.
     fn end_recap_songs(&mut self, code: &RoomCode, times: Times);
 
-    /// Has a room's radio go on as a radio of the whole library.
+    /// Turns a room's radio into a radio of the whole library.
     fn widen_radio(&mut self, code: &RoomCode);
 }

@@ -23,8 +23,8 @@ impl GuestAccess {
         })
     }
 
-    /// A guest is sent only the events after this revision. `None`: the person is not a guest of
-    /// the room.
+    /// The room's revision when a guest arrived. They are sent only the events after it. Returns
+    /// `None` if the person is not a guest of the room.
     pub fn arrival_revision(
         &self,
         core: &Core,
@@ -44,10 +44,9 @@ impl GuestAccess {
     ) -> Option<Arc<Room>> {
         let room = core.room(code)?;
         let is_hidden = |entry| self.is_before_arrival(core, person, code, entry);
-        let cut = self
-            .arrival(core, person, code)
-            .and_then(|(_, it)| room.without_past(it.at, is_hidden));
-        Some(cut.map_or_else(|| room.clone(), Arc::new))
+        let arrival = self.arrival(core, person, code);
+        let shortened = arrival.and_then(|(_, arrival)| room.without_past(arrival.at, is_hidden));
+        Some(shortened.map_or_else(|| room.clone(), Arc::new))
     }
 
     /// The plays of a room that a person is shown, summed over its listeners.
@@ -60,17 +59,24 @@ impl GuestAccess {
     ) -> Vec<Play> {
         let histories = plays.room(code).into_iter().flat_map(|room| room.histories());
         let mut merged = Play::merged(histories.flat_map(History::iter));
-        if core.has_household_rules() && person.is_some_and(|id| core.is_guest(id)) {
-            let own = plays.history(code, &key_of(&Author::new(person, "")));
-            let visit = self.arrival(core, person, code).zip(self.room_seen_by(core, person, code));
-            merged.retain(|play| {
-                let entry = EntryId(play.entry);
-                own.is_some_and(|own| own.item_of(play.entry).is_some())
-                    || visit.as_ref().is_some_and(|((_, arrival), room)| {
-                        entry >= arrival.next_entry || room.entry(entry).is_some()
-                    })
-            });
+        let is_guest = core.has_household_rules() && person.is_some_and(|id| core.is_guest(id));
+        if !is_guest {
+            return merged;
         }
+
+        // A guest sees the entries that they have heard themselves, those that were added since
+        // their arrival, and those that their copy of the room has.
+        let own = plays.history(code, &key_of(&Author::new(person, "")));
+        let arrival = self.arrival(core, person, code).map(|(_, arrival)| arrival);
+        let room = self.room_seen_by(core, person, code);
+        merged.retain(|play| {
+            if own.is_some_and(|own| own.item_of(play.entry).is_some()) {
+                return true;
+            }
+            let Some((arrival, room)) = arrival.zip(room.as_ref()) else { return false };
+            let entry = EntryId(play.entry);
+            entry >= arrival.next_entry || room.entry(entry).is_some()
+        });
         merged
     }
 
@@ -83,8 +89,8 @@ impl GuestAccess {
         track: TrackId,
     ) -> bool {
         let played = core.room(code).into_iter().flat_map(|room| room.history());
-        let hidden = played.filter(|it| {
-            it.track == track && self.is_before_arrival(core, Some(person), code, it.id)
+        let hidden = played.filter(|entry| {
+            entry.track == track && self.is_before_arrival(core, Some(person), code, entry.id)
         });
         core.uses.entries_in(track, code) > hidden.count()
     }
@@ -97,9 +103,10 @@ impl GuestAccess {
         room: &Room,
         times: Times,
     ) -> bool {
-        let last = self
-            .arrival(core, person, room.code())
-            .and_then(|_| room.history_at(times.effective_in(room)).pop());
+        if self.arrival(core, person, room.code()).is_none() {
+            return false;
+        }
+        let last = room.history_at(times.effective_in(room)).pop();
         last.is_some_and(|entry| self.is_before_arrival(core, person, room.code(), entry.id))
     }
 }

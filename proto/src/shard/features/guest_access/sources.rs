@@ -9,7 +9,7 @@ use crate::command::Rejection;
 use crate::convert::Malformed;
 use crate::error_code::ErrorCode;
 use crate::event::{Event, EventKind};
-use crate::ids::{PersonId, RoomCode};
+use crate::ids::{EntryId, PersonId, RoomCode};
 use crate::level::FeatureLevel;
 use crate::library::{Scope, Selection, Source, SourceId, Viewer};
 use crate::rules::Role;
@@ -19,8 +19,8 @@ use crate::shard::{Applied, Core, Outcome, Times};
 use crate::wire::log::v1 as log;
 
 impl GuestAccess {
-    /// What songs are chosen from on a person's behalf: by a radio, autoplay, a mix or the list of
-    /// all songs.
+    /// The viewer with which songs are chosen on a person's behalf: by a radio, autoplay, a mix or
+    /// the list of all songs.
     pub fn automatic_viewer(
         &self,
         view: View<'_>,
@@ -34,7 +34,8 @@ impl GuestAccess {
         viewer
     }
 
-    /// The restricted sources that a person may use, and whether each is open to a room.
+    /// The restricted sources that a person may use. Each comes with its id, and with whether it is
+    /// open to the guests of this room.
     pub fn restricted_sources<'a>(
         &self,
         view: View<'a>,
@@ -58,9 +59,12 @@ impl GuestAccess {
         if !core.has_household_rules() {
             return scope;
         }
+
         for (id, source) in core.library.all_sources() {
             let is_barred = source.accounts.is_some() && !self.is_open_to(id, code);
-            scope.barred.extend(is_barred.then_some(id));
+            if is_barred {
+                scope.barred.insert(id);
+            }
             if is_barred || source.is_dropped {
                 scope.sources.remove(&Some(id));
             }
@@ -68,15 +72,19 @@ impl GuestAccess {
         scope
     }
 
-    /// What the automatic songs of a room must be within, whoever started them. `None`: there is no
-    /// such limit.
+    /// The scope that limits the automatic songs of a room, whoever started them. Returns `None` if
+    /// the room has no guests, or if they may hear everything.
     pub(in crate::shard::features) fn guest_scope(
         &self,
         core: &Core,
         code: &RoomCode,
     ) -> Option<Scope> {
-        let all = self.has_guests(core, code).then(|| core.own_scope(None, true))?;
-        Some(self.for_guests(core, all.clone(), code)).filter(|scope| *scope != all)
+        if !self.has_guests(core, code) {
+            return None;
+        }
+        let everything = core.own_scope(None, true);
+        let scope = self.for_guests(core, everything.clone(), code);
+        if scope == everything { None } else { Some(scope) }
     }
 
     /// Withdraws the automatic songs that are no longer allowed, because a guest has come or a
@@ -94,13 +102,17 @@ impl GuestAccess {
         if has_source_changed {
             codes.extend(self.0.keys().cloned());
         }
+
         for code in codes {
             let events = self.withdraw_withheld(cx, &code, times.without_lead());
             cx.end_recap_songs(&code, times.without_lead());
-            applied.events.extend((!events.is_empty()).then_some((code, events)));
+            if !events.is_empty() {
+                applied.events.push((code, events));
+            }
         }
     }
 
+    /// Sets which restricted sources a room's owner opens to its guests. All others are closed.
     pub(in crate::shard) fn open_sources(
         &mut self,
         cx: &mut dyn Context,
@@ -110,9 +122,11 @@ impl GuestAccess {
         let Proposal { sender, times, applied, .. } = proposal;
         let code = &RoomCode::parse(&open.room).map_err(Malformed::from)?;
         cx.expect_role(code, &sender.author, Role::Owner)?;
+
         let mut named = self.restricted_sources(cx.view(self), sender.author.id(), code);
         named.retain(|(_, source, _)| open.names.contains(&source.name));
-        if open.names.iter().any(|name| named.iter().all(|(_, source, _)| source.name != *name)) {
+        let is_unknown = |name: &String| named.iter().all(|(_, source, _)| source.name != *name);
+        if open.names.iter().any(is_unknown) {
             let message = "you have no restricted source of this name; `jam library status` lists the sources";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
@@ -120,12 +134,14 @@ impl GuestAccess {
         let ids = named.into_iter().map(|(id, ..)| id).collect();
         self.edit(code, |guests| guests.open = ids);
         let mut events = self.withdraw_withheld(cx, code, times);
+
         // The new revision makes the leader and the clients read the list again.
         events.push(cx.append(self, code, EventKind::OrderChanged, &Author::upkeep(), times));
         applied.events.push((code.clone(), events));
         Ok(())
     }
 
+    /// Removes a room's automatic songs that are not meant for its guests.
     fn withdraw_withheld(
         &mut self,
         cx: &mut dyn Context,
@@ -134,6 +150,8 @@ impl GuestAccess {
     ) -> Vec<Event> {
         let Some(scope) = self.guest_scope(cx, code) else { return Vec::new() };
         hide_seed(cx, code, &scope);
+
+        // An order drops such songs in every update, and is updated if its room is in `update`.
         if cx.orders().stored_order(code).is_some() {
             let mut update = Applied {
                 events: vec![(code.clone(), Vec::new())],
@@ -145,27 +163,33 @@ impl GuestAccess {
 
         let room = &cx.rooms[code];
         let at = times.effective_in(room);
-        let mut picks = if cx.level >= FeatureLevel::TRUST {
+        let mut picks: Vec<EntryId> = if cx.level >= FeatureLevel::TRUST {
             // A radio does not know the picks that came again by repeat or by *Previous*.
-            let queue = room.queue_at(at).into_iter().enumerate();
-            queue.filter(|(_, it)| it.added_by.is_automatic()).map(|(at, it)| (at, it.id)).collect()
+            let queue = room.queue_at(at).into_iter();
+            queue.filter(|entry| entry.added_by.is_automatic()).map(|entry| entry.id).collect()
         } else {
-            cx.library.radio.room(code).map(|it| it.queued(room, at)).unwrap_or_default()
+            let queued = cx.library.radio.room(code).map(|radio| radio.queued(room, at));
+            queued.unwrap_or_default().into_iter().map(|(_, entry)| entry).collect()
         };
-
-        picks.retain(|(_, id)| {
-            room.entry(*id).is_some_and(|it| cx.is_track_outside(&scope, it.track))
+        picks.retain(|id| {
+            room.entry(*id).is_some_and(|entry| cx.is_track_outside(&scope, entry.track))
         });
-        // The current one goes last, so that none of the others begins.
-        let removals = picks.into_iter().rev().map(|(_, entry)| EventKind::Removed { entry });
-        removals.map(|kind| cx.append(self, code, kind, &Author::upkeep(), times)).collect()
+
+        // The current one is removed last, so that none of the others begins.
+        let mut events = Vec::new();
+        for entry in picks.into_iter().rev() {
+            let removed = EventKind::Removed { entry };
+            events.push(cx.append(self, code, removed, &Author::upkeep(), times));
+        }
+        events
     }
 
     fn has_guests(&self, core: &Core, code: &RoomCode) -> bool {
         self.0.get(code).is_some_and(|guests| guests.arrivals.keys().any(|id| core.is_guest(*id)))
     }
 
-    /// A renamed folder stays open to its rooms.
+    /// Opens the source `new` to every room that `old` is open to, so that a renamed folder stays
+    /// open.
     pub(in crate::shard) fn open_like(&mut self, new: SourceId, old: SourceId) {
         for (code, guests) in self.0.clone() {
             if guests.open.contains(&old) {
@@ -179,17 +203,17 @@ impl GuestAccess {
     }
 }
 
-/// A radio is named after its seed. If that is withheld, it goes on as a radio of the whole
-/// library.
+/// A radio is named after its seed. If the seed is outside the scope, this turns the radio into one
+/// of the whole library.
 fn hide_seed(cx: &mut dyn Context, code: &RoomCode, scope: &Scope) {
-    let is_outside =
-        match cx.library.radio.station(code).and_then(|station| Selection::parse(&station.seed)) {
-            Some(Selection::Song(id)) => cx.library.item(id).is_some_and(|it| !scope.includes(it)),
-            Some(Selection::Group(group)) => {
-                !cx.library.items_in(group).any(|it| scope.includes(it))
-            }
-            _ => false,
-        };
+    let seed = cx.library.radio.station(code).and_then(|station| Selection::parse(&station.seed));
+    let is_outside = match seed {
+        Some(Selection::Song(id)) => cx.library.item(id).is_some_and(|item| !scope.includes(item)),
+        Some(Selection::Group(group)) => {
+            !cx.library.items_in(group).any(|item| scope.includes(item))
+        }
+        _ => false,
+    };
     if is_outside {
         cx.widen_radio(code);
     }

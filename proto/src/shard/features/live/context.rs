@@ -4,18 +4,25 @@ use crate::event::Event;
 use crate::shard::features::{Act, Rooms};
 use crate::wire::log::v1::DeferredSong;
 
-/// A station works with the order of its room, whose requests interrupt it.
+/// Requests interrupt a station, so live sound needs some operations of its room's order. In each
+/// of them, `first` is the lowest number of a request that counts as new.
 pub(in crate::shard) trait Context: Rooms {
+    /// Gives the room an order, if it has none.
     fn ensure_order(&mut self, act: Act<'_>) -> Vec<Event>;
 
+    /// Makes the first new request current, if one is ready. Returns the events, and the song that
+    /// has made way for it.
     fn defer_for_request(
         &mut self,
         first: u64,
         act: Act<'_>,
     ) -> Option<(Vec<Event>, Option<DeferredSong>)>;
 
+    /// Moves the new requests ahead of all older ones.
     fn bring_requests_forward(&mut self, first: u64, act: Act<'_>) -> Vec<Event>;
 
+    /// Seeks to the position of a deferred song once it is current again, and then clears
+    /// `deferred`.
     fn return_to_deferred(
         &mut self,
         deferred: &mut Option<DeferredSong>,

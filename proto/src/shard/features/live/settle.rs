@@ -1,8 +1,9 @@
-//! Has live sound follow what else happens in its room: requests, chosen songs, the last song, and
-//! its starter's rights.
+//! Adjusts live sound to whatever else happens in its room: requests, chosen songs, the last song,
+//! and changes of its starter's rights.
 //!
-//! Many operations can start a song, and none of them knows of live sound. So this looks at the
-//! room after each of them, and its events take effect at the same instant as theirs.
+//! Many operations can start a song, and none of them knows about live sound. So this module looks
+//! at the room after each operation, and its events take effect at the same instant as the
+//! operation's.
 
 use super::{Context, LiveRooms, append_live};
 use crate::author::Author;
@@ -44,27 +45,34 @@ impl LiveRooms {
         if self.0.is_empty() {
             return;
         }
+
         let cluster = Author::default();
         for index in 0..applied.events.len() {
+            // A room may be listed several times. It is settled once, after its last events.
             let code = applied.events[index].0.clone();
-            if !self.0.contains_key(&code)
-                || applied.events[index + 1..].iter().any(|(later, _)| *later == code)
-            {
+            let is_listed_again =
+                || applied.events[index + 1..].iter().any(|(later, _)| *later == code);
+            if !self.0.contains_key(&code) || is_listed_again() {
                 continue;
             }
+
             let own = applied.events.iter().filter(|(room, _)| *room == code);
-            let kinds: Vec<&EventKind> = own.flat_map(|(_, all)| all).map(|it| &it.kind).collect();
+            let kinds: Vec<&EventKind> =
+                own.flat_map(|(_, events)| events).map(|event| &event.kind).collect();
             let happened = Happened {
                 has_jumped: kinds.iter().any(|kind| matches!(kind, EventKind::Jumped { .. })),
                 has_only_played: kinds.iter().all(|kind| matches!(kind, EventKind::Played)),
             };
+
             let act = Act { code: &code, by: &cluster, times: times.without_lead() };
-            applied.events[index].1.extend(self.settle_room(cx, happened, act));
+            let settled = self.settle_room(cx, happened, act);
+            let (_, events) = &mut applied.events[index];
+            events.extend(settled);
         }
     }
 
     /// The rooms in which the requests that interrupted a station are over or about to be, each
-    /// with that time.
+    /// with the time at which they end.
     pub fn ending_interruptions(
         &self,
         view: View<'_>,
@@ -78,17 +86,20 @@ impl LiveRooms {
             if !is_interrupted && stored.deferred.is_none() {
                 return None;
             }
+
             let is_over = |order: Order| {
-                is_interrupted && !order.is_at_request_since(stored.first_request)
+                let has_left_requests =
+                    is_interrupted && !order.is_at_request_since(stored.first_request);
+                has_left_requests
                     || stored.deferred.as_ref().is_some_and(|song| order.is_back_at(song))
             };
+
+            // They may be over already, or when the current song ends.
             let present = now.max(room.last_effective());
             let song_end = room.at(present).until.filter(|end| *end <= now + ANNOUNCED_AHEAD);
             let mut times = [present].into_iter().chain(song_end);
-            Some((
-                code.clone(),
-                times.find(|at| orders.order_at(view, code, *at).is_some_and(is_over))?,
-            ))
+            let end = times.find(|at| orders.order_at(view, code, *at).is_some_and(is_over))?;
+            Some((code.clone(), end))
         };
         self.0.keys().filter_map(ending).collect()
     }
@@ -109,14 +120,12 @@ impl LiveRooms {
         if !self.0.contains_key(act.code) {
             return Vec::new();
         }
+
         let at = within_range(at);
         let latest = act.times.stamp + ANNOUNCED_AHEAD;
         let audible = if at > act.times.stamp { at.min(latest) } else { act.times.audible };
-        self.settle_room(
-            cx,
-            Happened::default(),
-            Act { times: Times { audible, ..act.times }, ..act },
-        )
+        let act = Act { times: Times { audible, ..act.times }, ..act };
+        self.settle_room(cx, Happened::default(), act)
     }
 
     fn settle_room(
@@ -135,12 +144,14 @@ impl LiveRooms {
             }
             Some(live) => Vec::from_iter(keep_queue_waiting(cx, live, happened, act)),
         };
-        let mut deferred = self.0.get(act.code).and_then(|it| it.deferred.clone());
+
+        let mut deferred = self.0.get(act.code).and_then(|stored| stored.deferred.clone());
         events.extend(cx.return_to_deferred(&mut deferred, act));
         self.edit_live(cx, act.code, |stored| stored.deferred = deferred);
         events
     }
 
+    /// Decides whether a station or the queue is heard, after a change of either.
     fn settle_station(
         &mut self,
         cx: &mut dyn Context,
@@ -152,23 +163,30 @@ impl LiveRooms {
         let at = act.times.effective_in(room);
         let is_playing = room.is_playing();
         let Some(order) = cx.orders().order_at(cx.view(), act.code, at) else { return Vec::new() };
+
         let first = self.0[act.code].first_request;
         let is_at_request = order.is_at_request_since(first);
         let is_interrupted = live.hold == Some(Hold::Interrupted);
+
         let (change, live) = match live.hold {
+            // The requests that interrupted the station are still playing.
             _ if is_interrupted && is_at_request => return cx.bring_requests_forward(first, act),
+            // They are over, so the station returns.
             _ if is_interrupted && !happened.has_jumped => {
-                // Any that were left behind now wait like the older ones. In an empty queue, they
-                // only lack their copy.
+                // New requests that have not played now wait like the older ones. If the queue is
+                // empty, they only lack their copies, and so still count as new.
                 if order.current.is_some() {
                     self.edit_live(cx, act.code, |stored| stored.first_request = order.next_row);
                 }
-                match is_playing {
-                    true => (Change::Resumed, live.resumed(at)),
-                    false => (Change::Held, live.held(Hold::Paused, at)),
+                if is_playing {
+                    (Change::Resumed, live.resumed(at))
+                } else {
+                    (Change::Held, live.held(Hold::Paused, at))
                 }
             }
+            // A new request has begun to play.
             _ if is_playing && is_at_request => return interrupt(cx, &live, first, act),
+            // A plain *Play* resumes a station that is on hold.
             Some(_) if is_playing && happened.has_only_played => {
                 (Change::Resumed, live.resumed(at))
             }
@@ -196,6 +214,7 @@ impl LiveRooms {
         if order.is_at_request_since(first) {
             return interrupt(cx, live, first, act);
         }
+
         let Some((mut events, deferred)) = cx.defer_for_request(first, act) else {
             return Vec::new();
         };
@@ -205,6 +224,8 @@ impl LiveRooms {
     }
 }
 
+/// Whether live sound may go on. It ends with its starter's right to it.
+///
 /// A station has no end of its own, so the last song ends it.
 fn may_continue(core: &Core, evenings: &Evenings, live: &Live, code: &RoomCode) -> bool {
     let is_too_late = live.kind == Kind::Station && evenings.are_requests_closed(code);
@@ -224,6 +245,7 @@ fn keep_queue_waiting(
     if !room.is_playing() {
         return None;
     }
+
     if live.hold.is_some() && happened.has_only_played {
         let resumed = live.resumed(act.times.effective_in(room));
         return Some(append_live(cx, Change::Resumed, resumed, act));
@@ -231,7 +253,7 @@ fn keep_queue_waiting(
     Some(append_live(cx, Change::SongDeferred, Live { resumes_queue: true, ..live }, act))
 }
 
-/// Holds the station, and so starts the current song, which is a request.
+/// Puts the station on hold, which starts the current song. That song is a request.
 fn interrupt(cx: &mut dyn Context, live: &Live, first: u64, act: Act<'_>) -> Vec<Event> {
     let held = live.held(Hold::Interrupted, act.times.effective_in(&cx.rooms[act.code]));
     let mut events = cx.bring_requests_forward(first, act);

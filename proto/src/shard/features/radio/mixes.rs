@@ -15,7 +15,8 @@ const KINDS: [&str; 3] = ["daily", "weekly", "new"];
 const MIXES_OF_A_KIND_MAX: usize = 6;
 
 impl Radio {
-    /// If two nodes make the mixes of a period at once, the first wins, and both answer with those.
+    /// Stores the sender's mixes of one kind. If two nodes compute the mixes of a period at once,
+    /// the first to store them wins, and both answer with those.
     pub(in crate::shard) fn store_mixes(
         &mut self,
         store: &log::StoreMixes,
@@ -54,13 +55,14 @@ impl Radio {
     }
 }
 
-/// Features belong to items, so they outlast the copy.
+/// Stores the audio features of a track. They belong to its items, so they outlast the copy.
 pub(in crate::shard) fn set_audio_features(
     cx: &mut dyn Context,
     set: &log::SetFeatures,
 ) -> Result<(), Rejection> {
     let track = TrackId::from_wire(&set.track).map_err(Malformed::from)?;
-    for id in cx.library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
+    let items: Vec<ItemId> = cx.library.items_of(track).map(|item| item.id).collect();
+    for id in items {
         cx.radio_mut().features.insert(id, set.features);
     }
     Ok(())

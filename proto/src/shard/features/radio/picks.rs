@@ -1,4 +1,5 @@
-//! Automatic songs in a queue. They stay behind all others, and the reason for each is its note.
+//! *Picks*: the automatic songs in a queue. They stay behind all other songs, and the note of each
+//! says why it was picked.
 
 use std::sync::Arc;
 
@@ -21,9 +22,12 @@ use crate::shard::features::{Act, Position, View};
 use crate::shard::{Applied, Core, Times};
 use crate::wire::log::v1 as log;
 
+/// A character takes up to four bytes in UTF-8.
+const REASON_BYTES_MAX: usize = 4 * NOTE_CHARS_MAX;
+
 impl Radio {
-    /// What a room's automatic songs are chosen from: what the person who started its radio may
-    /// play there, or else its owner.
+    /// The viewer with which a room's automatic songs are chosen. It sees what the person who
+    /// started the room's radio may play there, or else what the room's owner may.
     #[doc(hidden)]
     pub fn radio_viewer(&self, view: View<'_>, code: &RoomCode) -> Option<Viewer> {
         let person = match &self.room(code)?.station {
@@ -34,7 +38,8 @@ impl Radio {
     }
 }
 
-/// Answers with the room's revision and the new entry.
+/// Queues a pick, and starts a radio with it if the change asks for that. Returns the room's
+/// revision and the new entry.
 pub(in crate::shard) fn pick_song(
     cx: &mut dyn Context,
     pick: &log::PickSong,
@@ -44,25 +49,29 @@ pub(in crate::shard) fn pick_song(
     let code = &RoomCode::parse(&pick.room).map_err(Malformed::from)?;
     let by = &sender.author;
     let text: String = pick.reason.chars().take(NOTE_CHARS_MAX).collect();
-    check_text("the reason for a pick", 4 * NOTE_CHARS_MAX, &text).map_err(Malformed::from)?;
-    let song = cx.view().item_song(
-        &expect_pick(cx.view(), cx.orders(), cx.evenings(), code, pick, by, times)?,
-        ItemId(pick.item),
-    )?;
-    let author = if pick.start.is_some() { RADIO.into() } else { picker(cx, code) };
+    check_text("the reason for a pick", REASON_BYTES_MAX, &text).map_err(Malformed::from)?;
+    let viewer = expect_pick(cx.view(), cx.orders(), cx.evenings(), code, pick, by, times)?;
+    let song = cx.view().item_song(&viewer, ItemId(pick.item))?;
+
+    let author = if pick.start.is_some() { RADIO.into() } else { author_of_picks(cx, code) };
     let (entry, event) = cx.enqueue(code, song, Position::Before(None), &author, times)?;
     let mut events = vec![event];
     // A room at its limit of notes still gets the song.
     let note = Command::Note { entry, text };
     events.extend(cx.edit(code, &note, &author, times).unwrap_or_default());
+
     if let Some(log::StartStation { seed, title, now }) = pick.start.clone() {
+        // The radio replaces whatever else has filled the queue.
         events.extend(cx.end_background(code, by, times));
         events.extend(cx.end_list(Act { code, by, times }));
         events.extend(withdraw_picks(cx, code, Some(entry), times));
+
         let room = &cx.rooms[code];
         let current = room.at(times.effective_in(room)).entry.map(|entry| entry.id);
         let play = if now { Command::Jump { entry } } else { Command::Play { entry: current } };
+        // The radio starts even if the room refuses the command.
         events.extend(cx.edit(code, &play, by, times).unwrap_or_default());
+
         cx.radio_mut().set_station(code, Station { id: entry, seed, title, by: by.clone() });
         cx.mark_used(code, times);
     }
@@ -70,11 +79,14 @@ pub(in crate::shard) fn pick_song(
     let room = Arc::clone(&cx.rooms[code]);
     cx.radio_mut().add_pick(&room, entry, times.effective_in(&room));
     cx.mark_item_used(ItemId(pick.item), times.aged);
+
     let revision = events.last().map_or(0, |event| event.revision.0);
     applied.events.push((code.clone(), events));
     Ok(Revised { revision, value: entry })
 }
 
+/// Checks that a person may start a radio, or that the leader's pick is still due. Returns the
+/// viewer that must be able to play the song.
 fn expect_pick(
     view: View<'_>,
     orders: &RoomOrders,
@@ -96,13 +108,16 @@ fn expect_pick(
     }
 
     evenings.expect_requests_open(code)?;
-    let both = view.library.radio.room(code).zip(view.room(code));
-    let (radio, room) = both.ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
+    let radio_and_room = view.library.radio.room(code).zip(view.room(code));
+    let (radio, room) = radio_and_room.ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
+
+    // The count of picks keeps a failover from adding a song twice.
     let is_due = radio.picks == pick.picks && radio.needs_pick(room, times.effective_in(room));
-    // A list may have been started while the pick was copied.
+    // A list may have been started while the pick's song was being copied.
     let is_early = radio.station.is_none()
         && orders.stored_order(code).is_some()
         && orders.has_unqueued_songs(view, code, times.audible);
+
     let stale = Rejection::Stale { number: pick.picks, last: radio.picks };
     if !is_due || is_early {
         return Err(stale);
@@ -110,7 +125,8 @@ fn expect_pick(
     view.library.radio.radio_viewer(view, code).ok_or(stale)
 }
 
-/// Applies the part of a change that concerns automatic songs, around the rest of it.
+/// Applies a change of a room's library settings. Autoplay and the end of a radio are handled here,
+/// and the context applies the rest.
 pub(in crate::shard) fn change_room_and_radio(
     cx: &mut dyn Context,
     change: &log::ChangeRoomLibrary,
@@ -130,6 +146,7 @@ pub(in crate::shard) fn change_room_and_radio(
     if let Some(is_on) = change.autoplay {
         cx.radio_mut().set_autoplay(code, is_on);
     }
+
     let mut events = if stops { end_station(cx, code, times) } else { Vec::new() };
     events.extend(settle_picks(cx, code, times));
     if !events.is_empty() {
@@ -149,16 +166,14 @@ pub(in crate::shard) fn settle_all_picks(
     }
 }
 
-/// Withdraws a room's picks if they no longer belong there, or else keeps them last. It moves
-/// rather than inserts, because fair turns leave a moved entry where it is and go on sorting the
-/// others.
+/// Withdraws a room's picks if they no longer belong there, or else keeps them last.
+///
+/// It moves the picks to the end rather than inserting other songs ahead of them, because fair
+/// turns leave a moved entry where it is and go on sorting the others.
 fn settle_picks(cx: &mut dyn Context, code: &RoomCode, times: Times) -> Vec<Event> {
-    if cx
-        .library
-        .radio
-        .station(code)
-        .is_some_and(|it| cx.expect_role(code, &it.by, Role::Dj).is_err())
-    {
+    // A radio ends when the person who started it is no longer a DJ.
+    let station = cx.library.radio.station(code);
+    if station.is_some_and(|station| cx.expect_role(code, &station.by, Role::Dj).is_err()) {
         return end_station(cx, code, times);
     }
 
@@ -170,17 +185,24 @@ fn settle_picks(cx: &mut dyn Context, code: &RoomCode, times: Times) -> Vec<Even
         return withdraw_picks(cx, code, None, times);
     }
 
-    // An order has its picks last.
+    // An order keeps its picks last by itself.
     if cx.orders().stored_order(code).is_some() {
         return Vec::new();
     }
     let waiting = radio.waiting(room, at);
-    let by = picker(cx, code);
-    if waiting.first().is_none_or(|(first, _)| first + waiting.len() == room.queue_len_at(at)) {
+    let are_last = waiting
+        .first()
+        .is_none_or(|(position, _)| position + waiting.len() == room.queue_len_at(at));
+    if are_last {
         return Vec::new();
     }
-    let moves = waiting.into_iter().map(|(_, entry)| EventKind::Moved { entry, before: None });
-    moves.map(|kind| cx.append(code, kind, &by, times)).collect()
+
+    let by = author_of_picks(cx, code);
+    let mut events = Vec::new();
+    for (_, entry) in waiting {
+        events.push(cx.append(code, EventKind::Moved { entry, before: None }, &by, times));
+    }
+    events
 }
 
 /// Ends a room's radio, if it has one, and removes its waiting songs.
@@ -197,22 +219,30 @@ pub(in crate::shard) fn end_station(
     events
 }
 
+/// Removes a room's waiting picks. `kept` is a new pick that the radio does not know yet, and that
+/// stays.
 fn withdraw_picks(
     cx: &mut dyn Context,
     code: &RoomCode,
     kept: Option<EntryId>,
     times: Times,
 ) -> Vec<Event> {
-    let both = cx.library.radio.room(code).zip(cx.room(code));
-    let waiting = both.map(|(radio, room)| radio.waiting(room, times.effective_in(room)));
-    let removals = waiting.into_iter().flatten().map(|(_, entry)| EventKind::Removed { entry });
-    let by = picker(cx, code);
-    let mut events: Vec<_> = removals.map(|kind| cx.append(code, kind, &by, times)).collect();
+    let waiting = match cx.library.radio.room(code).zip(cx.room(code)) {
+        Some((radio, room)) => radio.waiting(room, times.effective_in(room)),
+        None => Vec::new(),
+    };
+
+    let by = author_of_picks(cx, code);
+    let mut events = Vec::new();
+    for (_, entry) in waiting {
+        events.push(cx.append(code, EventKind::Removed { entry }, &by, times));
+    }
     events.extend(cx.drop_picks(code, kept, times));
     events
 }
 
-/// Learns from a person's command, just before its event is appended.
+/// Updates a room's radio for a person's command, just before its event is appended. Skips count
+/// against their songs.
 pub(in crate::shard) fn record_feedback(
     cx: &mut dyn Context,
     code: &RoomCode,
@@ -222,6 +252,7 @@ pub(in crate::shard) fn record_feedback(
 ) {
     let radio = cx.library.radio.room(code);
     let is_pick = |entry| radio.is_some_and(|radio| radio.entries.contains(&entry));
+
     match *kind {
         EventKind::Skipped { entry } => record_skip(cx, code, entry, by, times),
         EventKind::Voted { entry, votes, needed } if votes >= needed => {
@@ -239,20 +270,23 @@ pub(in crate::shard) fn record_feedback(
     }
 }
 
-/// A skip in the last quarter of a song says nothing against it.
+/// Counts a skip against a song. A skip in the last quarter of the song does not count.
 fn record_skip(cx: &mut dyn Context, code: &RoomCode, id: EntryId, by: &Author, times: Times) {
     let room = &cx.rooms[code];
     let Some(entry) = room.entry(id) else { return };
-    let item = cx.library.items_of(entry.track).find(|it| !it.is_hidden).map(|it| it.id);
+    let item = cx.library.items_of(entry.track).find(|item| !item.is_hidden).map(|item| item.id);
     let Some(item) = item else { return };
+
     let now = room.at(times.effective_in(room));
-    if now.entry.is_some_and(|it| it.id == id) && now.position.0 > entry.length().0 / 4 * 3 {
+    let is_current = now.entry.is_some_and(|current| current.id == id);
+    if is_current && now.position.0 > entry.length().0 / 4 * 3 {
         return;
     }
+
     let is_recorded = cx.plays().privacy(by).history && check_user_name(by).is_ok();
     cx.radio_mut().add_skip(code, is_recorded.then(|| User::of(by)), item);
 }
 
-fn picker(core: &Core, code: &RoomCode) -> Author {
+fn author_of_picks(core: &Core, code: &RoomCode) -> Author {
     Author::from(if core.library.radio.station(code).is_some() { RADIO } else { AUTOPLAY })
 }
