@@ -1,4 +1,4 @@
-// Building elements. Text from outside only ever becomes a text node.
+// Helpers that build elements. Strings always become text nodes, so outside text is never parsed as markup.
 
 import { BASE } from '../net/base.js';
 import { changes, watch } from '../state/app.js';
@@ -8,60 +8,85 @@ import { icon } from './icons.js';
 /** @typedef {import('./icons.js').IconName} IconName */
 
 /**
+ * Creates an element. Falsy children are left out, so a child can be written as `condition && child`.
  * @template {keyof HTMLElementTagNameMap} Tag
  * @param {Tag} tag
- * @param {string | Partial<HTMLElementTagNameMap[Tag]>} properties A string is its class.
+ * @param {string | Partial<HTMLElementTagNameMap[Tag]>} properties A string is short for `{ className }`.
  * @param {...(Child | Child[])} children
  * @returns {HTMLElementTagNameMap[Tag]}
  */
 export function h(tag, properties, ...children) {
   const element = document.createElement(tag);
   if (properties) Object.assign(element, typeof properties === 'string' ? { className: properties } : properties);
-  element.append(...present(children));
+  element.append(...flattenChildren(children));
   return element;
 }
 
 /** @param {(Child | Child[])[]} children */
-const present = (children) => /** @type {(Node | string)[]} */ (children.flat().filter(Boolean));
+const flattenChildren = (children) => /** @type {(Node | string)[]} */ (children.flat().filter(Boolean));
 
-/** Replaces the children, and keeps the focus on an element of the same id. @param {Element} parent @param {...(Child | Child[])} children */
+/**
+ * Replaces the children, and keeps the focus on an element of the same id.
+ * @param {Element} parent
+ * @param {...(Child | Child[])} children
+ */
 export function fill(parent, ...children) {
-  const focused = parent.contains(document.activeElement) && document.activeElement?.id;
-  parent.replaceChildren(...present(children));
-  if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
+  const focusedId = parent.contains(document.activeElement) && document.activeElement?.id;
+  parent.replaceChildren(...flattenChildren(children));
+  if (focusedId) document.getElementById(focusedId)?.focus({ preventScroll: true });
 }
 
-/** Leaves an equal text alone, so that a screen reader does not repeat it. @param {Element} element @param {string} text */
+/**
+ * Sets an element's text only if it differs, so that a screen reader does not repeat it.
+ * @param {Element} element
+ * @param {string} text
+ */
 export function write(element, text) {
   if (element.textContent !== text) element.textContent = text;
 }
 
 /**
- * A part that is built again whenever its key changes.
- * @param {AbortSignal | undefined} signal
- * @param {() => unknown} key
+ * Fills `parent` with the result of `build`, now and whenever the result of `key` changes. Returns `parent`.
+ * @param {AbortSignal | undefined} signal Stops the updates. Without it, they last as long as the page.
+ * @param {() => unknown} key Its results are compared as JSON.
  * @param {() => Child | Child[]} build
  * @param {HTMLElement} parent
  */
 export function live(signal, key, build, parent = h('div', 'contents')) {
   const isNew = changes();
-  watch(signal, () => isNew([key()]) && fill(parent, build()));
+  watch(signal, () => {
+    if (isNew([key()])) fill(parent, build());
+  });
   return parent;
 }
 
-/** Whether the shell shows around the view. It does not before the first view, or around a gate. */
+/** Whether the shell is shown around the view. It is hidden before the first view, and around a `gate` or the wall. */
 export const isFramed = () => document.body.classList.contains('framed');
 
-/** @param {string} path @param {string} className @param {...(Child | Child[])} children */
+/**
+ * A link to a path within the app.
+ * @param {string} path
+ * @param {string} className
+ * @param {...(Child | Child[])} children
+ */
 export const link = (path, className, ...children) => h('a', { href: BASE + path, className }, ...children);
 
 /** @typedef {(event: MouseEvent) => unknown} Handler */
 
-/** @param {string} label @param {Handler} onclick @param {Partial<HTMLButtonElement> & {glyph?: IconName}} more */
+/**
+ * @param {string} label
+ * @param {Handler} onclick
+ * @param {Partial<HTMLButtonElement> & {glyph?: IconName}} more
+ */
 export const button = (label, onclick, { glyph, ...more } = {}) =>
   h('button', { type: 'button', onclick, ...more }, glyph && icon(glyph), label);
 
-/** @param {IconName} name @param {string} label @param {Handler | null} onclick @param {Partial<HTMLButtonElement>} more */
+/**
+ * @param {IconName} name
+ * @param {string} label
+ * @param {Handler | null} onclick
+ * @param {Partial<HTMLButtonElement>} more
+ */
 export const iconButton = (name, label, onclick, { className = '', ...more } = {}) =>
   h(
     'button',
@@ -69,35 +94,61 @@ export const iconButton = (name, label, onclick, { className = '', ...more } = {
     icon(name),
   );
 
-/** Parts with dots between them, each with its own writing direction. @param {Child[]} parts */
+/**
+ * Joins the parts that are not empty with dots. Each part keeps its own writing direction.
+ * @param {Child[]} parts
+ */
 export const dotted = (parts) =>
   parts
     .filter(Boolean)
     .flatMap((part) => [' · ', h('bdi', '', part)])
     .slice(1);
 
-/** A name above quieter details. @param {Child} name @param {...Child} details */
+/**
+ * Two lines of text: a bold name, and below it the details in a muted colour.
+ * @param {Child} name
+ * @param {...Child} details
+ */
 export const lines = (name, ...details) =>
   h('span', 'lines', h('b', '', h('bdi', '', name)), h('span', 'quiet', dotted(details)));
 
-/** Gives an element a hue that follows from a text. @param {HTMLElement} element @param {string} text */
+/**
+ * Gives an element a hue that is a hash of a text.
+ * @param {HTMLElement} element
+ * @param {string} text
+ */
 export function tint(element, text) {
-  element.style.setProperty('--hue', `${[...text].reduce((hue, char) => (31 * hue + char.charCodeAt(0)) % 360, 0)}`);
+  const hue = [...text].reduce((hash, char) => (31 * hash + char.charCodeAt(0)) % 360, 0);
+  element.style.setProperty('--hue', `${hue}`);
   return element;
 }
 
-/** @param {string} name */
+/**
+ * A person's initial on a coloured background.
+ * @param {string} name
+ */
 export const avatar = (name) =>
   tint(h('span', { className: 'avatar', ariaHidden: 'true' }, [...name][0]?.toUpperCase()), name);
 
-/** @param {string} title @param {...Child} actions */
+/**
+ * @param {string} title
+ * @param {...Child} actions
+ */
 export const heading = (title, ...actions) => h('div', 'heading', h('h1', { dir: 'auto' }, title), ...actions);
 
-/** @param {string} title @param {Child} action @param {...(Child | Child[])} children */
+/**
+ * @param {string} title
+ * @param {Child} action
+ * @param {...(Child | Child[])} children
+ */
 export const section = (title, action, ...children) =>
   h('section', '', h('div', 'heading', h('h2', '', title), action), ...children);
 
-/** Links to sibling views. @param {Record<string, string>} labels By path. @param {string} current */
+/**
+ * A row of links to sibling views.
+ * @param {Record<string, string>} labels Keyed by path.
+ * @param {string} current The path to highlight.
+ */
 export const chips = (labels, current) =>
   h(
     'div',

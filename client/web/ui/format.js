@@ -1,18 +1,34 @@
 // Numbers and times as text.
 
-/** @param {number} count @param {string} one */
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+
+/**
+ * Formats a count with its noun, as `1 song` or `1,200 songs`.
+ * @param {number} count
+ * @param {string} one
+ */
 export const counted = (count, one, many = `${one}s`) => `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
 
-/** As `3:07` or `1:03:07`. @param {number} ms */
+/**
+ * Formats a length or a position as `3:07` or `1:03:07`.
+ * @param {number} ms
+ */
 export function minutes(ms) {
-  const part = (/** @type {number} */ unitMs) => `${Math.floor(ms / unitMs) % 60}`.padStart(2, '0');
-  return `${ms < 3.6e6 ? Math.floor(ms / 60_000) : `${Math.floor(ms / 3.6e6)}:${part(60_000)}`}:${part(1000)}`;
+  const twoDigits = (/** @type {number} */ unitMs) => `${Math.floor(ms / unitMs) % 60}`.padStart(2, '0');
+  const seconds = twoDigits(1000);
+  if (ms < HOUR_MS) return `${Math.floor(ms / MINUTE_MS)}:${seconds}`;
+  return `${Math.floor(ms / HOUR_MS)}:${twoDigits(MINUTE_MS)}:${seconds}`;
 }
 
-/** As `1 h 12 min`. @param {number} ms */
+/**
+ * Formats a length as `12 min` or `1 h 12 min`.
+ * @param {number} ms
+ */
 export function duration(ms) {
-  const all = Math.round(ms / 60_000);
-  return all < 60 ? `${all} min` : `${Math.floor(all / 60).toLocaleString('en')} h ${all % 60} min`;
+  const totalMinutes = Math.round(ms / MINUTE_MS);
+  if (totalMinutes < 60) return `${totalMinutes} min`;
+  return `${Math.floor(totalMinutes / 60).toLocaleString('en')} h ${totalMinutes % 60} min`;
 }
 
 /** @param {number} unix */
@@ -24,8 +40,11 @@ export const dateTime = (unix) =>
     minute: '2-digit',
   });
 
-/** @param {string} text */
+/**
+ * Capitalizes the first letter.
+ * @param {string} text
+ */
 export const capital = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 
-/** @type {Record<string, string>} */
+/** The labels of a room's roles, from the lowest role to the highest. @type {Record<string, string>} */
 export const ROLES = { listener: 'Listener', guest: 'Guest', dj: 'DJ', owner: 'Owner' };

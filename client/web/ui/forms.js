@@ -5,17 +5,36 @@ import { h, write } from './dom.js';
 import { dialog } from './overlays.js';
 
 /** @import {Child} from './dom.js' */
-/** @typedef {(values: Record<string, string>, submitter: string) => unknown} Submit */
+/** @typedef {(values: Record<string, string>, submitter: string) => unknown} Submit `submitter` is a button's id. */
 
-/** @param {string} label @param {string} name @param {Partial<HTMLInputElement>} more */
+const PASSWORD_CHARS_MIN = 8;
+
+/**
+ * A labelled input. It is required unless `more` says otherwise.
+ * @param {string} label
+ * @param {string} name
+ * @param {Partial<HTMLInputElement>} more
+ */
 export const field = (label, name, more = {}) =>
   h('label', 'field', label, h('input', { name, id: name, required: true, autocomplete: 'off', ...more }));
 
-/** @param {string} label @param {string} name @param {'new' | 'current'} age */
-export const passwordField = (label, name, age) =>
-  field(label, name, { type: 'password', autocomplete: `${age}-password`, minLength: age === 'new' ? 8 : 1 });
+/**
+ * @param {string} label
+ * @param {string} name
+ * @param {'new' | 'current'} kind
+ */
+export const passwordField = (label, name, kind) =>
+  field(label, name, {
+    type: 'password',
+    autocomplete: `${kind}-password`,
+    minLength: kind === 'new' ? PASSWORD_CHARS_MIN : 1,
+  });
 
-/** @param {Record<string, string>} labels By value. @param {string} chosen @param {Partial<HTMLSelectElement>} more */
+/**
+ * @param {Record<string, string>} labels Keyed by value.
+ * @param {string} chosen
+ * @param {Partial<HTMLSelectElement>} more
+ */
 export const select = (labels, chosen, more) =>
   h(
     'select',
@@ -23,7 +42,11 @@ export const select = (labels, chosen, more) =>
     Object.entries(labels).map(([value, label]) => h('option', { value, selected: value === chosen }, label)),
   );
 
-/** @param {string} label @param {HTMLElement} control */
+/**
+ * One row of a settings page: a label beside its control.
+ * @param {string} label
+ * @param {HTMLElement} control
+ */
 export function setting(label, control) {
   // A label would replace a button's own text in its accessible name.
   const isButton = control instanceof HTMLButtonElement;
@@ -31,23 +54,36 @@ export function setting(label, control) {
   return h(isButton ? 'div' : 'label', 'setting', h('span', '', label), control);
 }
 
-/** A switch that springs back if `change` fails. @param {string} label @param {string} id @param {boolean} checked @param {(isOn: boolean) => boolean | Promise<boolean>} change */
+/**
+ * A setting with a switch.
+ * @param {string} label
+ * @param {string} id
+ * @param {boolean} checked
+ * @param {(isOn: boolean) => boolean | Promise<boolean>} change If it returns false, the switch flips back.
+ */
 export function toggle(label, id, checked, change) {
   const box = h('input', { type: 'checkbox', role: 'switch', id, checked });
   box.onchange = async () => {
     const isOn = box.checked;
-    if (!(await change(isOn))) box.checked = !isOn;
+    const isApplied = await change(isOn);
+    if (!isApplied) box.checked = !isOn;
   };
   return setting(label, box);
 }
 
-/** `submit` starts inside the tap, so it may start sound. @param {Submit} submit @param {...(Child | Child[])} children */
+/**
+ * A form that shows the error if `submit` fails, and ignores further submissions while it runs.
+ * @param {Submit} submit It is called synchronously within the user's tap, so it may start sound.
+ * @param {...(Child | Child[])} children
+ */
 export function form(submit, ...children) {
   const problem = h('p', { className: 'problem', role: 'alert' });
   const element = h('form', '', ...children, problem);
+
   element.onsubmit = async (event) => {
     event.preventDefault();
     if (element.ariaBusy) return;
+
     element.ariaBusy = 'true';
     write(problem, '');
     try {
@@ -61,7 +97,13 @@ export function form(submit, ...children) {
   return element;
 }
 
-/** A form in a dialog, which closes when `submit` succeeds. @param {string} title @param {string} verb @param {Child[]} fields @param {Submit} submit */
+/**
+ * Opens a form in a dialog, which closes when `submit` succeeds.
+ * @param {string} title
+ * @param {string} verb The label of the submit button.
+ * @param {Child[]} fields
+ * @param {Submit} submit
+ */
 export function ask(title, verb, fields, submit) {
   const element = dialog(title, ({ close }) =>
     form(

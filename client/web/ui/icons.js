@@ -1,7 +1,14 @@
 // Icons as strokes on a grid of 24 by 24.
 
 const REPEAT = 'M4 12v-1a4 4 0 0 1 4-4h12l-3-3M20 12v1a4 4 0 0 1-4 4H4l3 3';
-/** @param {number} x @param {number} y @param {number} r */
+const SVG_NAMESPACE = 'http://www.w3.org/2000/svg';
+
+/**
+ * The SVG path of a circle around (x, y).
+ * @param {number} x
+ * @param {number} y
+ * @param {number} r
+ */
 export const ring = (x, y, r) => `M${x - r} ${y}a${r} ${r} 0 1 0 ${2 * r} 0a${r} ${r} 0 1 0 ${-2 * r} 0`;
 
 const PATHS = {
@@ -57,18 +64,21 @@ const PATHS = {
   globe: `${ring(12, 12, 8.5)}M4 12h16M12 3.5q7 8.5 0 17q-7-8.5 0-17`,
   jam: 'M4 10.5v3M8 7v10M12 4v16M16 8v8M20 11v2',
 };
+const SOLID_ICONS = ['play', 'pause', 'skip', 'back'];
 
 /** @typedef {keyof typeof PATHS} IconName */
 
 /** @param {IconName} name */
-export const icon = (name) => drawing(PATHS[name], ['play', 'pause', 'skip', 'back'].includes(name));
+export const icon = (name) => drawing(PATHS[name], SOLID_ICONS.includes(name));
 
 /** @param {string} outline An SVG path. */
 export function drawing(outline, isSolid = false) {
-  const [svg, path] = ['svg', 'path'].map((tag) => document.createElementNS('http://www.w3.org/2000/svg', tag));
+  const svg = document.createElementNS(SVG_NAMESPACE, 'svg');
   svg.setAttribute('viewBox', '0 0 24 24');
   svg.setAttribute('aria-hidden', 'true');
   svg.classList.toggle('solid', isSolid);
+
+  const path = document.createElementNS(SVG_NAMESPACE, 'path');
   path.setAttribute('d', outline);
   svg.append(path);
   return svg;

@@ -1,21 +1,31 @@
-// Makes each list and grid one Tab stop, and keeps the focus in a list whose focused item leaves. No view has to ask for it.
+// A roving tabindex for the whole page: each list and grid is one Tab stop, and the focus stays in a list whose focused
+// item is removed. Views need no code for this.
 
 import { VirtualList } from './list.js';
 
 const CONTAINERS = 'ul, ol, .shelf, .tiles, .letters, .shortlist, .lyrics';
-/** What is listed inside an item counts among the controls of that item. */
+/** Only the outermost lists. A list inside an item counts among the controls of that item. */
 const LISTS = `:is(${CONTAINERS}):not(:is(${CONTAINERS}) *)`;
-/** Fields keep their own stops, because they need the arrow keys. */
+/** Input fields are left out and keep their own Tab stops, because they need the arrow keys. */
 const CONTROLS = 'a[href], button, summary, [role=slider]';
-/** A rating needs the arrow keys too, and a card's button would double the way through a grid. The menu has both. */
+/**
+ * The controls that the arrow keys reach. A rating needs those keys itself, and a card's button would double the key
+ * presses through a grid, so both are left out. The item's menu offers both.
+ */
 const STOPS = `:is(${CONTROLS}):not(:disabled, [role=slider], .card > button)`;
 
-/** The index of the item that had the focus last. @type {WeakMap<Element, number>} */
-const visited = new WeakMap();
-/** Where the focus is, or was before a dialog took it. @type {{control: Element, list: HTMLElement, index: number, ancestors: Element[]} | null} */
-let last = null;
+/** For each list, the index of the item that had the focus last. @type {WeakMap<Element, number>} */
+const lastIndexes = new WeakMap();
+/**
+ * Where the focus is, or was before a dialog took it.
+ * @type {{control: Element, list: HTMLElement, index: number, ancestors: Element[]} | null}
+ */
+let lastFocus = null;
 
-/** The item of a list that an element is part of. @param {EventTarget | null} target */
+/**
+ * The list item that contains an element, together with its list and its index.
+ * @param {EventTarget | null} target
+ */
 export function itemOf(target) {
   if (!(target instanceof Element)) return null;
   const list = /** @type {HTMLElement | null} */ (target.closest(LISTS));
@@ -23,101 +33,152 @@ export function itemOf(target) {
   return list && element ? { list, element, index: indexOf(element) } : null;
 }
 
-/** @param {Element} item */
-export const indexOf = (item) =>
-  item.ariaPosInSet ? Number(item.ariaPosInSet) - 1 : [...(item.parentElement?.children ?? [])].indexOf(item);
+/**
+ * An item's index in its list. A virtual list has only some of its items in the document, and numbers them.
+ * @param {Element} item
+ */
+export function indexOf(item) {
+  if (item.ariaPosInSet) return Number(item.ariaPosInSet) - 1;
+  return [...(item.parentElement?.children ?? [])].indexOf(item);
+}
 
-/** @param {Element} element @param {string} selector */
-const within = (element, selector) =>
+/**
+ * The element itself if it matches the selector, or else its descendants that do.
+ * @param {Element} element
+ * @param {string} selector
+ */
+const selectWithin = (element, selector) =>
   /** @type {HTMLElement[]} */ (element.matches(selector) ? [element] : [...element.querySelectorAll(selector)]);
 
 /** @param {Element} element */
 const isVisible = (element) => element.checkVisibility?.() ?? element.getClientRects().length > 0;
 
-/** Those that the arrow keys reach. @param {Element} item */
-export const controlsOf = (item) => within(item, STOPS).filter(isVisible);
+/**
+ * An item's visible controls that the arrow keys reach.
+ * @param {Element} item
+ */
+export const controlsOf = (item) => selectWithin(item, STOPS).filter(isVisible);
 
-/** The control that stands for a whole item. @param {Element} item @returns {HTMLElement | undefined} */
+/**
+ * The control that stands for a whole item.
+ * @param {Element} item
+ * @returns {HTMLElement | undefined}
+ */
 export function mainControl(item) {
-  const all = within(item, STOPS);
-  return all.find((control) => control.matches('.main, .more')) ?? all.find(isVisible) ?? all[0];
+  const controls = selectWithin(item, STOPS);
+  return controls.find((control) => control.matches('.main, .more')) ?? controls.find(isVisible) ?? controls[0];
 }
 
-/** That of the first item from an index on that has one, or else of the last before it. @param {Element} list @param {number} index */
+/**
+ * The main control of the item at an index. If it has none, the later items are tried, and then the earlier ones.
+ * @param {Element} list
+ * @param {number} index
+ */
 function controlNear(list, index) {
   const items = [...list.children];
-  const start = Math.max(0, index - (items[0] ? indexOf(items[0]) : 0));
-  const item = [...items.slice(start), ...items.slice(0, start).reverse()].find(mainControl);
+  const firstIndex = items[0] ? indexOf(items[0]) : 0;
+  const start = Math.max(0, index - firstIndex);
+  const candidates = [...items.slice(start), ...items.slice(0, start).reverse()];
+  const item = candidates.find(mainControl);
   return item && mainControl(item);
 }
 
-/** @param {Element} list */
+/**
+ * Leaves exactly one control of a list in the Tab order.
+ * @param {Element} list
+ */
 function setTabStop(list) {
-  const controls = within(list, CONTROLS);
+  const controls = selectWithin(list, CONTROLS);
   const focused = controls.find((control) => control === document.activeElement);
-  const stop = focused ?? controlNear(list, visited.get(list) ?? 0);
+  const stop = focused ?? controlNear(list, lastIndexes.get(list) ?? 0);
   for (const control of controls) {
     const value = control === stop ? '0' : '-1';
     if (control.getAttribute('tabindex') !== value) control.setAttribute('tabindex', value);
   }
 }
 
-/** Moves the focus to where Tab would enter a list. @param {Element} list */
-export const enter = (list) => controlNear(list, visited.get(list) ?? 0)?.focus({ preventScroll: true });
+/**
+ * Moves the focus to where Tab would enter a list.
+ * @param {Element} list
+ */
+export const enter = (list) => controlNear(list, lastIndexes.get(list) ?? 0)?.focus({ preventScroll: true });
 
+/** Records where the focus is, for the Tab stop of its list and for `restoreFocus`. */
 function noteFocus() {
   const control = document.activeElement;
   const item = itemOf(control);
-  if (item) {
-    visited.set(item.list, item.index);
-    setTabStop(item.list);
-  }
   if (!control || !item) {
-    if (!control?.closest('dialog')) last = null;
+    if (!control?.closest('dialog')) lastFocus = null;
     return;
   }
+
+  lastIndexes.set(item.list, item.index);
+  setTabStop(item.list);
+
   const ancestors = [];
   for (let parent = item.list.parentElement; parent; parent = parent.parentElement) ancestors.push(parent);
-  last = { control, list: item.list, index: item.index, ancestors };
+  lastFocus = { control, list: item.list, index: item.index, ancestors };
 }
 
-/** Browsers drop the focus to the body when its element is removed. */
+/** Browsers move the focus to the body when its element is removed. This puts it back near where it was. */
 function restoreFocus() {
-  if (!last || last.control.isConnected || document.activeElement !== document.body) return;
-  const { list, index, ancestors } = last;
-  last = null;
-  const around = ancestors.filter((element) => element.isConnected);
-  const frame = /** @type {HTMLElement | undefined} */ (around.find((it) => it.matches('.scroller, dialog')));
+  if (!lastFocus || lastFocus.control.isConnected || document.activeElement !== document.body) return;
+  const { list, index, ancestors } = lastFocus;
+  lastFocus = null;
+
+  const remaining = ancestors.filter((element) => element.isConnected);
+  const frame = /** @type {HTMLElement | undefined} */ (
+    remaining.find((element) => element.matches('.scroller, dialog'))
+  );
   if (!frame) return;
-  // A view may build the whole list again.
-  const successors = [...around[0].querySelectorAll(LISTS)].filter((other) => other.id === list.id);
-  const now = list.isConnected ? list : successors[0];
-  const virtual = now && VirtualList.of.get(now);
+
+  // A view may have rebuilt the whole list.
+  const successors = [...remaining[0].querySelectorAll(LISTS)].filter((other) => other.id === list.id);
+  const currentList = list.isConnected ? list : successors[0];
+  const virtual = currentList && VirtualList.of.get(currentList);
   const isScrolledAway = virtual && index < virtual.total && !virtual.rows.has(index);
-  const control = now && !isScrolledAway && controlNear(now, index);
+  const control = currentList && !isScrolledAway && controlNear(currentList, index);
+
   if (!control && !frame.hasAttribute('tabindex')) frame.tabIndex = -1;
   (control || frame).focus({ preventScroll: true });
 }
 
+/** @param {FocusEvent} event */
+function handleFocusOut({ target, relatedTarget }) {
+  const list = itemOf(target)?.list;
+  // Some browsers also send this event just before they remove the element, so the check waits for that.
+  queueMicrotask(() => {
+    if (!list || !(/** @type {Element} */ (target).isConnected)) return;
+    if (!list.contains(/** @type {Node | null} */ (relatedTarget))) setTabStop(list);
+    if (!relatedTarget && !document.querySelector('dialog[open]')) noteFocus();
+  });
+}
+
+/**
+ * Restores the focus, and sets the Tab stop of each list that has changed or was added.
+ * @param {MutationRecord[]} records
+ */
+function handleMutations(records) {
+  /** @type {Set<Element>} */
+  const lists = new Set();
+  for (const { target, addedNodes } of records) {
+    const changedList = /** @type {Element} */ (target).closest(LISTS);
+    if (changedList) lists.add(changedList);
+    for (const node of addedNodes) {
+      if (!(node instanceof Element)) continue;
+      for (const addedList of selectWithin(node, LISTS)) lists.add(addedList);
+    }
+  }
+
+  restoreFocus();
+  for (const list of lists) setTabStop(list);
+}
+
 export function startRoving() {
   document.addEventListener('focusin', noteFocus);
-  document.addEventListener('focusout', ({ target, relatedTarget }) => {
-    const list = itemOf(target)?.list;
-    // Some browsers also send this just before they remove the element.
-    queueMicrotask(() => {
-      if (!list || !(/** @type {Element} */ (target).isConnected)) return;
-      if (!list.contains(/** @type {Node | null} */ (relatedTarget))) setTabStop(list);
-      if (!relatedTarget && !document.querySelector('dialog[open]')) noteFocus();
-    });
-  });
-  new MutationObserver((records) => {
-    const lists = records.flatMap(({ target, addedNodes }) => [
-      /** @type {Element} */ (target).closest(LISTS) ?? [],
-      ...[...addedNodes].map((node) => (node instanceof Element ? within(node, LISTS) : [])),
-    ]);
-    restoreFocus();
-    for (const list of new Set(lists.flat())) setTabStop(list);
-  }).observe(document.body, { childList: true, subtree: true });
+  document.addEventListener('focusout', handleFocusOut);
+  new MutationObserver(handleMutations).observe(document.body, { childList: true, subtree: true });
+
   for (const list of document.querySelectorAll(LISTS)) setTabStop(list);
   noteFocus();
 }

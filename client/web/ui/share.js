@@ -6,10 +6,15 @@ import { button, h } from './dom.js';
 import { dialog, toast } from './overlays.js';
 import { later } from './states.js';
 
-/** Light modules around the code, as its standard requires. */
+/** The width of the blank margin around a QR code, in modules, as its standard requires. */
 const QUIET_ZONE = 4;
+/** How long the URL of a downloaded file stays valid. */
+const OBJECT_URL_MS = 60_000;
 
-/** @param {string} text */
+/**
+ * Draws a QR code with one pixel per module. The node encodes it, as rows of zeros and ones.
+ * @param {string} text
+ */
 export async function qrCode(text) {
   const { rows } = await nodes.post('/web/qr', { text });
   const side = rows.length + 2 * QUIET_ZONE;
@@ -21,14 +26,18 @@ export async function qrCode(text) {
     height: side,
   });
   canvas.dataset.link = text;
-  const pen = canvas.getContext('2d');
+
+  const context = canvas.getContext('2d');
   for (const [y, row] of rows.entries()) {
-    for (const { index: x } of row.matchAll(/1/g)) pen?.fillRect(QUIET_ZONE + x, QUIET_ZONE + y, 1, 1);
+    for (const { index: x } of row.matchAll(/1/g)) context?.fillRect(QUIET_ZONE + x, QUIET_ZONE + y, 1, 1);
   }
   return canvas;
 }
 
-/** A link as text, with buttons to pass it on. @param {string} url */
+/**
+ * A link as text, with buttons to copy and share it.
+ * @param {string} url
+ */
 export function copyBox(url) {
   const text = h('input', { id: 'invite-link', readOnly: true, value: url, ariaLabel: 'Link' });
   const copy = () => {
@@ -36,12 +45,17 @@ export function copyBox(url) {
     // Unlike the Clipboard API, this also works over plain HTTP.
     toast(document.execCommand('copy') ? 'Link copied' : 'The link is selected: copy it');
   };
-  // Sharing fails when the user cancels it.
+
+  // Sharing rejects when the user cancels it, which needs no message.
   const share = 'share' in navigator && button('Share', () => navigator.share({ url }).catch(() => {}));
   return h('div', 'inline', text, button('Copy', copy, { className: 'primary' }), share);
 }
 
-/** A link as a QR code and as text, with a button to pass it on. @param {string} url @param {string} about */
+/**
+ * A link as a QR code and as text, with buttons to copy and share it.
+ * @param {string} url
+ * @param {string} about
+ */
 export async function linkBox(url, about) {
   return [
     await qrCode(url),
@@ -52,13 +66,21 @@ export async function linkBox(url, about) {
   ];
 }
 
-/** @param {string} title @param {string} path @param {string} about */
+/**
+ * Opens a dialog with the public link to a path of the app.
+ * @param {string} title
+ * @param {string} path
+ * @param {string} about
+ */
 export const showLink = (title, path, about) =>
   dialog(title, () => later(async () => linkBox(await publicLink(path), about)));
 
-/** @param {string} name @param {Blob} file */
+/**
+ * @param {string} name
+ * @param {Blob} file
+ */
 export function download(name, file) {
   const href = URL.createObjectURL(file);
   h('a', { href, download: name }).click();
-  setTimeout(() => URL.revokeObjectURL(href), 60_000);
+  setTimeout(() => URL.revokeObjectURL(href), OBJECT_URL_MS);
 }

@@ -10,38 +10,57 @@ import { icon } from './icons.js';
 
 export const loading = () => h('div', { className: 'loading', role: 'status', ariaLabel: 'Loading' }, icon('jam'));
 
-/** @param {IconName} glyph @param {string} title @param {string} about @param {...Child} actions */
+/**
+ * @param {IconName} glyph
+ * @param {string} title
+ * @param {string} about
+ * @param {...Child} actions
+ */
 export const empty = (glyph, title, about, ...actions) =>
   h('div', 'empty', icon(glyph), h('h2', '', title), h('p', 'quiet', about), h('div', 'actions', actions));
 
-/** @param {unknown} failure @param {() => unknown} retry */
+/**
+ * The error state of a view: the reason, and a button that suits it.
+ * @param {unknown} failure
+ * @param {() => unknown} retry
+ */
 export function failed(failure, retry) {
   const { code } = /** @type {{code?: string}} */ (failure);
   if (isOutdated(failure)) {
     const reload = button('Reload', () => location.reload(), { id: 'reload', className: 'primary' });
     return empty('warning', 'Jam has been updated', explain(failure), reload);
   }
+
   if (failure instanceof Error) console.error(failure);
-  const onward = ['logged_out', 'unauthenticated'].includes(code ?? '')
+  const action = ['logged_out', 'unauthenticated'].includes(code ?? '')
     ? button('Log in', () => location.assign(`${BASE}/login`), { className: 'primary' })
     : button('Try again', retry, { className: 'primary' });
-  return empty('warning', 'This could not be loaded', explain(failure), onward, link('/', 'button', 'Home'));
+  return empty('warning', 'This could not be loaded', explain(failure), action, link('/', 'button', 'Home'));
 }
 
-/** A part that loads by itself. `build` gets a function that loads it again. @param {(again: () => Promise<void>) => Promise<Child | Child[]>} build */
+/**
+ * A part that shows a loading state until `build` resolves, or an error state if it fails.
+ * @param {(reload: () => Promise<void>) => Promise<Child | Child[]>} build Gets a function that loads the part again.
+ */
 export function later(build) {
   const parent = h('div', 'contents', loading());
-  let runs = 0;
-  const run = async () => {
-    const own = ++runs;
-    const built = await build(run).catch((failure) => failed(failure, run));
-    if (own === runs) fill(parent, built);
+  let latestLoad = 0;
+  const load = async () => {
+    const thisLoad = ++latestLoad;
+    const built = await build(load).catch((failure) => failed(failure, load));
+    if (thisLoad === latestLoad) fill(parent, built);
   };
-  run();
+
+  load();
   return parent;
 }
 
-/** A view without the shell, for the ways in and out. @param {string} title @param {string} about @param {...Child} children */
+/**
+ * A full-page view without the shell, for logging in and for entering or leaving a room.
+ * @param {string} title
+ * @param {string} about
+ * @param {...Child} children
+ */
 export const gate = (title, about, ...children) =>
   h(
     'div',

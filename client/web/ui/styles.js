@@ -2,31 +2,42 @@
 
 import { FILES_URL, loadFailure } from '../net/version.js';
 
-/** @type {Map<string, Promise<unknown>>} */
+/** The sheets that have loaded or are loading, by name. @type {Map<string, Promise<unknown>>} */
 const sheets = new Map();
 
-/** Adds `styles/NAME.css` once, and resolves when it applies. A failed load is tried again by the next call. @param {string} name */
+/**
+ * Adds `styles/NAME.css` once, and resolves when it applies. A failed load is tried again by the next call.
+ * @param {string} name
+ */
 export function loadStyles(name) {
-  const loading =
-    sheets.get(name) ??
-    new Promise((onload, reject) => {
-      const link = document.createElement('link');
-      const onerror = () => {
-        sheets.delete(name);
-        link.remove();
-        loadFailure().then(reject);
-      };
-      const href = `${FILES_URL}styles/${name}.css`;
-      document.head.append(Object.assign(link, { rel: 'stylesheet', href, onload, onerror }));
-    });
+  const loading = sheets.get(name) ?? appendSheet(name);
   sheets.set(name, loading);
   return loading;
 }
 
+/** @param {string} name */
+function appendSheet(name) {
+  return new Promise((resolve, reject) => {
+    const link = document.createElement('link');
+    link.rel = 'stylesheet';
+    link.href = `${FILES_URL}styles/${name}.css`;
+    link.onload = resolve;
+    link.onerror = () => {
+      sheets.delete(name);
+      link.remove();
+      loadFailure().then(reject);
+    };
+    document.head.append(link);
+  });
+}
+
 /**
- * A module together with its sheet: `styled('party', import(…))`.
+ * Resolves with a module once its style sheet has loaded too: `styled('party', import(…))`.
  * @template Module
  * @param {string} name
  * @param {Promise<Module>} module
  */
-export const styled = async (name, module) => (await Promise.all([module, loadStyles(name)]))[0];
+export async function styled(name, module) {
+  const [loaded] = await Promise.all([module, loadStyles(name)]);
+  return loaded;
+}

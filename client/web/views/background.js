@@ -1,4 +1,4 @@
-// What runs beside the views, and loads the rest of the app while the sound can spare the link.
+// Work that runs beside the views. It also loads the rest of the app while the audio leaves bandwidth to spare.
 
 import { PlayReporter } from '../net/plays.js';
 import { isOutdated } from '../net/version.js';
@@ -11,7 +11,7 @@ import { toast } from '../ui/overlays.js';
 import { lazy, loadersForRole } from './lazy.js';
 import { notices } from './room/status.js';
 
-/** Parts of the shell that are in no view. */
+/** Each of these loads and starts a part of the shell that belongs to no view. */
 const PARTS = [
   async () => (await lazy.shortcuts()).startShortcuts(),
   async () => (await lazy.party()).startParty(),
@@ -42,7 +42,10 @@ async function loadViews() {
   once(() => isFramed() && nodes.person?.kind !== kind, loadViews);
 }
 
-/** @param {(() => Promise<unknown>)[]} loaders */
+/**
+ * Runs the loaders one at a time. It stops once the app is known to be outdated.
+ * @param {(() => Promise<unknown>)[]} loaders
+ */
 async function loadInTurn(loaders) {
   for (const load of loaders) {
     if (reloadNotice.isConnected) return;
@@ -51,14 +54,14 @@ async function loadInTurn(loaders) {
   }
 }
 
-/** The page does not reload by itself, because that would stop the music. */
+/** The page does not reload by itself after an update, because that would stop the music. */
 const reloadNotice = button('Jam has been updated. Tap to reload', () => location.reload(), {
   id: 'outdated',
   className: 'notice',
 });
 
 /**
- * A view that has not loaded is tried again when it is opened.
+ * Handles a module that failed to load in the background. It is tried again when its view is opened.
  * @param {unknown} failure
  */
 function noteFailure(failure) {
@@ -67,6 +70,7 @@ function noteFailure(failure) {
 }
 
 /**
+ * Calls `run` at the first tick at which `isDue` holds.
  * @param {() => boolean} isDue
  * @param {() => unknown} run
  */

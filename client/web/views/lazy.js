@@ -1,7 +1,7 @@
-// The modules that are not in the main bundle. `styled('NAME', import(…))` from ui/styles.js also loads styles/NAME.css.
+// The modules that are not in the main bundle. `styled('NAME', import(…))` also loads styles/NAME.css.
 //
-// The order matters. Shared code goes into the bundle of the first entry that imports it, so first views come first,
-// and what guests use comes before what they never load.
+// The order matters. Shared code goes into the bundle of the first entry that imports it. So the views that open first
+// are listed first, and the modules that guests use come before those that they never load.
 
 import { hasAccount, isGuest, nodes } from '../state/app.js';
 import { styled } from '../ui/styles.js';
@@ -61,7 +61,7 @@ const forOperators = {
   server: () => import('./account/server.js'),
 };
 
-// Tests wait for it before they stop the page's node.
+// Tests wait for this entry before they stop the page's node, so it must load last.
 const last = {
   wall: () => styled('party', import('./room/wall.js')),
 };
@@ -69,7 +69,7 @@ const last = {
 export const lazy = { ...forAll, ...forAllButGuests, ...forAccounts, ...forOperators, ...last };
 
 /**
- * The entries that the current person can use. Any other one still loads if its view is opened.
+ * The entries that the current person can use. Any other entry still loads if its view is opened.
  * @returns {(() => Promise<unknown>)[]}
  */
 export const loadersForRole = () =>

@@ -1,4 +1,4 @@
-// The tabs of a phone and the sidebar of a desktop. The sidebar gives its free height to playlists.
+// The tabs of a phone and the sidebar of a desktop. The sidebar fills its remaining height with playlists.
 
 import { currentPath } from '../state/address.js';
 import { events, hasAccount, isAdmitted, isGuest, nodes, offline, rpc } from '../state/app.js';
@@ -10,7 +10,7 @@ import { icon } from '../ui/icons.js';
 import { attempt } from '../ui/overlays.js';
 import { lazy } from './lazy.js';
 
-/** The views that have the library's tabs. */
+/** The paths at which the Library tab is highlighted. */
 const LIBRARY_PATHS = /^\/library|^\/(mix|podcasts|stations|downloads)$/;
 
 export function navigation() {
@@ -20,12 +20,16 @@ export function navigation() {
     { ariaLabel: 'Main' },
     link('/', 'brand desktop', h('span', 'logo', icon('jam')), 'Jam'),
     live(undefined, key, mainTabs),
-    live(undefined, () => [nodes.person?.id, offline.isOn, isFramed()], playlists),
+    live(undefined, () => [nodes.person?.id, offline.isOn, isFramed()], playlistSection),
     live(undefined, key, minorTabs, h('div', 'minor desktop')),
   );
 }
 
-/** @param {import('../ui/dom.js').IconName} glyph @param {string} label @param {string} path */
+/**
+ * @param {import('../ui/dom.js').IconName} glyph
+ * @param {string} label
+ * @param {string} path
+ */
 function tab(glyph, label, path, isCurrent = currentPath() === path) {
   const more = { id: `tab-${glyph}`, ariaCurrent: isCurrent ? 'page' : null };
   return Object.assign(link(path, 'tab', icon(glyph), label), more);
@@ -39,7 +43,7 @@ const mainTabs = () => [
   visit.isJam && tab('people', 'Who’s here', `/j/${visit.code}/people`),
 ];
 
-/** A phone has these on Home and under the account. */
+/** On a phone, these links are on Home and on the account page instead. */
 const minorTabs = () => [
   !isGuest() && tab('history', 'History', '/history'),
   !isGuest() && tab('stats', 'Statistics', '/stats'),
@@ -54,17 +58,18 @@ async function loadPlaylists() {
   if (!isAdmitted() || isGuest()) return;
   // The library's view of playlists reports errors.
   const found = await rpc('Playlists/List').catch(() => null);
-  if (found)
-    fill(
-      shortlist,
-      found.playlists.map(({ row }) => link(`/playlist/${row.id}`, 'row', cover(row), lines(row.title, row.artist))),
-    );
+  if (!found) return;
+  const links = found.playlists.map(({ row }) =>
+    link(`/playlist/${row.id}`, 'row', cover(row), lines(row.title, row.artist)),
+  );
+  fill(shortlist, links);
 }
 
-function playlists() {
+function playlistSection() {
   if (isGuest()) return null;
-  // The first view's requests go first.
+  // The playlists wait until the first view is shown, so that they do not delay its requests.
   if (isFramed()) loadPlaylists();
+
   const create = () => attempt(async () => (await lazy.menu()).newPlaylist());
   const title = 'Liked songs';
   const likes = link('/playlist/likes', 'row', cover({ type: 'playlist', id: 'likes', title }), lines(title));

@@ -1,4 +1,4 @@
-// Shows the view that the address names, and tears down the previous one.
+// The router. It shows the view that the address names, and tears down the previous one.
 
 import { recallInTab } from '../kept.js';
 import { BASE } from '../net/base.js';
@@ -20,7 +20,10 @@ const LOADING_AFTER_MS = 150;
 const RECONNECT_MS = 2_000;
 
 const item = async () => (await lazy.item()).itemView;
-/** By the first segment of the path, apart from Home; cluster/api/src/calls/views.rs has the same list. @type {Map<string, () => Promise<View>>} */
+/**
+ * The views by the first segment of their path, apart from Home. cluster/api/src/calls/views.rs has the same list.
+ * @type {Map<string, () => Promise<View>>}
+ */
 const VIEWS = new Map(
   Object.entries({
     search: async () => (await lazy.search()).searchView,
@@ -57,82 +60,133 @@ const VIEWS = new Map(
 const notFound = () =>
   empty('search', 'There is no such page', 'The link may be incomplete.', link('/', 'button primary', 'Home'));
 
-/** Starts what the first view needs and can have without a login. The view itself reports failures. */
+/** Splits the current path, which has the form `/SECTION/ID/PART`. Missing segments are empty. */
+function currentRoute() {
+  const [, section, id = '', part = ''] = currentPath().split('/');
+  return { section, id, part };
+}
+
+/** Starts the loads that the first view needs and that work without a login. The view itself reports failures. */
 export function prefetchRoute() {
-  const [, section, , part = ''] = currentPath().split('/');
+  const { section, part } = currentRoute();
   if (section === 'j' && !part.startsWith('screen')) prefetchEntry();
   if (!section) Promise.allSettled([lazy.home(), lazy.speakers()]);
 }
 
-/** @param {string} section @param {string} id @param {string} part @returns {Promise<View>} */
-async function choose(section, id, part) {
+/**
+ * Loads the view for a route, and resumes the room if the view needs it.
+ * @param {ReturnType<typeof currentRoute>} route
+ * @returns {Promise<View>}
+ */
+async function chooseView({ section, id, part }) {
   if (visit.isWall) visit.leave();
   if (visit.ended) return endedView;
-  if (offline.isOn && (!section || (section === 'j' && id !== 'here' && !visit.state)))
+  // Offline, the downloads replace Home and any room whose state the page does not have.
+  if (offline.isOn && (!section || (section === 'j' && id !== 'here' && !visit.state))) {
     return (await lazy.offline()).downloadsView;
-  if (hasAccount() && !offline.isOn) (await lazy.speakers()).startSpeaker();
-  if (hasAccount()) lazy.unread().then((it) => it.startInbox(), console.error);
-  if (section === 'j' && id === 'here') return (await Promise.all([lazy.localQueue(), resume()]))[0].localQueueView;
-  if (section === 'j' && id) {
-    if (part.startsWith('screen')) return (await lazy.wall()).wallView;
-    if (roomCode(id) === recallInTab('room') && !location.hash) await resume();
-    if (roomCode(id) !== visit.code || location.hash) return entryView;
-    await visit.ready;
-    return (await VIEWS.get(`j/${part}`)?.()) ?? notFound;
   }
+
+  if (hasAccount() && !offline.isOn) (await lazy.speakers()).startSpeaker();
+  if (hasAccount()) lazy.unread().then(({ startInbox }) => startInbox(), console.error);
+
+  if (section === 'j' && id) return chooseRoomView(id, part);
   if (section === 'register' || section === 'reset') return (await lazy.login()).registerView;
   if (section === 'tv') return (await lazy.waiting()).tvView;
   if (section === 'login') return (await lazy.login()).loginRoute;
   if (!isAdmitted()) return (await lazy.login()).loginView;
+
   // Home resumes the room itself, and does not wait for it.
   if (!section) return (await lazy.home()).homeView;
   const [view] = await Promise.all([VIEWS.get(section)?.(), resume()]);
   return view ?? notFound;
 }
 
-/** @param {HTMLElement} outlet */
+/**
+ * @param {string} id A room's code, or `here` for the queue of this device.
+ * @param {string} part
+ * @returns {Promise<View>}
+ */
+async function chooseRoomView(id, part) {
+  if (id === 'here') {
+    const [{ localQueueView }] = await Promise.all([lazy.localQueue(), resume()]);
+    return localQueueView;
+  }
+  if (part.startsWith('screen')) return (await lazy.wall()).wallView;
+
+  // A fragment holds an invite or a login, which the entry view handles.
+  if (roomCode(id) === recallInTab('room') && !location.hash) await resume();
+  if (roomCode(id) !== visit.code || location.hash) return entryView;
+  await visit.ready;
+  return (await VIEWS.get(`j/${part}`)?.()) ?? notFound;
+}
+
+/**
+ * Builds the view of the current address, or its error state. Resolves with null if it is left before it has loaded.
+ * @param {AbortSignal} signal
+ * @param {() => void} retry
+ */
+async function buildView(signal, retry) {
+  const route = currentRoute();
+  try {
+    const view = await chooseView(route);
+    if (signal.aborted) return null;
+    return await view({ signal, id: decodeURIComponent(route.id), query: new URLSearchParams(location.search) });
+  } catch (failure) {
+    const isUnanswered = /** @type {{code?: string} | undefined} */ (failure)?.code === UNANSWERED.code;
+    if (isUnanswered) whenReachable(signal, retry);
+    return failed(failure, retry);
+  }
+}
+
+/** @param {HTMLElement} outlet The element that holds the view. */
 export function startRoutes(outlet) {
-  /** By history entry. @type {Map<number, number>} */
+  /** Scroll positions by the key of their history entry. @type {Map<number, number>} */
   const scrolls = new Map();
-  let [life, key] = [new AbortController(), 0];
+  let controller = new AbortController();
+  let key = 0;
+
   const show = async () => {
+    // Leave the previous view.
     scrolls.set(key, outlet.scrollTop);
     if (!history.state) history.replaceState({ key: Math.random() }, '');
-    life.abort();
-    [life, key] = [new AbortController(), history.state.key];
+    controller.abort();
+    controller = new AbortController();
+    key = history.state.key;
     for (const dialog of document.querySelectorAll('dialog')) dialog.close();
-    const [{ signal }, [, section, id = '', part = '']] = [life, currentPath().split('/')];
-    const slow = setTimeout(() => signal.aborted || fill(outlet, loading()), LOADING_AFTER_MS);
+
+    const { signal } = controller;
+    const loadingTimer = setTimeout(() => {
+      if (!signal.aborted) fill(outlet, loading());
+    }, LOADING_AFTER_MS);
     changed();
-    const element = await choose(section, id, part)
-      .then((view) =>
-        signal.aborted
-          ? null
-          : view({ signal, id: decodeURIComponent(id), query: new URLSearchParams(location.search) }),
-      )
-      .catch((failure) => {
-        if (failure?.code === UNANSWERED.code) whenReachable(signal, show);
-        return failed(failure, show);
-      });
-    clearTimeout(slow);
+    const element = await buildView(signal, show);
+    clearTimeout(loadingTimer);
     if (signal.aborted || !element) return;
+
     document.body.classList.toggle('framed', !element.classList.contains('bare'));
     outlet.replaceChildren(element);
+    // Virtual lists must have their height before the scroll position is restored.
     for (const list of outlet.querySelectorAll('.virtual')) list.dispatchEvent(new Event('attached'));
     outlet.scrollTop = scrolls.get(key) ?? 0;
-    /** @type {HTMLElement} */ (outlet.querySelector('[autofocus]') ?? outlet).focus({ preventScroll: true });
+    const focusTarget = /** @type {HTMLElement} */ (outlet.querySelector('[autofocus]') ?? outlet);
+    focusTarget.focus({ preventScroll: true });
     changed();
   };
+
   for (const type of ['navigate', 'ended']) events.addEventListener(type, show);
-  // The full-screen player shares its entry's key with the view below it.
-  addEventListener('popstate', () => (history.state?.key === key ? changed() : show()));
+  addEventListener('popstate', () => {
+    // The full-screen player shares its entry's key with the view below it, which therefore stays.
+    if (history.state?.key === key) changed();
+    else show();
+  });
   document.addEventListener('click', followLink);
+
   startBackgroundWork();
   show();
 }
 
 /**
- * Calls `retry` once a node answers again. It waits for an open dialog, which a new view would close.
+ * Calls `retry` once a node answers again. It waits while a dialog is open, because a new view would close that.
  * @param {AbortSignal} signal
  * @param {() => void} retry
  */
@@ -148,7 +202,10 @@ function whenReachable(signal, retry) {
   setTimeout(check, RECONNECT_MS);
 }
 
-/** @param {MouseEvent} event */
+/**
+ * Handles a click on a link within the page, so that no new document is loaded.
+ * @param {MouseEvent} event
+ */
 function followLink(event) {
   const anchor = /** @type {Element} */ (event.target).closest('a');
   if (!anchor || anchor.target || event.defaultPrevented || event.ctrlKey || event.metaKey || event.shiftKey) return;

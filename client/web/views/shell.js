@@ -15,51 +15,65 @@ import { later } from '../ui/states.js';
 import { lazy } from './lazy.js';
 import { navigation } from './navigation.js';
 import { isExpanded, playerBar, queueContent } from './player/player.js';
-import { activity, notices, stepLabel } from './room/status.js';
+import { activity, notices, syncLabel } from './room/status.js';
 
-/** Each status makes a node ask all the others. */
+/** Polls are rare, because each status request makes a node ask all the others. */
 const SPLIT_POLL_MS = 30_000;
+/** The paths at which the header has a Back button. */
+const DETAIL_PATHS = /^\/(album|artist|genre|song|playlist|similar|mix|podcasts|episode|people)\/|^\/lyrics/;
 
+/** Whether there is room for the queue panel beside the view. */
 const wide = matchMedia('(min-width: 1180px)');
 wide.onchange = changed;
 
 export function shell() {
   const outlet = h('main', { id: 'view', className: 'scroller', tabIndex: -1 });
-  // Below the view, so that other people's actions move nothing under a finger.
+  // This is below the view, so that other people's actions move nothing under a finger.
   const news = h('p', { id: 'activity', role: 'status' });
   const parts = [navigation(), h('div', { id: 'center' }, header(), outlet, news), queuePanel()];
   watch(undefined, () => {
     write(news, visit.isJam && !decks.local ? activity() : '');
     for (const part of parts) part.inert = isExpanded();
   });
-  takeDrops();
+
+  acceptDroppedFiles();
   return { root: h('div', { id: 'app' }, parts, playerBar(), toasts), outlet };
 }
 
-/** The room's name, and below it the state of the sound if that is news. */
+/** The room's name, which opens the room switcher, and below it the state of the sound. */
 function roomTitle() {
   const name = h('b', { id: 'room-name', dir: 'auto' });
+  watch(undefined, () => write(name, visit.state?.name || (isGuest() ? 'Jams' : 'My music')));
+
   const onclick = () => attempt(async () => (await lazy.switcher()).openSwitcher());
   const switcher = h('button', { id: 'switch-room', ariaHasPopup: 'dialog', onclick }, name, icon('down'));
-  const step = button('', () => attempt(async () => (await lazy.devices()).openDevices()), {
-    id: 'step',
-    className: 'state',
-  });
+  return h('div', 'lines', switcher, soundState());
+}
+
+/** Says where the sound plays and whether it is in sync. For a single device, it appears only if there is trouble. */
+function soundState() {
+  const openDevices = () => attempt(async () => (await lazy.devices()).openDevices());
+  const element = button('', openDevices, { id: 'step', className: 'state' });
+
   watch(undefined, () => {
-    const [{ local }, elsewhere] = [decks, !decks.local && sound.elsewhere];
+    const { local } = decks;
+    const elsewhere = !local && sound.elsewhere;
     const state = local?.isBuffering ? 'starved' : sound.state;
-    const label = stepLabel(state, state === 'playing' ? player.boundNs() : null);
-    const speakers = sound.speaker?.list.filter((it) => it.sounds && it.room === visit.code).length ?? 0;
-    const hasCompany = visit.isJam || (!local && (elsewhere || speakers > 1));
-    write(name, visit.state?.name || (isGuest() ? 'Jams' : 'My music'));
-    if (local && !local.isBuffering) label.text = 'Playing something else here';
-    else if (state === 'remote') label.text = 'This device is silent';
+    const label = syncLabel(state, state === 'playing' ? player.boundNs() : null);
+    const speakers = sound.speaker?.list.filter(({ sounds, room }) => sounds && room === visit.code).length ?? 0;
+
     const more = speakers > 1 ? ` and ${speakers - 1} more` : '';
-    write(step, elsewhere ? `Sound on ${speakerName(elsewhere.name)}${more}` : label.text);
-    step.title = label.title ?? '';
-    [step.dataset.state, step.hidden] = [label.state, !hasCompany && !['starved', 'blocked'].includes(state)];
+    if (elsewhere) write(element, `Sound on ${speakerName(elsewhere.name)}${more}`);
+    else if (local && !local.isBuffering) write(element, 'Playing something else here');
+    else if (state === 'remote') write(element, 'This device is silent');
+    else write(element, label.text);
+
+    const involvesOthers = visit.isJam || (!local && (elsewhere || speakers > 1));
+    element.title = label.title ?? '';
+    element.dataset.state = label.state;
+    element.hidden = !involvesOthers && !['starved', 'blocked'].includes(state);
   });
-  return h('div', 'lines', switcher, step);
+  return element;
 }
 
 function header() {
@@ -75,46 +89,62 @@ function header() {
       Object.assign(link('/account', 'me', avatar(userName())), { id: 'open-account', ariaLabel: 'Your account' }),
     ],
   );
-  const trouble = h('p', { id: 'trouble', className: 'notice problem', role: 'status' });
-  const listen = button('Tap to hear the music', () => sound.listen(), {
+
+  notices.append(connectionNotice(), splitWarning(), listenNotice(), liveNotice());
+
+  const back = iconButton('left', 'Back', () => history.back());
+  watch(undefined, () => {
+    back.hidden = !DETAIL_PATHS.test(currentPath());
+  });
+  return h('header', '', h('div', 'bar', back, roomTitle(), actions), notices);
+}
+
+function connectionNotice() {
+  const notice = h('p', { id: 'trouble', className: 'notice problem', role: 'status' });
+  watch(undefined, () => write(notice, nodes.proxyProblem || (links[offline.isOn ? 'offline' : visit.trouble] ?? '')));
+  return notice;
+}
+
+/** Asks for the tap that a browser needs before it plays sound. */
+function listenNotice() {
+  const notice = button('Tap to hear the music', () => sound.listen(), {
     id: 'listen',
     className: 'primary notice',
     glyph: 'sound',
   });
   watch(undefined, () => {
-    write(trouble, nodes.proxyProblem || (links[offline.isOn ? 'offline' : visit.trouble] ?? ''));
     const wasListening =
       player.state === 'remote' && !!recall('listens') && !sound.elsewhere && visit.isPlaying && visit.hasSound;
-    const isMissingOut = sound.isInterrupted && visit.hasSound;
-    listen.hidden =
-      !visit.state || !(wasListening || sound.state === 'blocked' || isMissingOut || sound.speaker?.needsTap);
+    const isInterrupted = sound.isInterrupted && visit.hasSound;
+    const needsTap = wasListening || sound.state === 'blocked' || isInterrupted || sound.speaker?.needsTap;
+    notice.hidden = !visit.state || !needsTap;
   });
-  notices.append(trouble, splitWarning(), listen, liveNotice());
-  const back = iconButton('left', 'Back', () => history.back());
-  watch(undefined, () => {
-    back.hidden = !/^\/(album|artist|genre|song|playlist|similar|mix|podcasts|episode|people)\/|^\/lyrics/.test(
-      currentPath(),
-    );
-  });
-  return h('header', '', h('div', 'bar', back, roomTitle(), actions), notices);
+  return notice;
 }
 
-/** Only a DJ can do something about players that are too old. Others see them under *Who’s here*. */
+/**
+ * Reports problems with live sound. Players that are too old are reported only to DJs, who can do something about them.
+ * Others see them under *Who’s here*.
+ */
 function liveNotice() {
   const notice = h('p', { id: 'live-notice', className: 'notice problem', role: 'status' });
   watch(undefined, () => write(notice, liveProblem() || (visit.isDj ? upgradeAdvice() : '')));
   return notice;
 }
 
-/** Says that a recovery has left two clusters with this party. Guests cannot act on it, and may be many. */
+/**
+ * Warns that a recovery has left two clusters with the same party. Only accounts ask, because guests cannot act on it,
+ * and there may be many of them.
+ */
 function splitWarning() {
   const warning = h('p', { id: 'split', className: 'notice problem', role: 'status' });
   let dueMs = 0;
   watch(undefined, async () => {
     if (!hasAccount() || offline.isOn) return write(warning, '');
     if (!isFramed() || performance.now() < dueMs) return;
+
     dueMs = performance.now() + SPLIT_POLL_MS;
-    // The notice above it reports nodes that do not answer.
+    // The connection notice reports nodes that do not answer.
     const status = await rpc('Cluster/Status').catch(() => null);
     if (status) write(warning, status.split_warning ?? '');
   });
@@ -130,47 +160,58 @@ function queuePanel() {
     !isExpanded() &&
     recall('panel') !== 'off' &&
     currentPath() !== queuePath();
+
   events.addEventListener('panel', () => {
     if (wide.matches) keep('panel', recall('panel') === 'off' ? 'on' : 'off');
     else document.getElementById('tab-queue')?.click();
     changed();
   });
-  let life = new AbortController();
-  return live(
-    undefined,
-    () => isShown() && queuePath(),
-    () => {
-      life.abort();
-      life = new AbortController();
-      const { signal } = life;
-      panel.hidden = !isShown();
-      return isShown() && later(() => queueContent(signal));
-    },
-    panel,
-  );
+
+  let controller = new AbortController();
+  const build = () => {
+    controller.abort();
+    controller = new AbortController();
+    const { signal } = controller;
+    panel.hidden = !isShown();
+    return isShown() && later(() => queueContent(signal));
+  };
+  return live(undefined, () => isShown() && queuePath(), build, panel);
 }
 
-/** The overlay is the target of a drag: a drop on an element that a view has just replaced would not bubble. */
-function takeDrops() {
+/**
+ * Uploads files that are dropped on the page. During a drag, an overlay covers the page and is the target, because a
+ * drop on an element that a view has just replaced would not bubble.
+ */
+function acceptDroppedFiles() {
   /** @type {EventTarget | null} */
   let target = null;
   /** @param {DragEvent} event */
-  const follow = (event) => {
+  const handleDrag = (event) => {
     if (!event.dataTransfer?.types.includes('Files')) return;
     event.preventDefault();
+
     // The next element is entered before the previous one is left.
     if (event.type === 'dragleave' && event.target !== target) return;
     target = event.target;
     document.body.classList.toggle('dropping', ['dragenter', 'dragover'].includes(event.type));
     if (event.type !== 'drop') return;
+
     // The items are gone once this handler returns.
     const dropped = [...event.dataTransfer.items].flatMap((item) => {
       const entry = item.webkitGetAsEntry();
       return (entry?.isDirectory ? entry : item.getAsFile()) ?? [];
     });
-    attempt(async () => (await lazy.uploads()).uploadAll(dropped, currentPath().startsWith('/library') && !isGuest()));
+    attempt(async () => {
+      const { uploadAll } = await lazy.uploads();
+      const toLibrary = currentPath().startsWith('/library') && !isGuest();
+      await uploadAll(dropped, toLibrary);
+    });
   };
-  document.ondragenter = document.ondragover = document.ondragleave = document.ondrop = follow;
-  // A drag fires no pointer events, so it has ended.
+
+  document.ondragenter = handleDrag;
+  document.ondragover = handleDrag;
+  document.ondragleave = handleDrag;
+  document.ondrop = handleDrag;
+  // A drag fires no pointer events, so one of those means that it has ended.
   addEventListener('pointermove', () => document.body.classList.toggle('dropping', false));
 }

@@ -21,30 +21,42 @@ import { chooseSpeakers, shareWithInvite } from '../speakers/speaker-shares.js';
 import { loginMethods } from './methods.js';
 
 const LINK_DAYS = 7;
+const DAY_SECS = 86_400;
 
-/** Makes and shows a link that works once. @param {string} title @param {'account' | 'operator' | {reset: string}} purpose */
+/**
+ * Creates and shows a single-use link, with which somebody registers or resets a password.
+ * @param {string} title
+ * @param {'account' | 'operator' | {reset: string}} purpose
+ */
 export async function accountLink(title, purpose) {
   const secret = randomHex(16);
   const speakers = purpose === 'account' ? await chooseSpeakers() : [];
+  // The user has cancelled the choice of speakers.
   if (!speakers) return;
-  const lifetime = LINK_DAYS * 86_400;
+
+  const lifetime = LINK_DAYS * DAY_SECS;
   const { invite } = await nodes.post('/web/account', { action: 'invite', purpose, secret, lifetime_secs: lifetime });
   await shareWithInvite(speakers, invite.id);
-  const shown = showLink(
-    title,
-    `/${typeof purpose === 'string' ? 'register' : 'reset'}#${secret}`,
-    `It works once, within ${LINK_DAYS} days.`,
-  );
-  shown.addEventListener('close', reload);
+
+  const page = typeof purpose === 'string' ? 'register' : 'reset';
+  const linkDialog = showLink(title, `/${page}#${secret}`, `It works once, within ${LINK_DAYS} days.`);
+  linkDialog.addEventListener('close', reload);
 }
 
 export function accountView() {
-  /** @param {string} label @param {string} verb @param {string} id @param {() => unknown} run */
+  /**
+   * @param {string} label
+   * @param {string} verb
+   * @param {string} id
+   * @param {() => unknown} run
+   */
   const action = (label, verb, id, run) =>
     setting(
       label,
       button(verb, () => attempt(run), { id }),
     );
+  const inviteFriend = () => attempt(() => accountLink('Link for a new account', 'account'));
+
   return h(
     'div',
     'view narrow',
@@ -62,18 +74,12 @@ export function accountView() {
       hasAccount() && later(loginMethods),
       h('div', 'desktop', action('Keyboard shortcuts', 'Show', 'shortcuts', showShortcuts)),
     ),
-    section('Privacy', null, h('div', 'group', later(privacy))),
-    hasAccount() && section('Logged-in devices', null, later(devices), connectDevice()),
+    section('Privacy', null, h('div', 'group', later(privacySettings))),
+    hasAccount() && section('Logged-in devices', null, later(deviceList), connectDeviceButtons()),
     hasAccount() && appPasswords(),
     hasAccount() && scrobbling(),
     hasAccount() &&
-      section(
-        'Invitations',
-        button('Invite a friend', () => attempt(() => accountLink('Link for a new account', 'account')), {
-          id: 'invite-account',
-        }),
-        inviteList(null),
-      ),
+      section('Invitations', button('Invite a friend', inviteFriend, { id: 'invite-account' }), inviteList(null)),
     section(
       'Your data',
       null,
@@ -81,26 +87,35 @@ export function accountView() {
         'div',
         'group',
         action('Download everything stored about you', 'Export', 'export', exportAll),
-        nodes.person && action('Delete your account', 'Delete', 'delete-account', erase),
+        nodes.person && action('Delete your account', 'Delete', 'delete-account', deleteAccount),
       ),
     ),
   );
 }
 
-/** A new document forgets everything that the old login has loaded. @param {() => Promise<unknown>} end */
+/**
+ * Ends the login and loads a new document, which discards everything that the old login has loaded.
+ * @param {() => Promise<unknown>} end Sends the request that ends the login.
+ */
 async function endLogin(end) {
   visit.leave();
-  await (recall('downloads') ? (await lazy.offline()).endWithDownloads(end) : end());
+  if (recall('downloads')) {
+    const { endWithDownloads } = await lazy.offline();
+    await endWithDownloads(end);
+  } else {
+    await end();
+  }
+
   keep('name', '');
   location.assign(`${BASE}/`);
 }
 
 async function logOut() {
-  if (!isGuest() || (await confirm('Log out?', 'As a guest, you need a link to come back.', 'Log out')))
-    await endLogin(() => nodes.logOut());
+  if (isGuest() && !(await confirm('Log out?', 'As a guest, you need a link to come back.', 'Log out'))) return;
+  await endLogin(() => nodes.logOut());
 }
 
-function erase() {
+function deleteAccount() {
   const about = h(
     'p',
     'quiet',
@@ -114,26 +129,34 @@ function erase() {
 
 function rename() {
   ask('Change your name', 'Save', [field('Name', 'name', { value: userName(), maxLength: 32 })], async ({ name }) => {
-    if (nodes.person) await nodes.post('/web/account', { action: 'rename', name }).then(() => nodes.renew());
+    if (nodes.person) {
+      await nodes.post('/web/account', { action: 'rename', name });
+      await nodes.renew();
+    }
     keep('name', name);
+    // Without a login, a room learns the name only when the page connects to it.
     if (!nodes.person && visit.room) await visit.open(visit.code);
     reload();
   });
 }
 
-async function privacy() {
+async function privacySettings() {
   const values = await rpc('Plays/Privacy');
   /** @param {import('../../calls.js').Request<'Plays/Privacy'>} change */
   const save = (change) => attempt(() => rpc('Plays/Privacy', change));
-  /** @param {keyof typeof values} name @param {string} label */
+  /**
+   * @param {keyof typeof values} name
+   * @param {string} label
+   */
   const flag = (name, label) => toggle(label, `privacy-${name}`, values[name], (isOn) => save({ [name]: isOn }));
+
   return [
     flag('history', 'Keep my listening history'),
     hasAccount() && flag('listening_now', 'Show others what I am listening to, and count my plays in Popular'),
   ];
 }
 
-function connectDevice() {
+function connectDeviceButtons() {
   const offer = () => attempt(async () => (await lazy.approve()).offerLogin(reload));
   return h(
     'div',
@@ -143,32 +166,22 @@ function connectDevice() {
   );
 }
 
-/** @param {() => Promise<void>} again */
-async function devices(again) {
-  const me = await nodes.post('/web/account', { action: 'show' });
-  return h(
-    'ul',
-    { id: 'devices' },
-    me.devices.map(({ id, name, seen_unix: seen, is_this: isThis }) =>
-      h(
-        'li',
-        'row',
-        lines(
-          name,
-          isThis
-            ? 'This device'
-            : `Last used ${new Date(seen * 1000).toLocaleDateString(undefined, { timeZone: 'UTC' })}`,
-        ),
-        !isThis &&
-          button('Log out', () =>
-            attempt(() => nodes.post('/web/account', { action: 'log_out', device: id }).then(again)),
-          ),
-      ),
-    ),
-  );
+/** @param {() => Promise<void>} refresh */
+async function deviceList(refresh) {
+  const { devices } = await nodes.post('/web/account', { action: 'show' });
+  const rows = devices.map(({ id, name, seen_unix: seenUnix, is_this: isThis }) => {
+    if (isThis) return h('li', 'row', lines(name, 'This device'));
+
+    const seenDate = new Date(seenUnix * 1000).toLocaleDateString(undefined, { timeZone: 'UTC' });
+    const logOutDevice = () =>
+      attempt(() => nodes.post('/web/account', { action: 'log_out', device: id }).then(refresh));
+    return h('li', 'row', lines(name, `Last used ${seenDate}`), button('Log out', logOutDevice));
+  });
+  return h('ul', { id: 'devices' }, rows);
 }
 
 async function exportAll() {
   toast('Collecting your data…');
-  download('jam-export.json', await readExport((cursor) => rpc('DataExport/Read', { cursor })));
+  const file = await readExport((cursor) => rpc('DataExport/Read', { cursor }));
+  download('jam-export.json', file);
 }

@@ -1,4 +1,4 @@
-// Letting another device in: by a QR code that it scans, or by a code that it shows.
+// Approving the login of another device, which either scans a QR code or shows a code of its own.
 
 import { randomHex } from '../../net/random.js';
 import { go } from '../../state/address.js';
@@ -17,21 +17,39 @@ import { gate, later } from '../../ui/states.js';
 /** @import {Applicant} from '../../calls.js' */
 
 const PATH = '/web/session/approval';
-/** A waiting device polls as often as this page does. */
+const WALL_INVITE = { uses: 1, hours: 1 };
+/** The waiting device polls as often as this page does, so it appears within this many polls. */
 const POLLS_MAX = 6;
 
-/** The page's own text for an ended code speaks of links. @param {import('../../api.js').Failure} failure @returns {never} */
+/**
+ * Keeps the node's message for an expired code, because the page's own text for that failure speaks of links.
+ * @param {import('../../api.js').Failure} failure
+ * @returns {never}
+ */
 function rethrow(failure) {
   throw failure.code === 'invite_void' ? new Error(failure.message) : failure;
 }
 
-/** @param {'open' | 'show' | 'decline'} action @param {string} key */
-const step = async (action, key) => (await nodes.post(PATH, { action, key }).catch(rethrow)).device;
+/**
+ * Sends one step of an approval. Resolves with the device that is waiting for it, if there is one yet.
+ * @param {'open' | 'show' | 'decline'} action
+ * @param {string} key
+ */
+async function sendStep(action, key) {
+  const { device } = await nodes.post(PATH, { action, key }).catch(rethrow);
+  return device;
+}
 
-/** If this fails, the request expires unconfirmed. @param {string} key */
-const decline = (key) => step('decline', key).catch(() => null);
+/**
+ * A failure does not matter, because an unconfirmed request expires.
+ * @param {string} key
+ */
+const decline = (key) => sendStep('decline', key).catch(() => null);
 
-/** @param {import('../../types.js').Context} context */
+/**
+ * The view at `/link`, where the user enters the code of another device.
+ * @param {import('../../types.js').Context} context
+ */
 export const linkView = ({ signal }) =>
   gate(
     'Connect a device',
@@ -40,22 +58,31 @@ export const linkView = ({ signal }) =>
     link('/account', 'button plain', 'Cancel'),
   );
 
-/** @param {AbortSignal} signal @param {() => void} done @param {{wallOnly?: boolean}} options */
+/**
+ * The form for the code that another device shows.
+ * @param {AbortSignal} signal
+ * @param {() => void} done Called once the device is approved.
+ * @param {{wallOnly?: boolean}} options
+ */
 export function codeForm(signal, done, { wallOnly = false } = {}) {
   /** @param {Record<string, string>} values */
   const submit = async ({ code }) => {
+    await sendStep('open', code);
     let polls = 0;
-    await step('open', code);
     const device = await poll(signal, async () => {
-      if (++polls > POLLS_MAX) throw new Error('no device shows this code; check it, and try again');
-      return step('show', code);
+      polls += 1;
+      if (polls > POLLS_MAX) throw new Error('no device shows this code; check it, and try again');
+      return sendStep('show', code);
     });
     if (!device || signal.aborted) return;
+
     if (wallOnly && !device.is_wall) throw new Error('this code asks for your whole account, not for a wall screen');
-    if (device.is_wall && !(visit.isJam && visit.may('invite')))
+    if (device.is_wall && !(visit.isJam && visit.may('invite'))) {
       throw new Error('this is the code of a wall screen; open a jam that you host, and enter it under Invite');
+    }
     confirmDevice(code, device, done);
   };
+
   const input = { className: 'device-code', placeholder: 'XXXX-XXXX', maxLength: 12, autofocus: true };
   return form(
     submit,
@@ -64,48 +91,65 @@ export function codeForm(signal, done, { wallOnly = false } = {}) {
   );
 }
 
-/** @param {() => void} done */
+/**
+ * Shows a QR code with which another device logs in, and asks for confirmation once it has been scanned.
+ * @param {() => void} done Called once the device is approved.
+ */
 export function offerLogin(done) {
   dialog('Log in another device', ({ signal, close }) =>
-    later(async (again) => {
+    later(async (reload) => {
       const key = randomHex(16);
-      await step('open', key);
+      await sendStep('open', key);
+      const url = await publicLink(`/login#${key}`);
       const about = 'Scan this with the other device, then confirm here. It works once, within 2 minutes.';
-      const box = h('div', 'contents', await linkBox(await publicLink(`/login#${key}`), about));
+      const box = h('div', 'contents', await linkBox(url, about));
+
       /** @param {Applicant | null} device */
-      const arrived = (device) => {
-        if (!device || signal.aborted) return void decline(key);
+      const handleDevice = (device) => {
+        if (!device || signal.aborted) {
+          decline(key);
+          return;
+        }
         close();
         confirmDevice(key, device, done);
       };
       /** @param {unknown} failure */
-      const ended = (failure) =>
+      const showFailure = (failure) =>
         fill(
           box,
           h('p', { role: 'alert' }, explain(failure)),
-          button('Show a new code', again, { className: 'primary' }),
+          button('Show a new code', reload, { className: 'primary' }),
         );
-      poll(signal, () => step('show', key)).then(arrived, ended);
+
+      poll(signal, () => sendStep('show', key)).then(handleDevice, showFailure);
       return box;
     }),
   );
 }
 
-/** Closing the dialog declines. @param {string} key @param {Applicant} device @param {() => void} done */
+/**
+ * Asks whether to approve a device. Closing the dialog declines it.
+ * @param {string} key
+ * @param {Applicant} device
+ * @param {() => void} done
+ */
 function confirmDevice(key, { name, code, address, is_wall: isWall }, done) {
   const about = isWall
     ? `It will show “${visit.state?.name}” and a guest link. It controls nothing.`
-    : `It gets full access to your account, ${userName()}. Allow it only if it is in front of you and shows this code, never because somebody asks you to.`;
+    : `It gets full access to your account, ${userName()}. ` +
+      'Allow it only if it is in front of you and shows this code, never because somebody asks you to.';
+
   dialog(isWall ? 'Use this screen as a wall?' : 'Log this device in?', ({ signal, close }) => {
     signal.onabort = () => decline(key);
     const approve = async () => {
-      const wall = isWall ? await wallAccess(1, 1) : undefined;
+      const wall = isWall ? await wallAccess(WALL_INVITE.uses, WALL_INVITE.hours) : undefined;
       await nodes.post(PATH, { action: 'approve', key, name, code, wall }, HOME).catch(rethrow);
       signal.onabort = null;
       close();
       done();
       toast(isWall ? `${name} may show the wall` : `${name} is logged in`);
     };
+
     return form(
       approve,
       h('div', { id: 'applicant' }, icon('screen'), lines(name, address && `Address ${address}`)),

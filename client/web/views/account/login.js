@@ -1,4 +1,4 @@
-// Logging in, registering, the first-run setup, and a new password by link.
+// Logging in, registering, the first-run setup, and resetting a password through a link.
 
 import { randomHex } from '../../net/random.js';
 import { currentPath, linkSecret } from '../../state/address.js';
@@ -12,16 +12,23 @@ import { gate, loading } from '../../ui/states.js';
 import { lazy } from '../lazy.js';
 
 const nameField = () => field('Your name', 'name', { autocomplete: 'username', maxLength: 32, autofocus: true });
-const submit = (/** @type {string} */ label) => h('button', { id: 'come-in', className: 'primary' }, label);
+const submitButton = (/** @type {string} */ label) => h('button', { id: 'come-in', className: 'primary' }, label);
 
-/** The views below `/login`. @param {import('../../types.js').Context} context */
+/**
+ * Chooses among the views below `/login`.
+ * @param {import('../../types.js').Context} context
+ */
 export async function loginRoute(context) {
   if (context.id === 'callback') return callbackView(context.query);
   if (context.id === 'code') return (await lazy.waiting()).codeView(context);
-  return linkSecret() ? (await lazy.waiting()).scannedView(context.signal, linkSecret()) : loginView();
+  if (linkSecret()) return (await lazy.waiting()).scannedView(context.signal, linkSecret());
+  return loginView();
 }
 
-/** @param {URLSearchParams} query */
+/**
+ * The view to which the OpenID Connect provider redirects.
+ * @param {URLSearchParams} query
+ */
 function callbackView(query) {
   history.replaceState(history.state, '', location.pathname);
   const back = link(hasAccount() ? '/account' : '/login', 'button primary', 'Back');
@@ -34,7 +41,8 @@ const providerButton = (name) =>
 
 export async function loginView() {
   const server = await preview('');
-  if (server.needs_setup && currentPath() === '/') return setup('');
+  if (server.needs_setup && currentPath() === '/') return setupView('');
+
   return gate(
     'Welcome to Jam',
     'Guests need no login: open the link that you were given.',
@@ -43,7 +51,7 @@ export async function loginView() {
       ({ name, password }) => nodes.logIn(name, password).then(() => proceed()),
       nameField(),
       passwordField('Password', 'password', 'current'),
-      server.provider ? h('button', { id: 'come-in' }, 'Log in with a password') : submit('Log in'),
+      server.provider ? h('button', { id: 'come-in' }, 'Log in with a password') : submitButton('Log in'),
     ),
     link('/login/code', 'button plain', 'Log in with a code'),
     (server.open_registration || server.needs_setup) &&
@@ -52,18 +60,25 @@ export async function loginView() {
   );
 }
 
+/** The view for `/register` and `/reset`. The link's secret and the server's settings decide what it offers. */
 export async function registerView() {
   const secret = linkSecret();
   const { invite, needs_setup: needsSetup, open_registration: isOpen } = await preview(secret);
   const logIn = link('/login', 'button plain', 'I have an account');
-  if (invite?.purpose === 'reset')
+
+  if (invite?.purpose === 'reset') {
     return gate(
       'Choose a new password',
       `For the account ${invite.name}.`,
       passwordForm('recover', secret, 'Set the password', []),
     );
-  if (invite?.purpose === 'claim' || (needsSetup && !location.hash && !isOpen)) return setup(secret);
-  if (invite || (isOpen && !location.hash && currentPath() === '/register')) {
+  }
+
+  const isSetup = invite?.purpose === 'claim' || (needsSetup && !location.hash && !isOpen);
+  if (isSetup) return setupView(secret);
+
+  const mayRegister = invite || (isOpen && !location.hash && currentPath() === '/register');
+  if (mayRegister) {
     return gate(
       'Create your account',
       'Browse the library, keep playlists and host jams.',
@@ -71,6 +86,7 @@ export async function registerView() {
       logIn,
     );
   }
+
   return gate(
     location.hash ? 'This link has ended' : 'You need a link',
     'Ask an operator of this server for a new one.',
@@ -78,35 +94,50 @@ export async function registerView() {
   );
 }
 
-/** @param {string} secret */
-function setup(secret) {
-  const claim = !secret && [
-    field('Setup code', 'claim', { spellcheck: false }),
-    h('p', 'quiet small', 'The server printed it when it started. It is also in the file “claim” in its data folder.'),
-  ];
+/**
+ * Creates the first operator's account.
+ * @param {string} secret The setup code from the link. If it is empty, the form asks for the code.
+ */
+function setupView(secret) {
+  const codeFields = secret
+    ? []
+    : [
+        field('Setup code', 'claim', { spellcheck: false }),
+        h(
+          'p',
+          'quiet small',
+          'The server printed it when it started. It is also in the file “claim” in its data folder.',
+        ),
+      ];
   return gate(
     'Set up Jam',
     'The first account operates this server.',
-    passwordForm('register', secret, 'Create the account', [...(claim || []), nameField()]),
+    passwordForm('register', secret, 'Create the account', [...codeFields, nameField()]),
     link('/login', 'button plain', 'I have an account'),
   );
 }
 
-/** @param {'register' | 'recover'} action @param {string} secret @param {string} verb @param {HTMLElement[]} fields */
+/**
+ * A form that sets a new password, and then logs in with it.
+ * @param {'register' | 'recover'} action
+ * @param {string} secret
+ * @param {string} verb
+ * @param {HTMLElement[]} fields Shown above the password.
+ */
 function passwordForm(action, secret, verb, fields) {
-  // An attempt whose answer was lost may have used the link up, so the next tap repeats it.
+  // An attempt whose response was lost may have used up the link, so the next tap repeats the same attempt.
   const attempt = randomHex(32);
-  return form(
-    async ({ claim, name, password }) => {
-      const invite = claim === undefined ? secret : claim.match(/[0-9a-f]{32}/i)?.[0];
-      if (invite === undefined) throw new Error('a setup code has 32 letters and digits');
-      await nodes.admit({ action, attempt, invite, name, password }).catch((failure) => {
-        throw claim && failure.code === 'invite_void' ? new Error('this setup code is wrong or has expired') : failure;
-      });
-      proceed();
-    },
-    fields,
-    passwordField('Password, at least 8 characters', 'password', 'new'),
-    submit(verb),
-  );
+
+  /** @param {Record<string, string>} values */
+  const submit = async ({ claim, name, password }) => {
+    const invite = claim === undefined ? secret : claim.match(/[0-9a-f]{32}/i)?.[0];
+    if (invite === undefined) throw new Error('a setup code has 32 letters and digits');
+
+    await nodes.admit({ action, attempt, invite, name, password }).catch((failure) => {
+      throw claim && failure.code === 'invite_void' ? new Error('this setup code is wrong or has expired') : failure;
+    });
+    proceed();
+  };
+
+  return form(submit, fields, passwordField('Password, at least 8 characters', 'password', 'new'), submitButton(verb));
 }

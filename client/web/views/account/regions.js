@@ -10,14 +10,27 @@ import { empty } from '../../ui/states.js';
 
 /** @typedef {{type: string, id: string, title: string, regions?: string[]}} Rule */
 
+/** The headings of the rules, by their type. */
 const GROUPS = { source: 'Music folders', account: 'Accounts', room: 'Rooms', item: 'Songs' };
 
-/** @returns {Promise<{rules: Rule[], total: number}>} */
+/**
+ * An empty request changes nothing and returns the rules.
+ * @returns {Promise<{rules: Rule[], total: number}>}
+ */
 const loadRules = () => rpc('Regions/Set');
 
-/** Without `regions`, the current ones are looked up. @param {Rule} rule */
+/**
+ * Opens the form for one rule. If `regions` is not given, the current ones are looked up.
+ * @param {Rule} rule
+ */
 export async function editRegions({ type, id, title, regions }) {
-  const before = regions ?? (await loadRules()).rules.find((rule) => rule.type === type && rule.id === id)?.regions;
+  let before = regions;
+  if (!before) {
+    const { rules } = await loadRules();
+    before = rules.find((rule) => rule.type === type && rule.id === id)?.regions;
+  }
+
+  // Music is limited to a list of regions, while an account or a room is in one region.
   const isLimit = type === 'source' || type === 'item';
   const fields = [
     field(isLimit ? 'Regions, such as DE, AT' : 'Region, such as DE', 'regions', {
@@ -30,6 +43,7 @@ export async function editRegions({ type, id, title, regions }) {
       h('p', 'quiet small', 'This replaces the limit of each of its songs.'),
     h('p', 'quiet small', `Leave it empty to remove the ${isLimit ? 'limit' : 'region'}.`),
   ];
+
   ask(isLimit ? `Limit ${title} to regions` : `Region of ${title}`, 'Save', fields, async (values) => {
     await rpc('Regions/Set', { type, id, regions: values.regions.split(/[\s,]+/).filter(Boolean) });
     reload();
@@ -39,16 +53,24 @@ export async function editRegions({ type, id, title, regions }) {
 
 export async function regionRules() {
   const { rules, total } = await loadRules();
-  const how =
-    'Limit a folder under Library, and a song in its details. Accounts get a region under People, and rooms in their settings. Once there is a rule, the menus of songs, albums and artists offer limits too.';
-  if (total === 0)
-    return empty('globe', 'All music is available everywhere', how, link('/server/library', 'button', 'Library'));
+  const instructions =
+    'Limit a folder under Library, and a song in its details. Accounts get a region under People, ' +
+    'and rooms in their settings. Once there is a rule, the menus of songs, albums and artists offer limits too.';
+  if (total === 0) {
+    return empty(
+      'globe',
+      'All music is available everywhere',
+      instructions,
+      link('/server/library', 'button', 'Library'),
+    );
+  }
+
   const groups = Object.entries(GROUPS).map(([type, title]) => {
     const rows = rules.filter((rule) => rule.type === type).map(ruleRow);
     return rows.length > 0 && section(title, null, h('ul', '', rows));
   });
   return [
-    h('p', 'quiet', how),
+    h('p', 'quiet', instructions),
     ...groups,
     total > rules.length && h('p', 'quiet', `and ${counted(total - rules.length, 'other')}`),
   ];

@@ -24,28 +24,37 @@ const PEOPLE_SHOWN = 100;
 
 /** @param {import('../../types.js').Context} context */
 export async function serverView({ signal, id }) {
-  if (nodes.person?.kind !== 'operator')
+  if (nodes.person?.kind !== 'operator') {
     return empty(
       'server',
       'This page is for operators',
       'Log in with an operator’s account.',
       link('/account', 'button', 'Your account'),
     );
+  }
+
   await loadStyles('server');
   const tabs = chips(
     { '/server': 'Overview', '/server/library': 'Library', '/server/people': 'People', '/server/regions': 'Regions' },
     id && id !== 'nodes' ? `/server/${id}` : '/server',
   );
-  const content = () => {
-    if (id === 'people') return people();
-    if (id === 'regions') return regionRules();
-    return id === 'library' ? polled(signal, POLL_MS, () => rpc('Sources/Status'), library) : overview(signal);
-  };
-  return h('div', 'view narrow', heading('Server'), tabs, await content());
+  const content = await tabContent(id, signal);
+  return h('div', 'view narrow', heading('Server'), tabs, content);
+}
+
+/**
+ * @param {string} tab
+ * @param {AbortSignal} signal
+ */
+function tabContent(tab, signal) {
+  if (tab === 'people') return peopleTab();
+  if (tab === 'regions') return regionRules();
+  if (tab === 'library') return polled(signal, POLL_MS, () => rpc('Sources/Status'), libraryTab);
+  return overview(signal);
 }
 
 /** @param {Reply<'Sources/Status'>} status */
-function library({ items, copied, missing, sources }) {
+function libraryTab({ items, copied, missing, sources }) {
   const counts = figures({
     Songs: items.toLocaleString('en'),
     Copied: copied.toLocaleString('en'),
@@ -58,36 +67,42 @@ function library({ items, copied, missing, sources }) {
     link('/library', 'button', 'Open the library'),
   );
   const add = h('div', 'actions', button('Add a folder', addFolder, { glyph: 'add', id: 'add-folder' }));
-  return [counts, add, ...(sources.length > 0 ? sources.map(folder) : [none])];
+  const folders = sources.length > 0 ? sources.map(folderSection) : [none];
+  return [counts, add, ...folders];
 }
 
-/** @param {SourceStatus} status @param {number} index */
-function folder({ name: source, ...status }, index) {
-  const scan = () => attempt(() => rpc('Sources/Scan', { source }).then(() => toast('Scan started')));
+/**
+ * The state and the settings of one music folder.
+ * @param {SourceStatus} status
+ * @param {number} index
+ */
+function folderSection({ name: source, ...status }, index) {
   const progress = status.scanning
     ? `Scanning: ${counted(status.files_seen, 'file')} so far`
     : status.scanned_unix > 0 && `Scanned ${dateTime(status.scanned_unix)}`;
+
   /** @param {Request<'Library/Configure'>} change */
   const configure = (change) => rpc('Library/Configure', { source, ...change });
+  const scan = () => attempt(() => rpc('Sources/Scan', { source }).then(() => toast('Scan started')));
   const limit = () => attempt(() => editRegions({ type: 'source', id: source, title: source }));
   const showSkipped = () =>
     dialog('Skipped files', () =>
       status.skipped_files.map(({ path, reason }) => h('p', 'small', h('b', '', path), ': ', reason)),
     );
-  const editAccounts = () =>
-    ask(
-      'Who else may use it',
-      'Save',
-      [field('Accounts, separated by commas', 'names', { value: status.accounts.join(', '), required: false })],
-      ({ names }) =>
-        configure({
-          restricted: true,
-          accounts: names
-            .split(',')
-            .map((name) => name.trim())
-            .filter(Boolean),
-        }),
-    );
+  const editAccounts = () => {
+    const input = field('Accounts, separated by commas', 'names', {
+      value: status.accounts.join(', '),
+      required: false,
+    });
+    ask('Who else may use it', 'Save', [input], ({ names }) => {
+      const accounts = names
+        .split(',')
+        .map((name) => name.trim())
+        .filter(Boolean);
+      return configure({ restricted: true, accounts });
+    });
+  };
+
   return section(
     source,
     button('Scan now', scan, { id: `scan-${index}`, disabled: status.scanning }),
@@ -115,57 +130,66 @@ function folder({ name: source, ...status }, index) {
   );
 }
 
-async function people() {
-  const { people: all } = await nodes.post('/web/account', { action: 'people' });
-  all.sort((a, b) => Number(a.kind === 'guest') - Number(b.kind === 'guest') || a.name.localeCompare(b.name));
-  const [list, filter] = [
-    h('ul', { id: 'people' }),
-    h('input', { type: 'search', ariaLabel: 'Filter by name', placeholder: 'Filter by name' }),
-  ];
+async function peopleTab() {
+  const { people } = await nodes.post('/web/account', { action: 'people' });
+  people.sort(byNameWithGuestsLast);
+
+  const list = h('ul', { id: 'people' });
+  const filter = h('input', { type: 'search', ariaLabel: 'Filter by name', placeholder: 'Filter by name' });
   const draw = () => {
-    const found = all.filter(({ name }) => name.toLowerCase().includes(filter.value.toLowerCase()));
-    fill(
-      list,
-      found.slice(0, PEOPLE_SHOWN).map(personRow),
-      h(
-        'li',
-        'row quiet',
-        `Showing ${Math.min(PEOPLE_SHOWN, found.length)} of ${counted(all.length, 'person', 'people')}`,
-      ),
-    );
+    const found = people.filter(({ name }) => name.toLowerCase().includes(filter.value.toLowerCase()));
+    const shown = found.slice(0, PEOPLE_SHOWN);
+    const summary = `Showing ${shown.length} of ${counted(people.length, 'person', 'people')}`;
+    fill(list, shown.map(personRow), h('li', 'row quiet', summary));
   };
   filter.oninput = draw;
   draw();
+
   const invite = (/** @type {MouseEvent} */ event) =>
     menu(event, 'Invite', [
-      ['artist', 'A new account', () => accountLink('Link for a new account', 'account')],
-      ['server', 'A new operator', () => accountLink('Link for a new operator', 'operator')],
+      { glyph: 'artist', label: 'A new account', run: () => accountLink('Link for a new account', 'account') },
+      { glyph: 'server', label: 'A new operator', run: () => accountLink('Link for a new operator', 'operator') },
     ]);
   return [h('div', 'inline', filter, button('Add', invite, { glyph: 'add', id: 'add-person' })), list];
 }
 
+/**
+ * @param {Account} a
+ * @param {Account} b
+ */
+function byNameWithGuestsLast(a, b) {
+  const isGuestA = a.kind === 'guest';
+  const isGuestB = b.kind === 'guest';
+  if (isGuestA !== isGuestB) return isGuestA ? 1 : -1;
+  return a.name.localeCompare(b.name);
+}
+
 /** @param {Account} person */
 function personRow({ id, name, kind }) {
-  const reset = async () =>
-    (await confirm(
-      `Reset the password of ${name}?`,
-      'They are logged out everywhere until they use the link.',
-      'Reset',
-    )) && accountLink(`Reset link for ${name}`, { reset: id });
-  const erase = async () =>
-    (await confirm(`Delete ${name}?`, 'Their playlists, likes and history go too. This cannot be undone.', 'Delete')) &&
-    nodes.post('/web/account', { action: 'delete', person: id }).then(reload);
-  const open = (/** @type {MouseEvent} */ event) =>
+  const resetPassword = async () => {
+    const about = 'They are logged out everywhere until they use the link.';
+    if (!(await confirm(`Reset the password of ${name}?`, about, 'Reset'))) return;
+    await accountLink(`Reset link for ${name}`, { reset: id });
+  };
+  const deletePerson = async () => {
+    const about = 'Their playlists, likes and history go too. This cannot be undone.';
+    if (!(await confirm(`Delete ${name}?`, about, 'Delete'))) return;
+    await nodes.post('/web/account', { action: 'delete', person: id });
+    reload();
+  };
+  const setRegion = () => editRegions({ type: 'account', id: name, title: name });
+
+  const openMenu = (/** @type {MouseEvent} */ event) =>
     menu(event, name, [
-      kind !== 'guest' && ['edit', 'Reset the password', reset],
-      kind !== 'guest' && ['globe', 'Set the region', () => editRegions({ type: 'account', id: name, title: name })],
-      ['close', 'Delete', erase],
+      kind !== 'guest' && { glyph: 'edit', label: 'Reset the password', run: resetPassword },
+      kind !== 'guest' && { glyph: 'globe', label: 'Set the region', run: setRegion },
+      { glyph: 'close', label: 'Delete', run: deletePerson },
     ]);
   return h(
     'li',
     'row',
     avatar(name),
     lines(name, capital(kind)),
-    id !== nodes.person?.id && iconButton('more', `Manage ${name}`, open),
+    id !== nodes.person?.id && iconButton('more', `Manage ${name}`, openMenu),
   );
 }

@@ -1,4 +1,4 @@
-// A browser or a TV that waits for a logged-in device to let it in.
+// The views of a browser or a TV that waits for a logged-in device to approve it.
 
 import { keep, recall } from '../../kept.js';
 import { randomHex } from '../../net/random.js';
@@ -12,11 +12,15 @@ import { gate, loading } from '../../ui/states.js';
 
 /** @import {Context} from '../../types.js' */
 
-/** A paired screen returns to its wall, unless the address ends in `?new`. @param {Context} context */
+/**
+ * Shows the code that pairs a TV. A paired one returns to its wall, unless the address ends in `?new`.
+ * @param {Context} context
+ */
 export async function tvView({ signal, query }) {
   const wall = !query.has('new') && (await pairedWall());
   if (wall && !signal.aborted) go(wall, { replace: true });
   if (wall || signal.aborted) return loading();
+
   const about = 'In your jam, choose Invite, then “Set up a wall screen”, and enter this code.';
   const view = gate('Show a jam on this screen', about, codeBox(signal, { is_wall: true }));
   view.classList.add('tv');
@@ -27,6 +31,7 @@ export async function tvView({ signal, query }) {
 async function pairedWall() {
   const path = recall('tv');
   if (!path || !nodes.person) return null;
+
   const rooms = await listRooms().catch((failure) => {
     if (failure.outcome === 'refused') return [];
     throw failure;
@@ -43,20 +48,26 @@ export const codeView = ({ signal }) =>
     link('/login', 'button plain', 'Back'),
   );
 
-/** It takes a tap, so that a link alone neither changes who is logged in nor uses the code up. @param {AbortSignal} signal @param {string} offer */
+/**
+ * The view behind a scanned QR code. It waits for a tap, so that opening a link neither changes who is logged in nor
+ * uses up the code.
+ * @param {AbortSignal} signal
+ * @param {string} offer
+ */
 export function scannedView(signal, offer) {
   const start = () => {
     history.replaceState(history.state, '', location.pathname);
     const about = 'Check that it shows the same code.';
     /** @param {HTMLElement} problem */
     const fail = (problem) => {
-      const onward = link('/login/code', 'button primary', 'Log in with a code');
-      waiting.replaceWith(gate('That did not work', '', problem, onward, cancel));
-      onward.focus();
+      const useCode = link('/login/code', 'button primary', 'Log in with a code');
+      waiting.replaceWith(gate('That did not work', '', problem, useCode, cancel));
+      useCode.focus();
     };
     const waiting = gate('Confirm on your other device', about, codeBox(signal, { offer }, fail), cancel);
     view.replaceWith(waiting);
   };
+
   const cancel = link('/', 'button plain', 'Cancel');
   const replaced = nodes.person ? ` It replaces your login as ${nodes.person.name}.` : '';
   const view = gate(
@@ -68,44 +79,57 @@ export function scannedView(signal, offer) {
   return view;
 }
 
-/** @param {AbortSignal} signal @param {{offer?: string, is_wall?: boolean}} request @param {(problem: HTMLElement) => void} [fail] Replaces the offer of a new code. */
+/**
+ * Shows this device's code, and polls until another device approves it. Then it logs in, or opens the wall.
+ * @param {AbortSignal} signal
+ * @param {{offer?: string, is_wall?: boolean}} request
+ * @param {(problem: HTMLElement) => void} [fail] Shows a failure. Without it, the box offers a new code.
+ */
 function codeBox(signal, request, fail) {
   const box = h('div', 'contents');
   const code = h('p', { id: 'own-code', className: 'device-code', role: 'status' });
   const status = h('p', { id: 'code-status', className: 'quiet', role: 'status' });
-  const wait = async () => {
+
+  const waitForApproval = async () => {
     const attempt = randomHex(32);
-    const ask = async () => {
+    const check = async () => {
       const reply = await nodes.post('/web/session/wait', { attempt, ...request }, HOME);
       if (reply.login || reply.wall) return reply;
       write(code, reply.code ?? '');
       write(status, reply.approver ? `Waiting for ${reply.approver} to confirm…` : 'Waiting…');
       return null;
     };
-    const reply = await poll(signal, ask, (failure) => write(status, explain(failure)));
+
+    const reply = await poll(signal, check, (failure) => write(status, explain(failure)));
     if (reply?.wall) return showWall(reply.wall);
     if (!reply?.login) return;
     nodes.adopt(reply.login);
     proceed();
   };
+
   const start = () => {
     write(code, '');
     fill(box, code, status);
-    wait().catch(({ message }) => {
+    waitForApproval().catch(({ message }) => {
       const problem = h('p', { className: 'problem', role: 'alert' }, explain({ message }));
       if (fail) return fail(problem);
-      const again = button('Get a new code', start, { id: 'new-code', className: 'primary' });
-      fill(box, problem, again);
-      again.focus();
+      const retry = button('Get a new code', start, { id: 'new-code', className: 'primary' });
+      fill(box, problem, retry);
+      retry.focus();
     });
   };
+
   start();
   return box;
 }
 
-/** Enters as a guest also where the server needs no login, since the room may be private. @param {string} path */
+/**
+ * Opens the wall. The screen enters as a guest even if the server needs no login, since the room may be private.
+ * @param {string} path Such as `/j/CODE/screen#INVITE&wall=KEY`.
+ */
 async function showWall(path) {
-  if (!nodes.person) await nodes.enter('Wall screen', path.split(/[#&]/)[1]);
+  const [, invite] = path.split(/[#&]/);
+  if (!nodes.person) await nodes.enter('Wall screen', invite);
   keep('tv', path);
   go(path, { replace: true });
 }

@@ -11,16 +11,21 @@ import { later } from '../../ui/states.js';
 
 /** @import {AppPassword} from '../../wire.js' */
 
-/** @param {import('../../calls.js').Request<'AppPasswords/Manage'>} [request] */
+/**
+ * Creates or revokes a password. Without a request, it only lists them.
+ * @param {import('../../calls.js').Request<'AppPasswords/Manage'>} [request]
+ */
 const manage = (request) => rpc('AppPasswords/Manage', request);
 
 export function appPasswords() {
   let reload = async () => {};
-  const list = later(async (again) => {
-    reload = again;
-    const rows = (await manage()).passwords.map((password) => passwordRow(password, again));
+  const list = later(async (reloadList) => {
+    reload = reloadList;
+    const { passwords } = await manage();
+    const rows = passwords.map((password) => passwordRow(password, reloadList));
     return h('ul', { id: 'app-passwords' }, rows);
   });
+
   return section(
     'App passwords',
     button('Connect an app', () => create(reload), { id: 'new-app-password' }),
@@ -29,11 +34,16 @@ export function appPasswords() {
   );
 }
 
-/** @param {AppPassword} password @param {() => Promise<void>} reload */
+/**
+ * @param {AppPassword} password
+ * @param {() => Promise<void>} reload
+ */
 function passwordRow({ id, name, created_unix: created }, reload) {
-  const revoke = async () =>
-    (await confirm(`Revoke ${name}?`, 'The app that uses it is logged out.', 'Revoke')) &&
-    manage({ revoke: id }).then(reload);
+  const revoke = async () => {
+    if (!(await confirm(`Revoke ${name}?`, 'The app that uses it is logged out.', 'Revoke'))) return;
+    await manage({ revoke: id });
+    await reload();
+  };
   return h(
     'li',
     'row',
@@ -44,13 +54,17 @@ function passwordRow({ id, name, created_unix: created }, reload) {
 
 /** @param {() => Promise<void>} reload */
 function create(reload) {
-  /** By name, so that sending the form again after a lost answer gets the same password. @type {Map<string, string>} */
-  const requests = new Map();
+  /**
+   * Request ids by name, so that submitting the form again after a lost response returns the same password.
+   * @type {Map<string, string>}
+   */
+  const requestIds = new Map();
   ask('Connect an app', 'Create a password', [field('Name of the app or device', 'name')], async ({ name }) => {
-    if (!requests.has(name)) requests.set(name, randomHex(16));
+    if (!requestIds.has(name)) requestIds.set(name, randomHex(16));
     const address = await publicLink('');
-    const { user, password } = await manage({ create: name.trim(), request: requests.get(name) });
+    const { user, password } = await manage({ create: name.trim(), request: requestIds.get(name) });
     reload();
+
     dialog('Enter this in the app', () => [
       copyField('Server address', 'app-server', address),
       isLoopback(address) && h('p', 'problem small', 'This address works only on this computer.'),
@@ -61,7 +75,11 @@ function create(reload) {
   });
 }
 
-/** @param {string} label @param {string} id @param {string} value */
+/**
+ * @param {string} label
+ * @param {string} id
+ * @param {string} value
+ */
 function copyField(label, id, value) {
   const input = h('input', { id, value, readOnly: true });
   const copy = () => {
@@ -69,6 +87,7 @@ function copyField(label, id, value) {
     // Unlike the Clipboard API, this also works over plain HTTP.
     toast(document.execCommand('copy') ? 'Copied' : 'The text is selected: copy it');
   };
+
   const row = h('div', 'inline', input, button('Copy', copy, { ariaLabel: `Copy: ${label}` }));
   return h('div', 'field', h('label', { htmlFor: id }, label), row);
 }

@@ -12,7 +12,8 @@ import { copyBox } from '../../ui/share.js';
 
 /** @import {Bridge, BridgeDevice, BridgeList} from '../../wire.js' */
 /** @typedef {'on' | 'off' | 'volume' | 'delay' | 'forget' | 'revoke'} Action */
-/** @typedef {(action: Action, value?: number) => Promise<BridgeList>} Change */
+/** @typedef {{action: Action, value?: number}} Change */
+/** @typedef {(change: Change) => Promise<BridgeList>} SendChange */
 
 const POLL_MS = { controlling: 1_000, watching: 5_000 };
 /** @type {Record<string, string>} */
@@ -20,9 +21,14 @@ const STATES = { offline: 'Offline', available: 'Off', connecting: 'Connectingâ€
 /** @type {Record<string, string>} */
 const FORMATS = { wav: 'WAV (least delay)', flac: 'FLAC', opus: 'Opus (least data)', mp3: 'MP3 (with titles)' };
 
-/** Keeps `section` current until `signal` aborts. It stays hidden without a bridge. @param {HTMLElement} section @param {AbortSignal} signal */
+/**
+ * Keeps `section` current until `signal` aborts. The section stays hidden while the room has no bridge.
+ * @param {HTMLElement} section
+ * @param {AbortSignal} signal
+ */
 export async function showBridges(section, signal) {
-  const [room, view] = [visit.code, new BridgesView(section)];
+  const room = visit.code;
+  const view = new BridgesView(section);
   while (room && !signal.aborted) {
     if (!document.hidden) await view.refresh(room);
     await new Promise((resolve) => setTimeout(resolve, view.pollMs));
@@ -33,9 +39,12 @@ class BridgesView {
   #summary = h('p', { id: 'bridged', className: 'quiet small' });
   #problem = h('p', { className: 'problem small', role: 'status' });
   #list = h('ul', '');
-  /** Rows outlive a refresh, so that it does not interrupt a drag. @type {Map<string, DeviceRow | StreamRow>} */
+  /**
+   * Rows are reused across refreshes, so that a refresh does not interrupt a drag.
+   * @type {Map<string, DeviceRow | StreamRow>}
+   */
   #rows = new Map();
-  /** A list that was requested before the last change is outdated. */
+  /** Counts the changes that were applied. A list that was requested before the last one is outdated. */
   #changes = 0;
   pollMs = POLL_MS.watching;
 
@@ -56,25 +65,32 @@ class BridgesView {
     }
   }
 
-  /** @param {string} room @param {BridgeList} list */
+  /**
+   * @param {string} room
+   * @param {BridgeList} list
+   */
   #draw(room, { bridges, attached }) {
-    const before = this.#rows;
+    const oldRows = this.#rows;
     this.#rows = new Map();
     for (const bridge of bridges) {
       const via = bridges.length > 1 ? `via ${bridge.name}` : '';
       for (const device of bridge.devices) {
         const key = `${bridge.id}/${device.id}`;
-        const old = before.get(key);
-        const row = old instanceof DeviceRow ? old : new DeviceRow(key, device, this.#changer(room, bridge, device.id));
+        const old = oldRows.get(key);
+        const row = old instanceof DeviceRow ? old : new DeviceRow(key, device, this.#sender(room, bridge, device.id));
         this.#rows.set(key, row.show(device, via));
       }
+
       if (bridge.streams.length === 0) continue;
-      const old = before.get(bridge.id);
-      const row = old instanceof StreamRow ? old : new StreamRow(bridge, this.#changer(room, bridge, ''));
+      const old = oldRows.get(bridge.id);
+      const row = old instanceof StreamRow ? old : new StreamRow(bridge, this.#sender(room, bridge, ''));
       this.#rows.set(bridge.id, row.show(bridge, via));
     }
+
     const elements = [...this.#rows.values()].map((row) => row.element);
-    if (`${[...before.keys()]}` !== `${[...this.#rows.keys()]}`) fill(this.#list, elements);
+    const hasOtherRows = [...oldRows.keys()].join() !== [...this.#rows.keys()].join();
+    if (hasOtherRows) fill(this.#list, elements);
+
     const idle = elements.length > 0 ? 'None is playing this room.' : 'The bridge has found none yet.';
     write(this.#summary, attached > 0 ? `This room plays on ${counted(attached, 'network device')}.` : idle);
     write(this.#problem, '');
@@ -82,14 +98,21 @@ class BridgesView {
     this.pollMs = bridges.length > 0 ? POLL_MS.controlling : POLL_MS.watching;
   }
 
-  /** Sends one change at a time, so the last one wins. @param {string} room @param {Bridge} bridge @param {string} device @returns {Change} */
-  #changer(room, { id }, device) {
+  /**
+   * Returns a function that sends a device's changes one at a time, so that the last one wins.
+   * @param {string} room
+   * @param {Bridge} bridge
+   * @param {string} device Empty for the bridge's stream.
+   * @returns {SendChange}
+   */
+  #sender(room, { id }, device) {
     /** @type {Promise<unknown>} */
     let previous = Promise.resolve();
-    return async (action, value = 0) => {
+    return async ({ action, value = 0 }) => {
       const sent = previous.then(() => rpc('Bridges/Change', { room, bridge: id, device, action, value }));
       previous = Promise.allSettled([sent]);
       const list = await sent;
+
       this.#changes += 1;
       this.#draw(room, list);
       return list;
@@ -100,41 +123,57 @@ class BridgesView {
 class DeviceRow {
   #label = h('span', 'contents');
   #problem = h('p', 'problem small');
-  /** Controls that the user is moving, or whose change is on its way. @type {Set<HTMLInputElement>} */
+  /**
+   * Controls that the user is moving, or whose change is being sent. A refresh does not overwrite their values.
+   * @type {Set<HTMLInputElement>}
+   */
   #held = new Set();
   #via = '';
 
-  /** @param {string} key @param {BridgeDevice} device @param {Change} change */
-  constructor(key, device, change) {
+  /**
+   * @param {string} key
+   * @param {BridgeDevice} device
+   * @param {SendChange} send
+   */
+  constructor(key, device, send) {
     this.device = device;
-    this.change = change;
+    this.send = send;
+
     this.power = h('input', { type: 'checkbox', role: 'switch', id: `power-${key}` });
     this.volume = h('input', { type: 'range', id: `volume-${key}` });
     this.more = iconButton('more', 'More', (event) => this.#openMenu(event), { id: `more-${key}` });
     this.level = h('div', 'level', icon('sound'), this.volume);
-    this.#bind(this.power, () => [this.power.checked ? 'on' : 'off']);
-    this.#bind(this.volume, () => ['volume', this.volume.valueAsNumber]);
+    this.#bind(this.power, () => ({ action: this.power.checked ? 'on' : 'off' }));
+    this.#bind(this.volume, () => ({ action: 'volume', value: this.volume.valueAsNumber }));
+
     const head = h('div', 'row', icon('speaker'), this.#label, this.more, this.power);
     this.element = h('li', '', head, this.level, this.#problem);
   }
 
-  /** @param {BridgeDevice} device @param {string} via */
+  /**
+   * @param {BridgeDevice} device
+   * @param {string} via
+   */
   show(device, via) {
-    [this.device, this.#via] = [device, via];
+    this.device = device;
+    this.#via = via;
     const { name, state, on, volume, delay_ms: delayMs, problem } = device;
-    const step = device.in_step ? 'In sync' : 'Not in sync';
+
+    const syncState = device.in_step ? 'In sync' : 'Not in sync';
     const label = lines(
       name,
       STATES[state] ?? state,
-      (state === 'playing' || !device.in_step) && step,
+      (state === 'playing' || !device.in_step) && syncState,
       !!delayMs && `${delayMs} ms`,
       via,
     );
     if (label.textContent !== this.#label.textContent) fill(this.#label, label);
     this.#label.parentElement?.classList.toggle('current', state === 'playing');
+
     this.power.ariaLabel = `Play on ${name}`;
     this.volume.ariaLabel = `Volume of ${name}`;
     this.more.ariaLabel = `More for ${name}`;
+
     if (!this.#held.has(this.power)) this.power.checked = on;
     if (!this.#held.has(this.volume)) this.volume.valueAsNumber = volume ?? 0;
     this.level.hidden = volume === null || state === 'offline';
@@ -142,19 +181,29 @@ class DeviceRow {
     return this;
   }
 
-  /** Sends a control's latest value, and then shows what the bridge has. @param {HTMLInputElement} control @param {() => Parameters<Change>} read */
+  /**
+   * Sends each change of a control. Afterwards the control shows the bridge's value again.
+   * @param {HTMLInputElement} control
+   * @param {() => Change} read Returns the change that the control's current value stands for.
+   */
   #bind(control, read) {
     let isSending = false;
     control.oninput = () => this.#held.add(control);
-    control.onblur = () => void (isSending || this.#held.delete(control));
+    control.onblur = () => {
+      if (!isSending) this.#held.delete(control);
+    };
     control.onchange = async () => {
       if (isSending) return;
+
+      // The user may move the control during a request, so this repeats until the latest value has been sent.
       isSending = true;
-      for (let sent = ''; sent !== `${read()}`; ) {
-        sent = `${read()}`;
-        await attempt(() => this.change(...read()));
+      let sent = '';
+      while (sent !== JSON.stringify(read())) {
+        sent = JSON.stringify(read());
+        await attempt(() => this.send(read()));
       }
       isSending = false;
+
       this.#held.delete(control);
       this.show(this.device, this.#via);
     };
@@ -167,26 +216,39 @@ class DeviceRow {
       h('p', 'quiet', 'If this speaker sounds late, raise its delay, and Jam plays it that much earlier.'),
       field('Milliseconds', 'delay', { type: 'number', value: `${delayMs}`, min: '-1000', max: '2000' }),
     ];
-    const setDelay = () => ask(`Delay of ${name}`, 'Save', fields, ({ delay }) => this.change('delay', Number(delay)));
-    const forget = async () =>
-      (await confirm(`Forget ${name}?`, 'This deletes its approval and its settings.', 'Forget')) &&
-      this.change('forget');
-    menu(event, name, [delayMs !== null && ['history', 'Speaker delay', setDelay], ['close', 'Forget', forget]]);
+    const setDelay = () =>
+      ask(`Delay of ${name}`, 'Save', fields, ({ delay }) => this.send({ action: 'delay', value: Number(delay) }));
+    const forget = async () => {
+      if (!(await confirm(`Forget ${name}?`, 'This deletes its approval and its settings.', 'Forget'))) return;
+      await this.send({ action: 'forget' });
+    };
+
+    menu(event, name, [
+      delayMs !== null && { glyph: 'history', label: 'Speaker delay', run: setDelay },
+      { glyph: 'close', label: 'Forget', run: forget },
+    ]);
   }
 }
 
+/** The row of a bridge's radio stream, which any network player can open. */
 class StreamRow {
   #label = h('span', 'contents');
 
-  /** @param {Bridge} bridge @param {Change} change */
-  constructor(bridge, change) {
+  /**
+   * @param {Bridge} bridge
+   * @param {SendChange} send
+   */
+  constructor(bridge, send) {
     this.bridge = bridge;
-    this.change = change;
+    this.send = send;
     const open = button('Get link', () => dialog('Radio stream', () => this.#links()), { id: `stream-${bridge.id}` });
     this.element = h('li', 'row', icon('radio'), this.#label, open);
   }
 
-  /** @param {Bridge} bridge @param {string} via */
+  /**
+   * @param {Bridge} bridge
+   * @param {string} via
+   */
   show(bridge, via) {
     this.bridge = bridge;
     const label = lines('Radio stream', 'Not in step', via);
@@ -198,15 +260,19 @@ class StreamRow {
     const box = h('div', 'contents');
     const labels = Object.fromEntries(this.bridge.streams.map(({ format }) => [format, FORMATS[format] ?? format]));
     const chosen = select(labels, 'flac', { id: 'stream-format' });
-    const draw = () => fill(box, copyBox(this.bridge.streams.find(({ format }) => format === chosen.value)?.url ?? ''));
-    const revoke = async () => {
-      if (!(await confirm('Replace the link?', 'Players with the old link stop at once.', 'Replace'))) return;
-      await this.change('revoke');
-      draw();
-      toast('The old link no longer works');
+    const draw = () => {
+      const stream = this.bridge.streams.find(({ format }) => format === chosen.value);
+      fill(box, copyBox(stream?.url ?? ''));
     };
     chosen.onchange = draw;
     draw();
+
+    const revoke = async () => {
+      if (!(await confirm('Replace the link?', 'Players with the old link stop at once.', 'Replace'))) return;
+      await this.send({ action: 'revoke' });
+      draw();
+      toast('The old link no longer works');
+    };
     return [
       h('p', 'quiet', 'Open this link in VLC, mpv or a network player. Anybody on your network who has it can listen.'),
       setting('Format', chosen),

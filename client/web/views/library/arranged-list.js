@@ -1,4 +1,5 @@
-// A list that can be sorted and filtered. The address holds both, and the browser remembers the order.
+// A list that can be sorted and filtered. The address holds the order and the filters, and the browser also remembers
+// the order.
 
 import { keep, recall } from '../../kept.js';
 import { add } from '../../state/adding.js';
@@ -16,26 +17,30 @@ import { cells, groupRow } from './columns.js';
 import { card, songRow } from './rows.js';
 import { toolbar } from './toolbar.js';
 
-/** @import {ListedRow, Row, SongOptions, Source} from '../../types.js' */
+/** @import {ListedRow, Page, Row, SongOptions, Source} from '../../types.js' */
 /** @import {Arrangement} from './arrangement.js' */
 
 /**
  * @typedef {object} Options
- * @property {string} type Of its rows.
- * @property {Row} within An album, an artist, a genre, a playlist or the library.
- * @property {string} memory Lists with the same one share their remembered order.
- * @property {string[]} orders The first is the default. The empty one is that of the album or the playlist.
- * @property {Source<ListedRow>} [plain] The album or the playlist as it is, with its headings or its unavailable songs.
- * @property {(how: Arrangement) => Source<ListedRow>} [source] Replaces `Browse/Page`.
- * @property {(item: ListedRow, index: number) => HTMLElement} [row]
- * @property {() => HTMLElement} [empty]
- * @property {string} [id] Of the list's element.
+ * @property {string} type The type of its rows.
+ * @property {Row} within The album, artist, genre, playlist or library whose contents are listed.
+ * @property {string} orderKey Lists with the same key share their remembered order.
+ * @property {string[]} orders The first is the default. An empty string is the album's or the playlist's own order.
+ * @property {Source<ListedRow>} [plain] The unsorted, unfiltered rows, including headings and unavailable songs.
+ * @property {(arrangement: Arrangement) => Source<ListedRow>} [source] Replaces `Browse/Page`.
+ * @property {(item: ListedRow, index: number) => HTMLElement} [row] Replaces the default rows.
+ * @property {() => HTMLElement} [empty] Shown if there are no rows and no filters.
+ * @property {string} [id] The id of the list's element.
  */
 
 /** Safari limits how often the address may change. */
 const ADDRESS_DELAY_MS = 300;
+/** Keeps the random order the same for as long as the page is open. */
 const seed = Math.floor(Math.random() * 2 ** 31);
-/** How each list was arranged when this page last started it. @type {Map<string, string>} */
+/**
+ * By list id, the arrangement (as JSON) in which this page last started to play the list.
+ * @type {Map<string, string>}
+ */
 const started = new Map();
 
 export class ArrangedList {
@@ -44,26 +49,31 @@ export class ArrangedList {
   list = null;
   /** @type {import('../../wire.js').Initial[]} */
   initials = [];
-  /** Without headings. */
+  /** The number of rows, not counting headings. */
   total = 0;
   #body = h('div', '');
-  #life = new AbortController();
-  #timer = 0;
+  /** Aborts when the current `list` is replaced. */
+  #listController = new AbortController();
+  #addressTimer = 0;
   #context;
   #toolbar;
 
-  /** @param {import('../../types.js').Context} context @param {Options} options */
+  /**
+   * @param {import('../../types.js').Context} context
+   * @param {Options} options
+   */
   constructor(context, options) {
     this.#context = context;
     this.options = options;
     this.orders = options.orders.filter((order) => !isGuest() || !PERSONAL_ORDERS.includes(order));
-    /** What the user has chosen. */
-    this.wanted = fromQuery(context.query, this.orders, recall(`order.${options.memory}`) ?? '', seed);
-    /** What the rows show. It lags behind while they load. */
+    /** The arrangement that the user has chosen. */
+    this.wanted = fromQuery(context.query, this.orders, recall(`order.${options.orderKey}`) ?? '', seed);
+    /** The arrangement that the rows show. It lags behind `wanted` while they load. */
     this.shown = this.wanted;
+
     this.#toolbar = toolbar(this);
     this.element.append(this.#toolbar.element, this.#body);
-    context.signal.addEventListener('abort', () => this.#life.abort());
+    context.signal.addEventListener('abort', () => this.#listController.abort());
     if (!started.has(options.within.id)) this.#noteStart();
   }
 
@@ -71,12 +81,14 @@ export class ArrangedList {
     return this.options.type !== 'song' && recall(`layout.${this.options.type}`) !== 'list';
   }
 
-  /** Whether it shows an album or a playlist as it is. */
+  /** Whether it shows an album or a playlist in its own order, without filters. */
   get isPlain() {
     return isPlain(this.shown);
   }
 
-  /** If so, *Play* starts it anew instead of resuming it. */
+  /**
+   * Whether the arrangement has changed since the list was started. If so, *Play* starts it anew instead of resuming.
+   */
   get isRearranged() {
     return started.get(this.options.within.id) !== JSON.stringify(this.shown);
   }
@@ -87,24 +99,29 @@ export class ArrangedList {
     return this;
   }
 
-  /** Loads one list at a time, so that fast typing skips those in between. @param {Partial<Arrangement>} change */
+  /**
+   * Changes the order or the filters, and loads the rows again.
+   * @param {Partial<Arrangement>} change
+   */
   async arrange(change) {
     this.wanted = { ...this.wanted, ...change };
-    if ('reverse' in change)
-      keep(`order.${this.options.memory}`, `order=${this.wanted.order}${change.reverse ? '&reverse' : ''}`);
-    clearTimeout(this.#timer);
-    if (change.words) this.#timer = setTimeout(() => this.saveAddress(), ADDRESS_DELAY_MS);
+    // Every change of the order sets `reverse` too.
+    if ('reverse' in change) {
+      keep(`order.${this.options.orderKey}`, `order=${this.wanted.order}${change.reverse ? '&reverse' : ''}`);
+    }
+
+    clearTimeout(this.#addressTimer);
+    if (change.words) this.#addressTimer = setTimeout(() => this.saveAddress(), ADDRESS_DELAY_MS);
     else this.saveAddress();
+
+    // Only one load runs at a time, so fast typing skips the arrangements in between.
     if (this.element.ariaBusy) return;
     this.element.ariaBusy = 'true';
-    for (let loaded; loaded !== this.wanted && !this.#context.signal.aborted; ) {
+    const retry = () => this.arrange({});
+    let loaded;
+    while (loaded !== this.wanted && !this.#context.signal.aborted) {
       loaded = this.wanted;
-      await this.#load().catch((failure) =>
-        fill(
-          this.#body,
-          failed(failure, () => this.arrange({})),
-        ),
-      );
+      await this.#load().catch((failure) => fill(this.#body, failed(failure, retry)));
     }
     this.element.ariaBusy = null;
   }
@@ -116,31 +133,52 @@ export class ArrangedList {
 
   saveAddress() {
     const { signal, query } = this.#context;
-    if (!signal.aborted)
-      setQuery({ ...toQuery(this.wanted), within: query.get('within') ?? '', role: query.get('role') ?? '' });
+    if (signal.aborted) return;
+    setQuery({ ...toQuery(this.wanted), within: query.get('within') ?? '', role: query.get('role') ?? '' });
   }
 
-  /** Plays or queues the songs that are shown. @param {import('../../state/adding.js').When} when */
+  /**
+   * Plays or queues the songs that are shown.
+   * @param {import('../../state/adding.js').When} when
+   */
   play(when, shuffle = false) {
-    const [{ within }, how] = [this.options, this.shown];
+    const { within } = this.options;
+    const { shown } = this;
     if (this.total === 0) return toast('No songs match the filters');
+
     this.#noteStart();
-    if (shuffle || !PERSONAL_ORDERS.includes(how.order))
-      return add(within, { when, shuffle, ...toPlacement(how, within.type === 'playlist') });
+    if (shuffle || !PERSONAL_ORDERS.includes(shown.order)) {
+      return add(within, { when, shuffle, ...toPlacement(shown, within.type === 'playlist') });
+    }
+
+    // A room cannot follow a personal order, so it gets the songs one by one.
     if (when === 'now') sound.listenIfAlone();
     const title =
       this.total > SONGS_MAX ? `The first ${SONGS_MAX.toLocaleString('en')} of ${within.title}` : within.title;
-    return attempt(async () => queueSongs(await loadRows(this.#source(how), SONGS_MAX), when, title));
+    return attempt(async () => {
+      const songs = await loadRows(this.#source(shown), SONGS_MAX);
+      await queueSongs(songs, when, title);
+    });
   }
 
-  /** A row from which the list plays on as it is shown. @param {ListedRow} song @param {number} index @param {SongOptions} [more] */
+  /**
+   * A song's row. Playing it continues with the rest of the list, in the order that is shown.
+   * @param {ListedRow} song
+   * @param {number} index
+   * @param {SongOptions} [more]
+   */
   songRow(song, index, more) {
-    const [{ within }, how] = [this.options, this.shown];
-    const onward = PERSONAL_ORDERS.includes(how.order)
-      ? { from: { among: { title: within.title, songs: this.#source(how), index } } }
-      : { within, from: { ...toPlacement(how, within.type === 'playlist'), first_entry: song.entry } };
-    const row = songRow(song, { ...onward, columns: cells(song, how), ...more });
-    row.firstChild?.addEventListener('click', () => visit.isJam || this.#noteStart());
+    const { within } = this.options;
+    const { shown } = this;
+    const continuation = PERSONAL_ORDERS.includes(shown.order)
+      ? { from: { among: { title: within.title, songs: this.#source(shown), index } } }
+      : { within, from: { ...toPlacement(shown, within.type === 'playlist'), first_entry: song.entry } };
+
+    const row = songRow(song, { ...continuation, columns: cells(song, shown), ...more });
+    // In a jam, a tap only queues the song, and does not start the list.
+    row.firstChild?.addEventListener('click', () => {
+      if (!visit.isJam) this.#noteStart();
+    });
     return row;
   }
 
@@ -148,53 +186,77 @@ export class ArrangedList {
     started.set(this.options.within.id, JSON.stringify(this.shown));
   }
 
-  /** @param {Arrangement} how @returns {Source<ListedRow>} */
-  #source(how) {
+  /**
+   * @param {Arrangement} arrangement
+   * @returns {Source<ListedRow>}
+   */
+  #source(arrangement) {
     const { type, within, plain, source } = this.options;
-    if (source) return source(how);
-    if (plain && isPlain(how)) return plain;
-    const role = type === 'artist' && !how.all && !how.liked ? 'main' : (this.#context.query.get('role') ?? '');
-    const request = { type, within: within.id, role, arrangement: toWire(how), room: isGuest() ? visit.code : '' };
+    if (source) return source(arrangement);
+    if (plain && isPlain(arrangement)) return plain;
+
+    const listsMainArtists = type === 'artist' && !arrangement.all && !arrangement.liked;
+    const role = listsMainArtists ? 'main' : (this.#context.query.get('role') ?? '');
+    const request = {
+      type,
+      within: within.id,
+      role,
+      arrangement: toWire(arrangement),
+      room: isGuest() ? visit.code : '',
+    };
     return async (offset, limit) => {
       const { entries, total, initials } = await rpc('Browse/Page', { ...request, offset, limit });
       return { rows: entries.map(({ row, ...more }) => ({ ...row, ...more })), total, initials };
     };
   }
 
-  /** The old rows stay until the new ones are there. */
+  /** Loads the wanted arrangement into a new list. The old rows stay until the first new page has arrived. */
   async #load() {
-    const [how, life, { isGrid }] = [this.wanted, new AbortController(), this];
-    const source = this.#source(how);
-    const first = await source(0, VirtualList.PAGE_ROWS);
+    const { wanted: arrangement, isGrid } = this;
+    const source = this.#source(arrangement);
+    /** @type {Page<ListedRow> | null} */
+    let prefetched = await source(0, VirtualList.PAGE_ROWS);
     if (this.#context.signal.aborted) return;
-    this.#life.abort();
-    [this.#life, this.shown] = [life, how];
-    const [none, unread] = [h('div', ''), [first]];
-    /** @type {Source<ListedRow>} */
-    const counting = async (offset, limit) => {
-      const page = unread.pop() ?? (await source(offset, limit));
-      if (life.signal.aborted) return page;
-      [this.total, this.initials] = [page.total - (page.headings ?? 0), page.initials ?? []];
-      fill(none, page.total === 0 && this.#empty());
+
+    this.#listController.abort();
+    this.#listController = new AbortController();
+    const { signal } = this.#listController;
+    this.shown = arrangement;
+
+    const emptyState = h('div', '');
+    /** Also keeps the total, the toolbar and the empty state current. @type {Source<ListedRow>} */
+    const loadPage = async (offset, limit) => {
+      const page = prefetched ?? (await source(offset, limit));
+      prefetched = null;
+      if (signal.aborted) return page;
+      this.total = page.total - (page.headings ?? 0);
+      this.initials = page.initials ?? [];
+      fill(emptyState, page.total === 0 && this.#empty());
       this.#toolbar.draw();
       return page;
     };
-    /** @param {ListedRow} item @param {number} index */
-    const usual = (item, index) =>
-      item.type === 'song' ? this.songRow(item, index) : isGrid ? card(item) : groupRow(item, how);
+    /**
+     * @param {ListedRow} item
+     * @param {number} index
+     */
+    const defaultRow = (item, index) => {
+      if (item.type === 'song') return this.songRow(item, index);
+      return isGrid ? card(item) : groupRow(item, arrangement);
+    };
     this.list = await new VirtualList({
-      signal: life.signal,
-      source: counting,
-      row: this.options.row ?? usual,
+      signal,
+      source: loadPage,
+      row: this.options.row ?? defaultRow,
       isGrid,
     }).start();
     if (this.options.id) this.list.element.id = this.options.id;
+
     const scroller = this.element.closest('.scroller');
     const topPx = Math.min(scroller?.scrollTop ?? 0, this.element.offsetTop);
-    // A shorter list would pull the filter away from under the user's eyes.
+    // Without a minimum height, a shorter list would scroll the page and move the filter field while the user types.
     this.element.style.minHeight =
       scroller && topPx > 0 ? `${scroller.clientHeight + topPx - this.element.offsetTop}px` : '';
-    fill(this.#body, this.list.element, none);
+    fill(this.#body, this.list.element, emptyState);
     scroller?.scrollTo(0, topPx);
     this.list.draw();
     changed();
@@ -207,5 +269,5 @@ export class ArrangedList {
   }
 }
 
-/** @param {Arrangement} how */
-const isPlain = (how) => !how.order && !how.reverse && !isFiltered(how);
+/** @param {Arrangement} arrangement */
+const isPlain = (arrangement) => !arrangement.order && !arrangement.reverse && !isFiltered(arrangement);

@@ -1,6 +1,10 @@
-// The order and the filters of a list, as the address holds them and as the node takes them. Pure.
+// The order and the filters of a list, and their conversion to and from the address and the node's requests. This
+// module has no side effects.
 
-/** @typedef {import('../../wire.js').Arrangement & {all: boolean}} Arrangement `all` adds guest artists, or public playlists. */
+/**
+ * `all` adds guest artists to a list of artists, or public playlists to a list of playlists.
+ * @typedef {import('../../wire.js').Arrangement & {all: boolean}} Arrangement
+ */
 
 /** @type {Record<string, string>} */
 export const ORDERS = {
@@ -16,24 +20,33 @@ export const ORDERS = {
   rating: 'Rating',
   random: 'Random',
 };
-/** These change while they play, so a room gets their songs and not the order. */
+/** These orders change while the songs play, so a room is given the songs themselves instead of the order. */
 export const PERSONAL_ORDERS = ['plays', 'played', 'rating'];
-/** Rooms play these below feature level 13 too. */
+/** Rooms can play these orders even below feature level 13. */
 const BASIC_ORDERS = ['name', 'added', 'year', 'random'];
 export const NO_FILTERS = { words: '', liked: false, rating_min: 0, year_min: 0, year_max: 0, genre: '' };
 export const YEAR_MAX = 9999;
+const RATING_MAX = 5;
+/** These orders put the highest value first, unless they are reversed. */
+const DESCENDING_ORDERS = ['added', 'songs', ...PERSONAL_ORDERS];
 
-/** @param {Arrangement} how */
-export const isDescending = ({ order, reverse }) => ['added', 'songs', ...PERSONAL_ORDERS].includes(order) !== reverse;
+/** @param {Arrangement} arrangement */
+export const isDescending = ({ order, reverse }) => DESCENDING_ORDERS.includes(order) !== reverse;
 
-/** Without the words. @param {Arrangement} how */
-export const countFilters = (how) =>
-  [how.liked, how.rating_min, how.year_min || how.year_max, how.genre].filter(Boolean).length;
+/**
+ * The number of filters that are on, not counting the typed words.
+ * @param {Arrangement} arrangement
+ */
+export const countFilters = ({ liked, rating_min, year_min, year_max, genre }) =>
+  [liked, rating_min, year_min || year_max, genre].filter(Boolean).length;
 
-/** @param {Arrangement} how */
-export const isFiltered = (how) => !!how.words || countFilters(how) > 0;
+/** @param {Arrangement} arrangement */
+export const isFiltered = (arrangement) => !!arrangement.words || countFilters(arrangement) > 0;
 
-/** By the type of the rows. @type {Record<string, {liked?: string, all?: string}>} */
+/**
+ * The labels of the `liked` and `all` filters, by the type of the rows.
+ * @type {Record<string, {liked?: string, all?: string}>}
+ */
 const FLAG_LABELS = {
   song: { liked: 'Liked' },
   album: { liked: 'Saved' },
@@ -43,32 +56,39 @@ const FLAG_LABELS = {
 
 /**
  * The filters that are on, each with the change that removes it. The words show in their own field.
- * @param {Arrangement} how
- * @param {string} type Of the rows.
+ * @param {Arrangement} arrangement
+ * @param {string} type The type of the rows.
  * @param {string} genreName
  * @returns {{label: string, removal: Partial<Arrangement>}[]}
  */
-export function activeFilters(how, type, genreName) {
+export function activeFilters(arrangement, type, genreName) {
   const { liked = 'Liked', all = 'All' } = FLAG_LABELS[type] ?? {};
-  const stars = `${how.rating_min} star${how.rating_min > 1 ? 's' : ''}${how.rating_min < 5 ? ' or more' : ''}`;
-  return [
-    how.genre ? { label: genreName, removal: { genre: '' } } : [],
-    how.year_min || how.year_max ? { label: years(how), removal: { year_min: 0, year_max: 0 } } : [],
-    how.liked ? { label: liked, removal: { liked: false } } : [],
-    how.rating_min ? { label: stars, removal: { rating_min: 0 } } : [],
-    how.all ? { label: all, removal: { all: false } } : [],
-  ].flat();
+  const filters = [];
+  if (arrangement.genre) filters.push({ label: genreName, removal: { genre: '' } });
+  if (arrangement.year_min || arrangement.year_max) {
+    filters.push({ label: yearsLabel(arrangement), removal: { year_min: 0, year_max: 0 } });
+  }
+  if (arrangement.liked) filters.push({ label: liked, removal: { liked: false } });
+  if (arrangement.rating_min) filters.push({ label: ratingLabel(arrangement.rating_min), removal: { rating_min: 0 } });
+  if (arrangement.all) filters.push({ label: all, removal: { all: false } });
+  return filters;
 }
 
-/** @param {Arrangement} how */
-function years({ year_min: from, year_max: to }) {
+/** @param {number} stars */
+function ratingLabel(stars) {
+  const label = `${stars} star${stars > 1 ? 's' : ''}`;
+  return stars < RATING_MAX ? `${label} or more` : label;
+}
+
+/** @param {Arrangement} arrangement */
+function yearsLabel({ year_min: from, year_max: to }) {
   if (!to) return `From ${from}`;
   if (!from) return `Until ${to}`;
   return from === to ? `${from}` : `${from}–${to}`;
 }
 
 /**
- * Ignores what makes no sense, since an address can hold anything.
+ * Reads an arrangement from the address. Invalid values are ignored, since an address can hold anything.
  * @param {URLSearchParams} query
  * @param {string[]} orders The first is the default.
  * @param {string} remembered A query with the order that applies if the address has none.
@@ -76,10 +96,17 @@ function years({ year_min: from, year_max: to }) {
  */
 export function fromQuery(query, orders, remembered = '', seed = 0) {
   const sorting = query.has('order') ? query : new URLSearchParams(remembered);
-  const [order, genre] = [sorting.get('order') ?? '', query.get('genre') ?? ''];
-  /** @param {string} name @param {number} max */
+  const order = sorting.get('order') ?? '';
+  const genre = query.get('genre') ?? '';
+
+  /**
+   * @param {string} name
+   * @param {number} max
+   */
   const number = (name, max) => Math.min(max, Math.max(0, Math.trunc(Number(query.get(name))) || 0));
-  const [from, to] = [number('from', YEAR_MAX), number('to', YEAR_MAX)];
+  const from = number('from', YEAR_MAX);
+  const to = number('to', YEAR_MAX);
+
   return {
     order: orders.includes(order) ? order : orders[0],
     reverse: sorting.has('reverse'),
@@ -88,14 +115,18 @@ export function fromQuery(query, orders, remembered = '', seed = 0) {
     // Bookmarks may name these filters as orders.
     liked: query.has('liked') || order === 'liked',
     all: query.has('all') || ['all', 'public'].includes(order),
-    rating_min: number('rating', 5),
+    rating_min: number('rating', RATING_MAX),
     year_min: from,
     year_max: to < from ? 0 : to,
     genre: genre.startsWith('genre-') ? genre : '',
   };
 }
 
-/** @param {Arrangement} how @returns {Record<string, string>} */
+/**
+ * The query parameters of an arrangement, without those that are off.
+ * @param {Arrangement} arrangement
+ * @returns {Record<string, string>}
+ */
 export function toQuery({ order, reverse, words, liked, all, rating_min, year_min, year_max, genre }) {
   const values = {
     order: order || 'default',
@@ -108,33 +139,49 @@ export function toQuery({ order, reverse, words, liked, all, rating_min, year_mi
     to: year_max,
     genre,
   };
-  return Object.fromEntries(Object.entries(values).flatMap(([name, value]) => (value ? [[name, `${value}`]] : [])));
+  const present = Object.entries(values).filter(([, value]) => value);
+  return Object.fromEntries(present.map(([name, value]) => [name, `${value}`]));
 }
 
-/** @param {Arrangement} how */
-export const toWire = ({ all: _, ...how }) => how;
+/**
+ * Drops `all`, which only the page knows.
+ * @param {Arrangement} arrangement
+ */
+export const toWire = ({ all: _, ...arrangement }) => arrangement;
 
-/** What `Library/Queue` needs to play a list this way. A personal order is left out. @param {Arrangement} how @param {boolean} isPlaylist */
-export function toPlacement(how, isPlaylist) {
-  const { order, reverse } = PERSONAL_ORDERS.includes(how.order) ? { order: '', reverse: false } : how;
-  const isBasic = !reverse && !isFiltered(how) && (!order || (!isPlaylist && BASIC_ORDERS.includes(order)));
-  if (!isBasic) return { arrangement: toWire({ ...how, order, reverse }) };
-  return order ? { order, order_seed: how.seed } : {};
+/**
+ * The fields with which `Library/Queue` plays a list in this arrangement. A personal order is left out.
+ * @param {Arrangement} arrangement
+ * @param {boolean} isPlaylist
+ */
+export function toPlacement(arrangement, isPlaylist) {
+  const { order, reverse } = PERSONAL_ORDERS.includes(arrangement.order) ? { order: '', reverse: false } : arrangement;
+  const isBasic = !reverse && !isFiltered(arrangement) && (!order || (!isPlaylist && BASIC_ORDERS.includes(order)));
+  if (!isBasic) return { arrangement: toWire({ ...arrangement, order, reverse }) };
+  return order ? { order, order_seed: arrangement.seed } : {};
 }
 
-/** @param {string} text */
+/**
+ * Removes accents and case, for comparisons.
+ * @param {string} text
+ */
 const fold = (text) =>
   text
     .normalize('NFKD')
     .replace(/\p{Diacritic}/gu, '')
     .toLowerCase();
 
-/** For playlists, which the node lists only by name. @param {import('../../wire.js').Row[]} rows @param {Arrangement} how */
+/**
+ * Sorts and filters playlists in the page, because the node lists them only by name.
+ * @param {import('../../wire.js').Row[]} rows
+ * @param {Arrangement} arrangement
+ */
 export function arrangePlaylists(rows, { order, reverse, words }) {
   const wanted = fold(words).split(/\s+/);
   const found = rows.filter((row) => wanted.every((word) => fold(`${row.title} ${row.artist}`).includes(word)));
-  const value = (/** @type {typeof rows[0]} */ row) =>
+
+  const sortKey = (/** @type {typeof rows[0]} */ row) =>
     ({ added: -row.added_unix, songs: -row.songs, length: row.length_ms })[order] ?? 0;
-  found.sort((a, b) => value(a) - value(b));
+  found.sort((a, b) => sortKey(a) - sortKey(b));
   return reverse ? found.reverse() : found;
 }

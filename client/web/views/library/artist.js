@@ -1,4 +1,4 @@
-// What an artist's page shows besides their music: a picture, genres, followers and a biography.
+// The profile on an artist's page: a picture, genres, followers and a biography.
 
 import { isGuest, rpc } from '../../state/app.js';
 import { visit } from '../../state/visit.js';
@@ -7,18 +7,20 @@ import { button, dotted, h, link, section } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
 import { pathOf } from './rows.js';
 
-/** A longer biography shows its start first. */
+/** A longer biography is cut off here until the user asks for more. */
 const SHOWN_CHARS = 400;
 
 /**
- * Completes the banner, and resolves with the biography. A source may be slow, so the page waits only briefly.
+ * Adds the profile to the banner, and resolves with the biography's section. A source may be slow, so the page waits
+ * for this only briefly.
  * @param {import('../../types.js').Row} artist
  * @param {HTMLElement} banner
  */
 export async function showProfile(artist, banner) {
   const profile = await rpc('Sources/Artist', { id: artist.id, room: isGuest() ? visit.code : '' }).catch(() => null);
-  // The music is there without it, also offline.
+  // The page still shows the music without a profile, for example while offline.
   if (!profile) return null;
+
   const { picture, biography, genres, followers } = profile;
   if (picture) banner.querySelector('.cover')?.replaceWith(cover({ ...artist, cover: picture }, banner));
   const facts = [
@@ -26,26 +28,23 @@ export async function showProfile(artist, banner) {
     followers > 0 && `${counted(followers, 'follower')} here`,
   ];
   if (facts.some(Boolean)) banner.querySelector('.actions')?.before(h('p', { id: 'artist-facts' }, dotted(facts)));
-  return biography && about(biography);
+  return biography && biographySection(biography);
 }
 
 /** @param {string} biography */
-function about(biography) {
-  const letters = [...biography];
-  const isLong = letters.length > SHOWN_CHARS;
-  const start = `${letters
-    .slice(0, SHOWN_CHARS)
-    .join('')
-    .replace(/\s+\S{0,30}$/, '')}…`;
-  const text = h('p', { id: 'biography', className: 'prose', dir: 'auto', tabIndex: -1 }, isLong ? start : biography);
-  const more = button(
-    'Read more',
-    () => {
-      text.textContent = biography;
-      text.focus({ preventScroll: true });
-      more.remove();
-    },
-    { className: 'plain small' },
-  );
+function biographySection(biography) {
+  const characters = [...biography];
+  const isLong = characters.length > SHOWN_CHARS;
+  const start = characters.slice(0, SHOWN_CHARS).join('');
+  // The last word is removed, since it may be incomplete.
+  const excerpt = `${start.replace(/\s+\S{0,30}$/, '')}…`;
+  const text = h('p', { id: 'biography', className: 'prose', dir: 'auto', tabIndex: -1 }, isLong ? excerpt : biography);
+
+  const expand = () => {
+    text.textContent = biography;
+    text.focus({ preventScroll: true });
+    more.remove();
+  };
+  const more = button('Read more', expand, { className: 'plain small' });
   return section('About', isLong && more, text);
 }

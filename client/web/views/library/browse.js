@@ -17,7 +17,7 @@ import { loadRows } from './bulk.js';
 
 /** @import {Row, Source} from '../../types.js' */
 
-/** @type {Record<string, string[]>} */
+/** The orders that are offered, by the type of the rows. @type {Record<string, string[]>} */
 const ORDERS = {
   album: ['name', 'artist', 'added', 'year', 'plays', 'played', 'rating', 'songs', 'length', 'random'],
   artist: ['name', 'added', 'plays', 'played', 'rating', 'songs', 'length', 'random'],
@@ -28,7 +28,10 @@ const ORDERS = {
 
 const types = () => Object.keys(ORDERS).filter((type) => type !== 'playlist' || !isGuest());
 
-/** @param {string} current A path. */
+/**
+ * The tabs above each of the library's views.
+ * @param {string} current The path of the tab to highlight.
+ */
 export function libraryTabs(current) {
   const labels = Object.fromEntries(types().map((type) => [`/library/${type}s`, `${capital(type)}s`]));
   const tabs = chips(
@@ -43,7 +46,8 @@ export function libraryTabs(current) {
     },
     current,
   );
-  // A phone has no room for all of them.
+
+  // A phone has no room for all tabs, so the current one is scrolled into view once they have been laid out.
   const observer = new ResizeObserver(() => {
     const { right } = (tabs.querySelector('[aria-current]') ?? tabs).getBoundingClientRect();
     if (right === 0) return;
@@ -57,17 +61,19 @@ export function libraryTabs(current) {
 /** @param {import('../../types.js').Context} context */
 export async function browseView(context) {
   const { id, query } = context;
-  const type = types().find((type) => `${type}s` === id) ?? 'album';
+  const type = types().find((candidate) => `${candidate}s` === id) ?? 'album';
   const scope = query.get('within');
   const group = scope && (await catalog('Get', { ids: [scope] })).rows[0];
+
   const list = await new ArrangedList(context, {
     type,
     within: group || { type: 'library', id: scope || 'library', title: 'All songs' },
-    memory: `${type}s`,
+    orderKey: `${type}s`,
     orders: ORDERS[type],
-    source: type === 'playlist' ? playlists() : undefined,
-    empty: () => nothing(type),
+    source: type === 'playlist' ? playlistSource() : undefined,
+    empty: () => emptyState(type),
   }).start();
+
   const shuffle = type === 'song' ? () => list.play(whenListsPlay(), true) : shuffleLibrary;
   const create =
     type === 'playlist' && button('New playlist', () => newPlaylist(), { glyph: 'add', id: 'create-playlist' });
@@ -88,48 +94,51 @@ export async function browseView(context) {
   );
 }
 
-/** Loads them once, and arranges them in the page. @returns {(how: import('./arrangement.js').Arrangement) => Source<Row>} */
-function playlists() {
-  /** By whether they include the public ones. @type {Map<boolean, import('../../wire.js').Row[]>} */
-  const loaded = new Map();
-  const load = (/** @type {boolean} */ all) =>
+/**
+ * Loads the playlists once, and sorts and filters them in the page.
+ * @returns {(arrangement: import('./arrangement.js').Arrangement) => Source<Row>}
+ */
+function playlistSource() {
+  /** Keyed by whether the public playlists are included. @type {Map<boolean, import('../../wire.js').Row[]>} */
+  const cache = new Map();
+  const load = (/** @type {boolean} */ withPublic) =>
     loadRows(async (offset, limit) => {
-      const { playlists, total } = await rpc('Playlists/List', { public: all, offset, limit });
+      const { playlists, total } = await rpc('Playlists/List', { public: withPublic, offset, limit });
       return { rows: playlists.map(({ row }) => row), total };
     }, Infinity);
-  return (how) => async (offset, limit) => {
-    const all = loaded.get(how.all) ?? (await load(how.all));
-    loaded.set(how.all, all);
-    const rows = arrangePlaylists(all, how);
+
+  return (arrangement) => async (offset, limit) => {
+    const playlists = cache.get(arrangement.all) ?? (await load(arrangement.all));
+    cache.set(arrangement.all, playlists);
+    const rows = arrangePlaylists(playlists, arrangement);
     return { rows: rows.slice(offset, offset + limit), total: rows.length };
   };
 }
 
 /** @param {string} type */
-function nothing(type) {
-  if (type === 'playlist')
+function emptyState(type) {
+  if (type === 'playlist') {
     return empty(
       'queue',
       'No playlists yet',
       'Collect songs for later, alone or with others.',
       button('Create one', () => newPlaylist()),
     );
+  }
   return emptyLibrary(`No ${type}s yet`);
 }
 
 /** @param {string} title */
-export const emptyLibrary = (title) =>
-  isGuest()
-    ? empty(
-        'library',
-        title,
-        'The host has shared none with this room.',
-        link('/search', 'button', 'Add your own songs'),
-      )
-    : empty(
-        'library',
-        title,
-        'Upload music, or start the server with a music folder.',
-        button('Upload music', chooseForLibrary, { className: 'primary' }),
-        nodes.person?.kind === 'operator' && link('/server/library', 'button', 'See the scans'),
-      );
+export function emptyLibrary(title) {
+  if (isGuest()) {
+    const addOwn = link('/search', 'button', 'Add your own songs');
+    return empty('library', title, 'The host has shared none with this room.', addOwn);
+  }
+  return empty(
+    'library',
+    title,
+    'Upload music, or start the server with a music folder.',
+    button('Upload music', chooseForLibrary, { className: 'primary' }),
+    nodes.person?.kind === 'operator' && link('/server/library', 'button', 'See the scans'),
+  );
+}

@@ -1,4 +1,4 @@
-// The columns of the desktop's dense lists. A head has the class of its cells, and so their width.
+// The columns of the desktop's dense lists. A column's head has the same class as its cells, and so the same width.
 
 import { mayAdd } from '../../state/adding.js';
 import { isGuest } from '../../state/app.js';
@@ -12,37 +12,63 @@ import { artistLinks, openMenu, pathOf, rowOf } from './rows.js';
 
 /** @import {ListedRow} from '../../types.js' */
 /** @import {Arrangement} from './arrangement.js' */
-/** @typedef {[label: string, order: string, className: string, cell: (row: ListedRow) => Parameters<typeof h>[2]]} Column */
 
-/** Those after the name or, for a song, after its album. @param {string} type @param {Arrangement} how @param {boolean} isInAlbum Its head has the year. */
+/**
+ * @typedef {object} Column
+ * @property {string} label
+ * @property {string} order The order that a click on its head chooses.
+ * @property {string} className
+ * @property {(row: ListedRow) => Parameters<typeof h>[2]} cell Builds the content of a row's cell.
+ */
+
+/** @satisfies {Record<string, Column>} */
+const COLUMNS = {
+  artist: { label: 'Artist', order: 'artist', className: 'artist', cell: artistLinks },
+  plays: { label: 'Plays', order: 'plays', className: 'cell', cell: (row) => (row.plays ?? 0).toLocaleString('en') },
+  year: { label: 'Year', order: 'year', className: 'cell', cell: (row) => row.date?.slice(0, 4) },
+  rating: {
+    label: 'Rating',
+    order: 'rating',
+    className: 'cell broad rating',
+    cell: (row) => row.state !== 'restricted' && stars(row),
+  },
+  songs: { label: 'Songs', order: 'songs', className: 'cell', cell: (row) => row.songs?.toLocaleString('en') },
+  length: { label: 'Length', order: 'length', className: 'cell broad', cell: (row) => duration(row.length_ms ?? 0) },
+};
+
+/**
+ * The columns that follow the name or, for a song, the album.
+ * @param {string} type The type of the rows.
+ * @param {Arrangement} arrangement
+ * @param {boolean} isInAlbum An album's banner already shows the year, so it is left out unless it is the order.
+ */
 function columns(type, { order }, isInAlbum) {
-  const [isSong, isAlbum] = [type === 'song', type === 'album'];
-  /** @type {(Column | false)[]} */
-  const all = [
-    isAlbum && ['Artist', 'artist', 'artist', artistLinks],
-    order === 'plays'
-      ? ['Plays', 'plays', 'cell', (row) => (row.plays ?? 0).toLocaleString('en')]
-      : (isSong || isAlbum) &&
-        (!isInAlbum || order === 'year') && ['Year', 'year', 'cell', (row) => row.date?.slice(0, 4)],
-    !isGuest() &&
-      (isSong || isAlbum || type === 'artist') && [
-        'Rating',
-        'rating',
-        'cell broad rating',
-        (row) => row.state !== 'restricted' && stars(row),
-      ],
-    !isSong && ['Songs', 'songs', 'cell', (row) => row.songs?.toLocaleString('en')],
-    !isSong && ['Length', 'length', 'cell broad', (row) => duration(row.length_ms ?? 0)],
-  ];
-  return all.filter((column) => column !== false);
+  const isSong = type === 'song';
+  const isAlbum = type === 'album';
+
+  /** @type {Column[]} */
+  const chosen = [];
+  if (isAlbum) chosen.push(COLUMNS.artist);
+  if (order === 'plays') chosen.push(COLUMNS.plays);
+  else if ((isSong || isAlbum) && (!isInAlbum || order === 'year')) chosen.push(COLUMNS.year);
+  if (!isGuest() && (isSong || isAlbum || type === 'artist')) chosen.push(COLUMNS.rating);
+  if (!isSong) chosen.push(COLUMNS.songs, COLUMNS.length);
+  return chosen;
 }
 
-/** @param {ListedRow} row @param {Arrangement} how */
-export const cells = (row, how, isInAlbum = false) =>
-  columns(row.type, how, isInAlbum).map(([, , className, cell]) => h('span', `${className} quiet`, cell(row)));
+/**
+ * @param {ListedRow} row
+ * @param {Arrangement} arrangement
+ */
+export const cells = (row, arrangement, isInAlbum = false) =>
+  columns(row.type, arrangement, isInAlbum).map(({ className, cell }) => h('span', `${className} quiet`, cell(row)));
 
-/** An album, an artist, a genre or a playlist. @param {ListedRow} row @param {Arrangement} how */
-export function groupRow(row, how) {
+/**
+ * The row of an album, an artist, a genre or a playlist.
+ * @param {ListedRow} row
+ * @param {Arrangement} arrangement
+ */
+export function groupRow(row, arrangement) {
   const more = (/** @type {MouseEvent} */ event) => openMenu(event, row);
   const element = h(
     'li',
@@ -53,44 +79,56 @@ export function groupRow(row, how) {
       cover(row),
       lines(row.title, row.artist, row.date?.slice(0, 4), counted(row.songs ?? 0, 'song')),
     ),
-    cells(row, how),
+    cells(row, arrangement),
     iconButton('more', `More about ${row.title}`, more),
   );
   rowOf.set(element, row);
   return element;
 }
 
-/** A click sorts by a column, and a second one reverses that. @param {import('./arranged-list.js').ArrangedList} list */
+/**
+ * The heads of a list's columns. A click sorts by a column, and a second click reverses the order.
+ * @param {import('./arranged-list.js').ArrangedList} list
+ */
 export function columnHeads(list) {
-  const [{ shown }, { type, within }] = [list, list.options];
-  /** @param {string} label @param {string} order @param {string} className */
+  const { shown } = list;
+  const { type, within } = list.options;
+
+  /**
+   * @param {string} label
+   * @param {string} order
+   * @param {string} className
+   */
   const head = (label, order, className) => {
     if (!list.orders.includes(order)) return h('span', className, label);
-    const [isSorted, way] = [shown.order === order, isDescending(shown) ? 'descending' : 'ascending'];
+    const isSorted = shown.order === order;
+    const direction = isDescending(shown) ? 'descending' : 'ascending';
     const sort = button(label, () => list.arrange({ order, reverse: isSorted && !shown.reverse }), {
       id: `sort-${order}`,
-      className: way,
+      className: direction,
       ariaPressed: `${isSorted}`,
-      ariaLabel: `Sort by ${label}${isSorted ? `, now ${way}` : ''}`,
+      ariaLabel: `Sort by ${label}${isSorted ? `, now ${direction}` : ''}`,
     });
     if (isSorted) sort.append(icon('arrow'));
     return h('span', className, sort);
   };
-  const [gap, own] = [
-    () => h('span', 'round'),
-    columns(type, shown, within.type === 'album').map(([label, order, className]) => head(label, order, className)),
-  ];
-  if (type !== 'song') return h('div', 'row heads', head('Name', 'name', 'name'), own, gap());
+  // It takes the width of one of a row's buttons.
+  const spacer = () => h('span', 'round');
+
+  const extraHeads = columns(type, shown, within.type === 'album').map(({ label, order, className }) =>
+    head(label, order, className),
+  );
+  if (type !== 'song') return h('div', 'row heads', head('Name', 'name', 'name'), extraHeads, spacer());
   return h(
     'div',
     'row heads',
     head('Title', 'name', 'name'),
     head('Artist', 'artist', 'artist'),
     within.type !== 'album' && head('Album', 'album', 'album'),
-    own,
-    !isGuest() && gap(),
+    extraHeads,
+    !isGuest() && spacer(),
     head('Time', 'length', 'length'),
-    mayAdd() && gap(),
-    gap(),
+    mayAdd() && spacer(),
+    spacer(),
   );
 }

@@ -20,30 +20,36 @@ const STATES = {
 
 /** @param {import('../../types.js').Row} song */
 export function showDetails({ id, title }) {
-  dialog(title, ({ close }) => [
-    later(async () => {
-      const { files } = await rpc('Browse/Files', { id, room: isGuest() ? visit.code : '' });
-      return [
-        tags(files[0].song),
-        ...files.flatMap((file, at) => [h('h3', '', at ? 'Other encoding' : 'File'), fileFacts(file)]),
-      ];
-    }),
-    nodes.person?.kind === 'operator' &&
-      button('Limit to regions', () => [close(), attempt(() => editRegions({ type: 'item', id, title }))], {
-        glyph: 'globe',
-      }),
-  ]);
+  const loadDetails = async () => {
+    const { files } = await rpc('Browse/Files', { id, room: isGuest() ? visit.code : '' });
+    const fileParts = files.flatMap((file, index) => [
+      h('h3', '', index === 0 ? 'File' : 'Other encoding'),
+      fileFacts(file),
+    ]);
+    return [tags(files[0].song), ...fileParts];
+  };
+
+  dialog(title, ({ close }) => {
+    const limit = () => {
+      close();
+      attempt(() => editRegions({ type: 'item', id, title }));
+    };
+    return [
+      later(loadDetails),
+      nodes.person?.kind === 'operator' && button('Limit to regions', limit, { glyph: 'globe' }),
+    ];
+  });
 }
 
-/** Leaves out what is unknown. @param {Record<string, string | number | false>} values By label. */
-const facts = (values) =>
-  h(
-    'dl',
-    'song-facts',
-    Object.entries(values).flatMap(([label, value]) =>
-      value ? [h('dt', 'quiet', label), h('dd', '', h('bdi', '', `${value}`))] : [],
-    ),
-  );
+/**
+ * A list of labels and values. Empty values are left out.
+ * @param {Record<string, string | number | false>} values Keyed by label.
+ */
+function facts(values) {
+  const known = Object.entries(values).filter(([, value]) => value);
+  const items = known.flatMap(([label, value]) => [h('dt', 'quiet', label), h('dd', '', h('bdi', '', `${value}`))]);
+  return h('dl', 'song-facts', items);
+}
 
 /** @param {Row} song */
 const tags = (song) =>
@@ -68,10 +74,11 @@ function fileFacts({ song, path, codec, bytes, cue, sample_rate: rate, channels,
   return facts({
     Format: codec.toUpperCase(),
     Size: bytes > 0 && `${size}${cue ? ', for all tracks of its cue sheet' : ''}`,
-    // The size includes tags and pictures.
+    // The file's size includes tags and pictures, so this is an estimate.
     Bitrate: !cue && bytes > 0 && song.length_ms > 0 && `about ${Math.ceil((8 * bytes) / song.length_ms)} kbit/s`,
     'Sample rate': rate > 0 && `${rate / 1000} kHz`,
     Channels: channels,
+    // The node sends hundredths of a LUFS.
     Loudness: loudness !== null && `${(loudness / 100).toFixed(1)} LUFS`,
     Source: song.source || 'Uploaded',
     Path: path,

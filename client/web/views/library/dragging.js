@@ -2,7 +2,7 @@
 
 import { add, mayAdd } from '../../state/adding.js';
 import { h } from '../../ui/dom.js';
-import { SLOP_PX, track } from '../../ui/drag.js';
+import { PRIMARY_BUTTON, SLOP_PX, trackPointer } from '../../ui/drag.js';
 import { counted } from '../../ui/format.js';
 import { attempt } from '../../ui/overlays.js';
 import { addToPlaylist } from '../playlists/collect.js';
@@ -14,48 +14,79 @@ import { selection } from './selection.js';
 
 /** @param {HTMLElement} view */
 export function startDragging(view) {
-  // The browser's own drag of a link would take the pointer away.
-  view.addEventListener('dragstart', (event) => positionOf(event.target) && event.preventDefault());
+  // The browser's own dragging of a link would take over the pointer.
+  view.addEventListener('dragstart', (event) => {
+    if (positionOf(event.target)) event.preventDefault();
+  });
+
   view.addEventListener('pointerdown', (down) => {
-    const position = down.pointerType === 'mouse' && down.button === 0 && positionOf(down.target);
+    if (down.pointerType !== 'mouse' || down.button !== PRIMARY_BUTTON) return;
+    const position = positionOf(down.target);
     if (!position || /** @type {Element} */ (down.target).closest('.round, .stars')) return;
     attempt(() => drag(down, selection.has(position) ? selection.songs : [position.row]));
   });
 }
 
-/** @param {PointerEvent} down @param {Row[]} rows */
+/**
+ * Moves a label with the pointer, and highlights the drop target under it.
+ * @param {PointerEvent} down
+ * @param {Row[]} rows
+ */
 async function drag(down, rows) {
-  const label = h(
-    'bdi',
-    { id: 'dragged', ariaHidden: 'true' },
-    rows.length > 1 ? counted(rows.length, 'song') : rows[0].title,
-  );
-  const isSongs = rows[0].type === 'song';
-  const targets = ['nav a[href*="/playlist/playlist-"]', isSongs && '#tab-heart', mayAdd() && '#tab-queue, #panel']
-    .filter(Boolean)
-    .join();
+  const text = rows.length > 1 ? counted(rows.length, 'song') : rows[0].title;
+  const label = h('bdi', { id: 'dragged', ariaHidden: 'true' }, text);
+  const selectors = [
+    'nav a[href*="/playlist/playlist-"]',
+    rows[0].type === 'song' && '#tab-heart',
+    mayAdd() && '#tab-queue, #panel',
+  ];
+  const targets = selectors.filter(Boolean).join();
+
   let target = /** @type {Element | null | undefined} */ (null);
-  const isDropped = await track(({ clientX: x, clientY: y }) => {
-    if (!label.isConnected && Math.hypot(x - down.clientX, y - down.clientY) < SLOP_PX) return;
-    if (!label.isConnected) document.body.append(label);
+  const isDropped = await trackPointer(({ clientX: x, clientY: y }) => {
+    if (!label.isConnected) {
+      if (Math.hypot(x - down.clientX, y - down.clientY) < SLOP_PX) return;
+      document.body.append(label);
+    }
     label.style.translate = `${x}px ${y}px`;
     target?.classList.remove('drop-target');
     target = document.elementFromPoint(x, y)?.closest(targets);
     target?.classList.add('drop-target');
   });
+  // The pointer has hardly moved, so this was a click.
   if (!label.isConnected) return;
+
   label.remove();
   target?.classList.remove('drop-target');
-  // A drag that ends on its own row is no click.
-  addEventListener('click', (event) => [event.preventDefault(), event.stopPropagation()], {
-    capture: true,
-    once: true,
-    signal: AbortSignal.timeout(0),
-  });
-  if (!isDropped || !target) return;
-  const id = target.getAttribute('href')?.match(/playlist-\w+$/)?.[0];
+  suppressClick();
+  if (isDropped && target) await drop(rows, target);
+}
+
+/** A drag that ends on its own row also fires a click, which must have no effect. */
+function suppressClick() {
+  const suppress = (/** @type {Event} */ event) => {
+    event.preventDefault();
+    event.stopPropagation();
+  };
+  addEventListener('click', suppress, { capture: true, once: true, signal: AbortSignal.timeout(0) });
+}
+
+/**
+ * @param {Row[]} rows
+ * @param {Element} target
+ */
+async function drop(rows, target) {
+  const playlistId = target.getAttribute('href')?.match(/playlist-\w+$/)?.[0];
   selection.clear();
-  if (id) await addToPlaylist({ id, title: target.querySelector('b')?.textContent ?? 'the playlist' }, rows);
-  else if (target.id === 'tab-heart') await likeSongs(rows, true);
-  else await (isSongs ? queueSongs(rows, 'end') : add(rows[0]));
+
+  if (playlistId) {
+    const title = target.querySelector('b')?.textContent ?? 'the playlist';
+    await addToPlaylist({ id: playlistId, title }, rows);
+  } else if (target.id === 'tab-heart') {
+    await likeSongs(rows, true);
+  } else if (rows[0].type === 'song') {
+    await queueSongs(rows, 'end');
+  } else {
+    await add(rows[0]);
+  }
 }

@@ -1,4 +1,4 @@
-// Home: a line of covers first, then the rooms, friends, mixes and what is popular.
+// The Home view: a row of covers, followed by the rooms, friends, mixes and what is popular.
 
 import { keep } from '../../kept.js';
 import { randomHex } from '../../net/random.js';
@@ -26,17 +26,28 @@ import { openMenu, pathOf, shelf } from './rows.js';
 /** @import {RoomSummary} from '../../types.js' */
 
 const MIXES_WAIT_MS = 400;
-/** Fewer would leave most of a line of covers empty, so they become tiles below the newest albums. */
+/** Fewer items to resume would leave most of a row of covers empty, so they become tiles below the newest albums. */
 const RESUME_COVERS_MIN = 4;
+const SHELF_ITEMS = 10;
+const RECENT_PLAYS = 100;
+/** The most listeners for whom Home asks whether the user follows them. */
+const LISTENERS_MAX = 500;
+const FRIENDS_SHOWN = 9;
+/** Three groups of four characters, with hyphens between them. */
+const ROOM_CODE_LENGTH = 14;
 const seed = Math.floor(Math.random() * 2 ** 31);
 
-/** The first Home shows as soon as its top is there. Later ones wait for all of it, so that Back finds its place. */
+/**
+ * The first time, Home is shown as soon as its top has loaded. After that it waits for all sections, so that Back can
+ * restore the scroll position.
+ */
 let hasShown = false;
 
-/** Only the rooms are essential. The other parts have views of their own, which report errors. */
+/** Only the rooms are essential. Any other part is left out if it fails, since its own view reports errors. */
 export async function homeView() {
   // A guest reads the library through their room.
   if (isGuest()) await resume();
+
   const loading = Promise.all([
     albums('added'),
     listRooms(),
@@ -48,8 +59,9 @@ export async function homeView() {
   const [added, rooms, recent, wishes, lower] = await loading;
   hasShown = true;
 
-  const own = rooms.find(isOwnPersonal);
-  const tiles = [...(own?.current ? [resumeTile(own.room, own.current)] : []), ...recent].slice(0, 10);
+  const ownRoom = rooms.find(isOwnPersonal);
+  const ownTiles = ownRoom?.current ? [resumeTile(ownRoom.room, ownRoom.current)] : [];
+  const tiles = [...ownTiles, ...recent].slice(0, SHELF_ITEMS);
   const resumeLeads = tiles.length >= RESUME_COVERS_MIN;
   const resumeSection =
     tiles.length > 0 &&
@@ -58,11 +70,10 @@ export async function homeView() {
       null,
       h('div', { id: 'continue', className: resumeLeads ? 'shelf' : 'tiles' }, tiles),
     );
+
   const newest = added && forRoom(resumed, () => shelf('Recently added', added, '/library/albums?order=added'));
-  const shared = roomSection(
-    rooms.filter((room) => room !== own),
-    wishes,
-  );
+  const otherRooms = rooms.filter((room) => room !== ownRoom);
+  const shared = roomSection(otherRooms, wishes);
   return h(
     'div',
     'view',
@@ -74,13 +85,17 @@ export async function homeView() {
   );
 }
 
-/** @param {string} order */
+/**
+ * The albums for one shelf, or null if they cannot be loaded.
+ * @param {string} order
+ */
 const albums = (order) =>
-  catalog('List', { type: 'album', order, seed, limit: 10 }).then(
+  catalog('List', { type: 'album', order, seed, limit: SHELF_ITEMS }).then(
     ({ rows }) => rows,
     () => null,
   );
 
+/** A section that fails to load is left out. */
 async function lowerSections() {
   await resume();
   const [people, mixes, charts, random] = await Promise.all([
@@ -89,12 +104,14 @@ async function lowerSections() {
     hasAccount() && popular().catch(() => null),
     albums('random'),
   ]);
-  const different = random?.length === 10 && shelf('Something different', random, '/library/albums?order=random');
+  const different =
+    random?.length === SHELF_ITEMS && shelf('Something different', random, '/library/albums?order=random');
   return [people, mixes, charts, different];
 }
 
 /**
- * A part whose buttons play or queue, depending on the room. They take no tap until the room is known.
+ * Builds a part whose buttons play or queue, depending on the room. They are inert until the room is known, and the
+ * part is built again if the user's rights differ from those assumed.
  * @param {Promise<void>} resumed
  * @param {() => HTMLElement | false} build
  */
@@ -105,23 +122,29 @@ function forRoom(resumed, build) {
   const rights = () => `${visit.isJam} ${mayAdd()} ${mayAdd('now')}`;
   const assumed = rights();
   const buttons = element.querySelectorAll('button');
-  for (const control of buttons) control.inert = true;
+  for (const buttonElement of buttons) buttonElement.inert = true;
   resumed.then(() => {
-    for (const control of buttons) control.inert = false;
+    for (const buttonElement of buttons) buttonElement.inert = false;
     if (rights() !== assumed) element.replaceWith(build() || '');
   });
   return element;
 }
 
+function timeOfDay() {
+  const hour = new Date().getHours();
+  if (hour < 5 || hour >= 18) return 'evening';
+  return hour < 12 ? 'morning' : 'afternoon';
+}
+
 /** @param {boolean} hasAlbums */
 function greeting(hasAlbums) {
-  const hour = new Date().getHours();
   return heading(
-    `Good ${hour < 5 || hour >= 18 ? 'evening' : hour < 12 ? 'morning' : 'afternoon'}`,
+    `Good ${timeOfDay()}`,
     hasAlbums && mayAdd('now') && button('Shuffle all', shuffleLibrary, { glyph: 'shuffle' }),
   );
 }
 
+/** Links to the views that a phone has no tabs for. */
 function phoneLinks() {
   const labels = {
     '/playlist/likes': 'Liked songs',
@@ -134,7 +157,11 @@ function phoneLinks() {
   return h('div', 'phone', chips(labels, ''));
 }
 
-/** The wish list is here because guests of these rooms fill it. @param {RoomSummary[]} rooms @param {HTMLElement | null} wishes */
+/**
+ * The wish list is here because guests of these rooms fill it.
+ * @param {RoomSummary[]} rooms
+ * @param {HTMLElement | null} wishes
+ */
 function roomSection(rooms, wishes) {
   const actions = h(
     'div',
@@ -145,35 +172,45 @@ function roomSection(rooms, wishes) {
   const about = isGuest()
     ? 'Open the link that you were given.'
     : 'In a room, everybody hears the same music at the same instant.';
-  const tiles = rooms.sort((a, b) => Number(b.playing) - Number(a.playing)).map(roomTile);
+
+  const playing = rooms.filter((room) => room.playing);
+  const idle = rooms.filter((room) => !room.playing);
+  const tiles = [...playing, ...idle].map(roomTile);
   const content =
     tiles.length > 0 || wishes ? h('div', { id: 'rooms', className: 'tiles' }, tiles, wishes) : h('p', 'quiet', about);
   return section('Rooms', actions, content);
 }
 
-/** The first request of a day makes the mixes. If that takes long, the page shows without waiting for them. */
+/** The day's first request generates the mixes. If that takes long, Home is shown without waiting for them. */
 async function madeForYou() {
   const root = h('div', { id: 'mixes', className: 'contents' });
   const loaded = mixShelf().then(
     (mixes) => fill(root, mixes),
+    // The view of the mixes reports errors.
     () => {},
   );
   await Promise.race([loaded, new Promise((done) => setTimeout(done, MIXES_WAIT_MS))]);
   return root;
 }
 
+/** Tiles for the episodes that were started and the albums that were played lately. */
 async function recentTiles() {
-  const [{ plays }, shows] = await Promise.all([rpc('Plays/Recent', { limit: 100 }), startedTiles()]);
-  const played = new Map(plays.map(({ song }) => [song.album_id, song]));
-  const tiles = [...played].flatMap(([id, song]) =>
-    id && !shows.has(id)
-      ? [link(pathOf({ type: 'album', id }), 'tile', cover(song), lines(song.album, song.artist))]
-      : [],
-  );
-  return [...shows.values(), ...tiles];
+  const [{ plays }, showTiles] = await Promise.all([rpc('Plays/Recent', { limit: RECENT_PLAYS }), startedTiles()]);
+  const songsByAlbum = new Map(plays.map(({ song }) => [song.album_id, song]));
+
+  const tiles = [...showTiles.values()];
+  for (const [id, song] of songsByAlbum) {
+    if (!id || showTiles.has(id)) continue;
+    tiles.push(link(pathOf({ type: 'album', id }), 'tile', cover(song), lines(song.album, song.artist)));
+  }
+  return tiles;
 }
 
-/** @param {string} code @param {import('../../api.js').Entry} entry */
+/**
+ * The tile that resumes the user's personal room.
+ * @param {string} code
+ * @param {import('../../api.js').Entry} entry
+ */
 function resumeTile(code, entry) {
   const onclick = async () => {
     if (visit.code !== code) visit.open(code);
@@ -200,50 +237,43 @@ const roomTile = ({ room, name, owner, playing, live, current }) =>
     playing && h('span', 'badge', 'Live'),
   );
 
-/** Followed people come first. */
+/** The people who are listening now, with those that the user follows first. */
 async function friends() {
   const { people } = await rpc('Plays/ListeningNow');
   const others = people
     .filter(({ person }) => person !== nodes.person?.id)
-    .slice(0, 500)
-    .map((it) => ({ ...it, id: `person-${it.person}` }));
+    .slice(0, LISTENERS_MAX)
+    .map((listener) => ({ ...listener, id: `person-${listener.person}` }));
   if (others.length === 0) return null;
-  const { ids } = await rpc('Playlists/Liked', { ids: others.map(({ id }) => id) });
-  others.sort((a, b) => Number(ids.includes(b.id)) - Number(ids.includes(a.id)));
+
+  const { ids: followedIds } = await rpc('Playlists/Liked', { ids: others.map(({ id }) => id) });
+  const followed = others.filter(({ id }) => followedIds.includes(id));
+  const rest = others.filter(({ id }) => !followedIds.includes(id));
+
+  const rows = [...followed, ...rest].slice(0, FRIENDS_SHOWN).map(({ id, name, song }) => {
+    const onclick = (/** @type {MouseEvent} */ event) => song && openMenu(event, song);
+    const main = h('button', { className: 'main', onclick }, avatar(name), lines(name, song?.title, song?.artist));
+    return h('li', 'row', main, likeButton({ type: 'person', id, title: name }));
+  });
   return section(
     'Friends listening now',
     link('/people', 'quiet small', 'Show all'),
-    h(
-      'ul',
-      { id: 'friends', className: 'tiles' },
-      others
-        .slice(0, 9)
-        .map(({ id, name, song }) =>
-          h(
-            'li',
-            'row',
-            h(
-              'button',
-              { className: 'main', onclick: (event) => song && openMenu(event, song) },
-              avatar(name),
-              lines(name, song?.title, song?.artist),
-            ),
-            likeButton({ type: 'person', id, title: name }),
-          ),
-        ),
-    ),
+    h('ul', { id: 'friends', className: 'tiles' }, rows),
   );
 }
 
 function newRoom() {
-  let [session, searches] = [randomHex(16), true];
+  // A retry after a lost response reuses the session, so that it creates no second room.
+  let session = randomHex(16);
+  let guestsMaySearch = true;
   const fields = [
     field('Name', 'name', { required: false, placeholder: `${userName()}’s jam`, maxLength: 100 }),
-    toggle('Guests may search the library', 'guests-search', searches, (isOn) => {
-      searches = isOn;
+    toggle('Guests may search the library', 'guests-search', guestsMaySearch, (isOn) => {
+      guestsMaySearch = isOn;
       return true;
     }),
   ];
+
   ask('New room', 'Create', fields, async ({ name }) => {
     player.listen();
     keep('listens', 'yes');
@@ -251,18 +281,17 @@ function newRoom() {
       if (failure.outcome === 'refused') session = randomHex(16);
       throw failure;
     });
-    if (searches) await rpc('Library/ChangeRoom', { room: visit.code, guests_search: true });
+    if (guestsMaySearch) await rpc('Library/ChangeRoom', { room: visit.code, guests_search: true });
     go('/search');
   });
 }
 
 function joinByCode() {
-  ask('Join a room', 'Join', [field('Code or link', 'code', { placeholder: 'ABCD-EFGH-JKMN' })], ({ code }) => {
-    const [typed, secret] = code
-      .trim()
-      .replace(/^.*\/j\//, '')
-      .split('#');
-    if (roomCode(typed).length !== 14) throw new Error('a code has 12 letters and digits');
-    go(`/j/${roomCode(typed)}${secret ? `#${secret}` : ''}`);
+  ask('Join a room', 'Join', [field('Code or link', 'code', { placeholder: 'ABCD-EFGH-JKMN' })], (values) => {
+    const withoutPrefix = values.code.trim().replace(/^.*\/j\//, '');
+    const [typed, secret] = withoutPrefix.split('#');
+    const code = roomCode(typed);
+    if (code.length !== ROOM_CODE_LENGTH) throw new Error('a code has 12 letters and digits');
+    go(`/j/${code}${secret ? `#${secret}` : ''}`);
   });
 }

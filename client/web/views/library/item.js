@@ -25,121 +25,165 @@ import { songsOf, topSongs } from './songs.js';
 /** @import {When} from '../../state/adding.js' */
 /** @import {Row} from '../../types.js' */
 /** @import {Child} from '../../ui/dom.js' */
+/** @typedef {(when: When, shuffle?: boolean) => unknown} Start Plays or queues the page's item. */
 
 const LONG_TITLE_CHARS = 24;
-/** An artist's profile that comes within this moves nothing on the page. */
+/** The page waits this long for an artist's profile, so that a quick one does not shift the layout. */
 const PROFILE_WAIT_MS = 300;
-/** Longer than a double album. Nobody means to request all of that. */
+/** This is longer than a double album. Nobody means to request all of such a list. */
 const LONG_LIST_MS = 2 * 3_600_000;
+/** The most artists, and the most genres, that the banner links to. */
+const LINKS_MAX = 3;
+const SHELF_ALBUMS = 12;
 
 /** @param {import('../../types.js').Context} context */
 export async function itemView(context) {
   const { signal, id } = context;
-  const [row] = (await catalog('Get', { ids: [id] })).rows;
-  // History and queues link an episode's show as an album.
-  if (!row && id.startsWith('album-') && (await rpc('Podcasts/List', { id, limit: 1 })).total > 0 && !signal.aborted)
-    go(pathOf({ type: 'podcasts', id }), { replace: true });
-  if (!row)
-    return empty(
-      'album',
-      'This is not in the library',
-      'It was removed, or you have no access to it.',
-      link('/search', 'button primary', 'Search'),
-    );
-  // A late answer must not take over the next page's button.
+  const { rows } = await catalog('Get', { ids: [id] });
+  const [row] = rows;
+  if (!row) return missingView(context);
+  // A late response must not take over the play button of the next page.
   if (signal.aborted) return h('div', 'view');
+
   const songs = row.type === 'song' ? undefined : songsOf(context, row);
   const head = itemHead(row, songs);
   const similar = row.type !== 'genre' && later(() => similarPreview(row));
-  if (!songs)
+  if (!songs) {
     return h(
       'div',
       'view',
       head,
       h('ul', '', songRow(row)),
       similar,
-      later(() => words(id)),
+      later(() => lyricsSection(id)),
     );
-  if (row.type !== 'album') {
-    const isArtist = row.type === 'artist';
-    const about = h('div', 'contents');
-    const profile = isArtist && showProfile(row, head).then((biography) => fill(about, biography));
-    const [top, albums, appearances] = await Promise.all([
-      isArtist && topSongs(row),
-      albumShelf('Albums', id, id, isArtist ? 'main' : ''),
-      isArtist && albumShelf('Appears on', id, id, 'guest'),
-      songs.start(),
-      Promise.race([profile, new Promise((done) => setTimeout(done, PROFILE_WAIT_MS))]),
-    ]);
-    return h('div', 'view', head, top, albums, appearances, about, section('Songs', null, songs.element), similar);
   }
-  const artist = row.artists?.[0];
-  return h(
-    'div',
-    'view',
-    head,
-    (await songs.start()).element,
-    artist && later(() => albumShelf(`More by ${artist.name}`, artist.id, id, 'main')),
-    similar,
+
+  const parts =
+    row.type === 'album' ? await albumParts(id, row, songs) : await artistOrGenreParts(id, row, songs, head);
+  return h('div', 'view', head, parts, similar);
+}
+
+/** @param {import('../../types.js').Context} context */
+async function missingView({ signal, id }) {
+  // The history and queues link to an episode's show as if it were an album.
+  if (id.startsWith('album-')) {
+    const { total } = await rpc('Podcasts/List', { id, limit: 1 });
+    if (total > 0 && !signal.aborted) go(pathOf({ type: 'podcasts', id }), { replace: true });
+  }
+  return empty(
+    'album',
+    'This is not in the library',
+    'It was removed, or you have no access to it.',
+    link('/search', 'button primary', 'Search'),
   );
 }
 
-/** @param {Row} row @param {ArrangedList} [songs] */
+/**
+ * @param {string} id
+ * @param {Row} album
+ * @param {ArrangedList} songs
+ */
+async function albumParts(id, album, songs) {
+  const artist = album.artists?.[0];
+  await songs.start();
+  return [songs.element, artist && later(() => albumShelf(`More by ${artist.name}`, artist.id, id, 'main'))];
+}
+
+/**
+ * @param {string} id
+ * @param {Row} row
+ * @param {ArrangedList} songs
+ * @param {HTMLElement} head
+ */
+async function artistOrGenreParts(id, row, songs, head) {
+  const isArtist = row.type === 'artist';
+  const about = h('div', 'contents');
+  const profile = isArtist && showProfile(row, head).then((biography) => fill(about, biography));
+
+  const [top, albums, appearances] = await Promise.all([
+    isArtist && topSongs(row),
+    albumShelf('Albums', id, id, isArtist ? 'main' : ''),
+    isArtist && albumShelf('Appears on', id, id, 'guest'),
+    songs.start(),
+    Promise.race([profile, new Promise((done) => setTimeout(done, PROFILE_WAIT_MS))]),
+  ]);
+  return [top, albums, appearances, about, section('Songs', null, songs.element)];
+}
+
+/**
+ * @param {Row} row
+ * @param {ArrangedList} [songs]
+ */
 function itemHead(row, songs) {
-  const links = (/** @type {string} */ type, /** @type {Row['artists']} */ all = []) =>
-    all
-      .filter((other) => other.id !== row.id)
-      .slice(0, 3)
-      .map((other) => link(pathOf({ type, id: other.id }), 'strong', other.name));
+  const links = (/** @type {string} */ type, /** @type {Row['artists']} */ targets = []) =>
+    targets
+      .filter((target) => target.id !== row.id)
+      .slice(0, LINKS_MAX)
+      .map((target) => link(pathOf({ type, id: target.id }), 'strong', target.name));
   const composer = row.composer && `Composed by ${row.composer}`;
   const details = [...links('artist', row.artists), composer, row.date?.slice(0, 4), ...links('genre', row.genres)];
-  const mayMark = !isGuest() && row.type !== 'genre';
+
+  const mayLikeAndRate = !isGuest() && row.type !== 'genre';
   const actions = [
-    mayMark && likeButton(row),
+    mayLikeAndRate && likeButton(row),
     iconButton('more', 'More', (event) => openMenu(event, row)),
-    mayMark && stars(row),
+    mayLikeAndRate && stars(row),
   ];
   return hero(row, row.type, details, actions, songs);
 }
 
 /** @param {string} id */
-async function words(id) {
-  const text = (await loadLyrics(id)).lines.map((line) => line.text).join('\n');
+async function lyricsSection(id) {
+  const { lines } = await loadLyrics(id);
+  const text = lines.map((line) => line.text).join('\n');
   return text && section('Lyrics', null, h('p', { className: 'prose', dir: 'auto' }, text));
 }
 
-/** @param {string} title @param {string} within @param {string} except @param {string} role */
+/**
+ * @param {string} title
+ * @param {string} within The id of an artist or a genre.
+ * @param {string} except The id of an album to leave out.
+ * @param {string} role The artist's role on the albums: `main`, `guest`, or empty for any.
+ */
 async function albumShelf(title, within, except, role) {
-  const { rows } = await catalog('List', { type: 'album', within, role, order: 'year', limit: 12 });
-  return shelf(
-    title,
-    rows.filter(({ id }) => id !== except),
-    `/library/albums?within=${encodeURIComponent(within)}${role && `&role=${role}`}`,
-  );
+  const { rows } = await catalog('List', { type: 'album', within, role, order: 'year', limit: SHELF_ALBUMS });
+  const albums = rows.filter(({ id }) => id !== except);
+  return shelf(title, albums, `/library/albums?within=${encodeURIComponent(within)}${role && `&role=${role}`}`);
 }
 
-/** A banner with the ways to play its row. @param {Row} row @param {string} kind @param {Child[]} details @param {Child[]} actions @param {ArrangedList} [songs] */
+/**
+ * A banner with the buttons that play or request its row.
+ * @param {Row} row
+ * @param {string} kind The label above the title.
+ * @param {Child[]} details
+ * @param {Child[]} actions
+ * @param {ArrangedList} [songs] If given, its songs are played as they are shown.
+ */
 export function hero(row, kind, details, actions, songs) {
   const size = [!!row.songs && counted(row.songs, 'song'), !!row.length_ms && duration(row.length_ms)];
   const isEmpty = row.type !== 'song' && !row.songs;
+  if (isEmpty) return banner(row, kind, [...details, ...size], actions);
+
   /** @type {Start} */
   const start = (when, shuffle = false) => (songs ? songs.play(when, shuffle) : add(row, { when, shuffle }));
+  // In a jam, only a DJ starts a list. Everything else is a request.
   const plays = !visit.isJam || (row.type !== 'song' && visit.isDj);
-  const main = isEmpty ? [] : plays ? playButtons(row, start, songs) : requestButtons(row, start);
-  return banner(row, kind, [...details, ...size], [...main, !isEmpty && radioButton(row, true), ...actions]);
+  const main = plays ? playButtons(row, start, songs) : requestButtons(row, start);
+  return banner(row, kind, [...details, ...size], [...main, radioButton(row, true), ...actions]);
 }
 
-/** @typedef {(when: When, shuffle?: boolean) => unknown} Start */
-
-/** @param {Row} row @param {Start} start @param {ArrangedList} [songs] */
+/**
+ * @param {Row} row
+ * @param {Start} start
+ * @param {ArrangedList} [songs]
+ */
 function playButtons(row, start, songs) {
   if (!mayAdd('now')) return [];
+
   const main = h('button', { type: 'button', id: 'play-all', className: 'primary large' });
-  showPlayback(
-    main,
-    () => isPlayingFrom(row) && !songs?.isRearranged,
-    () => start(whenListsPlay()),
-  );
+  const isStarted = () => isPlayingFrom(row) && !songs?.isRearranged;
+  bindPlayButton(main, isStarted, () => start(whenListsPlay()));
   return [
     main,
     row.type !== 'song' && requesting(iconButton('shuffle', 'Shuffle', () => start(whenListsPlay(), true))),
@@ -147,60 +191,84 @@ function playButtons(row, start, songs) {
   ];
 }
 
-/** @param {Row} row @param {Start} start */
+/**
+ * @param {Row} row
+ * @param {Start} start
+ */
 function requestButtons(row, start) {
   if (!mayAdd()) return [];
+
   const id = 'play-all';
   const addAll = () => start('end');
   const main = (/** @type {string} */ label) =>
     requesting(button(label, addAll, { id, className: 'primary large', glyph: 'add' }));
   if (row.type === 'song') return [main('Add')];
+
   const random = requesting(iconButton('shuffle', 'Add in random order', () => start('end', true)));
   if ((row.length_ms ?? 0) <= LONG_LIST_MS) return [main('Add all'), random];
   return [h('span', 'strong', 'Choose songs below'), requesting(iconButton('add', 'Add all', addAll, { id })), random];
 }
 
-/** A room does not tell the id of a playlist, or of songs that were named one by one. @param {Row} row */
+/**
+ * Whether this item is playing. A room does not report the id of a playlist, or of songs that were named one by one, so
+ * those are compared by title.
+ * @param {Row} row
+ */
 function isPlayingFrom({ type, id, title, album }) {
   const { song, list } = deck();
   if (type === 'song') return song?.title === title && song.album === album;
-  return !!song && !!list && (list.id ? list.id === id : [title, `${title} (filtered)`].includes(list.title));
+  if (!song || !list) return false;
+  return list.id ? list.id === id : [title, `${title} (filtered)`].includes(list.title);
 }
 
-/** Of the one button that is on the page. */
-let drawPlayback = () => {};
-watch(undefined, () => drawPlayback());
+/** Redraws the play button of the current page. There is only one at a time. */
+let drawPlayButton = () => {};
+watch(undefined, () => drawPlayButton());
 
 /** Whether a jam plays something else before its list. */
 const isListWaiting = () =>
   deck().isShared && deck().isPlaying && !visit.state?.list?.entries.includes(visit.current?.entry ?? 0);
 
-/** Makes a button pause and resume what it has started. @param {HTMLElement} element @param {() => boolean} isStarted @param {() => unknown} start */
-function showPlayback(element, isStarted, start) {
+/**
+ * Makes a button start an item, and afterwards pause and resume it.
+ * @param {HTMLElement} element
+ * @param {() => boolean} isStarted
+ * @param {() => unknown} start
+ */
+function bindPlayButton(element, isStarted, start) {
   const isNew = changes();
   /** @returns {{label: string, glyph: import('../../ui/dom.js').IconName, press: () => unknown}} */
   const state = () => {
     if (!isStarted()) return { label: 'Play', glyph: 'play', press: start };
+
     // A second tap must not pause somebody's request.
     if (isListWaiting()) {
       const press = () => {
-        // The first tap's message says the same, and has the Undo.
+        // The toast of the first tap says the same, and replacing it would remove its Undo button.
         if (!document.getElementById('undo')) toast(`It plays after ${aheadOfList()}. The menu has “Play now”.`);
       };
       return { label: 'Queued', glyph: 'check', press };
     }
+
     const press = () => deck().toggle();
     return deck().isPlaying ? { label: 'Pause', glyph: 'pause', press } : { label: 'Resume', glyph: 'play', press };
   };
+
   element.onclick = () => state().press();
-  drawPlayback = () => {
+  drawPlayButton = () => {
     const { label, glyph } = state();
     if (isNew(label)) fill(element, icon(glyph), label);
   };
-  drawPlayback();
+  drawPlayButton();
 }
 
-/** The top of a page, in the colour of its cover. @param {Row} row @param {string} kind @param {Child[]} details @param {Child[]} actions */
+/**
+ * The top of a page, in the colour of its cover.
+ * @param {Row} row
+ * @param {string} kind
+ * @param {Child[]} details
+ * @param {Child[]} actions
+ */
 export function banner(row, kind, details, actions) {
   const root = h('div', 'hero');
   const title = h('h1', { dir: 'auto', className: row.title.length > LONG_TITLE_CHARS ? 'long' : '' }, row.title);

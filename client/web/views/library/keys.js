@@ -7,58 +7,77 @@ import { focusRow, lengthOf, positionOf } from './positions.js';
 import { selection } from './selection.js';
 
 /** @typedef {NonNullable<ReturnType<typeof itemOf>>} Item */
-/** @typedef {(() => unknown) | false | null | undefined} Action */
+/** @typedef {(() => unknown) | null | undefined} Action Without one, the key is left to other handlers. */
 
 /** How far Page Up and Page Down move, as a share of the window. */
 const PAGE_SHARE = 0.6;
-/** Of rows without a control, such as headings. Each may need a request. */
+/** The most rows without a control, such as headings, that a move skips. Each one may need a request. */
 const SKIPPED_MAX = 100;
 const FIELDS = '#search, #filter';
 
 /** @param {KeyboardEvent} event */
 export function handleKey(event) {
   if (event.defaultPrevented || event.altKey || event.isComposing) return;
+
   const isCovered = document.querySelector('dialog[open], #center[inert]');
   const action = (!isCovered && viewAction(event)) || itemAction(event);
   if (!action) return;
+
   event.preventDefault();
   attempt(action);
 }
 
-/** Entering the lists of the view, and selecting in them. @param {KeyboardEvent} event @returns {Action} */
+/**
+ * The keys that enter the view's lists and select in them.
+ * @param {KeyboardEvent} event
+ * @returns {Action}
+ */
 function viewAction({ key, target, ctrlKey, metaKey }) {
   const element = /** @type {HTMLElement} */ (target);
   const position = positionOf(target);
-  if (element.matches(FIELDS)) return ['ArrowDown', 'Enter'].includes(key) && (() => leaveField(element));
+  if (element.matches(FIELDS)) return ['ArrowDown', 'Enter'].includes(key) ? () => leaveField(element) : null;
   if (element.closest('input, select, textarea, #panel')) return null;
-  if (key === 'Escape') return selection.list && (() => selection.clear());
-  if (key === 'Delete' || key === 'Backspace') return selection.remove;
+
+  if (key === 'Escape') return selection.list ? () => selection.clear() : null;
+  if (key === 'Delete' || key === 'Backspace') return selection.removeAction;
   if (ctrlKey || metaKey) {
-    const list = key === 'a' ? (position ?? firstInSight())?.list : null;
-    return list?.querySelector('.song-row') && (() => selection.selectAll(list));
+    if (key !== 'a') return null;
+    const list = (position ?? firstVisibleRow())?.list;
+    return list?.querySelector('.song-row') ? () => selection.selectAll(list) : null;
   }
-  if (key.toLowerCase() === 'a') return selection.list && (() => selection.showActions());
-  if (key.toLowerCase() === 'x') return position && (() => selection.toggle(position));
-  const first = key === 'ArrowDown' && element.matches('body, #view') && firstInSight();
-  return first && (() => focusRow(first.list, first.index));
+  if (key.toLowerCase() === 'a') return selection.list ? () => selection.showActions() : null;
+  if (key.toLowerCase() === 'x') return position ? () => selection.toggle(position) : null;
+
+  if (key !== 'ArrowDown' || !element.matches('body, #view')) return null;
+  const first = firstVisibleRow();
+  return first ? () => focusRow(first.list, first.index) : null;
 }
 
-/** In any list of the page. @param {KeyboardEvent} event @returns {Action} */
+/**
+ * The keys that work on the focused item of any list on the page.
+ * @param {KeyboardEvent} event
+ * @returns {Action}
+ */
 function itemAction({ key, target, ctrlKey, metaKey, shiftKey }) {
   const control = /** @type {HTMLElement} */ (target);
   const item = itemOf(control);
   if (!item || ctrlKey || metaKey || control.matches('input, select, textarea')) return null;
-  if (key.toLowerCase() === 'a')
+  if (key.toLowerCase() === 'a') {
     return () => control.dispatchEvent(new MouseEvent('contextmenu', { bubbles: true, cancelable: true }));
+  }
+
+  // Left and Right first move between the controls of the item.
   const columns = columnsOf(item.list);
   const sideways = { ArrowLeft: -1, ArrowRight: 1 }[key];
   const controls = controlsOf(item.element);
   const neighbour = sideways && controls[controls.indexOf(control) + sideways];
   if (neighbour) return () => neighbour.focus();
-  // At the end of a row, one press too many must not seek.
-  if (sideways && columns === 1) return controls.length > 1 && (() => {});
+  // At the end of a row the key is swallowed, so that one press too many does not seek in the song.
+  if (sideways && columns === 1) return controls.length > 1 ? () => {} : null;
+
   const step = sideways ?? stepOf(key, item, columns);
-  return step !== undefined && (() => move(item, step, shiftKey && !!positionOf(control)));
+  if (step === undefined) return null;
+  return () => move(item, step, shiftKey && !!positionOf(control));
 }
 
 /** @param {HTMLElement} list */
@@ -69,10 +88,18 @@ function columnsOf(list) {
   return tops.filter((top) => top === tops[0]).length;
 }
 
-/** The cards that a shelf has no room for are hidden. @param {HTMLElement} list */
+/**
+ * The number of items that the keys can reach. A shelf hides the cards that do not fit its one line.
+ * @param {HTMLElement} list
+ */
 const reachable = (list) => (list.matches('.shelf') ? columnsOf(list) : lengthOf(list));
 
-/** @param {string} key @param {Item} item @param {number} columns */
+/**
+ * By how many items a key moves the focus, or undefined if it moves nothing.
+ * @param {string} key
+ * @param {Item} item
+ * @param {number} columns
+ */
 function stepOf(key, { list, element }, columns) {
   const page = columns * Math.ceil((PAGE_SHARE * innerHeight) / element.clientHeight);
   const isOneLine = columns > 1 && columns >= reachable(list) && !VirtualList.of.has(list);
@@ -80,35 +107,63 @@ function stepOf(key, { list, element }, columns) {
   return { Home: -Infinity, End: Infinity, ...vertical }[key];
 }
 
-/** @param {Item} item @param {number} step @param {boolean} selects */
-async function move({ list, index }, step, selects) {
+/**
+ * Moves the focus by `step` items.
+ * @param {Item} item
+ * @param {number} step Infinite for Home and End.
+ * @param {boolean} extendsSelection
+ */
+async function move({ list, index }, step, extendsSelection) {
   const length = reachable(list);
-  const aim = Math.max(0, Math.min(length - 1, index + step));
-  // Past rows without a control, or back from them at an end of the list.
-  const to =
-    (await focusFrom(list, aim, Math.sign(step), length)) ?? (await focusFrom(list, aim, -Math.sign(step), length));
-  if (to === null) return;
-  if (selects) await selection.extend(list, to, index);
-  else if (to === index && step < 0 && Number.isFinite(step) && list.closest('#found, .arranged'))
-    /** @type {HTMLElement | null} */ (document.querySelector(FIELDS))?.focus();
+  const wanted = Math.max(0, Math.min(length - 1, index + step));
+  const direction = Math.sign(step);
+
+  // Rows without a control are skipped. If the list ends with such rows, the search turns around.
+  let reached = await focusFrom(list, wanted, direction, length);
+  reached ??= await focusFrom(list, wanted, -direction, length);
+  if (reached === null) return;
+
+  if (extendsSelection) {
+    await selection.extend(list, reached, index);
+    return;
+  }
+
+  // Moving up from the first row returns to the search field or the filter.
+  const leavesTop = reached === index && step < 0 && Number.isFinite(step);
+  if (leavesTop && list.closest('#found, .arranged')) {
+    const field = /** @type {HTMLElement | null} */ (document.querySelector(FIELDS));
+    field?.focus();
+  }
 }
 
-/** Resolves with the index of the first row that takes the focus. @param {HTMLElement} list @param {number} start @param {number} way @param {number} length */
-async function focusFrom(list, start, way, length) {
-  for (let index = start; index >= 0 && index < length && Math.abs(index - start) <= SKIPPED_MAX; index += way)
+/**
+ * Focuses the first row from `start` on that can take the focus. Resolves with its index, or with null.
+ * @param {HTMLElement} list
+ * @param {number} start
+ * @param {number} direction 1 or -1.
+ * @param {number} length
+ */
+async function focusFrom(list, start, direction, length) {
+  for (let index = start; index >= 0 && index < length && Math.abs(index - start) <= SKIPPED_MAX; index += direction) {
     if (await focusRow(list, index)) return index;
+  }
   return null;
 }
 
-function firstInSight() {
+/** The position of the first row that is neither scrolled away nor hidden behind the sticky toolbar. */
+function firstVisibleRow() {
   const topPx = document.querySelector('#view .sticky')?.getBoundingClientRect().bottom ?? 0;
-  const rows = [...document.querySelectorAll(':is(#found, .arranged) li')];
-  return rows.map(positionOf).find((it) => it && it.element.getBoundingClientRect().bottom > topPx + 1);
+  const positions = [...document.querySelectorAll(':is(#found, .arranged) li')].map(positionOf);
+  return positions.find((position) => position && position.element.getBoundingClientRect().bottom > topPx + 1);
 }
 
-/** Moves to the first result of what was typed, which also closes a phone's keyboard. @param {HTMLElement} field */
+/**
+ * Waits for the results of what was typed, and focuses the first one. That also closes a phone's keyboard.
+ * @param {HTMLElement} field
+ */
 async function leaveField(field) {
   while (document.querySelector(':is(#found, .arranged)[aria-busy]')) await new Promise(requestAnimationFrame);
-  const first = document.activeElement === field && firstInSight();
+  if (document.activeElement !== field) return;
+  const first = firstVisibleRow();
   if (first) await focusRow(first.list, first.index);
 }

@@ -1,4 +1,4 @@
-// The one menu of a song, an album, an artist or a playlist.
+// The context menu of a song, an album, an artist or a playlist.
 
 import { isSupported } from '../../offline/shell-copy.js';
 import { add, mayAdd, whenListsPlay } from '../../state/adding.js';
@@ -27,82 +27,93 @@ export { newPlaylist } from '../playlists/collect.js';
 /** @import {Row} from '../../types.js' */
 /** @import {MenuItem} from '../../ui/overlays.js' */
 
+/**
+ * What the menu asks the node about its row.
+ * @typedef {object} Lookup
+ * @property {Row} row The library's row, if there is one. Otherwise the row that was given.
+ * @property {boolean} isLiked
+ * @property {boolean} hasRegions Whether the server has any rule about regions.
+ * @property {Row[]} uploads The songs that may be uploads.
+ */
+
 /** The menu opens without its lookups if they take longer. */
 const LOOKUP_MS = 600;
+const ARTISTS_MAX = 3;
+const ITEM_TYPES = ['song', 'album', 'artist'];
+/** @type {Record<string, {like: string, unlike: string}>} */
+const LIKE_LABELS = {
+  song: { like: 'Like', unlike: 'Unlike' },
+  album: { like: 'Save', unlike: 'Remove from saved' },
+  artist: { like: 'Follow', unlike: 'Unfollow' },
+};
 
-/** @param {MouseEvent} event @param {Row} given @param {{items?: MenuItem[], queueing?: MenuItem[]}} options `queueing` replaces the ways to queue it. */
+/**
+ * @param {MouseEvent} event
+ * @param {Row} given
+ * @param {{items?: MenuItem[], queueing?: MenuItem[]}} options `items` are added, and `queueing` replaces the items
+ *   that play or queue the row.
+ */
 export async function itemMenu(event, given, { items = [], queueing } = {}) {
-  let [row, liked, hasRegions, songs] = [given, false, false, [given]];
-  const position = given.type === 'song' && positionOf(event.target);
-  const mayLike = !isGuest() && ['song', 'album', 'artist'].includes(row.type);
-  const lookUp = async () => {
-    row = await resolve(given);
-    [liked, hasRegions, songs] = await Promise.all([mayLike && isLiked(row), usesRegions(), uploadsIn(row)]);
-  };
+  const position = given.type === 'song' ? positionOf(event.target) : null;
+  const mayLike = !isGuest() && ITEM_TYPES.includes(given.type);
+
   const playing = deck().song;
   const isCurrent = playing?.id === given.id || (!!given.track && playing?.track === given.track);
   const episode = isCurrent && !queueing ? currentEpisode().value : null;
-  // Somebody else's episode names no show.
+  // Somebody else's episode has no show id, and gets the menu of a song.
   if (episode?.song.album_id && !isGuest()) return (await lazy.episode()).episodeMenu(event, episode);
-  await Promise.race([lookUp(), new Promise((done) => setTimeout(done, LOOKUP_MS))]);
-  const verbs = { song: ['Like', 'Unlike'], album: ['Save', 'Remove from saved'] }[row.type] ?? ['Follow', 'Unfollow'];
-  /** @type {MenuItem[]} */
-  const ways = queueing ?? [
-    mayAdd('now') && ['play', 'Play now', () => add(row, { when: 'now' })],
-    row.type !== 'song' &&
-      whenListsPlay() === 'list' &&
-      mayAdd('list') && ['history', 'Play after the requests', () => add(row, { when: 'list' })],
-    mayAdd('next') && ['skip', 'Play next', () => add(row, { when: 'next' })],
-    mayAdd() && ['queue', 'Add to the queue', () => add(row)],
-  ];
-  const likes = !liked;
+
+  const lookup = await lookUp(given, mayLike);
+  const { row } = lookup;
   /** @type {(MenuItem | HTMLElement)[][]} */
   const groups = [
-    [...ways, isKnown(row) && mayAdd('now') && ['radio', 'Start radio', () => startRadio(row)]],
-    isGuest()
-      ? []
-      : [
-          ['add', 'Add to a playlist', () => choosePlaylist([row])],
-          mayLike && ['heart', verbs[Number(liked)], () => setLiked(row, likes)],
-          isSupported() &&
-            (isItem(row) || /^(likes$|playlist-)/.test(row.id)) && [
-              'download',
-              'Download',
-              async () => (await lazy.offline()).askToDownload(row),
-            ],
-          isItem(row) && stars(row),
-        ],
-    destinations(row),
     [
-      position && ['check', 'Select', () => lazy.lists().then(() => selection.toggle(position))],
-      (isItem(row) || row.type === 'genre') && [
-        'share',
-        'Share',
-        () => showLink(row.title, pathOf(row), 'For people who can use this library.'),
-      ],
-      isKnown(row) && row.type === 'song' && ['info', 'Details', () => showDetails(row)],
-      isItem(row) &&
-        hasRegions && ['globe', 'Limit to regions', () => editRegions({ type: 'item', id: row.id, title: row.title })],
+      ...(queueing ?? queueingItems(row)),
+      isKnown(row) && mayAdd('now') && { glyph: 'radio', label: 'Start radio', run: () => startRadio(row) },
     ],
-    [...items, deleteUploadsItem(songs)],
+    isGuest() ? [] : collectionItems(lookup, mayLike),
+    navigationItems(row),
+    toolItems(lookup, position),
+    [...items, deleteUploadsItem(lookup.uploads)],
   ];
-  menu(
-    event,
-    row.title,
-    groups
-      .filter((group) => group.some(Boolean))
-      .flatMap((group) => [h('hr', ''), ...group])
-      .slice(1),
-  );
+
+  const filledGroups = groups.filter((group) => group.some(Boolean));
+  const withSeparators = filledGroups.flatMap((group) => [h('hr', ''), ...group]).slice(1);
+  menu(event, row.title, withSeparators);
 }
 
-/** @param {Row} row */
+/**
+ * Resolves within `LOOKUP_MS`. Whatever has not arrived by then keeps its default.
+ * @param {Row} given
+ * @param {boolean} mayLike
+ * @returns {Promise<Lookup>}
+ */
+async function lookUp(given, mayLike) {
+  let lookup = { row: given, isLiked: false, hasRegions: false, uploads: [given] };
+  const load = async () => {
+    const row = await resolve(given);
+    lookup = { ...lookup, row };
+    const [liked, hasRegions, uploads] = await Promise.all([mayLike && isLiked(row), usesRegions(), uploadsIn(row)]);
+    lookup = { row, isLiked: liked, hasRegions, uploads };
+  };
+
+  await Promise.race([load(), new Promise((done) => setTimeout(done, LOOKUP_MS))]);
+  return lookup;
+}
+
+/**
+ * Whether the server knows the row by its id. It does not for an upload outside the library.
+ * @param {Row} row
+ */
 const isKnown = ({ id }) => !!id && !id.startsWith('track-');
 
-/** @param {Row} row */
-const isItem = (row) => isKnown(row) && ['song', 'album', 'artist'].includes(row.type);
+/**
+ * Whether the row is a song, an album or an artist of the library.
+ * @param {Row} row
+ */
+const isItem = (row) => isKnown(row) && ITEM_TYPES.includes(row.type);
 
-/** Whether an operator's server has any rule about regions. Most never do. */
+/** Whether the user operates a server that has any rule about regions. Most have none, so a failure counts as no. */
 const usesRegions = () =>
   nodes.person?.kind === 'operator' &&
   rpc('Regions/Set').then(
@@ -110,17 +121,73 @@ const usesRegions = () =>
     () => false,
   );
 
-/** @param {Row} row @returns {MenuItem[]} */
-function destinations(row) {
-  /** @param {string} type @param {string} id */
+/**
+ * @param {Row} row
+ * @returns {MenuItem[]}
+ */
+function queueingItems(row) {
+  const mayFollowRequests = row.type !== 'song' && whenListsPlay() === 'list' && mayAdd('list');
+  return [
+    mayAdd('now') && { glyph: 'play', label: 'Play now', run: () => add(row, { when: 'now' }) },
+    mayFollowRequests && { glyph: 'history', label: 'Play after the requests', run: () => add(row, { when: 'list' }) },
+    mayAdd('next') && { glyph: 'skip', label: 'Play next', run: () => add(row, { when: 'next' }) },
+    mayAdd() && { glyph: 'queue', label: 'Add to the queue', run: () => add(row) },
+  ];
+}
+
+/**
+ * Playlists, likes, downloads and the rating.
+ * @param {Lookup} lookup
+ * @param {boolean} mayLike
+ * @returns {(MenuItem | HTMLElement)[]}
+ */
+function collectionItems({ row, isLiked }, mayLike) {
+  const { like, unlike } = LIKE_LABELS[row.type] ?? LIKE_LABELS.artist;
+  const mayDownload = isSupported() && (isItem(row) || /^(likes$|playlist-)/.test(row.id));
+  const download = async () => (await lazy.offline()).askToDownload(row);
+  return [
+    { glyph: 'add', label: 'Add to a playlist', run: () => choosePlaylist([row]) },
+    mayLike && { glyph: 'heart', label: isLiked ? unlike : like, run: () => setLiked(row, !isLiked) },
+    mayDownload && { glyph: 'download', label: 'Download', run: download },
+    isItem(row) && stars(row),
+  ];
+}
+
+/**
+ * @param {Row} row
+ * @returns {MenuItem[]}
+ */
+function navigationItems(row) {
+  /**
+   * @param {string} type
+   * @param {string} id
+   */
   const open = (type, id) => () => go(pathOf({ type, id }));
   /** @type {MenuItem[]} */
   const artists = (row.artists ?? [])
-    .slice(0, 3)
-    .map(({ id, name }) => id !== row.id && ['artist', `Go to ${name}`, open('artist', id)]);
+    .slice(0, ARTISTS_MAX)
+    .map(({ id, name }) => id !== row.id && { glyph: 'artist', label: `Go to ${name}`, run: open('artist', id) });
   return [
-    row.type === 'song' && !!row.album_id && ['album', 'Go to the album', open('album', row.album_id)],
+    row.type === 'song' &&
+      !!row.album_id && { glyph: 'album', label: 'Go to the album', run: open('album', row.album_id) },
     ...artists,
-    isItem(row) && ['search', 'More like this', open('similar', row.id)],
+    isItem(row) && { glyph: 'search', label: 'More like this', run: open('similar', row.id) },
+  ];
+}
+
+/**
+ * Selecting, sharing, details and regions.
+ * @param {Lookup} lookup
+ * @param {import('./positions.js').Position | null} position Where a song is in its list.
+ * @returns {MenuItem[]}
+ */
+function toolItems({ row, hasRegions }, position) {
+  const share = () => showLink(row.title, pathOf(row), 'For people who can use this library.');
+  const limit = () => editRegions({ type: 'item', id: row.id, title: row.title });
+  return [
+    position && { glyph: 'check', label: 'Select', run: () => lazy.lists().then(() => selection.toggle(position)) },
+    (isItem(row) || row.type === 'genre') && { glyph: 'share', label: 'Share', run: share },
+    isKnown(row) && row.type === 'song' && { glyph: 'info', label: 'Details', run: () => showDetails(row) },
+    isItem(row) && hasRegions && { glyph: 'globe', label: 'Limit to regions', run: limit },
   ];
 }

@@ -1,4 +1,4 @@
-// The user's mixes as rows, and Home's shelf of them. mixes.js has their view.
+// The user's mixes as rows, and their shelf on Home. Their own view is in radio/mixes.js.
 
 import { rpc } from '../../state/app.js';
 import { shelf } from './rows.js';
@@ -6,20 +6,30 @@ import { shelf } from './rows.js';
 /** @import {Row} from '../../types.js' */
 /** @import {Mix} from '../../wire.js' */
 
-/** @type {Record<string, string>} */
+/** The subtitles of mixes, by kind. Any other kind names its first artists. @type {Record<string, string>} */
 const ABOUT = { weekly: 'Songs that you have not played', new: 'From artists that you follow' };
+const ARTISTS_NAMED = 3;
 
 /** @returns {Promise<Mix[]>} */
 export const loadMixes = async () => (await rpc('Radio/Mixes')).mixes;
 
-/** @param {Mix} mix @returns {Row} */
-export const mixRow = ({ id, kind, title, songs }) => ({
-  type: 'mix',
-  id,
-  title,
-  artist: ABOUT[kind] ?? [...new Set(songs.map((song) => song.artist).filter(Boolean))].slice(0, 3).join(', '),
-  songs: songs.length,
-  length_ms: songs.reduce((sum, song) => sum + (song.length_ms ?? 0), 0),
-});
+/**
+ * @param {Mix} mix
+ * @returns {Row}
+ */
+export function mixRow({ id, kind, title, songs }) {
+  const artists = new Set(songs.map((song) => song.artist).filter(Boolean));
+  return {
+    type: 'mix',
+    id,
+    title,
+    artist: ABOUT[kind] ?? [...artists].slice(0, ARTISTS_NAMED).join(', '),
+    songs: songs.length,
+    length_ms: songs.reduce((sum, song) => sum + (song.length_ms ?? 0), 0),
+  };
+}
 
-export const mixShelf = async () => shelf('Made for you', (await loadMixes()).map(mixRow), '/mix');
+export async function mixShelf() {
+  const mixes = await loadMixes();
+  return shelf('Made for you', mixes.map(mixRow), '/mix');
+}

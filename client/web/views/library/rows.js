@@ -16,161 +16,203 @@ import { whenOnline } from './returning.js';
 /** @import {Among, Row, SongOptions} from '../../types.js' */
 /** @import {MenuItem} from '../../ui/overlays.js' */
 
-/** @type {Record<string, string>} */
+/** Why a song cannot play, by its state. @type {Record<string, string>} */
 const UNAVAILABLE = { offline: 'Its folder is offline', missing: 'Missing', restricted: 'You have no access' };
 
 /** @param {Row} song */
 export const isPlayable = (song) => !UNAVAILABLE[song.state ?? ''];
 
-/** What the element of a row or a card shows. @type {WeakMap<Element, import('../../types.js').ListedRow>} */
+/** The row that each row or card element shows. @type {WeakMap<Element, import('../../types.js').ListedRow>} */
 export const rowOf = new WeakMap();
 
 /** @param {{type: string, id: string}} row */
 export const pathOf = ({ type, id }) => `/${type === 'podcast' ? 'podcasts' : type}/${encodeURIComponent(id)}`;
 
-/** @param {MouseEvent} event @param {Row} row @param {{items?: MenuItem[], queueing?: MenuItem[]}} [options] */
+/**
+ * @param {MouseEvent} event
+ * @param {Row} row
+ * @param {{items?: MenuItem[], queueing?: MenuItem[]}} [options]
+ */
 export function openMenu(event, row, options) {
   event.preventDefault();
   attempt(async () => (await lazy.menu()).itemMenu(event, row, options));
 }
 
-/** A song has no track hash until it is first queued, so the playing one is found by its tags. @param {Partial<Row> | null} song */
+/**
+ * A song has no track hash until it is first queued, so the playing one is found by its tags.
+ * @param {Partial<Row> | null} song
+ */
 const songKey = (song) => (song ? `${song.title}\n${song.album}` : '');
+
+// Highlights the rows of the playing song.
 const isNewSong = changes();
 watch(undefined, () => {
   const key = songKey(deck().song);
   if (!isNewSong(key)) return;
-  for (const row of document.querySelectorAll('[data-song]'))
+  for (const row of document.querySelectorAll('[data-song]')) {
     row.classList.toggle('current', row.getAttribute('data-song') === key);
+  }
 });
 
-/** @param {Row} row */
-export const artistLinks = ({ artist, artists = [] }) =>
-  artists.length > 0
-    ? artists.flatMap(({ id, name }) => [', ', link(pathOf({ type: 'artist', id }), '', h('bdi', '', name))]).slice(1)
-    : artist;
+/**
+ * Links to a row's artists, or their plain name if the library has no page for them.
+ * @param {Row} row
+ */
+export function artistLinks({ artist, artists = [] }) {
+  if (artists.length === 0) return artist;
+  const links = artists.map(({ id, name }) => link(pathOf({ type: 'artist', id }), '', h('bdi', '', name)));
+  return links.flatMap((artistLink) => [', ', artistLink]).slice(1);
+}
 
 /** @param {Row} song */
 export const albumLink = ({ album, album_id: id }) =>
   id && album ? link(pathOf({ type: 'album', id }), '', album) : album;
 
-/** @param {Row} row @param {HTMLElement} element */
-function showing(row, element) {
-  rowOf.set(element, row);
-  return element;
-}
-
-/** A tap plays the song when listening alone, and queues it in a jam. @param {Row} song @param {SongOptions} options */
+/**
+ * A song's row. A tap plays the song when listening alone, and queues it in a jam.
+ * @param {Row} song
+ * @param {SongOptions} options
+ */
 export function songRow(song, { within, from, number, albumArtist, detail, items, columns } = {}) {
-  const [problem, title] = [UNAVAILABLE[song.state ?? ''], song.title || 'Unavailable song'];
-  // A folder may have come back since the row was fetched, so a tap asks the node.
+  const problem = UNAVAILABLE[song.state ?? ''];
+  const title = song.title || 'Unavailable song';
+  // An offline folder may have come back since the row was fetched, so a tap still asks the node.
   const isDisabled = !!problem && song.state !== 'offline';
   const namesArtist = song.artist !== albumArtist;
-  const remarks = [song.close && 'Close match', song.explicit && 'Explicit', detail];
-  const label = h('span', '', dotted([problem, ...remarks]));
-  const [answer, names] = [h('span', { className: 'answer', ariaLive: 'polite' }), lines(title)];
-  // A wide list has columns instead of the byline.
-  names.lastElementChild?.append(
-    h('span', 'queued'),
-    label,
-    h('span', 'byline', dotted([namesArtist && song.artist, !number && song.album])),
-  );
-  names.lastChild?.before(answer);
-  const say = (/** @type {string} */ text) => {
+
+  const byline = [namesArtist && song.artist, !number && song.album];
+  const { names, outcome, showProblem } = songLines(song, title, byline, detail);
+
+  /** @type {import('../../state/queueing.js').Say} */
+  const showOutcome = (text) => {
     const isQueued = /^(Added|Upvoted)/.test(text);
-    if (text !== answer.textContent) fill(plus, icon(isQueued ? 'check' : 'add'));
-    if (isQueued && problem) fill(label, dotted(remarks));
-    write(answer, text);
+    if (text !== outcome.textContent) fill(addButton, icon(isQueued ? 'check' : 'add'));
+    if (isQueued && problem) showProblem('');
+    write(outcome, text);
     return row.isConnected;
   };
   /** @type {typeof add} */
-  const queue = async (what, placement) => {
+  const queue = async (item, placement) => {
     if (row.ariaBusy) return;
     row.ariaBusy = 'true';
-    await add(what, placement, say);
+    await add(item, placement, showOutcome);
     row.ariaBusy = null;
   };
-  const tap = () =>
-    visit.isJam || !mayAdd('now')
-      ? queue(song, {})
-      : queue(within ?? song, { when: 'now', first: within && song.id, ...from });
+  const tap = () => {
+    if (visit.isJam || !mayAdd('now')) return queue(song, {});
+    return queue(within ?? song, { when: 'now', first: within && song.id, ...from });
+  };
   const more = (/** @type {MouseEvent} */ event) => openMenu(event, song, { items });
-  const plus = iconButton('add', `Add ${title} to the queue`, () => queue(song, {}), {
+
+  const addButton = iconButton('add', `Add ${title} to the queue`, () => queue(song, {}), {
     className: 'plus',
     disabled: isDisabled,
   });
+  const picture = number ? h('span', 'number quiet', number) : cover(song);
   /** @type {HTMLElement} */
   const row = h(
     'li',
     { className: 'row song-row', oncontextmenu: more },
-    h(
-      'button',
-      { className: 'main', onclick: tap, disabled: isDisabled },
-      number ? h('span', 'number quiet', number) : cover(song),
-      names,
-    ),
+    h('button', { className: 'main', onclick: tap, disabled: isDisabled }, picture, names),
     h('span', 'artist quiet', namesArtist && artistLinks(song)),
     !number && h('span', 'album quiet', albumLink(song)),
     columns,
     !isGuest() && song.id && likeButton(song),
     h('span', 'length quiet', minutes(song.length_ms ?? 0)),
-    mayAdd() && requesting(plus),
+    mayAdd() && requesting(addButton),
     iconButton('more', `More about ${title}`, more, { className: 'more' }),
   );
-  if (song.state === 'offline')
+
+  if (song.state === 'offline') {
     whenOnline(row, song.id, (state) => {
       song.state = state;
-      fill(label, dotted([UNAVAILABLE[state], ...remarks]));
-      say('');
+      showProblem(UNAVAILABLE[state]);
+      showOutcome('');
     });
+  }
+
   row.dataset.song = songKey(song);
   row.classList.toggle('current', songKey(song) === songKey(deck().song));
-  return showing(song, row);
+  rowOf.set(row, song);
+  return row;
 }
 
-/** A row for any kind of item. @param {Row} row @param {Among} [among] */
-export const itemRow = (row, among) =>
-  row.type === 'song'
-    ? songRow(row, { from: { among } })
-    : showing(
-        row,
-        h(
-          'li',
-          { className: 'row', oncontextmenu: (event) => row.type === 'podcast' || openMenu(event, row) },
-          link(
-            pathOf(row),
-            'main',
-            cover(row),
-            lines(row.title, row.close && 'Close match', capital(row.type), row.type !== 'artist' && row.artist),
-          ),
-          row.type !== 'podcast' && iconButton('more', `More about ${row.title}`, (event) => openMenu(event, row)),
-        ),
-      );
+/**
+ * The text of a song's row. `outcome` is where the result of a tap is shown, and `showProblem` replaces the reason why
+ * the song cannot play.
+ * @param {Row} song
+ * @param {string} title
+ * @param {import('../../ui/dom.js').Child[]} byline A wide list has columns instead.
+ * @param {string} [detail]
+ */
+function songLines(song, title, byline, detail) {
+  const remarks = [song.close && 'Close match', song.explicit && 'Explicit', detail];
+  const label = h('span', '');
+  const showProblem = (/** @type {string | undefined} */ problem) => fill(label, dotted([problem, ...remarks]));
+  showProblem(UNAVAILABLE[song.state ?? '']);
+
+  const outcome = h('span', { className: 'answer', ariaLive: 'polite' });
+  const names = lines(title);
+  names.lastElementChild?.append(h('span', 'queued'), label, h('span', 'byline', dotted(byline)));
+  names.lastChild?.before(outcome);
+  return { names, outcome, showProblem };
+}
+
+/**
+ * A row for any kind of item.
+ * @param {Row} row
+ * @param {Among} [among]
+ */
+export function itemRow(row, among) {
+  if (row.type === 'song') return songRow(row, { from: { among } });
+
+  const hasMenu = row.type !== 'podcast';
+  const more = (/** @type {MouseEvent} */ event) => {
+    if (hasMenu) openMenu(event, row);
+  };
+  const names = lines(row.title, row.close && 'Close match', capital(row.type), row.type !== 'artist' && row.artist);
+  const element = h(
+    'li',
+    { className: 'row', oncontextmenu: more },
+    link(pathOf(row), 'main', cover(row), names),
+    hasMenu && iconButton('more', `More about ${row.title}`, more),
+  );
+  rowOf.set(element, row);
+  return element;
+}
 
 /** @param {Row} row */
 export function card(row) {
   const details = ['album', 'mix'].includes(row.type)
     ? [row.artist, row.date?.slice(0, 4)]
     : [counted(row.songs ?? 0, 'song')];
-  const play = () => add(row, { when: visit.isJam ? 'end' : 'now' });
-  return showing(
-    row,
-    h(
-      'li',
-      { className: 'card', oncontextmenu: (event) => openMenu(event, row) },
-      link(pathOf(row), '', cover(row), lines(row.title, ...details)),
-      !isGuest() &&
-        mayAdd() &&
-        requesting(
-          iconButton(visit.isJam ? 'add' : 'play', `${visit.isJam ? 'Queue' : 'Play'} ${row.title}`, play, {
-            className: 'primary',
-          }),
-        ),
-    ),
+  const element = h(
+    'li',
+    { className: 'card', oncontextmenu: (event) => openMenu(event, row) },
+    link(pathOf(row), '', cover(row), lines(row.title, ...details)),
+    !isGuest() && mayAdd() && cardButton(row),
   );
+  rowOf.set(element, row);
+  return element;
 }
 
-/** One line of cards, or nothing. @param {string} title @param {Row[]} rows @param {string} [path] Leads to all of them. */
+/**
+ * The button on a card, which plays its item, or queues it in a jam.
+ * @param {Row} row
+ */
+function cardButton(row) {
+  const glyph = visit.isJam ? 'add' : 'play';
+  const verb = visit.isJam ? 'Queue' : 'Play';
+  const play = () => add(row, { when: visit.isJam ? 'end' : 'now' });
+  return requesting(iconButton(glyph, `${verb} ${row.title}`, play, { className: 'primary' }));
+}
+
+/**
+ * A section with one line of cards, or false if there are no rows.
+ * @param {string} title
+ * @param {Row[]} rows
+ * @param {string} [path] Where "Show all" leads.
+ */
 export const shelf = (title, rows, path) =>
   rows.length > 0 && section(title, path && link(path, 'quiet small', 'Show all'), h('ul', 'shelf', rows.map(card)));
 

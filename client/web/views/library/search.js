@@ -1,4 +1,4 @@
-// Search while typing, with suggestions before the first key.
+// Search as you type, with suggestions while the field is empty.
 
 import { mayAdd, requesting } from '../../state/adding.js';
 import { setQuery } from '../../state/address.js';
@@ -17,10 +17,10 @@ import { genreTiles, isPlayable, itemRow, shelf } from './rows.js';
 
 /** @import {Page, Row} from '../../types.js' */
 
-const SUGGESTIONS = 6;
+const SUGGESTIONS = { songs: 6, albums: 8, genres: 12 };
 /** The most rows that a node lists at once. */
 const PAGE_ROWS = 500;
-/** How many songs are looked through for some that can play. */
+/** How many songs are examined to find some that can play. */
 const CANDIDATES_MAX = 2_000;
 const TYPES = {
   '': 'All',
@@ -30,76 +30,106 @@ const TYPES = {
   playlist: 'Playlists',
   room: 'From rooms',
 };
-/** The songs of rooms are searched by a scan with a rate limit, so that waits until typing rests. */
-const REST_MS = 250;
+/** Searching the songs of rooms is a rate-limited scan, so it waits for a pause in typing. The address does too. */
+const TYPING_PAUSE_MS = 250;
 /** Fewer results than this are followed by the songs of rooms. */
-const FEW = 20;
-/** Stations come before the library's results. */
+const FEW_RESULTS = 20;
+/** Stations come before the library's results, so only a few are shown. */
 const STATIONS_MAX = 5;
 const RETRY_MS = 3_000;
-/** The history entries that have shown a search. */
-const visited = new Set();
+/** The keys of the history entries that have shown a search. */
+const shownEntries = new Set();
 const seed = Math.floor(Math.random() * 2 ** 31);
 
-/** A room may keep its guests out of the library. @param {import('../../api.js').Failure} failure @returns {Page<Row>} */
-function noneIfClosed(failure) {
+/**
+ * Turns a refusal into an empty page, because a room may keep its guests out of the library.
+ * @param {import('../../api.js').Failure} failure
+ * @returns {Page<Row>}
+ */
+function emptyIfForbidden(failure) {
   if (['forbidden', 'not_allowed', 'level_needed'].includes(failure.code)) return { rows: [], total: 0 };
   throw failure;
 }
 
 /** @param {import('../../types.js').Context} context */
 export async function searchView({ signal, query }) {
-  let [type, life, shown] = [query.get('type') ?? '', new AbortController(), new AbortController()];
+  let type = query.get('type') ?? '';
+  // The results on the page stay in use until those of the latest search replace them.
+  let latestSearch = new AbortController();
+  let shownSearch = new AbortController();
+  signal.addEventListener('abort', () => {
+    latestSearch.abort();
+    shownSearch.abort();
+  });
+
   const input = searchField(query.get('q') ?? '');
-  const [found, count] = [
-    h('div', { id: 'found' }, loading()),
-    h('p', { id: 'found-state', className: 'quiet small', role: 'status' }),
-  ];
-  const filters = Object.entries(TYPES).map(([value, label]) =>
-    button(
-      label,
-      () => {
-        type = value;
-        search();
-      },
-      { value },
-    ),
-  );
+  const found = h('div', { id: 'found' }, loading());
+  const count = h('p', { id: 'found-state', className: 'quiet small', role: 'status' });
+  const filters = typeFilters((chosen) => {
+    type = chosen;
+    search();
+  });
+
   const search = async () => {
-    const [words, own] = [input.value.trim(), new AbortController()];
-    if (life !== shown) life.abort();
-    [life, found.ariaBusy] = [own, 'true'];
-    for (const filter of filters) [filter.ariaPressed, filter.hidden] = [`${filter.value === type}`, !words];
+    const words = input.value.trim();
+    const thisSearch = new AbortController();
+    if (latestSearch !== shownSearch) latestSearch.abort();
+    latestSearch = thisSearch;
+
+    found.ariaBusy = 'true';
+    filters.draw(type, words);
     // Safari limits how often the address may change.
-    if (found.isConnected) setTimeout(() => life === own && !signal.aborted && setQuery({ q: words, type }), REST_MS);
-    const result = await (words ? results(words, type, own.signal, search) : suggestions()).catch((failure) => ({
-      parts: [failedForNow(failure, own.signal, search)],
+    const saveAddress = () => {
+      if (latestSearch === thisSearch && !signal.aborted) setQuery({ q: words, type });
+    };
+    if (found.isConnected) setTimeout(saveAddress, TYPING_PAUSE_MS);
+
+    const pending = words ? results(words, type, thisSearch.signal, search) : suggestions();
+    const result = await pending.catch((failure) => ({
+      parts: [failedWithRetry(failure, thisSearch.signal, search)],
       list: null,
     }));
-    if (own.signal.aborted) return;
-    shown.abort();
-    [shown, found.ariaBusy] = [own, null];
+    if (thisSearch.signal.aborted) return;
+
+    shownSearch.abort();
+    shownSearch = thisSearch;
+    found.ariaBusy = null;
     write(count, result.list?.total ? counted(result.list.total, 'result') : '');
     fill(found, result.parts);
     found.closest('.scroller')?.scrollTo(0, 0);
     result.list?.draw();
   };
   input.oninput = search;
-  input.onblur = () => signal.aborted || !found.isConnected || setQuery({ q: input.value.trim(), type });
-  signal.addEventListener('abort', () => [life.abort(), shown.abort()]);
-  const first = search();
+  input.onblur = () => {
+    if (!signal.aborted && found.isConnected) setQuery({ q: input.value.trim(), type });
+  };
+
+  const firstSearch = search();
   // After Back, the router can restore the scroll position only if the results are there.
-  if (visited.has(history.state?.key)) await first;
-  visited.add(history.state?.key);
+  if (shownEntries.has(history.state?.key)) await firstSearch;
+  shownEntries.add(history.state?.key);
+
   const box = h('div', 'inline', h('label', 'search-field', icon('search'), input), mayAdd() && filePicker());
-  return h(
-    'div',
-    'view',
-    h('h1', 'unseen', 'Search'),
-    h('div', 'sticky', box, h('div', 'chips', filters)),
-    count,
-    found,
-  );
+  return h('div', 'view', h('h1', 'unseen', 'Search'), h('div', 'sticky', box, filters.element), count, found);
+}
+
+/**
+ * The buttons that limit a search to one type. `draw` marks the chosen one, and hides them all while nothing is typed.
+ * @param {(type: string) => void} choose
+ */
+function typeFilters(choose) {
+  const buttons = Object.entries(TYPES).map(([value, label]) => button(label, () => choose(value), { value }));
+  /**
+   * @param {string} type
+   * @param {string} words
+   */
+  const draw = (type, words) => {
+    for (const filter of buttons) {
+      filter.ariaPressed = `${filter.value === type}`;
+      filter.hidden = !words;
+    }
+  };
+  return { element: h('div', 'chips', buttons), draw };
 }
 
 /** @param {string} value */
@@ -116,11 +146,19 @@ const searchField = (value) =>
     autofocus: matchMedia('(hover: hover)').matches,
   });
 
-/** Tries again by itself, unless the node has refused. @param {import('../../api.js').Failure} failure @param {AbortSignal} signal @param {() => unknown} retry */
-function failedForNow(failure, signal, retry) {
+/**
+ * The error state. It also retries by itself, unless the node has refused the request.
+ * @param {import('../../api.js').Failure} failure
+ * @param {AbortSignal} signal
+ * @param {() => unknown} retry
+ */
+function failedWithRetry(failure, signal, retry) {
   if (['later', 'unknown'].includes(failure.outcome)) {
     addEventListener('online', retry, { signal });
-    setTimeout(() => signal.aborted || retry(), Math.max(RETRY_MS, failure.wait_ms ?? 0));
+    const waitMs = Math.max(RETRY_MS, failure.wait_ms ?? 0);
+    setTimeout(() => {
+      if (!signal.aborted) retry();
+    }, waitMs);
   }
   return failed(failure, retry);
 }
@@ -142,86 +180,117 @@ function filePicker() {
 }
 
 /** @param {string} words */
-const wish = (words) =>
-  visit.isJam &&
-  visit.may('edit_own') &&
-  button('Wish for it', () => attempt(async () => (await lazy.wishes()).askWish(words)), {
-    id: 'add-wish',
-    className: 'primary',
-    glyph: 'add',
-  });
+function wishButton(words) {
+  if (!visit.isJam || !visit.may('edit_own')) return null;
+  const wish = () => attempt(async () => (await lazy.wishes()).askWish(words));
+  return button('Wish for it', wish, { id: 'add-wish', className: 'primary', glyph: 'add' });
+}
 
-const onward = () =>
+/** What the user can do when there is nothing to choose from. */
+const fallbackButton = () =>
   mayAdd()
     ? button('Add files from this device', () => document.getElementById('files')?.click(), { glyph: 'upload' })
     : link('/', 'button', 'Home');
 
-/** @param {string} words @param {string} type @param {AbortSignal} signal @param {() => unknown} again */
-async function results(words, type, signal, again) {
-  /** @type {Row[]} */
-  let seen = [];
+/**
+ * @param {string} words
+ * @param {string} type A key of `TYPES`.
+ * @param {AbortSignal} signal
+ * @param {() => unknown} reload Runs the search again.
+ */
+async function results(words, type, signal, reload) {
+  /** The rows of the page that was fetched last. @type {Row[]} */
+  let fetched = [];
   const also = type ? [] : ['genre', 'podcast'];
   /** @type {import('../../types.js').Source<Row>} */
   const source = async (offset, limit) => {
-    const page = await catalog('Search', { words, type, also, offset, limit }).catch(noneIfClosed);
-    seen = page.rows;
+    const page = await catalog('Search', { words, type, also, offset, limit }).catch(emptyIfForbidden);
+    fetched = page.rows;
     return page;
   };
-  /** @param {Row} item @param {number} index */
+  /**
+   * @param {Row} item
+   * @param {number} index
+   */
   const row = (item, index) => itemRow(item, { title: `Search: ${words}`, songs: source, index });
-  const finding = !type && stationList(words, again);
+
+  const pendingStations = !type && stationList(words, reload);
   const list = type === 'room' ? null : await new VirtualList({ signal, source, row }).start();
-  const stations = await finding;
-  const rest =
-    seen.length < FEW &&
-    later(async () => {
-      await new Promise((resolve) => setTimeout(resolve, REST_MS));
-      const songs = !signal.aborted && ['', 'song', 'room'].includes(type) && (await roomSongs(words, seen));
-      return (
-        songs ||
-        (seen.length === 0 &&
-          !stations &&
-          empty('search', `Nothing found for “${words}”`, 'Try fewer or other words.', wish(words), onward())) ||
-        (!stations && seen.every((row) => row.close) && h('div', 'actions', wish(words)))
+  const stations = await pendingStations;
+
+  const afterFewResults = async () => {
+    await new Promise((resolve) => setTimeout(resolve, TYPING_PAUSE_MS));
+    if (!signal.aborted && ['', 'song', 'room'].includes(type)) {
+      const songs = await roomSongs(words, fetched);
+      if (songs) return songs;
+    }
+
+    if (stations) return null;
+    if (fetched.length === 0) {
+      return empty(
+        'search',
+        `Nothing found for “${words}”`,
+        'Try fewer or other words.',
+        wishButton(words),
+        fallbackButton(),
       );
-    });
-  return { list, parts: [stations, list?.element, rest] };
+    }
+    const hasOnlyCloseMatches = fetched.every((item) => item.close);
+    return hasOnlyCloseMatches && h('div', 'actions', wishButton(words));
+  };
+  return { list, parts: [stations, list?.element, fetched.length < FEW_RESULTS && later(afterFewResults)] };
 }
 
-/** The best of the user's stations. Guests have none, and must not wait for their module. @param {string} words @param {() => unknown} again */
-async function stationList(words, again) {
+/**
+ * The user's stations that match best. Guests have none, and must not wait for the stations' module.
+ * @param {string} words
+ * @param {() => unknown} reload
+ */
+async function stationList(words, reload) {
   if (isGuest() || offline.isOn) return null;
   // The library's results matter more, and the view of stations reports errors.
   const found = await rpc('Stations/List', { words }).catch(() => null);
   if (!found?.stations.length) return null;
+
   const { stationRow } = await lazy.stationRows();
-  const rows = found.stations.slice(0, STATIONS_MAX).map((station) => stationRow(station, again));
+  const rows = found.stations.slice(0, STATIONS_MAX).map((station) => stationRow(station, reload));
   return h('ul', { id: 'found-stations' }, rows);
 }
 
-/** Uploads that are not in the library are known only to their rooms. @param {string} words @param {Row[]} except */
+/**
+ * Searches the songs of the user's rooms, which are all that knows of uploads outside the library.
+ * @param {string} words
+ * @param {Row[]} except Rows that are shown already.
+ */
 async function roomSongs(words, except) {
   if (!visit.room || offline.isOn) return null;
-  const [list, more] = [h('ul', ''), button('Show more', () => attempt(load))];
+
+  const list = h('ul', '');
+  const more = button('Show more', () => attempt(load));
+  const isNew = (/** @type {Partial<Row>} */ song) =>
+    !except.some((row) => row.track === song.track || (row.title === song.title && row.artist === song.artist));
   let offset = 0;
   const load = async () => {
     const page = await nodes.post('/web/search', { room: visit.code, words, offset });
-    const isNew = (/** @type {Partial<Row>} */ song) =>
-      !except.some((row) => row.track === song.track || (row.title === song.title && row.artist === song.artist));
     list.append(...page.songs.filter(isNew).map((song) => itemRow(asRow(song))));
-    [offset, more.hidden] = [offset + page.songs.length, !page.more];
+    offset += page.songs.length;
+    more.hidden = !page.more;
   };
+
   await load();
   return list.firstChild && section('From your rooms and uploads', null, list, more);
 }
 
-/** Replaces songs that can't play now, if the library has others. @param {Row[]} songs */
+/**
+ * If some of the songs cannot play now, looks for others in the library that can.
+ * @param {Row[]} songs
+ */
 async function preferPlayable(songs) {
   if (songs.every(isPlayable)) return songs;
   for (let offset = 0; offset < CANDIDATES_MAX; offset += PAGE_ROWS) {
     const { rows } = await catalog('List', { type: 'song', order: 'random', seed, offset, limit: PAGE_ROWS });
     const playable = rows.filter(isPlayable);
-    if (playable.length > 0) return playable.slice(0, SUGGESTIONS);
+    if (playable.length > 0) return playable.slice(0, SUGGESTIONS.songs);
     if (rows.length < PAGE_ROWS) break;
   }
   return songs;
@@ -230,31 +299,23 @@ async function preferPlayable(songs) {
 async function suggestions() {
   await afterFirstSound();
   const requests = [
-    { type: 'song', order: 'random', seed, limit: SUGGESTIONS },
-    { type: 'album', order: 'added', limit: 8 },
-    { type: 'genre', order: 'random', seed, limit: 12 },
+    { type: 'song', order: 'random', seed, limit: SUGGESTIONS.songs },
+    { type: 'album', order: 'added', limit: SUGGESTIONS.albums },
+    { type: 'genre', order: 'random', seed, limit: SUGGESTIONS.genres },
   ];
-  const [drawn, albums, genres] = await Promise.all(
-    requests.map(async (request) => (await catalog('List', request).catch(noneIfClosed)).rows),
-  );
-  const songs = await preferPlayable(drawn);
+  const pages = await Promise.all(requests.map((request) => catalog('List', request).catch(emptyIfForbidden)));
+  const [randomSongs, albums, genres] = pages.map((page) => page.rows);
+  const songs = await preferPlayable(randomSongs);
+
   if (songs.length === 0) {
-    const why = isGuest() ? 'The host has not shared a library with this room.' : 'The library is empty.';
-    return {
-      list: null,
-      parts: [(await roomSongs('', [])) ?? empty('song', 'No songs to choose from yet', why, onward())],
-    };
+    const reason = isGuest() ? 'The host has not shared a library with this room.' : 'The library is empty.';
+    const uploads = await roomSongs('', []);
+    return { list: null, parts: [uploads ?? empty('song', 'No songs to choose from yet', reason, fallbackButton())] };
   }
+
+  const rows = songs.map((song, index) => itemRow(song, { title: 'Suggestions', songs, index }));
   const parts = [
-    section(
-      'How about these?',
-      null,
-      h(
-        'ul',
-        '',
-        songs.map((song, index) => itemRow(song, { title: 'Suggestions', songs, index })),
-      ),
-    ),
+    section('How about these?', null, h('ul', '', rows)),
     shelf('Recently added', albums, '/library/albums?order=added'),
     genres.length > 0 && section('Genres', null, genreTiles(genres)),
   ];

@@ -17,26 +17,35 @@ import { lengthOf, positionOf, rowAt } from './positions.js';
 /** @import {Position} from './positions.js' */
 /** @typedef {{row: ListedRow, index: number}} Chosen */
 
-/** How songs leave the playlist that an `.arranged` element shows. @type {WeakMap<Element, (songs: ListedRow[]) => unknown>} */
+/**
+ * For each `.arranged` element that shows a playlist, the function that removes songs from that playlist.
+ * @type {WeakMap<Element, (songs: ListedRow[]) => unknown>}
+ */
 export const removers = new WeakMap();
 
-/** A playlist's entry stays selected when somebody moves it. @param {Chosen} chosen */
+/**
+ * A playlist's row is keyed by its entry, so that it stays selected when somebody moves it.
+ * @param {Chosen} chosen
+ */
 const keyOf = ({ row, index }) => row.entry || `${index} ${row.id}`;
 
 class Selection {
-  /** @type {HTMLElement | null} */
+  /** The list that has the selection, or null if nothing is selected. @type {HTMLElement | null} */
   list = null;
   /** @type {Map<string | number, Chosen>} */
   #chosen = new Map();
-  /** Where a range begins, and what was selected besides it. @type {{index: number, others: Chosen[]}} */
+  /**
+   * The row at which a range begins, and the rows that stay selected outside the range.
+   * @type {{index: number, others: Chosen[]}}
+   */
   #anchor = { index: 0, others: [] };
-  /** Rises with each change, so that a range that is still loading gives way. */
+  /** Increases with each change, so that a range that is still loading is abandoned. */
   #version = 0;
   #count = h('b', { role: 'status' });
   #bar = h('section', { id: 'selection', ariaLabel: 'Selected songs' });
   #more = iconButton('more', 'More', (event) => this.openMenu(event), { title: 'More (A)', ariaKeyShortcuts: 'A' });
 
-  /** In the order of the list. */
+  /** The selected songs, in the order of the list. */
   get songs() {
     return [...this.#chosen.values()].sort((a, b) => a.index - b.index).map(({ row }) => row);
   }
@@ -48,22 +57,34 @@ class Selection {
 
   /** @param {Position} position */
   toggle({ list, row, index }) {
-    this.#enter(list, index);
-    if (!this.#chosen.delete(keyOf({ row, index }))) add(this.#chosen, { row, index });
+    this.#beginChange(list, index);
+    const wasChosen = this.#chosen.delete(keyOf({ row, index }));
+    if (!wasChosen) add(this.#chosen, { row, index });
     this.#anchor = { index, others: [...this.#chosen.values()] };
     this.#changed();
   }
 
-  /** Selects from the last toggled row to `to`. @param {HTMLElement} list @param {number} to @param {number} from Applies if there is no such row. */
+  /**
+   * Selects the range from the last toggled row to `to`.
+   * @param {HTMLElement} list
+   * @param {number} to
+   * @param {number} from Where the range begins if nothing in this list is selected yet.
+   */
   async extend(list, to, from = to) {
-    this.#enter(list, from);
-    const [version, { index: first, others }] = [this.#version, this.#anchor];
-    const [chosen, step] = [new Map(others.map((it) => [keyOf(it), it])), to < first ? -1 : 1];
+    this.#beginChange(list, from);
+    const version = this.#version;
+    const { index: first, others } = this.#anchor;
+
+    const chosen = new Map(others.map((other) => [keyOf(other), other]));
+    const step = to < first ? -1 : 1;
     for (let index = first; index !== to + step; index += step) {
       const row = await rowAt(list, index);
       if (version !== this.#version) return;
-      if (row && !add(chosen, { row, index })) break;
+      if (!row) continue;
+      const hasRoom = add(chosen, { row, index });
+      if (!hasRoom) break;
     }
+
     this.#chosen = chosen;
     this.#changed();
   }
@@ -80,102 +101,127 @@ class Selection {
     this.#changed();
   }
 
-  /** Marks the rows that exist now. */
+  /** Marks the selected rows among those that are in the document. */
   draw() {
     const isActive = this.#chosen.size > 0;
     this.list?.classList.toggle('selecting', isActive);
     for (const element of this.list?.querySelectorAll('.song-row') ?? []) {
       const position = positionOf(element);
-      const isSelected = element.classList.toggle('selected', !!position && this.has(position));
+      const isSelected = !!position && this.has(position);
+      element.classList.toggle('selected', isSelected);
       element.children[0].ariaPressed = isActive ? `${isSelected}` : null;
     }
   }
 
-  /** Takes the songs out of their playlist, if the user may. */
-  get remove() {
-    const remove = removers.get(this.list?.closest('.arranged') ?? this.#bar);
+  /** The action that removes the songs from their playlist, if the user may edit it. */
+  get removeAction() {
+    const arranged = this.list?.closest('.arranged');
+    const remove = arranged && removers.get(arranged);
     return remove && this.#action(remove);
   }
 
-  /** Opens the menu at the bar, and leaves the focus to return to its row. */
+  /** Opens the menu at the bar. The focus does not move first, so it returns to its row afterwards. */
   showActions() {
     this.#more.click();
   }
 
   /** @param {MouseEvent} event */
   openMenu(event) {
-    const { list, remove } = this;
+    const { list, removeAction } = this;
+    const playNext = this.#action((songs) => queueSongs(songs, 'next'));
     menu(event, counted(this.#chosen.size, 'song'), [
-      ...this.#mainActions(),
-      visit.isJam && this.#playNow(),
-      mayAdd('next') && ['skip', 'Play next', this.#action((songs) => queueSongs(songs, 'next'))],
-      !isGuest() && ['heart', 'Like', this.#action((songs) => likeSongs(songs, true))],
-      !isGuest() && ['heart', 'Unlike', this.#action((songs) => likeSongs(songs, false))],
-      remove && ['close', 'Remove from this playlist', remove],
+      ...this.#mainItems(),
+      visit.isJam && this.#playNowItem(),
+      mayAdd('next') && { glyph: 'skip', label: 'Play next', run: playNext },
+      !isGuest() && { glyph: 'heart', label: 'Like', run: this.#action((songs) => likeSongs(songs, true)) },
+      !isGuest() && { glyph: 'heart', label: 'Unlike', run: this.#action((songs) => likeSongs(songs, false)) },
+      removeAction && { glyph: 'close', label: 'Remove from this playlist', run: removeAction },
       deleteUploadsItem(this.songs),
-      list && ['check', 'Select all', () => this.selectAll(list)],
+      list && { glyph: 'check', label: 'Select all', run: () => this.selectAll(list) },
     ]);
   }
 
   /** @returns {MenuItem} */
-  #playNow() {
-    return mayAdd('now') && ['play', 'Play now', this.#action((songs) => queueSongs(songs, 'now'))];
+  #playNowItem() {
+    const run = this.#action((songs) => queueSongs(songs, 'now'));
+    return mayAdd('now') && { glyph: 'play', label: 'Play now', run };
   }
 
-  /** In a jam, none of them cuts off a song. @returns {MenuItem[]} */
-  #mainActions() {
+  /**
+   * The items that are also buttons on the bar. In a jam, none of them cuts off the current song.
+   * @returns {MenuItem[]}
+   */
+  #mainItems() {
+    const addToQueue = this.#action((songs) => queueSongs(songs, 'end'));
+    const addToPlaylist = () => choosePlaylist(this.songs, () => this.clear());
     return [
-      !visit.isJam && this.#playNow(),
-      mayAdd() && ['queue', 'Add to the queue', this.#action((songs) => queueSongs(songs, 'end'))],
-      !isGuest() && ['add', 'Add to a playlist', () => choosePlaylist(this.songs, () => this.clear())],
+      !visit.isJam && this.#playNowItem(),
+      mayAdd() && { glyph: 'queue', label: 'Add to the queue', run: addToQueue },
+      !isGuest() && { glyph: 'add', label: 'Add to a playlist', run: addToPlaylist },
     ];
   }
 
-  /** Ends the selection first, so that a second tap does not repeat it. @param {(songs: ListedRow[]) => unknown} run */
+  /**
+   * Wraps `run` so that the selection is cleared first, and a second tap does not repeat it.
+   * @param {(songs: ListedRow[]) => unknown} run
+   */
   #action(run) {
     return () => {
       const { songs } = this;
       this.clear();
-      return songs.length > 0 && run(songs);
+      if (songs.length > 0) return run(songs);
     };
   }
 
-  /** @param {HTMLElement} list @param {number} index */
-  #enter(list, index) {
+  /**
+   * Abandons any range that is loading. If `list` is another list, a new selection begins in it at `index`.
+   * @param {HTMLElement} list
+   * @param {number} index
+   */
+  #beginChange(list, index) {
     this.#version += 1;
     if (list === this.list) return;
     this.clear();
-    [this.list, this.#anchor] = [list, { index, others: [] }];
+    this.list = list;
+    this.#anchor = { index, others: [] };
   }
 
   #changed() {
     this.draw();
-    if (this.#chosen.size === 0) {
-      if (this.list && this.#bar.querySelector(':focus-visible')) enter(this.list);
-      this.list = null;
-      this.#bar.remove();
-    } else if (!this.#bar.isConnected) {
-      fill(
-        this.#bar,
-        iconButton('close', 'End the selection', () => this.clear()),
-        this.#count,
-        this.#mainActions().map(
-          (item) => item && iconButton(item[0], item[1], () => attempt(item[2]), { className: 'labelled' }),
-        ),
-        this.#more,
-      );
-      document.getElementById('view')?.after(this.#bar);
-    }
+    if (this.#chosen.size === 0) this.#hideBar();
+    else if (!this.#bar.isConnected) this.#showBar();
     write(this.#count, `${this.#chosen.size.toLocaleString('en')} selected`);
+  }
+
+  #showBar() {
+    const close = iconButton('close', 'End the selection', () => this.clear());
+    const buttons = this.#mainItems().map(
+      (item) => item && iconButton(item.glyph, item.label, () => attempt(item.run), { className: 'labelled' }),
+    );
+    fill(this.#bar, close, this.#count, buttons, this.#more);
+    document.getElementById('view')?.after(this.#bar);
+  }
+
+  /** If the bar has the keyboard focus, the focus returns to the list. */
+  #hideBar() {
+    if (this.list && this.#bar.querySelector(':focus-visible')) enter(this.list);
+    this.list = null;
+    this.#bar.remove();
   }
 }
 
-/** False: the selection is full. @param {Map<string | number, Chosen>} all @param {Chosen} chosen */
-function add(all, chosen) {
-  const isFull = all.size >= SONGS_MAX && !all.has(keyOf(chosen));
-  if (isFull) toast(`You can select ${counted(SONGS_MAX, 'song')} at most`);
-  else if (chosen.row.type === 'song' && chosen.row.id) all.set(keyOf(chosen), chosen);
-  return !isFull;
+/**
+ * Adds a row to a selection if it is a song. Returns false if the selection is full.
+ * @param {Map<string | number, Chosen>} selected
+ * @param {Chosen} chosen
+ */
+function add(selected, chosen) {
+  if (selected.size >= SONGS_MAX && !selected.has(keyOf(chosen))) {
+    toast(`You can select ${counted(SONGS_MAX, 'song')} at most`);
+    return false;
+  }
+  if (chosen.row.type === 'song' && chosen.row.id) selected.set(keyOf(chosen), chosen);
+  return true;
 }
 
 export const selection = new Selection();

@@ -13,30 +13,35 @@ import { songRow } from './rows.js';
 /** @import {Context, Row, Source} from '../../types.js' */
 
 const ORDERS = ['', 'name', 'artist', 'album', 'added', 'year', 'plays', 'played', 'rating', 'length'];
-/** An album is loaded whole to find its discs. A larger one has the disc in each song's number instead. */
+/** An album is loaded whole to find its discs. A larger one has no headings, and numbers its songs as `disc.track`. */
 const HEADED_SONGS_MAX = 2_000;
 const TOP_SONGS_SHOWN = 5;
 
-/** @param {Context} context @param {Row} within */
+/**
+ * @param {Context} context
+ * @param {Row} within
+ */
 export function songsOf(context, within) {
   const options = {
     type: 'song',
     within,
-    memory: within.type,
+    orderKey: within.type,
     orders: ORDERS,
     plain: listing({ type: 'song', within: within.id }),
   };
   if (within.type !== 'album') return new ArrangedList(context, options);
+
   const hasHeadings = (within.songs ?? 0) <= HEADED_SONGS_MAX;
   /** @type {ArrangedList} */
   const list = new ArrangedList(context, {
     ...options,
-    memory: within.id,
+    orderKey: within.id,
     orders: ORDERS.filter((order) => order !== 'album'),
     plain: hasHeadings ? withDiscHeadings(options.plain) : options.plain,
     row: (row, index) => {
       if (row.type === 'disc') return h('li', 'row part disc', icon('album'), h('h2', '', row.title));
-      const disc = (row.disc ?? 0) > 1 && !(hasHeadings && list.isPlain) ? `${row.disc}.` : '';
+      const showsHeadings = hasHeadings && list.isPlain;
+      const disc = (row.disc ?? 0) > 1 && !showsHeadings ? `${row.disc}.` : '';
       return list.songRow(row, index, {
         number: `${disc}${row.number || index + 1}`,
         albumArtist: within.artist,
@@ -48,38 +53,46 @@ export function songsOf(context, within) {
   return list;
 }
 
-/** @param {Source<Row>} source @returns {Source<Row>} */
+/**
+ * Inserts a heading before each disc, unless the album has only one.
+ * @param {Source<Row>} source
+ * @returns {Source<Row>}
+ */
 function withDiscHeadings(source) {
   /** @type {Row[] | undefined} */
   let songs;
   return async (offset, limit) => {
     songs ??= await loadRows(source, Infinity);
     const discs = songs.map((song) => song.disc || 1);
-    const rows = songs.flatMap((song, at) => [
-      ...(discs.at(-1) !== 1 && discs[at] !== discs[at - 1]
-        ? [{ type: 'disc', id: '', title: `Disc ${discs[at]}` }]
-        : []),
-      { ...song, number: song.number || at + 1 },
-    ]);
+    const needsHeadings = discs.at(-1) !== 1;
+
+    /** @type {Row[]} */
+    const rows = [];
+    for (const [index, song] of songs.entries()) {
+      const disc = discs[index];
+      if (needsHeadings && disc !== discs[index - 1]) rows.push({ type: 'disc', id: '', title: `Disc ${disc}` });
+      rows.push({ ...song, number: song.number || index + 1 });
+    }
     return { rows: rows.slice(offset, offset + limit), total: rows.length, headings: rows.length - songs.length };
   };
 }
 
-/** Nothing until some have been played or liked. @param {Row} artist */
+/**
+ * The section with an artist's top songs. It is left out until some have been played or liked.
+ * @param {Row} artist
+ */
 export async function topSongs({ id, title }) {
   const { rows: songs } = await rpc('Browse/TopSongs', { id, room: isGuest() ? visit.code : '' });
   const rows = songs.map((song, index) =>
     songRow(song, { from: { among: { title: `Top songs of ${title}`, songs, index } } }),
   );
   const list = h('ul', { id: 'top-songs' }, rows.slice(0, TOP_SONGS_SHOWN));
-  const more = button(
-    'Show more',
-    () => {
-      list.append(...rows.slice(TOP_SONGS_SHOWN));
-      rows[TOP_SONGS_SHOWN].querySelector('button')?.focus();
-      more.remove();
-    },
-    { className: 'plain small' },
-  );
+
+  const showRest = () => {
+    list.append(...rows.slice(TOP_SONGS_SHOWN));
+    rows[TOP_SONGS_SHOWN].querySelector('button')?.focus();
+    more.remove();
+  };
+  const more = button('Show more', showRest, { className: 'plain small' });
   return rows.length > 0 && section('Top songs', rows.length > TOP_SONGS_SHOWN && more, list);
 }

@@ -18,9 +18,16 @@ import { focusRow } from './positions.js';
 
 /** A shorter list needs no letter index. */
 const INDEXED_ROWS_MIN = 40;
-/** The node takes 200 bytes. */
+/** The node accepts 200 bytes, and one UTF-16 unit takes up to three. */
 const FILTER_CHARS_MAX = 66;
 const GENRES_MAX = 2_000;
+/**
+ * The labels of the filters `liked` and `all`, for the types of rows that have them.
+ * @type {Record<string, string | undefined>}
+ */
+const LIKED_LABELS = { song: 'Only liked songs', album: 'Only saved albums', artist: 'Only followed artists' };
+/** @type {Record<string, string | undefined>} */
+const ALL_LABELS = { artist: 'Also artists without an album', playlist: 'Also public playlists' };
 const RATINGS = {
   0: 'Any',
   1: '1 star or more',
@@ -30,7 +37,10 @@ const RATINGS = {
   5: '5 stars',
 };
 
-/** @param {ArrangedList} list @returns {{element: HTMLElement, draw: () => void}} */
+/**
+ * @param {ArrangedList} list
+ * @returns {{element: HTMLElement, draw: () => void}}
+ */
 export function toolbar(list) {
   const { type, within } = list.options;
   const input = h('input', {
@@ -41,18 +51,18 @@ export function toolbar(list) {
     spellcheck: false,
     ariaLabel: `Filter the ${type}s`,
     placeholder: 'Filter',
-    oninput: () => void list.arrange({ words: input.value.trim() }),
+    oninput: () => list.arrange({ words: input.value.trim() }),
     onchange: () => list.saveAddress(),
   });
-  const own = within.id === 'likes' ? 'Recently liked' : within.type === 'playlist' ? 'Playlist order' : 'Album order';
-  const order = select(Object.fromEntries(list.orders.map((name) => [name, ORDERS[name] ?? own])), '', {
-    id: 'order',
-    ariaLabel: 'Sort by',
-  });
+  const orderLabels = Object.fromEntries(list.orders.map((name) => [name, ORDERS[name] ?? ownOrderLabel(within)]));
+  const order = select(orderLabels, '', { id: 'order', ariaLabel: 'Sort by' });
   order.onchange = () => list.arrange({ order: order.value, reverse: false });
   const total = h('span', { id: 'total', className: 'quiet small', role: 'status' });
-  const [actions, below, isNew] = [h('div', 'contents'), h('div', 'contents'), changes()];
+  const actions = h('div', 'contents');
   const chips = filterChips(list);
+  const below = h('div', 'contents');
+
+  const isNew = changes();
   const draw = () => {
     if (input.value.trim() !== list.wanted.words) input.value = list.wanted.words;
     if (!isNew([list.shown, list.total, list.initials, list.isGrid])) return;
@@ -62,23 +72,38 @@ export function toolbar(list) {
     chips.draw();
     fill(below, letterIndex(list), !list.isGrid && list.total > 0 && columnHeads(list));
   };
+
   const tools = h('div', 'tools', h('label', 'search-field', icon('search'), input), total, order, actions);
   return { element: h('div', 'sticky', tools, chips.element, below), draw };
 }
 
-/** A tap on a chip removes its filter. @param {ArrangedList} list */
+/**
+ * The label of the order that a list has by itself.
+ * @param {import('../../types.js').Row} within
+ */
+function ownOrderLabel({ id, type }) {
+  if (id === 'likes') return 'Recently liked';
+  return type === 'playlist' ? 'Playlist order' : 'Album order';
+}
+
+/**
+ * One chip for each filter that is on. A tap on a chip removes its filter.
+ * @param {ArrangedList} list
+ */
 function filterChips(list) {
   const element = h('div', { id: 'active-filters', className: 'chips' });
-  /** By id, which is all that the address holds. @type {Map<string, string>} */
+  /** Keyed by id, which is all that the address holds of a genre. @type {Map<string, string>} */
   const genreNames = new Map();
   /** @param {string} id */
   const loadName = async (id) => {
     genreNames.set(id, 'One genre');
     // Without its name, the chip still removes the filter.
-    const genre = (await catalog('Get', { ids: [id] }).catch(() => null))?.rows[0];
+    const reply = await catalog('Get', { ids: [id] }).catch(() => null);
+    const genre = reply?.rows[0];
     if (genre) genreNames.set(id, genre.title);
     draw();
   };
+
   const draw = () => {
     const { genre } = list.shown;
     if (genre && !genreNames.has(genre)) loadName(genre);
@@ -97,73 +122,90 @@ function filterChips(list) {
 
 /** @param {ArrangedList} list */
 function buttons(list) {
-  const [{ shown, isGrid }, { type }] = [list, list.options];
-  const [isDown, filters] = [isDescending(shown), countFilters(shown) + Number(shown.all)];
-  const { within } = list.options;
-  const save = () => attempt(() => saveAsSmartPlaylist(list.wanted, within));
+  const { shown, isGrid } = list;
+  const { type, within } = list.options;
+  const isDown = isDescending(shown);
+  const filterCount = shown.all ? countFilters(shown) + 1 : countFilters(shown);
+  const otherLayout = isGrid ? 'list' : 'grid';
+
   const reverse = () => list.arrange({ reverse: !list.wanted.reverse });
+  const openFilters = () => attempt(() => askForFilters(list));
+  const save = () => attempt(() => saveAsSmartPlaylist(list.wanted, within));
+  const maySave = type === 'song' && !isGuest() && hasRulesFor(within);
   return [
     iconButton('arrow', `${isDown ? 'Descending' : 'Ascending'}: reverse the order`, reverse, {
       id: 'reverse',
       className: isDown ? 'descending' : '',
     }),
     type !== 'genre' &&
-      iconButton('filter', filters ? `Filters: ${filters} on` : 'Filters', () => attempt(() => askForFilters(list)), {
-        id: 'filters',
-      }),
-    type === 'song' &&
-      !isGuest() &&
-      hasRulesFor(within) &&
-      iconButton('queue', 'Save as a smart playlist', save, { id: 'save-smart' }),
-    type !== 'song' &&
-      iconButton(isGrid ? 'list' : 'grid', `Show as a ${isGrid ? 'list' : 'grid'}`, () => list.toggleLayout(), {
-        id: 'layout',
-      }),
+      iconButton('filter', filterCount ? `Filters: ${filterCount} on` : 'Filters', openFilters, { id: 'filters' }),
+    maySave && iconButton('queue', 'Save as a smart playlist', save, { id: 'save-smart' }),
+    type !== 'song' && iconButton(otherLayout, `Show as a ${otherLayout}`, () => list.toggleLayout(), { id: 'layout' }),
   ];
 }
 
 /** @param {ArrangedList} list */
 function letterIndex(list) {
   if (list.total < INDEXED_ROWS_MIN || list.initials.length < 2) return null;
-  const letters = list.initials.map(({ letter, offset }) =>
-    button(letter, () => attempt(() => list.list && focusRow(list.list.element, offset, true)), { className: 'plain' }),
-  );
+  const letters = list.initials.map(({ letter, offset }) => {
+    const jump = () => attempt(() => list.list && focusRow(list.list.element, offset, true));
+    return button(letter, jump, { className: 'plain' });
+  });
   return h('div', { className: 'letters', role: 'group', ariaLabel: 'Jump to a letter' }, letters);
 }
 
 /** @param {ArrangedList} list */
 async function askForFilters(list) {
-  const [{ type, within }, how] = [list.options, list.wanted];
-  const [hasTags, isDated] = [type !== 'playlist', ['song', 'album'].includes(type)];
+  const { type, within } = list.options;
+  const { wanted } = list;
+  const hasTags = type !== 'playlist';
+  const isDated = ['song', 'album'].includes(type);
   const genres = hasTags ? await loadRows(listing({ type: 'genre' }), GENRES_MAX) : [];
-  /** @param {string | false | undefined} label @param {'liked' | 'all'} name */
-  const check = (label, name) =>
+  const genreLabels = { '': 'Any', ...Object.fromEntries(genres.map(({ id, title }) => [id, title])) };
+
+  /**
+   * @param {string | undefined} label
+   * @param {'liked' | 'all'} name
+   */
+  const flagField = (label, name) =>
     label &&
-    setting(label, h('input', { type: 'checkbox', role: 'switch', id: `filter-${name}`, name, checked: how[name] }));
-  /** @param {string} label @param {'year_min' | 'year_max'} name */
-  const year = (label, name) =>
-    field(label, name, { type: 'number', min: '1', max: `${YEAR_MAX}`, required: false, value: `${how[name] || ''}` });
-  const names = { '': 'Any', ...Object.fromEntries(genres.map(({ id, title }) => [id, title])) };
+    setting(label, h('input', { type: 'checkbox', role: 'switch', id: `filter-${name}`, name, checked: wanted[name] }));
+  /**
+   * @param {string} label
+   * @param {'year_min' | 'year_max'} name
+   */
+  const yearField = (label, name) =>
+    field(label, name, {
+      type: 'number',
+      min: '1',
+      max: `${YEAR_MAX}`,
+      required: false,
+      value: `${wanted[name] || ''}`,
+    });
   const clear = button('Clear the filters', () => {
     clear.closest('dialog')?.close();
     list.arrange({ ...NO_FILTERS, all: false });
   });
   const fields = [
-    check(
-      !isGuest() &&
-        within.id !== 'likes' &&
-        { song: 'Only liked songs', album: 'Only saved albums', artist: 'Only followed artists' }[type],
-      'liked',
-    ),
-    check({ artist: 'Also artists without an album', playlist: 'Also public playlists' }[type], 'all'),
-    hasTags && setting('Genre', select(names, how.genre, { name: 'genre' })),
-    hasTags && !isGuest() && setting('Your rating', select(RATINGS, `${how.rating_min}`, { name: 'rating' })),
-    isDated && h('div', 'inline', year('From the year', 'year_min'), year('To the year', 'year_max')),
-    (how.all || countFilters(how) > 0) && clear,
+    !isGuest() && within.id !== 'likes' && flagField(LIKED_LABELS[type], 'liked'),
+    flagField(ALL_LABELS[type], 'all'),
+    hasTags && setting('Genre', select(genreLabels, wanted.genre, { name: 'genre' })),
+    hasTags && !isGuest() && setting('Your rating', select(RATINGS, `${wanted.rating_min}`, { name: 'rating' })),
+    isDated && h('div', 'inline', yearField('From the year', 'year_min'), yearField('To the year', 'year_max')),
+    (wanted.all || countFilters(wanted) > 0) && clear,
   ];
-  ask('Filters', 'Apply', fields, ({ liked, all, genre = '', rating, year_min: from, year_max: to }) => {
-    const [rating_min, year_min, year_max] = [rating, from, to].map((text) => Number(text ?? 0));
-    if (year_max > 0 && year_max < year_min) throw new Error('the first year must not be after the last');
-    return list.arrange({ liked: !!liked, all: !!all, genre, rating_min, year_min, year_max });
+
+  ask('Filters', 'Apply', fields, (values) => {
+    const firstYear = Number(values.year_min ?? 0);
+    const lastYear = Number(values.year_max ?? 0);
+    if (lastYear > 0 && lastYear < firstYear) throw new Error('the first year must not be after the last');
+    return list.arrange({
+      liked: !!values.liked,
+      all: !!values.all,
+      genre: values.genre ?? '',
+      rating_min: Number(values.rating ?? 0),
+      year_min: firstYear,
+      year_max: lastYear,
+    });
   });
 }

@@ -1,4 +1,4 @@
-// What a party adds to the shell: the button to react, and a banner for one's own song, the last song and the recap.
+// The party's parts of the shell: the React button, and a banner for the user's own song, the last song and the recap.
 
 import { keep, recall } from '../../kept.js';
 import { currentPath } from '../../state/address.js';
@@ -12,10 +12,14 @@ import { startMissedTimes } from '../schedules/links.js';
 import { openRequests } from './last-song.js';
 import { reactButton } from './reactions.js';
 
-const BUZZ_MS = [120, 80, 120];
+const VIBRATION_PATTERN_MS = [120, 80, 120];
 
-/** The recap of the jam that this browser was in last, unless that jam goes on. It may be closed by now. @type {{code: string, name: string, id: string} | null} */
-let offered = null;
+/**
+ * The recap of the last jam that this browser was in, or null while that jam goes on. Its room may be closed by now.
+ * @type {{code: string, name: string, id: string} | null}
+ */
+let offeredRecap = null;
+let latestLookup = 0;
 
 const isAtParty = () => visit.isJam && !visit.isWall;
 
@@ -27,75 +31,93 @@ export function startParty() {
     () => isAtParty() && visit.playing.entry && reactButton(),
     slots.react,
   );
-  const key = () => [ownNext(), ending(), visit.isDj, visit.code, offered, isOffered()];
-  // Below the view, so that it moves nothing under a finger.
+
+  const key = () => [ownNextEntry(), endingPhase(), visit.isDj, visit.code, offeredRecap, showsRecap()];
+  // The banner is below the view, so that nothing moves under a finger when it appears.
   document.getElementById('view')?.after(live(undefined, key, banner, h('div', { id: 'party', role: 'status' })));
-  const [isNewRecap, isNewNext] = [changes(), changes()];
-  // Unlike `draw`, this also fires in a pocket.
+
+  const isNewRecap = changes();
+  const isNewNext = changes();
+  // Unlike `draw`, `tick` also fires while the page is hidden.
   events.addEventListener('tick', () => {
     if (isAtParty() && recall('party') !== visit.code) keep('party', visit.code);
     if (isNewRecap([visit.code, visit.state?.recap_unix, visit.state?.requests_closed, !visit.state])) findRecap();
-    if (isNewNext([ownNext()?.entry]) && ownNext() && navigator.userActivation?.hasBeenActive)
-      navigator.vibrate?.(BUZZ_MS);
+    if (isNewNext([ownNextEntry()?.entry]) && ownNextEntry() && navigator.userActivation?.hasBeenActive) {
+      navigator.vibrate?.(VIBRATION_PATTERN_MS);
+    }
   });
 }
 
-function ownNext() {
-  const {
-    state,
-    entries: [, next],
-  } = visit;
-  if (!isAtParty() || !next || visit.live || state?.repeat === 'one' || state?.list?.entries.includes(next.entry))
-    return null;
-  return visit.room?.isYou(next.added_by) ? next : null;
+/** The entry that plays next, if this user has requested it. */
+function ownNextEntry() {
+  const { state } = visit;
+  const next = visit.entries[1];
+  if (!isAtParty() || !next || visit.live || state?.repeat === 'one') return null;
+  const isFromList = state?.list?.entries.includes(next.entry);
+  return !isFromList && visit.room?.isYou(next.added_by) ? next : null;
 }
 
-const ending = () => (!visit.isWall && visit.state?.requests_closed ? (visit.current ? 'last' : 'over') : '');
-const isOffered = () => !!offered && !currentPath().startsWith('/recap/') && recall('recap-seen') !== offered.id;
+/** `last` during the last song, `over` after it, and otherwise an empty string. */
+function endingPhase() {
+  if (visit.isWall || !visit.state?.requests_closed) return '';
+  return visit.current ? 'last' : 'over';
+}
 
-let searches = 0;
+const showsRecap = () =>
+  !!offeredRecap && !currentPath().startsWith('/recap/') && recall('recap-seen') !== offeredRecap.id;
 
 async function findRecap() {
-  const [code, own] = [recall('party') ?? '', ++searches];
+  const code = recall('party') ?? '';
+  const thisLookup = ++latestLookup;
   const mayExist = code && (code !== visit.code || visit.state?.requests_closed);
   const reply = mayExist ? await rpc('Party/Recap', { room: code }).catch(forgetIfRefused) : null;
-  if (own !== searches) return;
+  if (thisLookup !== latestLookup) return;
+
   const recap = !reply?.is_running && reply?.recap;
-  offered = recap ? { code, name: recap.name, id: `${code} ${recap.called_unix}` } : null;
+  offeredRecap = recap ? { code, name: recap.name, id: `${code} ${recap.called_unix}` } : null;
   changed();
 }
 
-/** After any other failure, the next load asks again. @param {import('../../api.js').Failure} failure */
+/**
+ * Forgets a party whose recap the user cannot get. After any other failure, the next page load asks again.
+ * @param {import('../../api.js').Failure} failure
+ */
 function forgetIfRefused({ code }) {
   if (['room_closed', 'room_unknown', 'not_member'].includes(code)) keep('party', '');
   return null;
 }
 
 function banner() {
-  const [next, phase] = [ownNext(), ending()];
+  const next = ownNextEntry();
   if (next) return [icon('song'), lines('Your song is next', next.title)];
-  const recap =
-    offered &&
-    isOffered() &&
-    Object.assign(link(`/recap/${offered.code}`, 'button primary', 'Recap'), { id: 'open-recap' });
+
+  const recapLink =
+    offeredRecap &&
+    showsRecap() &&
+    Object.assign(link(`/recap/${offeredRecap.code}`, 'button primary', 'Recap'), { id: 'open-recap' });
+  const phase = endingPhase();
   if (phase) {
     return [
       icon('moon'),
       lines(phase === 'last' ? 'Last song' : 'That was it', 'Requests are closed'),
       visit.isDj &&
         button(phase === 'last' ? 'Cancel' : 'Reopen', () => attempt(openRequests), { id: 'open-requests' }),
-      phase === 'over' && offered?.code === visit.code && recap,
+      phase === 'over' && offeredRecap?.code === visit.code && recapLink,
     ];
   }
-  if (!offered || !recap) return null;
-  const { id, name } = offered;
-  const dismiss = () => [keep('recap-seen', id), changed()];
-  // A guest without a room has no other way to it.
+
+  if (!offeredRecap || !recapLink) return null;
+  const { id, name } = offeredRecap;
+  const dismiss = () => {
+    keep('recap-seen', id);
+    changed();
+  };
+  // A guest without a room has no other link to the recap.
   const mayDismiss = !isGuest() || !!visit.code;
   return [
     icon('moon'),
     lines('The evening’s songs', name),
-    recap,
+    recapLink,
     mayDismiss && iconButton('close', 'Dismiss the recap', dismiss),
   ];
 }

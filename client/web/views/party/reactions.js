@@ -7,7 +7,7 @@ import { button, h, write } from '../../ui/dom.js';
 import { drawing, ring } from '../../ui/icons.js';
 import { dialog } from '../../ui/overlays.js';
 
-/** By the kinds of `ReactRequest`. They are drawn, since a TV or a kiosk may have no emoji font. */
+/** Keyed by the kinds of `ReactRequest`. They are drawings, since a TV or a kiosk may have no emoji font. */
 const REACTIONS = new Map([
   ['heart', { label: 'Love it', hue: 345, outline: 'M12 20C-2 11 6 1 12 8c6-7 14 3 0 12z' }],
   [
@@ -41,7 +41,10 @@ const REACTIONS = new Map([
   ],
 ]);
 
-/** Nothing for a kind that only a newer node knows. @param {string} kind */
+/**
+ * Returns null for a kind that only a newer node knows.
+ * @param {string} kind
+ */
 export function reactionBadge(kind) {
   const reaction = REACTIONS.get(kind);
   if (!reaction) return null;
@@ -58,18 +61,25 @@ function openReactions() {
     { className: 'quiet small centered', role: 'status' },
     'Reactions appear on the wall screen, with your name.',
   );
+
+  // Reactions are sent one at a time. A call beyond the rate limit waits, and further taps must not pile up behind it.
   let isSending = false;
-  /** One at a time: past the rate limit a call waits, and further taps must not pile up. @param {string} kind @param {string} label */
+  /**
+   * @param {string} kind
+   * @param {string} label
+   */
   const send = async (kind, label) => {
     if (isSending) return;
     isSending = true;
-    const told = rpc('Party/React', { room: visit.code, kind }).then(
-      ({ shown }) => (shown ? `Sent “${label}”` : 'The wall is full of reactions. Try again in a moment.'),
-      explain,
-    );
-    write(state, await told);
+    try {
+      const { shown } = await rpc('Party/React', { room: visit.code, kind });
+      write(state, shown ? `Sent “${label}”` : 'The wall is full of reactions. Try again in a moment.');
+    } catch (failure) {
+      write(state, explain(failure));
+    }
     isSending = false;
   };
+
   const buttons = [...REACTIONS].map(([kind, { label }]) =>
     h('button', { type: 'button', ariaLabel: label, onclick: () => send(kind, label) }, reactionBadge(kind)),
   );

@@ -1,4 +1,4 @@
-// The recap of an evening. It needs no visit, since the room may be closed.
+// The recap of an evening. The page need not be in the room, since that may be closed.
 
 import { roomCode } from '../../state/address.js';
 import { isGuest, rpc } from '../../state/app.js';
@@ -20,17 +20,20 @@ import { wishTile } from './wishes.js';
 const WALL_SONGS = 3;
 /** Leaves space for the date in a playlist's name. */
 const NAME_CHARS_MAX = 60;
+const LONG_TITLE_CHARS = 24;
 
 /** @param {import('../../types.js').Context} context */
 export async function recapView({ id }) {
   const [{ recap }, wishes] = await Promise.all([rpc('Party/Recap', { room: roomCode(id) }), wishTile()]);
-  if (!recap)
+  if (!recap) {
     return empty(
       'moon',
       'There is no recap yet',
       'It appears when the last song is called.',
       link('/', 'button', 'Home'),
     );
+  }
+
   const list = (/** @type {string} */ id, /** @type {RecapSong[]} */ songs) => h('ol', { id }, songs.map(recapRow));
   return h(
     'div',
@@ -44,7 +47,8 @@ export async function recapView({ id }) {
 
 /** @param {Recap} recap */
 function figures({ songs }) {
-  const [requests, upvotes] = [songs.filter(({ by }) => by).length, songs.reduce((sum, it) => sum + it.upvotes, 0)];
+  const requests = songs.filter(({ by }) => by).length;
+  const upvotes = songs.reduce((sum, song) => sum + song.upvotes, 0);
   return [
     counted(songs.length, 'song'),
     requests > 0 && counted(requests, 'request'),
@@ -55,21 +59,21 @@ function figures({ songs }) {
 /** @param {Recap} recap */
 function hero(recap) {
   const ids = recap.songs.map(({ song }) => song.id).filter(Boolean);
-  const [maySave, missing] = [!isGuest() && ids.length > 0, recap.songs.length - ids.length];
-  const songs = [...recap.most_upvoted, ...recap.songs].map(({ song }) => song);
-  const name = `${[...recap.name].slice(0, NAME_CHARS_MAX).join('')}, ${recapDate(recap)}`;
-  const root = h('div', 'hero');
+  const maySave = !isGuest() && ids.length > 0;
+  const missing = recap.songs.length - ids.length;
+  const playlistName = `${[...recap.name].slice(0, NAME_CHARS_MAX).join('')}, ${recapDate(recap)}`;
+
   const text = h(
     'div',
     'text',
     h('span', 'eyebrow', `Recap · ${recapDate(recap)}`),
-    h('h1', { dir: 'auto', className: recap.name.length > 24 ? 'long' : '' }, recap.name),
+    h('h1', { dir: 'auto', className: recap.name.length > LONG_TITLE_CHARS ? 'long' : '' }, recap.name),
     h('p', 'quiet', dotted(figures(recap))),
     h(
       'div',
       'actions',
       maySave &&
-        button('Save as a playlist', () => newPlaylist({ ids }, name), {
+        button('Save as a playlist', () => newPlaylist({ ids }, playlistName), {
           id: 'save-recap',
           className: 'primary',
           glyph: 'add',
@@ -84,52 +88,62 @@ function hero(recap) {
       missing > 0 &&
       h('p', 'quiet small', `A playlist leaves out ${counted(missing, 'song')} that you cannot play.`),
   );
+
+  const root = h('div', 'hero');
+  const songs = [...recap.most_upvoted, ...recap.songs].map(({ song }) => song);
   root.append(cover(songs.find((song) => song.cover) ?? songs[0], root), text);
   return root;
 }
 
-/** @param {MouseEvent} event @param {Recap} recap */
+/**
+ * @param {MouseEvent} event
+ * @param {Recap} recap
+ */
 function downloadMenu(event, recap) {
-  /** The byte order mark tells spreadsheets and phones that it is UTF-8. @param {string} extension @param {string} type @param {string} text */
+  /**
+   * The byte order mark tells spreadsheets and phones that the file is UTF-8.
+   * @param {string} extension
+   * @param {string} type
+   * @param {string} text
+   */
   const save = (extension, type, text) => download(`${recap.name}.${extension}`, new Blob(['\ufeff', text], { type }));
   menu(event, 'Download', [
-    ['lyrics', 'Text, to read', () => save('txt', 'text/plain', recapText(recap))],
-    ['queue', 'CSV, to import', () => save('csv', 'text/csv', recapCsv(recap))],
+    { glyph: 'lyrics', label: 'Text, to read', run: () => save('txt', 'text/plain', recapText(recap)) },
+    { glyph: 'queue', label: 'CSV, to import', run: () => save('csv', 'text/csv', recapCsv(recap)) },
   ]);
 }
 
-/** @param {RecapSong} played @param {number} at */
-const recapRow = ({ song, by, own, upvotes }, at) =>
-  h(
+/**
+ * @param {RecapSong} played
+ * @param {number} index
+ */
+function recapRow({ song, by, own, upvotes }, index) {
+  const names = lines(
+    song.title,
+    by && h('span', 'who', own ? 'you' : by),
+    song.artist && h('span', 'credit', artistLinks(song)),
+  );
+  return h(
     'li',
     'row',
-    h(
-      'div',
-      'main',
-      h('span', 'number quiet', `${at + 1}`),
-      cover(song),
-      lines(
-        song.title,
-        by && h('span', 'who', own ? 'you' : by),
-        song.artist && h('span', 'credit', artistLinks(song)),
-      ),
-    ),
+    h('div', 'main', h('span', 'number quiet', `${index + 1}`), cover(song), names),
     h('span', 'album quiet', albumLink(song)),
-    upvotes > 0
-      ? h(
-          'span',
-          { className: 'votes', role: 'img', ariaLabel: counted(upvotes, 'upvote') },
-          icon('upvote'),
-          `${upvotes}`,
-        )
-      : h('span', 'votes'),
+    upvoteCount(upvotes),
     h('span', 'length quiet', minutes(song.length_ms)),
   );
+}
 
-/** What the wall shows after the last song. */
+/** @param {number} upvotes */
+function upvoteCount(upvotes) {
+  if (upvotes === 0) return h('span', 'votes');
+  const ariaLabel = counted(upvotes, 'upvote');
+  return h('span', { className: 'votes', role: 'img', ariaLabel }, icon('upvote'), `${upvotes}`);
+}
+
+/** The summary that the wall shows after the last song. */
 export const wallRecap = () =>
   later(async () => {
-    // A wall has nobody to press "Try again".
+    // A failure is not shown, because a wall has nobody to press "Try again".
     const reply = await rpc('Party/Recap', { room: visit.code }).catch(() => null);
     const top = reply?.recap?.most_upvoted.slice(0, WALL_SONGS) ?? [];
     const items = top.map(({ song, by, upvotes }) =>

@@ -11,26 +11,30 @@ import { empty, later } from '../../ui/states.js';
 
 /** @import {Wish} from '../../wire.js' */
 
-/** The words of a search are rarely all that the host needs, so they can be completed. @param {string} words */
+/**
+ * Opens the form for a wish. The words of a search rarely tell the host enough, so the user can complete them.
+ * @param {string} words
+ */
 export function askWish(words) {
   const { code: room, state } = visit;
   const host = state?.members.find(({ role }) => role === 'owner')?.person.name ?? 'the host';
   const list = `${visit.may('manage') ? 'your' : `${host}’s`} wish list`;
-  ask(
-    `Add to ${list}`,
-    'Add the wish',
-    [field('Artist and title', 'wish', { value: words, maxLength: 200 })],
-    async ({ wish }) => {
-      const { id } = await rpc('Party/AddWish', { room, text: wish });
-      toast(`Added to ${list}`, () => rpc('Party/RemoveWishes', { room, ids: [id] }));
-    },
-  );
+
+  const input = field('Artist and title', 'wish', { value: words, maxLength: 200 });
+  ask(`Add to ${list}`, 'Add the wish', [input], async ({ wish }) => {
+    const { id } = await rpc('Party/AddWish', { room, text: wish });
+    toast(`Added to ${list}`, () => rpc('Party/RemoveWishes', { room, ids: [id] }));
+  });
 }
 
-/** Leads to the wish list, if that has anything. The list's own view reports errors. */
+/** A link to the wish list, or null if the list is empty. */
 export async function wishTile() {
-  const count = isGuest() ? 0 : (await rpc('Party/Wishes').catch(() => null))?.wishes.length;
+  if (isGuest()) return null;
+  // The list's own view reports errors.
+  const reply = await rpc('Party/Wishes').catch(() => null);
+  const count = reply?.wishes.length;
   if (!count) return null;
+
   const tile = link(
     '/wishes',
     'tile',
@@ -42,22 +46,28 @@ export async function wishTile() {
 
 export const wishesView = () => h('div', 'view narrow', later(wishList));
 
-/** @param {() => Promise<void>} again */
-async function wishList(again) {
+/** @param {() => Promise<void>} reload */
+async function wishList(reload) {
   const { wishes } = await rpc('Party/Wishes');
-  if (wishes.length === 0)
+  if (wishes.length === 0) {
     return [heading('Wish list'), empty('song', 'No wishes', 'Guests can leave one here when a search finds nothing.')];
-  // By id, so that a wish that has come since stays.
+  }
+
+  // Wishes are removed by id, so that one that has arrived since the list was loaded stays.
   const remove = (/** @type {Wish[]} */ gone) =>
-    rpc('Party/RemoveWishes', { ids: gone.map(({ id }) => id) }).then(again);
+    rpc('Party/RemoveWishes', { ids: gone.map(({ id }) => id) }).then(reload);
   const clear = async () => {
-    if (await confirm(`Clear ${counted(wishes.length, 'wish', 'wishes')}?`, 'This cannot be undone.', 'Clear'))
+    if (await confirm(`Clear ${counted(wishes.length, 'wish', 'wishes')}?`, 'This cannot be undone.', 'Clear')) {
       await remove(wishes);
+    }
   };
+
   const rows = wishes.map((wish) => {
     const { text, by } = wish;
-    const drop = () =>
-      remove([wish]).then(() => toast(`Removed ${text}`, () => rpc('Party/AddWish', { text }).then(again)));
+    const removeThis = async () => {
+      await remove([wish]);
+      toast(`Removed ${text}`, () => rpc('Party/AddWish', { text }).then(reload));
+    };
     return h(
       'li',
       'row',
@@ -66,9 +76,10 @@ async function wishList(again) {
         'main',
         lines(text, by.join(', ') || 'someone', dateTime(wish.added_unix)),
       ),
-      iconButton('close', `Remove ${text}`, () => attempt(drop)),
+      iconButton('close', `Remove ${text}`, () => attempt(removeThis)),
     );
   });
+
   return [
     heading(
       'Wish list',

@@ -11,38 +11,47 @@ import { chapterTitle } from '../podcasts/details.js';
 import { followCues, liveScope } from './cues.js';
 import { isExpanded, slots } from './player.js';
 
+const showsEpisode = () => !visit.isWall && isEpisode();
+
 export function startCaptions() {
   startSavingPositions();
-  const showsEpisode = () => !visit.isWall && isEpisode();
+  addLyricsButton();
+  addJumpButtons();
+
+  const key = () => isExpanded() && [currentLyrics().key, !currentLyrics().value, !currentEpisode().value];
+  liveScope(undefined, key, (signal) => isExpanded() && caption(signal), slots.caption);
+}
+
+/** The button opens the lyrics, and a second tap returns to the previous view. */
+function addLyricsButton() {
   const isOpen = () => currentPath() === '/lyrics' && !isExpanded();
   let returnPath = '/';
   const toggle = () => {
     if (currentPath() !== '/lyrics') returnPath = currentPath() + (isExpanded() ? '' : location.search);
     go(isOpen() ? returnPath : '/lyrics');
   };
-  live(
-    undefined,
-    () => [showsEpisode(), isOpen()],
-    () =>
-      iconButton('lyrics', showsEpisode() ? 'Chapters and notes' : 'Lyrics', toggle, {
-        id: 'open-lyrics',
-        ariaPressed: `${isOpen()}`,
-      }),
-    slots.lyrics,
-  );
-  const jumps = () => showsEpisode() && deck().may('seek');
-  live(undefined, jumps, () => jumps() && jumpButton('rewind', `−${JUMP_SECS.back}`, -JUMP_SECS.back), slots.rewind);
-  live(
-    undefined,
-    jumps,
-    () => jumps() && jumpButton('forward', `+${JUMP_SECS.forward}`, JUMP_SECS.forward),
-    slots.forward,
-  );
-  const key = () => isExpanded() && [currentLyrics().key, !currentLyrics().value, !currentEpisode().value];
-  liveScope(undefined, key, (signal) => isExpanded() && caption(signal), slots.caption);
+
+  const build = () => {
+    const label = showsEpisode() ? 'Chapters and notes' : 'Lyrics';
+    return iconButton('lyrics', label, toggle, { id: 'open-lyrics', ariaPressed: `${isOpen()}` });
+  };
+  live(undefined, () => [showsEpisode(), isOpen()], build, slots.lyrics);
 }
 
-/** @param {string} id @param {string} text @param {number} secs */
+/** The buttons that jump back and forward in an episode. */
+function addJumpButtons() {
+  const mayJump = () => showsEpisode() && deck().may('seek');
+  const rewind = () => mayJump() && jumpButton('rewind', `−${JUMP_SECS.back}`, -JUMP_SECS.back);
+  const forward = () => mayJump() && jumpButton('forward', `+${JUMP_SECS.forward}`, JUMP_SECS.forward);
+  live(undefined, mayJump, rewind, slots.rewind);
+  live(undefined, mayJump, forward, slots.forward);
+}
+
+/**
+ * @param {string} id
+ * @param {string} text
+ * @param {number} secs
+ */
 const jumpButton = (id, text, secs) =>
   button(text, () => deck().seek(deck().positionMs + 1000 * secs), {
     id,
@@ -50,12 +59,19 @@ const jumpButton = (id, text, secs) =>
     ariaLabel: `${text} seconds`,
   });
 
-/** The current line or chapter, which leads to all of them. @param {AbortSignal} signal */
+/**
+ * The current line of the lyrics or the current chapter, as a link to all of them.
+ * @param {AbortSignal} signal
+ */
 function caption(signal) {
   const lyrics = currentLyrics().value;
-  const chapters = currentEpisode().value?.chapters.map((it, at) => ({ ...it, text: chapterTitle(it, at) }));
+  const chapters = currentEpisode().value?.chapters.map((chapter, index) => ({
+    ...chapter,
+    text: chapterTitle(chapter, index),
+  }));
   const cues = chapters ?? (lyrics?.synced ? lyrics.lines : []);
   if (cues.length === 0) return null;
+
   const text = h('bdi', '');
   followCues(signal, cues, (first, end) => write(text, (end > 0 && cues[first].text) || '♪'));
   return link('/lyrics', 'caption strong', text);

@@ -1,4 +1,4 @@
-// Following lines of lyrics, or chapters, as they play.
+// Following cues during playback. A cue is a timed line of lyrics, or a chapter.
 
 import { cuesAt } from '../../sound/cues.js';
 import { changes, watch } from '../../state/app.js';
@@ -20,35 +20,46 @@ export function followCues(signal, cues, show) {
   const draw = () => {
     clearTimeout(timer);
     if (signal.aborted) return;
+
     const positionMs = deck().positionMs + ROUNDING_MS;
     const { first, end } = cuesAt(cues, positionMs);
     if (isNew(end)) show(first, end);
-    // The app redraws only twice a second.
-    if (deck().isPlaying && end < cues.length)
-      timer = setTimeout(draw, Math.ceil((cues[end].start_ms - positionMs) / deck().rate));
+
+    // The app redraws only twice a second, so the next cue gets a timer of its own.
+    if (deck().isPlaying && end < cues.length) {
+      const waitMs = Math.ceil((cues[end].start_ms - positionMs) / deck().rate);
+      timer = setTimeout(draw, waitMs);
+    }
   };
   watch(signal, draw);
 }
 
-/** @param {HTMLElement[]} elements @param {number} first @param {number} end */
+/**
+ * Marks the elements from `first` up to, but not including, `end` as current.
+ * @param {HTMLElement[]} elements
+ * @param {number} first
+ * @param {number} end
+ */
 export function markCurrent(elements, first, end) {
-  for (const [at, element] of elements.entries()) element.ariaCurrent = first <= at && at < end ? 'true' : null;
+  for (const [index, element] of elements.entries()) {
+    element.ariaCurrent = first <= index && index < end ? 'true' : null;
+  }
 }
 
 /**
- * As `live`, but each build gets a signal that aborts when it is replaced.
+ * Works like `live`, but each build gets a signal that aborts when its result is replaced.
  * @param {AbortSignal | undefined} signal
  * @param {() => unknown} key
  * @param {(signal: AbortSignal) => import('../../ui/dom.js').Child | import('../../ui/dom.js').Child[]} build
  * @param {HTMLElement} [parent]
  */
 export function liveScope(signal, key, build, parent) {
-  let life = new AbortController();
-  signal?.addEventListener('abort', () => life.abort());
+  let controller = new AbortController();
+  signal?.addEventListener('abort', () => controller.abort());
   const rebuild = () => {
-    life.abort();
-    life = new AbortController();
-    return !signal?.aborted && build(life.signal);
+    controller.abort();
+    controller = new AbortController();
+    return !signal?.aborted && build(controller.signal);
   };
   return live(signal, key, rebuild, parent);
 }

@@ -1,4 +1,5 @@
-// The player's parts that can wait for the first sound: links, the heart, the menu, and the full screen's side.
+// The player's parts that can wait until after the first sound: links, the like button, the menu, and the side panel of
+// the full-screen player.
 
 import { changed, changes, isGuest, offline, watch } from '../../state/app.js';
 import { resolve } from '../../state/catalog.js';
@@ -10,30 +11,39 @@ import { openMenu, pathOf } from '../library/rows.js';
 import { likeButton } from '../playlists/likes.js';
 import { startCaptions } from './captions.js';
 import { liveScope } from './cues.js';
-import { words } from './lyrics.js';
+import { lyricsOrNotes } from './lyrics.js';
 import { isExpanded, queueContent, slots } from './player.js';
 import { sleepButton, speedButton } from './timing.js';
 
 /** @import {Row} from '../../types.js' */
 
-/** styles/player.css has the same size. */
-const roomy = matchMedia('(min-width: 1100px) and (min-height: 560px)');
-roomy.onchange = changed;
+/** Whether the full-screen player has room for its side panel. styles/player.css has the same size. */
+const largeScreen = matchMedia('(min-width: 1100px) and (min-height: 560px)');
+largeScreen.onchange = changed;
 
 export function startExtras() {
   startCaptions();
   live(undefined, () => [deck().song?.id, offline.isOn], actions, slots.extras);
   slots.timing.append(speedButton(), sleepButton());
+  followCredits();
+
+  const hasSide = () => isExpanded() && largeScreen.matches && queuePath();
+  liveScope(undefined, hasSide, (signal) => hasSide() && sidePanel(signal), slots.side);
+}
+
+/** Keeps the links to the current song's artists and album up to date. */
+function followCredits() {
   const isNew = changes();
   watch(undefined, async () => {
-    const [{ song }, episode] = [deck(), currentEpisode().value];
+    const { song } = deck();
+    const episode = currentEpisode().value;
     if (!isNew([song?.id, !episode])) return;
+
     fill(slots.credits);
-    const row = song && (episode?.song ?? (await resolve(song)));
-    if (row && deck().song?.id === song.id) fill(slots.credits, credits(row, !!episode));
+    if (!song) return;
+    const row = episode?.song ?? (await resolve(song));
+    if (deck().song?.id === song.id) fill(slots.credits, credits(row, !!episode));
   });
-  const hasSide = () => isExpanded() && roomy.matches && queuePath();
-  liveScope(undefined, hasSide, (signal) => hasSide() && side(signal), slots.side);
 }
 
 function actions() {
@@ -42,26 +52,35 @@ function actions() {
   return [!isGuest() && likeButton(song), iconButton('more', 'More about this song', (event) => openMenu(event, song))];
 }
 
-/** Links only to what the user may open. @param {Row} song @param {boolean} isEpisode */
+/**
+ * A song's artists and album. Only those that the user may open are links.
+ * @param {Row} song
+ * @param {boolean} isEpisode
+ */
 function credits({ artist, artists = [], album, album_id: albumId }, isEpisode) {
-  const names = isEpisode ? [] : artists.map(({ id, name }) => link(pathOf({ type: 'artist', id }), 'quiet', name));
+  const links = isEpisode ? [] : artists.map(({ id, name }) => link(pathOf({ type: 'artist', id }), 'quiet', name));
+  const separatedLinks = links.flatMap((artistLink) => [', ', artistLink]).slice(1);
+  const artistPart = links.length > 0 ? h('span', '', separatedLinks) : artist !== album && artist;
+
   const path = albumId && pathOf({ type: isEpisode ? 'podcasts' : 'album', id: albumId });
-  return dotted([
-    names.length > 0 ? h('span', '', names.flatMap((name) => [', ', name]).slice(1)) : artist !== album && artist,
-    album && (path ? link(path, 'quiet', album) : album),
-  ]);
+  const albumPart = path && album ? link(path, 'quiet', album) : album;
+  return dotted([artistPart, albumPart]);
 }
 
-/** @param {AbortSignal} signal */
-function side(signal) {
-  const hasWords = () => {
+/**
+ * The lyrics or an episode's notes, if there are any, and the queue.
+ * @param {AbortSignal} signal
+ */
+function sidePanel(signal) {
+  const hasText = () => {
     const episode = currentEpisode().value;
-    return !!(episode ? episode.notes || episode.chapters.length : currentLyrics().value?.lines.length);
+    if (episode) return !!(episode.notes || episode.chapters.length);
+    return !!currentLyrics().value?.lines.length;
   };
-  const key = () => [deck().key, hasWords(), !currentEpisode().value, deck().may('seek')];
+  const key = () => [deck().key, hasText(), !currentEpisode().value, deck().may('seek')];
   const queue = later(() => queueContent(signal));
   return [
-    liveScope(signal, key, (signal) => hasWords() && words(signal), h('div', 'words')),
+    liveScope(signal, key, (signal) => hasText() && lyricsOrNotes(signal), h('div', 'words')),
     h('div', { className: 'scroller upcoming', role: 'region', ariaLabel: 'Queue', tabIndex: 0 }, queue),
   ];
 }

@@ -1,4 +1,4 @@
-// The queue of what this device plays by itself.
+// The queue of the songs and episodes that this device plays by itself, outside a room.
 
 import { local } from '../../local/deck.js';
 import { go } from '../../state/address.js';
@@ -17,11 +17,16 @@ import { empty } from '../../ui/states.js';
 /** @param {import('../../types.js').Context} context */
 export async function localQueueView({ signal }) {
   const view = h('div', 'view', h('h1', 'unseen', 'Queue'), await localQueue(signal));
-  watch(signal, () => !decks.local && !signal.aborted && go(queuePath() || '/', { replace: true }));
+  watch(signal, () => {
+    if (!decks.local && !signal.aborted) go(queuePath() || '/', { replace: true });
+  });
   return view;
 }
 
-/** Also the content of the side panel. @param {AbortSignal} signal */
+/**
+ * The content of the view, which the side panel shows too.
+ * @param {AbortSignal} signal
+ */
 export async function localQueue(signal) {
   /** @type {VirtualList<Item>} */
   const list = await new VirtualList({
@@ -34,8 +39,12 @@ export async function localQueue(signal) {
     row: (item, index) => row(list, item, index),
   }).start();
   list.element.id = 'queue';
+
   const isNew = changes();
-  watch(signal, () => isNew([local.key, local.list, local.queue.revision]) && list.refresh());
+  watch(signal, () => {
+    if (isNew([local.key, local.list, local.queue.revision])) list.refresh();
+  });
+
   const leave = button(visit.isJam ? 'Back to the jam' : 'Stop', () => local.stop(), { id: 'stop-local' });
   const isLast = () => !local.queue.following;
   const none = live(signal, isLast, () => isLast() && empty('queue', 'Nothing is queued', 'It stops after this one.'));
@@ -43,28 +52,40 @@ export async function localQueue(signal) {
 }
 
 function nowPlaying() {
-  const [{ song }, card] = [local, h('div', 'now-card')];
+  const { song } = local;
   if (!song) return null;
+
+  const card = h('div', 'now-card');
   const names = lines(song.title, song.artist || song.album);
   names.prepend(h('span', 'eyebrow', 'On this device'));
   card.append(cover(song, card), names);
   return card;
 }
 
-/** @param {VirtualList<Item>} list @param {Item} shown @param {number} index */
+/**
+ * @param {VirtualList<Item>} list
+ * @param {Item} shown
+ * @param {number} index
+ */
 function row(list, { song, rank }, index) {
-  // The list keeps a row for as long as it looks the same, also when the queue is replaced.
+  // The list reuses a row that looks the same, even when the queue is replaced, so the item is looked up on each use.
   const item = () => local.queue.upcoming[index];
   const remove = () => {
-    const [{ queue }, removed] = [local, item()];
+    const { queue } = local;
+    const removed = item();
     queue.remove([removed]);
-    toast(`Removed ${song.title}`, () => [queue.insert([removed], queue.index + 1 + index), changed()]);
+    const undo = () => {
+      queue.insert([removed], queue.index + 1 + index);
+      changed();
+    };
+    toast(`Removed ${song.title}`, undo);
     changed();
   };
   const move = async (/** @type {number} */ before) => {
     local.queue.move(item(), local.queue.upcoming[before]);
     changed();
   };
+
   return h(
     'li',
     'row',

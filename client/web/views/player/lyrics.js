@@ -1,4 +1,4 @@
-// The words of the current song. An episode has its chapters and notes there.
+// The lyrics of the current song, or the chapters and notes of the current episode.
 
 import { currentEpisode, currentLyrics } from '../../state/current.js';
 import { deck, queuePath } from '../../state/deck.js';
@@ -13,6 +13,8 @@ import { followCues, liveScope, markCurrent } from './cues.js';
 
 /** After the user scrolls, the pane stays where it is for this long. */
 const HOLD_MS = 5_000;
+/** The current line is centred this far down the pane, as a share of its height. */
+const CURRENT_LINE_SHARE = 0.4;
 
 /** @param {import('../../types.js').Context} context */
 export function lyricsView({ signal }) {
@@ -21,6 +23,7 @@ export function lyricsView({ signal }) {
     const { key, value, failure } = currentLyrics();
     return [key, !value, !failure, !currentEpisode().value, deck().may('seek')];
   };
+
   const build = (/** @type {AbortSignal} */ signal) => {
     const { song: current } = deck();
     const isUntimed = currentLyrics().value?.lines.length && !currentLyrics().value?.synced;
@@ -33,36 +36,49 @@ export function lyricsView({ signal }) {
           cover(current, root),
           lines(current.title, current.artist, !!isUntimed && 'These lyrics have no timing'),
         ),
-      words(signal),
+      lyricsOrNotes(signal),
     ];
   };
   return liveScope(signal, key, build, root);
 }
 
-/** @param {AbortSignal} signal */
-export function words(signal) {
+/**
+ * The lyrics, an episode's chapters and notes, or the reason why there are none.
+ * @param {AbortSignal} signal
+ */
+export function lyricsOrNotes(signal) {
   if (deck().live) return empty('lyrics', 'Live sound has no lyrics', 'They return with the next song.');
-  if (!deck().song)
+  if (!deck().song) {
     return empty('lyrics', 'Nothing is playing', 'Lyrics appear here.', link('/search', 'button', 'Find songs'));
-  const [{ value: lyrics, failure }, episode] = [currentLyrics(), currentEpisode().value];
-  const onward = link(queuePath(), 'button', 'Show the queue');
+  }
+
+  const { value: lyrics, failure } = currentLyrics();
+  const episode = currentEpisode().value;
+  const queueLink = link(queuePath(), 'button', 'Show the queue');
   if (episode) return scrollable('Chapters and notes', 'view', episodeDetails(signal, episode));
-  if (failure) return empty('warning', 'The lyrics could not be loaded', explain(failure), onward);
+  if (failure) return empty('warning', 'The lyrics could not be loaded', explain(failure), queueLink);
   if (!lyrics) return loading();
   if (lyrics.lines.length > 0) return lyricsPane(signal, lyrics);
   return empty(
     'lyrics',
     'This song has no lyrics',
     'Jam reads them from tags, or an .lrc file beside the song.',
-    onward,
+    queueLink,
   );
 }
 
-/** @param {string} ariaLabel @param {string} className @param {import('../../ui/dom.js').Child[]} children */
+/**
+ * @param {string} ariaLabel
+ * @param {string} className
+ * @param {import('../../ui/dom.js').Child[]} children
+ */
 const scrollable = (ariaLabel, className, children) =>
   h('div', { className: `scroller ${className}`, role: 'region', ariaLabel, tabIndex: 0 }, children);
 
-/** The current song's lyrics if it has any, and otherwise nothing. @param {AbortSignal} signal */
+/**
+ * The current song's lyrics if it has any, and otherwise nothing.
+ * @param {AbortSignal} signal
+ */
 export const wallLyrics = (signal) =>
   liveScope(
     signal,
@@ -73,37 +89,46 @@ export const wallLyrics = (signal) =>
     },
   );
 
-/** @param {AbortSignal} signal @param {Lyrics} lyrics */
+/**
+ * @param {AbortSignal} signal
+ * @param {Lyrics} lyrics
+ */
 function lyricsPane(signal, { synced, lines }) {
-  let [heldUntilMs, current] = [0, 0];
+  let heldUntilMs = 0;
+  let current = 0;
   const rows = lines.map(({ start_ms: startMs, text }) => {
     const onclick = () => {
       heldUntilMs = 0;
       deck().seek(startMs);
     };
-    const seeks = synced && text && deck().may('seek');
-    return h('p', { dir: 'auto' }, seeks ? h('button', { className: 'main', onclick }, text) : text || (synced && '♪'));
+    const maySeek = synced && text && deck().may('seek');
+    const content = maySeek ? h('button', { className: 'main', onclick }, text) : text || (synced && '♪');
+    return h('p', { dir: 'auto' }, content);
   });
   const pane = scrollable('Lyrics', synced ? 'lyrics synced' : 'lyrics', rows);
   if (!synced) return pane;
+
   /** @param {ScrollBehavior} behavior */
-  const centre = (behavior) => {
+  const scrollToCurrent = (behavior) => {
     const { offsetTop, offsetHeight } = rows[current];
-    if (performance.now() >= heldUntilMs)
-      pane.scrollTo({ top: offsetTop + offsetHeight / 2 - 0.4 * pane.clientHeight, behavior });
+    if (performance.now() < heldUntilMs) return;
+    pane.scrollTo({ top: offsetTop + offsetHeight / 2 - CURRENT_LINE_SHARE * pane.clientHeight, behavior });
   };
   const hold = () => {
     heldUntilMs = performance.now() + HOLD_MS;
   };
-  for (const type of ['wheel', 'touchmove', 'pointerdown', 'keydown'])
+  for (const type of ['wheel', 'touchmove', 'pointerdown', 'keydown']) {
     pane.addEventListener(type, hold, { passive: true });
+  }
+
   followCues(signal, lines, (first, end) => {
     markCurrent(rows, first, end);
     current = first;
-    centre('auto');
+    scrollToCurrent('auto');
   });
+
   // This also fires when the pane is first laid out.
-  const observer = new ResizeObserver(() => centre('instant'));
+  const observer = new ResizeObserver(() => scrollToCurrent('instant'));
   observer.observe(pane);
   signal.addEventListener('abort', () => observer.disconnect());
   return pane;

@@ -1,4 +1,4 @@
-// The one player: a bar on a desktop, a mini-player on a phone, and the full screen on both.
+// The player. The same elements form a bar on a desktop, a mini-player on a phone, and the full screen on both.
 
 import { isIos } from '../../sound/phone.js';
 import { changed, events, watch } from '../../state/app.js';
@@ -11,11 +11,11 @@ import { h, iconButton, live, write } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 import { attempt } from '../../ui/overlays.js';
 import { lazy } from '../lazy.js';
-import { activity, origin } from '../room/status.js';
+import { activity, soundOrigin } from '../room/status.js';
 import { timeline } from './timeline.js';
 
 const slot = () => h('div', 'contents');
-/** extras.js, captions.js and party.js fill these. */
+/** Places in the player that extras.js, captions.js and party.js fill once they have loaded. */
 export const slots = {
   caption: slot(),
   lyrics: slot(),
@@ -29,20 +29,24 @@ export const slots = {
 };
 
 /** @param {AbortSignal} signal */
-export const queueContent = async (signal) =>
-  decks.local ? (await lazy.localQueue()).localQueue(signal) : (await lazy.queue()).queue(signal);
+export async function queueContent(signal) {
+  if (decks.local) return (await lazy.localQueue()).localQueue(signal);
+  return (await lazy.queue()).queue(signal);
+}
 
 const hasDeck = () => !!(decks.local ?? visit.state);
 export const isExpanded = () => hasDeck() && new URLSearchParams(location.search).has('player');
 
-/** The full screen is a step in the history, so Back closes it. */
+/** The full-screen player is an entry in the browser's history, so Back closes it. */
 export function toggleExpanded() {
   const url = new URL(location.href);
   if (!isExpanded()) {
     url.searchParams.set('player', '1');
     history.pushState({ ...history.state, isPlayer: true }, '', url);
-  } else if (history.state?.isPlayer) history.back();
-  else {
+  } else if (history.state?.isPlayer) {
+    history.back();
+  } else {
+    // The page was opened with the player expanded, so there is no entry to go back to.
     url.searchParams.delete('player');
     history.replaceState(history.state, '', url);
   }
@@ -51,11 +55,10 @@ export function toggleExpanded() {
 
 export function playerBar() {
   const root = h('section', { id: 'player', ariaLabel: 'Player' });
-  const [title, artist] = [
-    h('b', { id: 'title', dir: 'auto' }),
-    h('span', { id: 'artist', className: 'quiet', dir: 'auto' }),
-  ];
+  const title = h('b', { id: 'title', dir: 'auto' });
+  const artist = h('span', { id: 'artist', className: 'quiet', dir: 'auto' });
   const about = h('p', 'about quiet');
+
   const row = () => deck().live ?? deck().song ?? { type: 'song', id: '', title: '' };
   const art = live(
     undefined,
@@ -64,6 +67,7 @@ export function playerBar() {
     h('div', 'art'),
   );
   art.onclick = toggleExpanded;
+
   const expand = h(
     'button',
     { id: 'expand', className: 'lines', title: 'Full-screen player', onclick: toggleExpanded },
@@ -75,21 +79,24 @@ export function playerBar() {
     slots.caption,
     h('div', 'song', h('div', 'names lines', expand, slots.credits, artist), slots.extras, slots.react),
     about,
-    controls(),
+    transportControls(),
     timeline(),
-    output(),
+    outputControls(),
     slots.side,
   ];
+
   watch(undefined, () => {
     const current = deck().live ?? deck().song;
     root.hidden = !hasDeck();
     root.className = isExpanded() ? 'full' : 'docked';
     write(title, current?.title ?? 'Nothing is playing');
-    const mayAdd = visit.may('add') && !visit.state?.requests_closed;
-    write(artist, current ? current.artist || (deck().live ? 'Live' : '') : mayAdd ? 'Add a song to begin' : '');
-    const notes = decks.local ? ['On this device'] : [origin(), visit.playing.entry?.note, visit.isJam && activity()];
+    write(artist, subtitle(current));
+    const notes = decks.local
+      ? ['On this device']
+      : [soundOrigin(), visit.playing.entry?.note, visit.isJam && activity()];
     write(about, notes.filter(Boolean).join(' · '));
   });
+
   return live(
     undefined,
     () => visit.isWall,
@@ -98,7 +105,17 @@ export function playerBar() {
   );
 }
 
-function controls() {
+/**
+ * The line below the title.
+ * @param {import('../../types.js').Row | null} current
+ */
+function subtitle(current) {
+  if (current) return current.artist || (deck().live ? 'Live' : '');
+  const mayAdd = visit.may('add') && !visit.state?.requests_closed;
+  return mayAdd ? 'Add a song to begin' : '';
+}
+
+function transportControls() {
   const key = () => {
     const { isPlaying, isShared, song, repeat, list } = deck();
     return [
@@ -113,36 +130,38 @@ function controls() {
       visit.playing.forbids('guest_control'),
     ];
   };
-  return live(undefined, key, () => hasDeck() && buttons(deck()), h('div', 'controls'));
+  return live(undefined, key, () => hasDeck() && transportButtons(deck()), h('div', 'controls'));
 }
 
-/** @param {import('../../types.js').Deck} it */
-function buttons(it) {
-  const { repeat, list } = it;
-  const disabled = !it.song && !it.live;
-  const plays = it.isPlaying && !disabled;
+/** @param {import('../../types.js').Deck} deck */
+function transportButtons(deck) {
+  const { repeat, list } = deck;
+  const disabled = !deck.song && !deck.live;
+  const plays = deck.isPlaying && !disabled;
   const isClosed = !decks.local && !!visit.state?.requests_closed;
-  const verb = `${plays ? 'Pause' : 'Play'}${it.isShared ? ' for everybody' : ''}`;
+  const verb = `${plays ? 'Pause' : 'Play'}${deck.isShared ? ' for everybody' : ''}`;
+  const skipLabel = deck.live ? 'End the live sound' : 'Next song';
+
   return [
-    it.may('move') &&
-      iconButton('shuffle', 'Shuffle', () => attempt(() => it.shuffle()), {
+    deck.may('move') &&
+      iconButton('shuffle', 'Shuffle', () => attempt(() => deck.shuffle()), {
         id: 'shuffle',
-        disabled: !it.song,
+        disabled: !deck.song,
         ariaPressed: list && `${list.shuffle}`,
       }),
-    it.may('back') &&
-      iconButton('back', 'Previous song', () => it.back(), {
+    deck.may('back') &&
+      iconButton('back', 'Previous song', () => deck.back(), {
         id: 'back',
-        disabled: isClosed || !!it.forbids?.('go_back'),
+        disabled: isClosed || !!deck.forbids?.('go_back'),
       }),
     slots.rewind,
-    it.may('pause') && iconButton(plays ? 'pause' : 'play', verb, () => it.toggle(), { id: 'toggle', disabled }),
+    deck.may('pause') && iconButton(plays ? 'pause' : 'play', verb, () => deck.toggle(), { id: 'toggle', disabled }),
     slots.forward,
-    it.may('skip')
-      ? iconButton('skip', it.live ? 'End the live sound' : 'Next song', () => it.skip(), { id: 'skip', disabled })
+    deck.may('skip')
+      ? iconButton('skip', skipLabel, () => deck.skip(), { id: 'skip', disabled })
       : !disabled && voteButton(),
-    it.may('back') &&
-      iconButton(repeat === 'one' ? 'repeatOne' : 'repeat', `Repeat: ${repeat}`, () => it.cycleRepeat(), {
+    deck.may('back') &&
+      iconButton(repeat === 'one' ? 'repeatOne' : 'repeat', `Repeat: ${repeat}`, () => deck.cycleRepeat(), {
         id: 'repeat',
         disabled: isClosed,
         ariaPressed: `${repeat !== 'off'}`,
@@ -153,6 +172,7 @@ function buttons(it) {
 function voteButton() {
   if (visit.playing.forbids('guest_control')) return null;
   if (!visit.state || !visit.may('vote')) return null;
+
   const { by, needed } = visit.state.votes;
   const hasVoted = by.some((person) => visit.room?.isYou(person));
   const withdraw = () => attempt(async () => (await lazy.edits()).withdrawVote());
@@ -166,46 +186,52 @@ function voteButton() {
   );
 }
 
-/** The volume is that of the device that sounds. */
-function output() {
-  const level = () => (!decks.local && sound.elsewhere) || { volume: sound.volume, muted: sound.isMuted };
-  /** @param {number} percent @param {boolean} isMuted */
-  const set = (percent, isMuted) =>
-    sound.elsewhere && !decks.local
-      ? sound.speaker?.setVolume(sound.elsewhere.id, percent, isMuted)
-      : sound.mute(isMuted, percent);
-  const volume = h('input', { id: 'volume', type: 'range', ariaLabel: 'Volume' });
-  volume.oninput = () => set(volume.valueAsNumber, false);
+/** The user's other device that plays this room while this one is silent, if any. The volume controls act on it. */
+const controlledDevice = () => (decks.local ? null : sound.elsewhere);
+
+const level = () => controlledDevice() ?? { volume: sound.volume, muted: sound.isMuted };
+
+function volumeSlider() {
+  const slider = h('input', { id: 'volume', type: 'range', ariaLabel: 'Volume' });
+  slider.oninput = () => {
+    const device = controlledDevice();
+    if (device) sound.speaker?.setVolume(device.id, slider.valueAsNumber, false);
+    else sound.mute(false, slider.valueAsNumber);
+  };
+
   watch(undefined, () => {
     // iOS ignores the volume of a media element.
-    volume.hidden = isIos && !!decks.local;
-    if (!volume.matches(':active')) volume.value = `${level().volume}`;
+    slider.hidden = isIos && !!decks.local;
+    if (!slider.matches(':active')) slider.value = `${level().volume}`;
   });
-  const toggleMute = () =>
-    sound.elsewhere && !decks.local
-      ? attempt(async () => (await import('../../state/remote.js')).muteControlled(!level().muted))
-      : sound.mute(!sound.isMuted);
-  const mute = live(
-    undefined,
-    () => level().muted,
-    () =>
-      iconButton(level().muted ? 'muted' : 'sound', 'Mute', toggleMute, {
-        id: 'mute',
-        ariaPressed: `${level().muted}`,
-      }),
+  return slider;
+}
+
+function muteButton() {
+  const isMuted = () => level().muted;
+  const toggleMute = () => {
+    if (controlledDevice()) attempt(async () => (await import('../../state/remote.js')).muteControlled(!isMuted()));
+    else sound.mute(!sound.isMuted);
+  };
+  return live(undefined, isMuted, () =>
+    iconButton(isMuted() ? 'muted' : 'sound', 'Mute', toggleMute, { id: 'mute', ariaPressed: `${isMuted()}` }),
   );
-  const showQueue = () =>
-    isExpanded() ? document.getElementById('tab-queue')?.click() : events.dispatchEvent(new Event('panel'));
+}
+
+function outputControls() {
+  const openDevices = () => attempt(async () => (await lazy.devices()).openDevices());
+  const showQueue = () => {
+    if (isExpanded()) document.getElementById('tab-queue')?.click();
+    else events.dispatchEvent(new Event('panel'));
+  };
   return h(
     'div',
     'output',
     slots.timing,
     slots.lyrics,
-    iconButton('speaker', 'Devices and sound', () => attempt(async () => (await lazy.devices()).openDevices()), {
-      id: 'open-devices',
-    }),
-    mute,
-    volume,
+    iconButton('speaker', 'Devices and sound', openDevices, { id: 'open-devices' }),
+    muteButton(),
+    volumeSlider(),
     iconButton('queue', 'Queue', showQueue),
   );
 }

@@ -1,4 +1,4 @@
-// Keyboard shortcuts. Most press a button of the player, so they have the same rights.
+// Keyboard shortcuts. Most of them click a button of the player, so they are subject to the same rights.
 
 import { go } from '../../state/address.js';
 import { events } from '../../state/app.js';
@@ -9,68 +9,82 @@ import { dialog } from '../../ui/overlays.js';
 import { isExpanded, toggleExpanded } from './player.js';
 import { SEEK_STEP_MS } from './timeline.js';
 
-const press = (/** @type {string} */ selector) => () =>
-  /** @type {HTMLElement | null} */ (document.querySelector(selector))?.click();
-const seekBy = (/** @type {number} */ sign) => () =>
-  deck().may('seek') && deck().seek(deck().positionMs + sign * SEEK_STEP_MS);
-
-/** @type {Record<string, [label: string, run: () => unknown]>} */
-const SHORTCUTS = {
-  Space: ['Play or pause', press('#toggle')],
-  N: ['Next song', press('#skip')],
-  P: ['Previous song', press('#back')],
-  '←': ['Back 5 seconds', seekBy(-1)],
-  '→': ['Forward 5 seconds', seekBy(1)],
-  M: ['Mute', press('#mute')],
-  S: ['Shuffle', press('#shuffle')],
-  R: ['Repeat', press('#repeat')],
-  L: ['Like the current song', press('#player .like')],
-  Z: ['Undo', undoLastEdit],
-  Q: ['Queue', () => events.dispatchEvent(new Event('panel'))],
-  Y: ['Lyrics, or an episode’s chapters', press('#open-lyrics')],
-  F: ['Full-screen player', press('#expand')],
-  '/': ['Search', () => go('/search')],
-  '?': ['This list', showShortcuts],
+/**
+ * Returns an action that clicks an element, if that is on the page.
+ * @param {string} selector
+ */
+const press = (selector) => () => {
+  const element = /** @type {HTMLElement | null} */ (document.querySelector(selector));
+  element?.click();
 };
 
-/** library/keys.js handles these. */
+/**
+ * Returns an action that seeks by some milliseconds, if the user may.
+ * @param {number} ms
+ */
+const seekBy = (ms) => () => {
+  if (deck().may('seek')) deck().seek(deck().positionMs + ms);
+};
+
+/** Keyed by the name of the key, as the help shows it. @type {Record<string, {label: string, run: () => unknown}>} */
+const SHORTCUTS = {
+  Space: { label: 'Play or pause', run: press('#toggle') },
+  N: { label: 'Next song', run: press('#skip') },
+  P: { label: 'Previous song', run: press('#back') },
+  '←': { label: 'Back 5 seconds', run: seekBy(-SEEK_STEP_MS) },
+  '→': { label: 'Forward 5 seconds', run: seekBy(SEEK_STEP_MS) },
+  M: { label: 'Mute', run: press('#mute') },
+  S: { label: 'Shuffle', run: press('#shuffle') },
+  R: { label: 'Repeat', run: press('#repeat') },
+  L: { label: 'Like the current song', run: press('#player .like') },
+  Z: { label: 'Undo', run: undoLastEdit },
+  Q: { label: 'Queue', run: () => events.dispatchEvent(new Event('panel')) },
+  Y: { label: 'Lyrics, or an episode’s chapters', run: press('#open-lyrics') },
+  F: { label: 'Full-screen player', run: press('#expand') },
+  '/': { label: 'Search', run: () => go('/search') },
+  '?': { label: 'This list', run: showShortcuts },
+};
+
+/** These are listed only for the help. library/keys.js handles them. */
 const LIST_KEYS = {
-  '↑ ↓': ['Move through a list; with Shift, select'],
-  '← →': ['In a list: move through a row’s buttons'],
-  X: ['Select a song'],
-  A: ['Actions for the selected songs, or for the row'],
+  '↑ ↓': { label: 'Move through a list; with Shift, select' },
+  '← →': { label: 'In a list: move through a row’s buttons' },
+  X: { label: 'Select a song' },
+  A: { label: 'Actions for the selected songs, or for the row' },
 };
 
 export function showShortcuts() {
-  dialog('Keyboard shortcuts', () =>
-    h(
-      'div',
-      'keys',
-      Object.entries({ ...LIST_KEYS, ...SHORTCUTS }).flatMap(([key, [label]]) => [
-        h('kbd', '', key),
-        h('span', '', label),
-      ]),
-    ),
-  );
+  const entries = Object.entries({ ...LIST_KEYS, ...SHORTCUTS });
+  const cells = entries.flatMap(([key, { label }]) => [h('kbd', '', key), h('span', '', label)]);
+  dialog('Keyboard shortcuts', () => h('div', 'keys', cells));
 }
 
 export function startShortcuts() {
-  document.addEventListener('keydown', (event) => {
-    const target = /** @type {Element} */ (event.target);
-    const isTaken = event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || event.repeat;
-    // A slider needs only its arrows.
-    const isTyping = target.matches('[type=range]')
-      ? event.key.startsWith('Arrow')
-      : target.closest('input, select, textarea');
-    if (isTaken || !target.closest('.framed') || isTyping || document.querySelector('dialog')) return;
-    if (event.key === 'Escape' && isExpanded()) toggleExpanded();
-    const key = { ' ': 'Space', ArrowLeft: '←', ArrowRight: '→' }[event.key] ?? event.key.toUpperCase();
-    if (!SHORTCUTS[key] || (key === 'Space' && target.closest('button, summary'))) return;
-    event.preventDefault();
-    SHORTCUTS[key][1]();
-  });
+  document.addEventListener('keydown', handleKey);
+
   // After a click with the mouse, Space should pause, and not press that button again.
   document.addEventListener('click', ({ detail, target }) => {
-    if (detail > 0) /** @type {Element} */ (target).closest('button')?.blur();
+    const isFromPointer = detail > 0;
+    if (isFromPointer) /** @type {Element} */ (target).closest('button')?.blur();
   });
+}
+
+/** @param {KeyboardEvent} event */
+function handleKey(event) {
+  const target = /** @type {Element} */ (event.target);
+  const isTaken = event.defaultPrevented || event.ctrlKey || event.metaKey || event.altKey || event.repeat;
+  // A slider needs only the arrow keys, while any other field needs all keys.
+  const isTyping = target.matches('[type=range]')
+    ? event.key.startsWith('Arrow')
+    : target.closest('input, select, textarea');
+  if (isTaken || !target.closest('.framed') || isTyping || document.querySelector('dialog')) return;
+
+  if (event.key === 'Escape' && isExpanded()) toggleExpanded();
+
+  const key = { ' ': 'Space', ArrowLeft: '←', ArrowRight: '→' }[event.key] ?? event.key.toUpperCase();
+  const shortcut = SHORTCUTS[key];
+  const pressesButton = key === 'Space' && target.closest('button, summary');
+  if (!shortcut || pressesButton) return;
+  event.preventDefault();
+  shortcut.run();
 }

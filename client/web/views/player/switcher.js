@@ -20,25 +20,43 @@ import { lazy } from '../lazy.js';
 /** @import {RoomSummary} from '../../types.js' */
 
 export function openSwitcher() {
-  dialog('Where to listen', ({ close }) =>
-    later(async () => {
-      const rooms = await listRooms();
-      const own = rooms.find(isOwnPersonal);
-      const jams = rooms.filter((room) => room !== own).sort((a, b) => Number(b.playing) - Number(a.playing));
-      const isMine = !visit.room || visit.code === own?.room;
-      const mine = !isGuest() && row('My music', 'Only you', own, isMine, () => [close(), isMine || attempt(toOwn)]);
-      const others = jams.map((jam) => {
-        const isCurrent = !decks.local && jam.room === visit.code;
-        const choose = () => [close(), isCurrent || attempt(() => toJam(jam.room))];
-        return row(jam.name, jam.owner ? `Hosted by ${jam.owner.name}` : 'Jam', jam, isCurrent, choose);
-      });
-      const about = jams.length > 0 ? 'A jam goes on for the others when you switch.' : 'Jams you join appear here.';
-      return [h('ul', { id: 'room-choices' }, mine, others), h('p', 'quiet small', about)];
-    }),
-  );
+  dialog('Where to listen', ({ close }) => later(() => choices(close)));
 }
 
-/** @param {string} name @param {string} about @param {RoomSummary | undefined} room @param {boolean} isCurrent @param {() => unknown} onclick */
+/** @param {() => void} close */
+async function choices(close) {
+  const rooms = await listRooms();
+  const ownRoom = rooms.find(isOwnPersonal);
+  const jams = rooms.filter((room) => room !== ownRoom);
+
+  const isInOwnRoom = !visit.room || visit.code === ownRoom?.room;
+  const chooseOwn = () => {
+    close();
+    if (!isInOwnRoom) attempt(switchToOwnMusic);
+  };
+  const ownRow = !isGuest() && row('My music', 'Only you', ownRoom, isInOwnRoom, chooseOwn);
+
+  const playingFirst = [...jams.filter((jam) => jam.playing), ...jams.filter((jam) => !jam.playing)];
+  const jamRows = playingFirst.map((jam) => {
+    const isCurrent = !decks.local && jam.room === visit.code;
+    const choose = () => {
+      close();
+      if (!isCurrent) attempt(() => switchToJam(jam.room));
+    };
+    return row(jam.name, jam.owner ? `Hosted by ${jam.owner.name}` : 'Jam', jam, isCurrent, choose);
+  });
+
+  const about = jams.length > 0 ? 'A jam goes on for the others when you switch.' : 'Jams you join appear here.';
+  return [h('ul', { id: 'room-choices' }, ownRow, jamRows), h('p', 'quiet small', about)];
+}
+
+/**
+ * @param {string} name
+ * @param {string} about
+ * @param {RoomSummary | undefined} room
+ * @param {boolean} isCurrent
+ * @param {() => unknown} onclick
+ */
 function row(name, about, room, isCurrent, onclick) {
   const liveRow = room?.live ? { type: 'live', id: '', title: room.live } : null;
   const song = (isCurrent && decks.local?.song) || liveRow || (room?.current && asRow(room.current));
@@ -51,46 +69,59 @@ function row(name, about, room, isCurrent, onclick) {
   return h('li', isCurrent ? 'row current' : 'row', main);
 }
 
-/** A host's page that was only a remote must not start to sound when it returns. */
+/**
+ * Records whether this device plays the current jam. A host's page that was only a remote control must stay silent when
+ * it returns.
+ */
 function rememberSound() {
   if (visit.isJam && !decks.local) keepInTab(`sound.${visit.code}`, sound.state === 'remote' ? 'off' : 'on');
 }
 
-async function toOwn() {
+async function switchToOwnMusic() {
   rememberSound();
-  const code = hasAccount() && (await rpc('Speakers/PersonalRoom')).room;
+  const personal = hasAccount() ? await rpc('Speakers/PersonalRoom') : null;
+
   sound.stop();
-  if (code) await visit.open(code);
+  if (personal?.room) await visit.open(personal.room);
   else visit.leave();
   restoreAfterJam();
-  showAgain();
+  rebuildView();
 }
 
 /** @param {string} code */
-async function toJam(code) {
+async function switchToJam(code) {
   rememberSound();
-  const before = recallInTab(`sound.${code}`);
-  // The entry page asks whether this device should sound.
-  if (!before && code !== visit.code) return go(`/j/${code}`);
+  const lastSound = recallInTab(`sound.${code}`);
+  // The entry page asks whether this device should play the sound.
+  if (!lastSound && code !== visit.code) return go(`/j/${code}`);
+
+  // The pause is awaited only afterwards, because a browser lets sound begin only within the tap.
   const pausing = !sound.elsewhere && pauseIfAlone();
   local.giveWay();
-  if (before === 'on') player.listen();
+  if (lastSound === 'on') player.listen();
   else sound.stop();
   await pausing;
+
   if (code !== visit.code) await visit.open(code);
-  if (before === 'on' && visit.room) sound.listen();
-  if (visit.room) showAgain();
+  if (!visit.room) return;
+  if (lastSound === 'on') sound.listen();
+  rebuildView();
 }
 
-/** Views offer other actions in a jam. */
-const showAgain = () => (currentPath().startsWith('/j/') ? go(queuePath() || '/', { replace: true }) : reload());
+/** Builds the view again after a switch, because views offer different actions in a jam. */
+function rebuildView() {
+  if (currentPath().startsWith('/j/')) go(queuePath() || '/', { replace: true });
+  else reload();
+}
 
-/** Turning the personal room into a jam needs a yes. */
+/** Opens the invite dialog. In the personal room it asks first, because inviting turns that room into a jam. */
 export async function invite() {
   if (!visit.isJam) {
     const about = 'What you are playing becomes a jam. People with its link can listen along and add songs.';
     if (!(await confirm('Start a jam?', about, 'Start a jam'))) return;
     if (decks.local) await moveToRoom();
   }
-  await (await lazy.invite()).openInvite();
+
+  const { openInvite } = await lazy.invite();
+  await openInvite();
 }

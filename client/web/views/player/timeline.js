@@ -5,71 +5,117 @@ import { deck } from '../../state/deck.js';
 import { h, write } from '../../ui/dom.js';
 import { minutes } from '../../ui/format.js';
 
-/** In CSS pixels. */
-const BAR = { width: 2, every: 4, least: 2, flat: 4 };
+/** The bars of the waveform. Without a waveform, they form a flat line. */
+const BAR_PX = { width: 2, pitch: 4, minHeight: 2, flatHeight: 4 };
+const UNPLAYED_COLOR = '#8887';
 export const SEEK_STEP_MS = 5_000;
 
 /** @param {AbortSignal} [signal] */
 export function timeline(signal) {
-  const [position, length, canvas] = [h('span', ''), h('span', ''), h('canvas', { ariaHidden: 'true' })];
+  const position = h('span', '');
+  const length = h('span', '');
+  const { canvas, draw: drawWaveform } = waveform();
   const slider = h('input', { id: 'seek', type: 'range', ariaLabel: 'Position in the song' });
   const root = h('div', 'timeline quiet', position, h('div', 'wave', canvas, slider), length);
-  const [isNewTrack, isNewPicture] = [changes(), changes()];
-  let [peaks, isSeeking] = [new Uint8Array(), false];
+
+  // While the user seeks, the timeline shows the slider's position instead of the song's.
+  let isSeeking = false;
   const setSeeking = (/** @type {boolean} */ value) => {
     isSeeking = value;
     changed();
   };
   slider.oninput = () => setSeeking(true);
-  slider.onchange = () =>
-    deck()
-      .seek(slider.valueAsNumber)
-      .then(() => setSeeking(false));
-  slider.onpointercancel = slider.onblur = () => setSeeking(false);
+  slider.onchange = async () => {
+    await deck().seek(slider.valueAsNumber);
+    setSeeking(false);
+  };
+  slider.onpointercancel = () => setSeeking(false);
+  slider.onblur = () => setSeeking(false);
   slider.onkeydown = (event) => {
     const sign = { ArrowLeft: -1, ArrowDown: -1, ArrowRight: 1, ArrowUp: 1 }[event.key];
     if (!sign) return;
     event.preventDefault();
     deck().seek(deck().positionMs + sign * SEEK_STEP_MS);
   };
-  const load = async (/** @type {string} */ track) => {
-    peaks = new Uint8Array();
-    // Without a waveform the line is flat.
-    const answer = track && (await nodes.get(`/audio/${track}/waveform`).catch(() => null));
-    if (answer && deck().song?.track === track) peaks = new Uint8Array(answer.bytes);
-    changed();
-  };
+
   watch(signal, () => {
     const { track = '', length_ms: lengthMs = 0 } = deck().song ?? {};
     const positionMs = isSeeking ? slider.valueAsNumber : deck().positionMs;
     const isLive = !!deck().live;
-    const share = isLive ? 1 : lengthMs && positionMs / lengthMs;
     position.hidden = isLive;
     write(position, minutes(positionMs));
     write(length, isLive ? 'Live' : minutes(lengthMs));
-    [slider.max, slider.value, slider.disabled] = [`${lengthMs}`, `${positionMs}`, !lengthMs || !deck().may('seek')];
+
+    slider.max = `${lengthMs}`;
+    slider.value = `${positionMs}`;
+    slider.disabled = !lengthMs || !deck().may('seek');
     slider.ariaValueText = isLive ? 'Live' : `${minutes(positionMs)} of ${minutes(lengthMs)}`;
-    root.style.setProperty('--played', `${(100 * share).toFixed(1)}%`);
-    if (canvas.clientWidth === 0) return;
-    if (isNewTrack(track)) load(track);
-    const [played, { color }] = [Math.round((share * canvas.clientWidth) / BAR.every), getComputedStyle(canvas)];
-    if (isNewPicture([played, canvas.clientWidth, color, track, peaks.length])) paint(canvas, peaks, played, color);
+
+    const songShare = lengthMs ? positionMs / lengthMs : 0;
+    const playedShare = isLive ? 1 : songShare;
+    root.style.setProperty('--played', `${(100 * playedShare).toFixed(1)}%`);
+    drawWaveform(track, playedShare);
   });
   return root;
 }
 
-/** @param {HTMLCanvasElement} canvas @param {Uint8Array} peaks @param {number} played In bars. @param {string} colour */
-function paint(canvas, peaks, played, colour) {
-  const [{ clientWidth: width, clientHeight: height }, pen] = [canvas, canvas.getContext('2d')];
-  if (!pen) return;
-  [canvas.width, canvas.height] = [width * devicePixelRatio, height * devicePixelRatio];
-  pen.scale(devicePixelRatio, devicePixelRatio);
-  const [bars, loudest] = [Math.floor(width / BAR.every), Math.max(1, ...peaks)];
+/** A canvas, and a function that draws a track's waveform on it. Nothing is fetched while the canvas is hidden. */
+function waveform() {
+  const canvas = h('canvas', { ariaHidden: 'true' });
+  let peaks = new Uint8Array();
+  const load = async (/** @type {string} */ track) => {
+    peaks = new Uint8Array();
+    // If this fails, the line stays flat.
+    const response = track && (await nodes.get(`/audio/${track}/waveform`).catch(() => null));
+    if (response && deck().song?.track === track) peaks = new Uint8Array(response.bytes);
+    changed();
+  };
+
+  const isNewTrack = changes();
+  const isNewPicture = changes();
+  /**
+   * @param {string} track
+   * @param {number} playedShare
+   */
+  const draw = (track, playedShare) => {
+    if (canvas.clientWidth === 0) return;
+    if (isNewTrack(track)) load(track);
+    const playedBars = Math.round((playedShare * canvas.clientWidth) / BAR_PX.pitch);
+    const { color } = getComputedStyle(canvas);
+    if (isNewPicture([playedBars, canvas.clientWidth, color, track, peaks.length])) {
+      paint(canvas, peaks, playedBars, color);
+    }
+  };
+  return { canvas, draw };
+}
+
+/**
+ * @param {HTMLCanvasElement} canvas
+ * @param {Uint8Array} peaks
+ * @param {number} playedBars
+ * @param {string} color The colour of the played bars.
+ */
+function paint(canvas, peaks, playedBars, color) {
+  const { clientWidth: width, clientHeight: height } = canvas;
+  const context = canvas.getContext('2d');
+  if (!context) return;
+  canvas.width = width * devicePixelRatio;
+  canvas.height = height * devicePixelRatio;
+  context.scale(devicePixelRatio, devicePixelRatio);
+
+  const bars = Math.floor(width / BAR_PX.pitch);
+  const loudest = Math.max(1, ...peaks);
   for (let bar = 0; bar < bars; bar += 1) {
+    const x = bar * BAR_PX.pitch;
+    context.fillStyle = bar < playedBars ? color : UNPLAYED_COLOR;
+    if (peaks.length === 0) {
+      context.fillRect(x, (height - BAR_PX.flatHeight) / 2, BAR_PX.pitch, BAR_PX.flatHeight);
+      continue;
+    }
+
     const part = peaks.subarray(Math.floor((bar * peaks.length) / bars), Math.ceil(((bar + 1) * peaks.length) / bars));
-    const tall = Math.max(BAR.least, (height * part.reduce((sum, peak) => sum + peak / part.length, 0)) / loudest);
-    pen.fillStyle = bar < played ? colour : '#8887';
-    if (peaks.length === 0) pen.fillRect(bar * BAR.every, (height - BAR.flat) / 2, BAR.every, BAR.flat);
-    else pen.fillRect(bar * BAR.every, (height - tall) / 2, BAR.width, tall);
+    const mean = part.reduce((sum, peak) => sum + peak / part.length, 0);
+    const barHeight = Math.max(BAR_PX.minHeight, (height * mean) / loudest);
+    context.fillRect(x, (height - barHeight) / 2, BAR_PX.width, barHeight);
   }
 }

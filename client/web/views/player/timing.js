@@ -15,6 +15,8 @@ import { duration } from '../../ui/format.js';
 import { attempt, dialog, toast } from '../../ui/overlays.js';
 
 const SLEEP_MINUTES = [5, 10, 15, 20, 30, 45, 60, 90];
+const MINUTE_MS = 60_000;
+const NS_PER_MS = 1e6;
 
 export function speedButton() {
   const label = () => !deck().isShared && isEpisode() && `${deck().rate}×`;
@@ -30,51 +32,68 @@ function chooseSpeed() {
     local.setSpeed(speed);
     if (!decks.local && episode && speed !== 1) attempt(() => playEpisodeHere(episode, deck().positionMs));
   };
-  dialog('Speed', ({ close }) => [
-    h('p', 'quiet', decks.local ? 'For podcasts and audiobooks.' : 'At another speed, it plays on this device only.'),
-    h(
-      'div',
-      'presets',
-      SPEEDS.map((it) => button(`${it}×`, () => [close(), choose(it)], { ariaPressed: `${it === deck().rate}` })),
-    ),
-  ]);
+
+  dialog('Speed', ({ close }) => {
+    const presets = SPEEDS.map((speed) => {
+      const onclick = () => {
+        close();
+        choose(speed);
+      };
+      return button(`${speed}×`, onclick, { ariaPressed: `${speed === deck().rate}` });
+    });
+    const about = decks.local ? 'For podcasts and audiobooks.' : 'At another speed, it plays on this device only.';
+    return [h('p', 'quiet', about), h('div', 'presets', presets)];
+  });
 }
 
-/** @param {ReturnType<typeof remoteAction>} action */
+/**
+ * Describes the effect of the sleep timer.
+ * @param {ReturnType<typeof remoteAction>} action Null unless this page is a remote control.
+ */
 function effectOf(action) {
-  if (action !== 'mute') return action || !deck().isShared ? 'Pauses' : 'Mutes this device';
-  const speakers = controlled();
-  return `Mutes ${speakers.length === 1 ? speakerName(speakers[0].name) : 'your speakers'}`;
+  if (action === 'mute') {
+    const speakers = controlled();
+    return `Mutes ${speakers.length === 1 ? speakerName(speakers[0].name) : 'your speakers'}`;
+  }
+  return action === 'pause' || !deck().isShared ? 'Pauses' : 'Mutes this device';
 }
 
-/** @param {number | 'song'} leftMs */
-const timeOf = (leftMs) =>
-  leftMs === 'song'
-    ? `at the end of this ${isEpisode() ? 'episode' : 'song'}`
-    : `in ${duration(Math.max(60_000, leftMs))}`;
+/**
+ * Describes when the sleep timer ends.
+ * @param {number | 'song'} leftMs
+ */
+function timeOf(leftMs) {
+  if (leftMs === 'song') return `at the end of this ${isEpisode() ? 'episode' : 'song'}`;
+  return `in ${duration(Math.max(MINUTE_MS, leftMs))}`;
+}
 
+/** Describes the sleep timer that is running, or returns an empty string if there is none. */
 function sleepState() {
+  // This page runs the timer.
   const { until } = sleep;
   if (until) {
     const action = remoteAction();
     const when = timeOf(until === 'song' ? until : until - Date.now());
     return `${effectOf(action)} ${when}${action ? ', if this page stays open' : ''}`;
   }
-  const kept = sound.speaker?.sleep;
-  if (!kept) return '';
-  if (kept.room !== visit.code) return 'It is set for another room';
+
+  // The cluster runs the timer.
+  const timer = sound.speaker?.sleep;
+  if (!timer) return '';
+  if (timer.room !== visit.code) return 'It is set for another room';
   const nowNs = player.nowNs();
-  const effect = effectOf(kept.mutes ? 'mute' : 'pause');
-  if (kept.after_song) return `${effect} ${timeOf('song')}`;
-  return nowNs === null ? `${effect} later` : `${effect} ${timeOf(kept.at_ms - nowNs / 1e6)}`;
+  const effect = effectOf(timer.mutes ? 'mute' : 'pause');
+  if (timer.after_song) return `${effect} ${timeOf('song')}`;
+  return nowNs === null ? `${effect} later` : `${effect} ${timeOf(timer.at_ms - nowNs / NS_PER_MS)}`;
 }
 
+/** Describes what a new sleep timer would do. */
 function aboutSleep() {
   const action = remoteAction();
-  const closed = action && sound.speaker ? ' You can close this page meanwhile.' : '';
-  if (action === 'pause' && deck().isShared) return `Pauses the music for everybody in the room.${closed}`;
-  if (!deck().isShared && action !== 'mute') return `Pauses what is playing.${closed}`;
-  return `${effectOf(action)}. The jam goes on for the others.${closed}`;
+  const mayClose = action && sound.speaker ? ' You can close this page meanwhile.' : '';
+  if (action === 'pause' && deck().isShared) return `Pauses the music for everybody in the room.${mayClose}`;
+  if (!deck().isShared && action !== 'mute') return `Pauses what is playing.${mayClose}`;
+  return `${effectOf(action)}. The jam goes on for the others.${mayClose}`;
 }
 
 export const sleepButton = () =>
@@ -92,10 +111,19 @@ function chooseSleep() {
     await setSleep(value);
     toast(sleepState() || 'The sleep timer is off');
   };
+
   dialog('Sleep timer', ({ close, signal }) => {
-    /** @param {string} label @param {Parameters<typeof setSleep>[0]} value */
-    const choice = (label, value, className = '') =>
-      button(label, () => [close(), attempt(() => set(value))], { className });
+    /**
+     * @param {string} label
+     * @param {Parameters<typeof setSleep>[0]} value
+     */
+    const choice = (label, value, className = '') => {
+      const onclick = () => {
+        close();
+        attempt(() => set(value));
+      };
+      return button(label, onclick, { className });
+    };
     return [
       live(signal, about, about, h('p', 'quiet')),
       h(

@@ -13,93 +13,110 @@ import { pathOf } from '../library/rows.js';
 
 /** @import {Row} from '../../types.js' */
 
-/** A request has 64 KiB at most. */
+/** The most ids in one request, which may have 64 KiB. */
 const IDS_MAX = 3_000;
+const PLAYLISTS_MAX = 500;
 
-/** @param {Row[]} rows @param {() => void} [chosen] */
-export function choosePlaylist(rows, chosen) {
+/**
+ * Opens the dialog in which the user chooses a playlist for some rows.
+ * @param {Row[]} rows
+ * @param {() => void} [onChoice] Called unless the dialog is cancelled.
+ */
+export function choosePlaylist(rows, onChoice) {
   dialog('Add to a playlist', ({ close }) => {
-    const choose = (/** @type {() => unknown} */ action) => () => [close(), chosen?.(), attempt(action)];
-    const choice = (/** @type {Row} */ list) =>
-      h(
-        'li',
-        'row',
-        h(
-          'button',
-          { className: 'main', onclick: choose(() => addToPlaylist(list, rows)) },
-          cover(list),
-          lines(list.title, counted(list.songs ?? 0, 'song')),
-        ),
-      );
-    return [
-      button(
-        'New playlist',
-        choose(() => newPlaylist({ ids: rows.map(({ id }) => id) })),
-        { glyph: 'add', id: 'new-playlist' },
-      ),
-      later(async () => {
-        const { playlists } = await rpc('Playlists/List', { limit: 500 });
-        return h(
-          'ul',
-          '',
-          playlists.filter(({ role, smart }) => role && !smart).map(({ row }) => choice(row)),
-        );
-      }),
-    ];
+    const choose = (/** @type {() => unknown} */ action) => {
+      close();
+      onChoice?.();
+      attempt(action);
+    };
+    const chooseNew = () => choose(() => newPlaylist({ ids: rows.map(({ id }) => id) }));
+
+    const playlistRow = (/** @type {Row} */ list) => {
+      const onclick = () => choose(() => addToPlaylist(list, rows));
+      const names = lines(list.title, counted(list.songs ?? 0, 'song'));
+      return h('li', 'row', h('button', { className: 'main', onclick }, cover(list), names));
+    };
+    const editablePlaylists = async () => {
+      const { playlists } = await rpc('Playlists/List', { limit: PLAYLISTS_MAX });
+      const items = playlists.filter(({ role, smart }) => role && !smart).map(({ row }) => playlistRow(row));
+      return h('ul', '', items);
+    };
+
+    return [button('New playlist', chooseNew, { glyph: 'add', id: 'new-playlist' }), later(editablePlaylists)];
   });
 }
 
-/** Asks before it adds a song a second time. @param {{id: string, title: string}} list @param {Row[]} rows */
+/**
+ * Adds rows to a playlist. It asks first if the playlist has some of their songs already.
+ * @param {{id: string, title: string}} list
+ * @param {Row[]} rows
+ */
 export async function addToPlaylist(list, rows) {
   const ids = rows.map(({ id }) => id);
-  const { duplicates, new_ids: others } = await rpc('Browse/Duplicates', { playlist: list.id, ids });
+  const { duplicates, new_ids: newIds } = await rpc('Browse/Duplicates', { playlist: list.id, ids });
   if (duplicates === 0) return append(list, ids);
-  const total = duplicates + others.length;
-  const what =
-    total === 1 ? `“${rows[0].title}”` : `${others.length > 0 ? duplicates : 'all'} of these ${counted(total, 'song')}`;
+
+  const hasNew = newIds.length > 0;
+  const total = duplicates + newIds.length;
+  const howMany = hasNew ? duplicates : 'all';
+  const existing = total === 1 ? `“${rows[0].title}”` : `${howMany} of these ${counted(total, 'song')}`;
   dialog('Already in the playlist', ({ close }) => {
-    const adding = (/** @type {string[]} */ ids) => () => [close(), attempt(() => append(list, ids))];
-    const answers = [
+    const add = (/** @type {string[]} */ chosenIds) => {
+      close();
+      attempt(() => append(list, chosenIds));
+    };
+    const buttons = [
       button('Cancel', close, { id: 'cancel' }),
-      button(others.length > 0 ? 'Add all' : 'Add again', adding(ids), { id: 'confirm' }),
-      others.length > 0 && button('Skip duplicates', adding(others), { className: 'primary' }),
+      button(hasNew ? 'Add all' : 'Add again', () => add(ids), { id: 'confirm' }),
+      hasNew && button('Skip duplicates', () => add(newIds), { className: 'primary' }),
     ];
-    return [h('p', 'quiet', `${list.title} already has ${what}.`), h('div', 'actions end', answers)];
+    return [h('p', 'quiet', `${list.title} already has ${existing}.`), h('div', 'actions end', buttons)];
   });
 }
 
-/** @param {{id: string, title: string}} list @param {string[]} ids */
+/**
+ * @param {{id: string, title: string}} list
+ * @param {string[]} ids
+ */
 async function append({ id: playlist, title }, ids) {
-  /** @type {number[]} */
+  /** The numbers of the new entries, for the undo. @type {number[]} */
   const entries = [];
-  for (let at = 0; at < ids.length; at += IDS_MAX) {
-    const { count, first_entry: first } = await rpc('Playlists/Add', { playlist, ids: ids.slice(at, at + IDS_MAX) });
+  for (let offset = 0; offset < ids.length; offset += IDS_MAX) {
+    const batch = ids.slice(offset, offset + IDS_MAX);
+    const { count, first_entry: first } = await rpc('Playlists/Add', { playlist, ids: batch });
     entries.push(...Array.from({ length: count }, (_, index) => first + index));
   }
-  toast(`Added ${entries.length > 1 ? `${counted(entries.length, 'song')} ` : ''}to ${title}`, () =>
-    rpc('Playlists/Remove', { playlist, entries }),
-  );
+
+  const added = entries.length > 1 ? `${counted(entries.length, 'song')} ` : '';
+  toast(`Added ${added}to ${title}`, () => rpc('Playlists/Remove', { playlist, entries }));
   events.dispatchEvent(new Event('playlists'));
 }
 
-/** Asks for a name. An empty playlist is opened. @param {{ids?: string[], room?: string, evening?: boolean}} [content] */
+/**
+ * Asks for a name and creates a playlist. One that is created without content is then opened.
+ * @param {{ids?: string[], room?: string, evening?: boolean}} [content]
+ */
 export function newPlaylist(content, suggestion = '') {
-  /** By name, so that sending the form again after a lost answer makes no second playlist. @type {Map<string, string>} */
-  const requests = new Map();
+  /**
+   * Request ids by name, so that submitting the form again after a lost response creates no second playlist.
+   * @type {Map<string, string>}
+   */
+  const requestIds = new Map();
   ask('New playlist', 'Create', [field('Name', 'name', { maxLength: 100, value: suggestion })], async ({ name }) => {
-    if (!requests.has(name)) requests.set(name, randomHex(16));
-    const { playlist, left_out: leftOut } = await rpc('Playlists/Create', {
-      name,
-      request: requests.get(name),
-      ...content,
-    });
+    if (!requestIds.has(name)) requestIds.set(name, randomHex(16));
+    const request = requestIds.get(name);
+    const { playlist, left_out: leftOut } = await rpc('Playlists/Create', { name, request, ...content });
     events.dispatchEvent(new Event('playlists'));
-    if (!playlist) toast(`${name} was created, and has been deleted since`);
-    else if (leftOut > 0)
-      toast(
-        `Saved to ${name}, without ${counted(leftOut, 'song')}. A playlist takes the first 10,000 that you have access to`,
-      );
-    else if (content) toast(`Saved to ${name}`);
-    else go(pathOf(playlist.row));
+
+    if (!playlist) {
+      toast(`${name} was created, and has been deleted since`);
+    } else if (leftOut > 0) {
+      const omitted = counted(leftOut, 'song');
+      toast(`Saved to ${name}, without ${omitted}. A playlist takes the first 10,000 that you have access to`);
+    } else if (content) {
+      toast(`Saved to ${name}`);
+    } else {
+      go(pathOf(playlist.row));
+    }
   });
 }

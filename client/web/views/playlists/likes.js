@@ -1,4 +1,4 @@
-// The heart on songs, albums, artists, playlists and people.
+// The like button of songs, albums, artists, playlists and people.
 
 import { batched, events, rpc } from '../../state/app.js';
 import { resolve } from '../../state/catalog.js';
@@ -8,23 +8,35 @@ import { attempt } from '../../ui/overlays.js';
 
 /** @import {Row} from '../../types.js' */
 
-/** @type {(id: string) => Promise<{ids: string[]}>} */
+/** If the lookup fails, the hearts stay empty. @type {(id: string) => Promise<{ids: string[]}>} */
 const lookUp = batched((ids) => rpc('Playlists/Liked', { ids }).catch(() => ({ ids: [] })));
 
 /** @param {Row} row */
-export const isLiked = async ({ id }) => (await lookUp(id)).ids.includes(id);
+export async function isLiked({ id }) {
+  const liked = await lookUp(id);
+  return liked.ids.includes(id);
+}
 
-/** @param {string[]} ids @param {boolean} likes */
+/**
+ * Likes or unlikes items, and updates all their buttons on the page.
+ * @param {string[]} ids
+ * @param {boolean} likes
+ */
 export async function setLikes(ids, likes) {
   noteEdit();
   await rpc('Playlists/Like', { ids, undo: !likes });
-  for (const heart of document.querySelectorAll('.like'))
+  for (const heart of document.querySelectorAll('.like')) {
     if (ids.includes(heart.getAttribute('value') ?? '')) heart.ariaPressed = `${likes}`;
+  }
 }
 
-/** @param {Row} row @param {boolean} likes */
+/**
+ * @param {Row} row
+ * @param {boolean} likes
+ */
 export async function setLiked(row, likes) {
-  await setLikes([(await resolve(row)).id], likes);
+  const { id } = await resolve(row);
+  await setLikes([id], likes);
   if (row.type === 'playlist') events.dispatchEvent(new Event('playlists'));
 }
 
@@ -33,6 +45,7 @@ export function likeButton(row) {
   const verb = { song: 'Like', album: 'Save' }[row.type] ?? 'Follow';
   const heart = iconButton('heart', `${verb} ${row.title}`, null, { className: 'like', ariaPressed: 'false' });
   heart.onclick = () => attempt(() => setLiked(row, heart.ariaPressed !== 'true'));
+
   resolve(row).then(async (found) => {
     heart.value = found.id;
     if (await isLiked(found)) heart.ariaPressed = 'true';

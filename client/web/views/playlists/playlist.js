@@ -1,4 +1,4 @@
-// A playlist, or the liked songs. Other people's edits show live.
+// A playlist, or the liked songs. Other people's edits appear as they are made.
 
 import { reload } from '../../state/address.js';
 import { changed, events, isGuest, rpc } from '../../state/app.js';
@@ -22,6 +22,8 @@ import { deletePlaylist } from './trash.js';
 
 /** @import {ListedRow, Playlist} from '../../types.js' */
 
+/** @typedef {{ids: string[], before: number}} Run Adjacent songs, and the entry after them. 0 is the end. */
+
 /** @type {Record<string, string>} */
 const VISIBILITY = { private: 'Private', link: 'Shared by link', public: 'Public' };
 const ORDERS = ['', 'name', 'artist', 'album', 'added', 'year', 'plays', 'played', 'rating', 'length'];
@@ -31,39 +33,37 @@ const RETRY_MS = 3_000;
 export async function playlistView(context) {
   const { signal, id } = context;
   let { playlist } = await rpc('Playlists/Show', { playlist: id, limit: 1 });
-  /** @type {import('../../types.js').Source<ListedRow>} */
+  /** Each page also updates the playlist's details. @type {import('../../types.js').Source<ListedRow>} */
   const plain = async (offset, limit) => {
     const page = await rpc('Playlists/Show', { playlist: id, offset, limit });
     playlist = page.playlist;
     changed();
     return { rows: page.entries.map(({ song, entry, added_by }) => ({ ...song, entry, added_by })), total: page.total };
   };
-  const hint =
-    id === 'likes' ? 'Tap the heart on a song.' : 'Choose “Add to a playlist” in the menu of a song or an album.';
-  const nothing = () =>
-    playlist.smart
-      ? empty('song', 'No songs yet', 'Songs appear here as soon as they match the rules of this playlist.')
-      : empty('song', 'No songs yet', hint, link('/search', 'button', 'Find songs'));
+
   /** @type {ArrangedList} */
   const list = new ArrangedList(context, {
     id: 'entries',
     type: 'song',
     within: playlist.row,
-    memory: id,
+    orderKey: id,
     orders: ORDERS.filter((order) => id !== 'likes' || order !== 'added'),
     plain,
     row: (song, index) => entryRow(list, playlist, song, index),
-    empty: nothing,
+    empty: () => emptyState(id, playlist),
   });
   await list.start();
   if (signal.aborted) return list.element;
+
   if (mayEdit(playlist)) removers.set(list.element, (songs) => remove(list, songs));
   if (id === 'likes') removers.set(list.element, (songs) => unlike(list, songs));
+
   const refresh = async () => {
     list.list?.refresh();
     // Sorted rows come without the playlist's details.
     if (!list.isPlain) await plain(0, 1);
   };
+
   let shownDigest = playlist.digest;
   // The songs of a smart playlist change without a new revision.
   const hasOtherSongs = async () => {
@@ -72,28 +72,47 @@ export async function playlistView(context) {
     shownDigest = (await rpc('Playlists/Show', { playlist: id, limit: 1 })).playlist.digest;
     return shownDigest !== before;
   };
+
   follow(signal, id, refresh, hasOtherSongs);
+  const buildHead = () => head(playlist, list);
   return h(
     'div',
     'view',
-    live(
-      signal,
-      () => playlist,
-      () => head(playlist, list),
-    ),
+    live(signal, () => playlist, buildHead),
     list.element,
   );
 }
 
-/** @param {AbortSignal} signal @param {string} id @param {() => Promise<void>} refresh @param {() => Promise<boolean>} isOutdated */
+/**
+ * @param {string} id
+ * @param {Playlist} playlist
+ */
+function emptyState(id, { smart }) {
+  if (smart) {
+    return empty('song', 'No songs yet', 'Songs appear here as soon as they match the rules of this playlist.');
+  }
+  const hint =
+    id === 'likes' ? 'Tap the heart on a song.' : 'Choose “Add to a playlist” in the menu of a song or an album.';
+  return empty('song', 'No songs yet', hint, link('/search', 'button', 'Find songs'));
+}
+
+/**
+ * Long-polls for changes of the playlist until the view is left or the node refuses.
+ * @param {AbortSignal} signal
+ * @param {string} id
+ * @param {() => Promise<void>} refresh
+ * @param {() => Promise<boolean>} isOutdated Detects changes that have no new revision.
+ */
 async function follow(signal, id, refresh, isOutdated) {
-  for (let revision = 0; !signal.aborted; ) {
+  let revision = 0;
+  while (!signal.aborted) {
     try {
       const answer = await rpc('Playlists/Watch', { revision, playlist: id === 'likes' ? '' : id });
       if ((await isOutdated()) || answer.revision > revision) await refresh();
       revision = Math.max(revision, answer.revision);
     } catch (caught) {
       const failure = /** @type {import('../../api.js').Failure} */ (caught);
+      // The playlist is gone, which the view reports when it is built again.
       if (failure.code === 'item_unknown' && !signal.aborted) reload();
       if (failure.outcome === 'refused') return;
       await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
@@ -104,40 +123,54 @@ async function follow(signal, id, refresh, isOutdated) {
 /** @param {Playlist} playlist */
 const mayEdit = ({ role, row, smart }) => !!role && !smart && row.id !== 'likes';
 
-/** @param {ArrangedList} songs @param {Playlist} playlist @param {ListedRow} song @param {number} index */
+/**
+ * @param {ArrangedList} songs
+ * @param {Playlist} playlist
+ * @param {ListedRow} song
+ * @param {number} index
+ */
 function entryRow(songs, playlist, song, index) {
-  const [{ list }, { entry = 0, title }] = [songs, song];
+  const { list } = songs;
+  const { entry = 0, title } = song;
+  const removeSong = () => remove(songs, [song]);
   const row = songs.songRow(song, index, {
     detail: playlist.editors.length > 0 ? `added by ${song.added_by}` : '',
-    items: [mayEdit(playlist) && ['close', 'Remove from this playlist', () => remove(songs, [song])]],
+    items: [mayEdit(playlist) && { glyph: 'close', label: 'Remove from this playlist', run: removeSong }],
   });
   if (!list || !mayEdit(playlist) || !songs.isPlain) return row;
+
   const move = async (/** @type {number} */ before) => {
-    await rpc('Playlists/Move', {
-      playlist: playlist.row.id,
-      entries: [entry],
-      before: (await list.at(before))?.entry,
-    });
+    const following = await list.at(before);
+    await rpc('Playlists/Move', { playlist: playlist.row.id, entries: [entry], before: following?.entry });
     list.refresh();
   };
   row.append(grip(list, { index, id: `reorder-${entry}`, title }, move));
   return row;
 }
 
-/** @param {ArrangedList} list @param {ListedRow[]} songs */
+/**
+ * @param {ArrangedList} list
+ * @param {ListedRow[]} songs
+ */
 async function remove(list, songs) {
-  const [playlist, entries] = [list.options.within.id, songs.map(({ entry = 0 }) => entry)];
+  const playlist = list.options.within.id;
+  const entries = songs.map(({ entry = 0 }) => entry);
   const runs =
     songs.length > 1 ? await runsOf(playlist, new Set(entries)) : [{ ids: [songs[0].id], before: entries[0] }];
+
   await rpc('Playlists/Remove', { playlist, entries });
   list.list?.refresh();
+
   toast(`Removed ${songs.length > 1 ? counted(songs.length, 'song') : songs[0].title}`, async () => {
     for (const run of runs) await rpc('Playlists/Add', { playlist, ...run });
     list.list?.refresh();
   });
 }
 
-/** @param {ArrangedList} list @param {ListedRow[]} songs */
+/**
+ * @param {ArrangedList} list
+ * @param {ListedRow[]} songs
+ */
 async function unlike(list, songs) {
   const ids = songs.map(({ id }) => id);
   const set = (/** @type {boolean} */ likes) => setLikes(ids, likes).then(() => list.list?.refresh());
@@ -145,18 +178,25 @@ async function unlike(list, songs) {
   toast(`Unliked ${songs.length > 1 ? counted(songs.length, 'song') : songs[0].title}`, () => set(true));
 }
 
-/** The additions that would put entries back: one for each run of neighbours. @param {string} playlist @param {Set<number>} wanted */
+/**
+ * Groups the entries that are about to be removed into runs, so that the undo can put each run back where it was.
+ * @param {string} playlist
+ * @param {Set<number>} wanted It is emptied as the entries are found.
+ */
 async function runsOf(playlist, wanted) {
-  /** @type {{ids: string[], before: number}[]} */
+  /** @type {Run[]} */
   const runs = [];
-  /** @type {string[]} */
+  /** The run that is being collected. @type {string[]} */
   let ids = [];
-  for (let [offset, total] = [0, 1]; offset < total && wanted.size + ids.length > 0; offset += PAGE_ROWS) {
+
+  let total = Infinity;
+  for (let offset = 0; offset < total && (wanted.size > 0 || ids.length > 0); offset += PAGE_ROWS) {
     const page = await rpc('Playlists/Show', { playlist, offset, limit: PAGE_ROWS });
     total = page.total;
     for (const { entry, song } of page.entries) {
-      if (wanted.delete(entry)) ids.push(song.id);
-      else if (ids.length > 0) {
+      if (wanted.delete(entry)) {
+        ids.push(song.id);
+      } else if (ids.length > 0) {
         runs.push({ ids, before: entry });
         ids = [];
       }
@@ -165,28 +205,22 @@ async function runsOf(playlist, wanted) {
   return ids.length > 0 ? [...runs, { ids, before: 0 }] : runs;
 }
 
-/** @param {Playlist} playlist @param {ArrangedList} songs */
+/**
+ * @param {Playlist} playlist
+ * @param {ArrangedList} songs
+ */
 function head(playlist, songs) {
   const { row, role, visibility, description, smart, rules } = playlist;
   const isOwn = role === 'owner' && row.id !== 'likes';
-  const share = async () => {
-    if (visibility === 'private') {
-      const about = smart
-        ? 'Everybody on this server who has the link can then see its songs as they change, but not its rules.'
-        : 'Everybody on this server who has the link can then see it.';
-      if (!(await confirm('Share this playlist?', about, 'Share'))) return;
-      await rpc('Playlists/Change', { playlist: row.id, visibility: 'link' });
-    }
-    showLink(row.title, pathOf(row), 'For people on this server.');
-  };
   const more = (/** @type {MouseEvent} */ event) =>
     openMenu(event, row, {
       items: [
-        (isOwn || visibility !== 'private') && ['share', 'Share', share],
-        isOwn && ['close', 'Delete', () => deletePlaylist(playlist)],
-        role === 'editor' && ['leave', 'Stop editing', () => stopEditing(row)],
+        (isOwn || visibility !== 'private') && { glyph: 'share', label: 'Share', run: () => share(playlist) },
+        isOwn && { glyph: 'close', label: 'Delete', run: () => deletePlaylist(playlist) },
+        role === 'editor' && { glyph: 'leave', label: 'Stop editing', run: () => stopEditing(row) },
       ],
     });
+
   return hero(
     row,
     `${smart ? 'Smart playlist' : 'Playlist'} · ${VISIBILITY[visibility]}`,
@@ -202,36 +236,44 @@ function head(playlist, songs) {
   );
 }
 
+/**
+ * Shows the playlist's link. A private playlist is first shared by link, if the user agrees.
+ * @param {Playlist} playlist
+ */
+async function share({ row, visibility, smart }) {
+  if (visibility === 'private') {
+    const about = smart
+      ? 'Everybody on this server who has the link can then see its songs as they change, but not its rules.'
+      : 'Everybody on this server who has the link can then see it.';
+    if (!(await confirm('Share this playlist?', about, 'Share'))) return;
+    await rpc('Playlists/Change', { playlist: row.id, visibility: 'link' });
+  }
+  showLink(row.title, pathOf(row), 'For people on this server.');
+}
+
 /** @param {Playlist} playlist */
 function editDetails({ row, description, visibility, editors, smart }) {
-  const before = editors.map(({ name }) => name);
-  ask(
-    'Edit the playlist',
-    'Save',
-    [
-      field('Name', 'name', { value: row.title }),
-      field('Description', 'description', { value: description, required: false }),
-      h('label', 'field', 'Visibility', select(VISIBILITY, visibility, { name: 'visibility' })),
-      !smart && field('Editors, separated by commas', 'names', { value: before.join(', '), required: false }),
-    ],
-    async ({ names = '', name, description, visibility }) => {
-      const after = names
-        .split(',')
-        .map((name) => name.trim())
-        .filter(Boolean);
-      const [added, removed] = [
-        after.filter((name) => !before.includes(name)),
-        before.filter((name) => !after.includes(name)),
-      ];
-      await rpc('Playlists/Change', {
-        playlist: row.id,
-        name,
-        description,
-        visibility,
-        add_editors: added,
-        remove_editors: removed,
-      });
-      events.dispatchEvent(new Event('playlists'));
-    },
-  );
+  const oldEditors = editors.map(({ name }) => name);
+  const fields = [
+    field('Name', 'name', { value: row.title }),
+    field('Description', 'description', { value: description, required: false }),
+    h('label', 'field', 'Visibility', select(VISIBILITY, visibility, { name: 'visibility' })),
+    !smart && field('Editors, separated by commas', 'names', { value: oldEditors.join(', '), required: false }),
+  ];
+
+  ask('Edit the playlist', 'Save', fields, async ({ names = '', name, description, visibility }) => {
+    const newEditors = names
+      .split(',')
+      .map((editor) => editor.trim())
+      .filter(Boolean);
+    await rpc('Playlists/Change', {
+      playlist: row.id,
+      name,
+      description,
+      visibility,
+      add_editors: newEditors.filter((editor) => !oldEditors.includes(editor)),
+      remove_editors: oldEditors.filter((editor) => !newEditors.includes(editor)),
+    });
+    events.dispatchEvent(new Event('playlists'));
+  });
 }

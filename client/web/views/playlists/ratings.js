@@ -9,6 +9,7 @@ import { attempt } from '../../ui/overlays.js';
 
 const STARS = 5;
 
+/** If the lookup fails, the stars stay empty. */
 const lookUp = batched((ids) =>
   rpc('Ratings/List', { ids, limit: ids.length }).then(
     ({ rows }) => rows,
@@ -18,24 +19,46 @@ const lookUp = batched((ids) =>
 /** Ratings are sent one after the other, so that the last one wins. @type {Promise<unknown>} */
 let sending = Promise.resolve();
 
-/** The node may name another encoding of a song. @param {Row} row */
+/**
+ * The user's rating of a row, or 0 if there is none or the lookup fails.
+ * @param {Row} row
+ */
 async function ratingOf(row) {
-  const found = await lookUp(row.id);
-  const isEncoding = (/** @type {Row} */ other) =>
+  const ratings = await lookUp(row.id);
+  const exact = ratings.find((rated) => rated.row.id === row.id);
+  if (exact) return exact.rating;
+
+  // The node may answer with another encoding of a song. A request for this row alone shows whether it has done so.
+  const mayBeSameSong = (/** @type {Row} */ other) =>
     !!row.album_id && other.album_id === row.album_id && other.number === row.number;
-  const own = found.find((it) => it.row.id === row.id);
-  if (own || !found.some((it) => isEncoding(it.row))) return own?.rating ?? 0;
+  if (!ratings.some((rated) => mayBeSameSong(rated.row))) return 0;
   const alone = await rpc('Ratings/List', { ids: [row.id] }).catch(() => null);
   return alone?.rows[0]?.rating ?? 0;
 }
 
-/** @param {Element} element @param {number} rating */
+/**
+ * @param {Element} element
+ * @param {number} rating
+ */
 function show(element, rating) {
-  [element.ariaValueNow, element.ariaValueText] = [`${rating}`, rating ? counted(rating, 'star') : 'Not rated'];
-  for (const [at, star] of [...element.children].entries()) star.classList.toggle('lit', at < rating);
+  element.ariaValueNow = `${rating}`;
+  element.ariaValueText = rating ? counted(rating, 'star') : 'Not rated';
+  for (const [index, star] of [...element.children].entries()) star.classList.toggle('lit', index < rating);
 }
 
-/** A tap on the present rating removes it. @param {Row} row */
+/**
+ * Shows a rating in all of a row's stars on the page.
+ * @param {Row} row
+ * @param {number} rating
+ */
+function showEverywhere(row, rating) {
+  for (const element of document.querySelectorAll(`.stars[data-id="${CSS.escape(row.id)}"]`)) show(element, rating);
+}
+
+/**
+ * The stars of a row. A tap on the current rating removes it.
+ * @param {Row} row
+ */
 export function stars(row) {
   const element = h('span', {
     className: 'stars',
@@ -45,28 +68,33 @@ export function stars(row) {
     ariaValueMin: '0',
     ariaValueMax: `${STARS}`,
   });
-  let isTouched = false;
-  const showAll = (/** @type {number} */ rating) => {
-    for (const other of document.querySelectorAll(`.stars[data-id="${CSS.escape(row.id)}"]`)) show(other, rating);
-  };
+
+  // A new rating is shown at once, and the stored one is restored if saving fails.
+  let hasRated = false;
   const rate = (/** @type {number} */ rating) => {
-    isTouched = true;
-    showAll(rating);
-    sending = sending.then(
-      async () => (await attempt(() => rpc('Ratings/Rate', { id: row.id, rating }))) || showAll(await ratingOf(row)),
-    );
+    hasRated = true;
+    showEverywhere(row, rating);
+    sending = sending.then(async () => {
+      const isSaved = await attempt(() => rpc('Ratings/Rate', { id: row.id, rating }));
+      if (!isSaved) showEverywhere(row, await ratingOf(row));
+    });
   };
-  for (let rating = 1; rating <= STARS; rating += 1)
+
+  for (let rating = 1; rating <= STARS; rating += 1) {
     element.append(h('i', { onclick: () => rate(element.ariaValueNow === `${rating}` ? 0 : rating) }));
+  }
   element.onkeydown = (event) => {
-    const now = Number(element.ariaValueNow);
-    const wanted = { ArrowRight: now + 1, ArrowLeft: now - 1, Home: 0, End: STARS }[event.key];
+    const current = Number(element.ariaValueNow);
+    const wanted = { ArrowRight: current + 1, ArrowLeft: current - 1, Home: 0, End: STARS }[event.key];
     if (wanted === undefined || event.altKey) return;
     event.preventDefault();
     if (wanted >= 0 && wanted <= STARS) rate(wanted);
   };
+
   element.dataset.id = row.id;
   show(element, 0);
-  ratingOf(row).then((rating) => isTouched || show(element, rating));
+  ratingOf(row).then((rating) => {
+    if (!hasRated) show(element, rating);
+  });
   return element;
 }

@@ -1,4 +1,4 @@
-// The dialog in which a smart playlist is created, and its rules are edited.
+// The dialog that creates a smart playlist or edits its rules.
 
 import { randomHex } from '../../net/random.js';
 import { go } from '../../state/address.js';
@@ -13,48 +13,52 @@ import { countsDays, describeOrder, FIELDS, isGroup, newRule, OPERATORS, rulesOf
 /** @import {SmartRule, SmartRules} from '../../wire.js' */
 
 const SONGS_MAX = 100_000;
-/** The node takes deeper groups, as an import may have, but they would not fit a phone. */
+/** The node accepts deeper groups, which an import may have, but they would not fit on a phone. */
 const NEW_GROUP_DEPTH_MAX = 2;
 const MATCHES = { all: 'all of these rules', any: 'any of these rules' };
 const FIELD_LABELS = Object.fromEntries(Object.entries(FIELDS).map(([name, { label }]) => [name, label]));
 
 export const newSmartPlaylist = () => editRules({ rules: [newRule()], any: false, order: [], limit: 0 });
 
-/** Starts from the songs that a list shows. @param {import('../library/arrangement.js').Arrangement} how @param {Row} within */
-export async function saveAsSmartPlaylist(how, within) {
-  const genre = how.genre ? (await catalog('Get', { ids: [how.genre] })).rows[0] : undefined;
-  editRules(rulesOfList(how, within, genre?.title ?? ''));
+/**
+ * Opens the editor with the rules that match what a list shows.
+ * @param {import('../library/arrangement.js').Arrangement} arrangement
+ * @param {Row} within
+ */
+export async function saveAsSmartPlaylist(arrangement, within) {
+  const genres = arrangement.genre ? await catalog('Get', { ids: [arrangement.genre] }) : null;
+  const genreName = genres?.rows[0]?.title ?? '';
+  editRules(rulesOfList(arrangement, within, genreName));
 }
 
-/** Without a playlist, it creates one and opens it. @param {SmartRules} rules @param {Row} [playlist] */
+/**
+ * @param {SmartRules} rules
+ * @param {Row} [playlist] Without it, a new playlist is created and opened.
+ */
 export function editRules(rules, playlist) {
   /** @type {SmartRule} */
   const top = { field: rules.any ? 'any' : 'all', operator: '', value: '', rules: structuredClone(rules.rules) };
   const order = rules.order.join() || 'title';
+  const orderSelect = select({ ...SMART_ORDERS, [order]: describeOrder(rules.order) }, order, { name: 'order' });
+  const limitField = field('Songs at most', 'limit', {
+    type: 'number',
+    min: '1',
+    max: `${SONGS_MAX}`,
+    placeholder: 'All',
+    required: false,
+    value: `${rules.limit || ''}`,
+  });
   const fields = [
     field('Name', 'name', { maxLength: 100, value: playlist?.title ?? '' }),
-    h('div', { id: 'rules' }, group(top, 0)),
-    h(
-      'div',
-      'inline',
-      h(
-        'label',
-        'field',
-        'Order',
-        select({ ...SMART_ORDERS, [order]: describeOrder(rules.order) }, order, { name: 'order' }),
-      ),
-      field('Songs at most', 'limit', {
-        type: 'number',
-        min: '1',
-        max: `${SONGS_MAX}`,
-        placeholder: 'All',
-        required: false,
-        value: `${rules.limit || ''}`,
-      }),
-    ),
+    h('div', { id: 'rules' }, groupEditor(top, 0)),
+    h('div', 'inline', h('label', 'field', 'Order', orderSelect), limitField),
   ];
-  /** By content, so that sending the form again after a lost answer makes no second playlist. @type {Map<string, string>} */
-  const requests = new Map();
+
+  /**
+   * Request ids by content, so that submitting the form again after a lost response creates no second playlist.
+   * @type {Map<string, string>}
+   */
+  const requestIds = new Map();
   ask(playlist ? 'Edit the rules' : 'New smart playlist', playlist ? 'Save' : 'Create', fields, async (values) => {
     const content = {
       playlist: playlist?.id ?? '',
@@ -66,40 +70,55 @@ export function editRules(rules, playlist) {
         limit: Number(values.limit),
       },
     };
+
     const key = JSON.stringify(content);
-    if (!requests.has(key)) requests.set(key, randomHex(16));
-    const saved = await rpc('Playlists/SaveSmart', { ...content, request: requests.get(key) });
+    if (!requestIds.has(key)) requestIds.set(key, randomHex(16));
+    const saved = await rpc('Playlists/SaveSmart', { ...content, request: requestIds.get(key) });
+
     events.dispatchEvent(new Event('playlists'));
     if (!playlist && saved.playlist) go(pathOf(saved.playlist.row));
   });
 }
 
-/** Its controls change `rule` in place. @param {SmartRule} rule @param {number} depth @param {() => void} [remove] */
-function group(rule, depth, remove) {
+/**
+ * The editor of a group of rules. Its controls change `rule` in place.
+ * @param {SmartRule} rule
+ * @param {number} depth
+ * @param {() => void} [remove] Removes the group. The top group has none.
+ */
+function groupEditor(rule, depth, remove) {
   const match = select(MATCHES, rule.field, { className: 'match' });
   match.onchange = () => {
     rule.field = match.value;
   };
+
   const members = h('div', 'contents');
-  /** @param {SmartRule} member @returns {HTMLElement} */
+  /**
+   * @param {SmartRule} member
+   * @returns {HTMLElement}
+   */
   const show = (member) => {
-    const drop = () => {
+    const removeMember = () => {
       rule.rules.splice(rule.rules.indexOf(member), 1);
       element.remove();
       // The node refuses a group without rules.
       if (remove && rule.rules.length === 0) remove();
       else addRule.focus();
     };
-    const element = isGroup(member) ? group(member, depth + 1, drop) : condition(member, drop);
+    const element = isGroup(member)
+      ? groupEditor(member, depth + 1, removeMember)
+      : conditionEditor(member, removeMember);
     return members.appendChild(element);
   };
+  for (const member of rule.rules) show(member);
+
   const add = (/** @type {SmartRule} */ member) => {
     rule.rules.push(member);
     show(member).querySelector('select')?.focus();
   };
-  const other = () => ({ field: rule.field === 'all' ? 'any' : 'all', operator: '', value: '', rules: [newRule()] });
+  const newGroup = () => ({ field: rule.field === 'all' ? 'any' : 'all', operator: '', value: '', rules: [newRule()] });
   const addRule = button('Add a rule', () => add(newRule()), { glyph: 'add' });
-  rule.rules.forEach(show);
+
   return h(
     'div',
     { className: 'rule-group', role: 'group', ariaLabel: remove ? 'Group of rules' : 'Rules' },
@@ -109,13 +128,17 @@ function group(rule, depth, remove) {
       'div',
       'actions',
       addRule,
-      depth < NEW_GROUP_DEPTH_MAX && button('Add a group', () => add(other()), { glyph: 'add' }),
+      depth < NEW_GROUP_DEPTH_MAX && button('Add a group', () => add(newGroup()), { glyph: 'add' }),
     ),
   );
 }
 
-/** Its controls change `rule` in place. @param {SmartRule} rule @param {() => void} remove */
-function condition(rule, remove) {
+/**
+ * The editor of one rule: its field, operator and value. Its controls change `rule` in place.
+ * @param {SmartRule} rule
+ * @param {() => void} remove
+ */
+function conditionEditor(rule, remove) {
   const name = select(FIELD_LABELS, rule.field, { className: 'rule-field', ariaLabel: 'Field' });
   const comparison = h('div', 'contents');
   const value = h('div', 'rule-value');
@@ -124,6 +147,7 @@ function condition(rule, remove) {
     'quiet small',
     'A song without a BPM tag has no tempo until it has been queued and Jam has measured it.',
   );
+
   const draw = () => {
     const operator = select(OPERATORS[FIELDS[rule.field].kind], rule.operator, {
       className: 'rule-operator',
@@ -139,12 +163,15 @@ function condition(rule, remove) {
     fill(value, valueControl(rule));
     hint.hidden = rule.field !== 'tempo';
   };
+
   name.onchange = () => {
     const fresh = newRule(name.value);
-    const keepsText = [fresh, rule].every((it) => FIELDS[it.field].kind === 'text');
+    // Between two text fields, the operator and the value still make sense.
+    const keepsText = FIELDS[fresh.field].kind === 'text' && FIELDS[rule.field].kind === 'text';
     Object.assign(rule, keepsText ? { field: fresh.field } : fresh);
     draw();
   };
+
   draw();
   return h(
     'div',
@@ -160,14 +187,14 @@ function condition(rule, remove) {
 /** @param {SmartRule} rule */
 function valueControl(rule) {
   const { kind } = FIELDS[rule.field];
-  const type = kind !== 'date' ? kind : countsDays(rule) ? 'number' : 'date';
+  const type = kind === 'date' && countsDays(rule) ? 'number' : kind;
   const ariaLabel = countsDays(rule) ? 'Days' : 'Value';
   const control =
     kind === 'flag'
       ? select({ yes: 'yes', no: 'no' }, rule.value, { ariaLabel })
       : h('input', { type, ariaLabel, value: rule.value, required: true, autocomplete: 'off', dir: 'auto' });
   control.oninput = () => {
-    // A number field also takes forms such as 1e3.
+    // A number field also accepts forms such as 1e3, which this normalizes.
     rule.value = type === 'number' && control.value ? `${Number(control.value)}` : control.value.trim();
   };
   return [control, countsDays(rule) && h('span', 'quiet', 'days')];

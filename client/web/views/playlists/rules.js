@@ -1,4 +1,5 @@
-// The rules of smart playlists: their words, and the rules that stand for a list's filters. Pure.
+// The rules of smart playlists: their labels, and the rules that match a list's filters. This module has no side
+// effects.
 
 /** @import {Row} from '../../types.js' */
 /** @import {SmartRule, SmartRules} from '../../wire.js' */
@@ -26,7 +27,10 @@ export const FIELDS = {
   disc: { label: 'Disc number', kind: 'number' },
 };
 
-/** The first of each kind is its default. @type {Record<Kind, Record<string, string>>} */
+/**
+ * The labels of the operators, by the kind of field. The first of each kind is its default.
+ * @type {Record<Kind, Record<string, string>>}
+ */
 export const OPERATORS = {
   text: {
     is: 'is',
@@ -48,7 +52,10 @@ export const OPERATORS = {
   flag: { is: 'is' },
 };
 
-/** By their fields, with commas between them. @type {Record<string, string>} */
+/**
+ * The labels of the orders, keyed by their comma-separated fields. A leading `-` means descending.
+ * @type {Record<string, string>}
+ */
 export const SMART_ORDERS = {
   title: 'Title',
   artist: 'Artist',
@@ -69,10 +76,18 @@ export const SMART_ORDERS = {
   random: 'Random, anew each day',
 };
 
-/** The fields of a list's orders. @type {Record<string, string>} */
+/**
+ * The smart playlist's order for each order of a list whose name or direction differs.
+ * @type {Record<string, string>}
+ */
 const LIST_ORDERS = { name: 'title', added: '-added', plays: '-plays', played: '-played', rating: '-rating' };
 
-/** @param {string} field @param {string} operator @param {string | number} value @returns {SmartRule} */
+/**
+ * @param {string} field
+ * @param {string} operator
+ * @param {string | number} value
+ * @returns {SmartRule}
+ */
 const rule = (field, operator, value) => ({ field, operator, value: `${value}`, rules: [] });
 
 /** @param {string} field */
@@ -84,49 +99,65 @@ export function newRule(field = 'genre') {
 /** @param {SmartRule} rule */
 export const isGroup = ({ field }) => field === 'all' || field === 'any';
 
-/** Whether its value is a number of days. @param {SmartRule} rule */
+/**
+ * Whether its value is a number of days.
+ * @param {SmartRule} rule
+ */
 export const countsDays = ({ operator }) => operator.endsWith('within');
 
-/** Whether rules can stand for the songs of this row. @param {Row} within */
+/**
+ * Whether rules can describe the songs of this row.
+ * @param {Row} within
+ */
 export const hasRulesFor = ({ type, id }) => ['artist', 'genre'].includes(type) || ['library', 'likes'].includes(id);
 
 /**
- * The songs that a list shows, as rules.
- * @param {Arrangement} how
+ * The rules that match the songs that a list shows.
+ * @param {Arrangement} arrangement
  * @param {Row} within
- * @param {string} genreName Of `how.genre`.
+ * @param {string} genreName The name of `arrangement.genre`.
  * @returns {SmartRules}
  */
-export function rulesOfList(how, within, genreName) {
-  const isLiked = how.liked || within.id === 'likes';
-  const typed = how.words.split(/\s+/).filter(Boolean);
+export function rulesOfList(arrangement, within, genreName) {
+  const { genre, year_min: firstYear, year_max: lastYear, rating_min: minRating } = arrangement;
+  const isLiked = arrangement.liked || within.id === 'likes';
+
+  const rules = [];
+  if (['artist', 'genre'].includes(within.type)) rules.push(rule(within.type, 'is', within.title));
+  if (genre) rules.push(rule('genre', 'is', genreName));
+  if (firstYear) rules.push(rule('year', 'at-least', firstYear));
+  if (lastYear) rules.push(rule('year', 'at-most', lastYear));
+  if (isLiked) rules.push(rule('liked', 'is', 'yes'));
+  if (minRating) rules.push(rule('rating', 'at-least', minRating));
+
   // A filter ignores punctuation, unless it has nothing else.
+  const typed = arrangement.words.split(/\s+/).filter(Boolean);
   const words = typed.filter((word) => /[\p{L}\p{N}]/u.test(word));
-  const rules = [
-    ['artist', 'genre'].includes(within.type) ? rule(within.type, 'is', within.title) : [],
-    how.genre ? rule('genre', 'is', genreName) : [],
-    how.year_min ? rule('year', 'at-least', how.year_min) : [],
-    how.year_max ? rule('year', 'at-most', how.year_max) : [],
-    isLiked ? rule('liked', 'is', 'yes') : [],
-    how.rating_min ? rule('rating', 'at-least', how.rating_min) : [],
-    (words.length > 0 ? words : typed).map((word) => rule('text', 'contains', word)),
-  ].flat();
-  return { rules, any: false, order: orderOfList(how, within, isLiked), limit: 0 };
+  for (const word of words.length > 0 ? words : typed) rules.push(rule('text', 'contains', word));
+
+  return { rules, any: false, order: orderOfList(arrangement, within, isLiked), limit: 0 };
 }
 
-/** @param {Arrangement} how @param {Row} within @param {boolean} isLiked */
+/**
+ * @param {Arrangement} arrangement
+ * @param {Row} within
+ * @param {boolean} isLiked
+ */
 function orderOfList({ order, reverse }, within, isLiked) {
-  const byLike = (!order && within.id === 'likes') || (order === 'added' && isLiked);
-  const fields = byLike ? ['-liked'] : order ? [LIST_ORDERS[order] ?? order] : ['year', 'album'];
+  const isByLikeDate = (!order && within.id === 'likes') || (order === 'added' && isLiked);
+  let fields = ['year', 'album'];
+  if (isByLikeDate) fields = ['-liked'];
+  else if (order) fields = [LIST_ORDERS[order] ?? order];
+
   const reversed = (/** @type {string} */ field) => (field.startsWith('-') ? field.slice(1) : `-${field}`);
   return reverse && order !== 'random' ? fields.map(reversed) : fields;
 }
 
 /** @param {string[]} order */
 export function describeOrder(order) {
-  const one = (/** @type {string} */ field) => {
+  const describeField = (/** @type {string} */ field) => {
     const label = FIELDS[field.replace(/^-/, '')]?.label ?? field;
     return field.startsWith('-') ? `${label} (descending)` : label;
   };
-  return SMART_ORDERS[order.join() || 'title'] ?? order.map(one).join(', ');
+  return SMART_ORDERS[order.join() || 'title'] ?? order.map(describeField).join(', ');
 }

@@ -10,12 +10,17 @@ import { attempt, confirm, toast } from '../../ui/overlays.js';
 
 const PAGE_ROWS = 20;
 
-/** Null if no node answers, or one of an earlier release does. @param {number} offset @param {number} limit */
+/**
+ * Resolves with null if no node answers, or if the node is of an earlier release that has no trash.
+ * @param {number} offset
+ * @param {number} limit
+ */
 const listDeleted = (offset, limit) => rpc('Trash/List', { offset, limit }).catch(() => null);
 
 /** @param {Pick<Playlist, 'row' | 'visibility' | 'editors'>} playlist */
 export async function deletePlaylist({ row, visibility, editors }) {
-  const days = (await listDeleted(0, 1))?.keep_days;
+  const trash = await listDeleted(0, 1);
+  const days = trash?.keep_days;
   const isShared = visibility !== 'private' || editors.length > 0;
   const loss = isShared ? ' It then returns private, without its editors and followers.' : '';
   const about = days ? `You can restore it for ${days} days.${loss}` : 'This cannot be undone.';
@@ -30,11 +35,12 @@ export async function deletePlaylist({ row, visibility, editors }) {
   toast(`Deleted ${row.title}${warning}`, restorable && undo);
 }
 
-/** It stays empty unless there are deleted playlists. */
+/** The section with the deleted playlists. It stays empty if there are none. */
 export function recentlyDeleted() {
   const parent = h('div', 'contents');
   const rows = h('ul', { id: 'deleted-playlists' });
   const more = button('Show more', () => load(), { id: 'more-deleted' });
+
   const load = async () => {
     const offset = rows.children.length;
     const page = await listDeleted(offset, PAGE_ROWS);
@@ -43,6 +49,7 @@ export function recentlyDeleted() {
     rows.append(...page.playlists.map(deletedRow));
     fill(parent, section('Recently deleted', rows.children.length < page.total && more, rows));
   };
+
   load();
   return parent;
 }
@@ -59,6 +66,7 @@ function deletedRow({ playlist: { row, smart }, expires_unix: expires }) {
     toast(`Erased ${row.title}`);
     reload();
   };
+
   return h(
     'li',
     'row',

@@ -1,4 +1,4 @@
-// What the user has listened to: the history, and statistics with charts.
+// The user's listening history, and statistics with charts.
 
 import { rpc } from '../../state/app.js';
 import { catalog } from '../../state/catalog.js';
@@ -11,10 +11,25 @@ import { pathOf, songRow } from '../library/rows.js';
 
 /** @import {Play} from '../../types.js' */
 /** @import {PlayStats as Stats, TopRow as Top} from '../../wire.js' */
-/** @typedef {{label: string, bars: number, start: (now: Date, back: number) => Date, format: Intl.DateTimeFormatOptions}} Period */
 
-/** @param {Date} now @param {number} days */
+/**
+ * @typedef {object} Period
+ * @property {string} label
+ * @property {number} bars The number of bars in its chart.
+ * @property {(now: Date, back: number) => Date} start When the bar begins that is `back` bars before the last one.
+ * @property {Intl.DateTimeFormatOptions} format How a bar's start is labelled.
+ */
+
+const RANKING_ROWS = 5;
+
+/**
+ * @param {Date} now
+ * @param {number} days
+ */
 const daysAgo = (now, days) => new Date(now.getFullYear(), now.getMonth(), now.getDate() - days);
+
+/** @param {Date} date */
+const unixOf = (date) => date.getTime() / 1000;
 
 /** @type {Record<string, Period>} */
 const PERIODS = {
@@ -50,11 +65,16 @@ const noPlays = () =>
 /** @param {import('../../types.js').Context} context */
 export async function historyView({ signal }) {
   /** @type {import('../../types.js').Source<Play>} */
-  const source = (offset, limit) =>
-    rpc('Plays/Recent', { offset, limit }).then(({ plays, total }) => ({ rows: plays, total }));
+  const source = async (offset, limit) => {
+    const { plays, total } = await rpc('Plays/Recent', { offset, limit });
+    return { rows: plays, total };
+  };
   /** @type {import('../../types.js').Source<Play['song']>} */
-  const songs = (offset, limit) =>
-    source(offset, limit).then(({ rows, total }) => ({ rows: rows.map(({ song }) => song), total }));
+  const songs = async (offset, limit) => {
+    const { rows, total } = await source(offset, limit);
+    return { rows: rows.map(({ song }) => song), total };
+  };
+
   const list = await new VirtualList({
     signal,
     source,
@@ -69,17 +89,22 @@ export async function statsView({ id }) {
   const name = Object.hasOwn(PERIODS, id) ? id : 'week';
   const { bars, start, format } = PERIODS[name];
   const starts = Array.from({ length: bars }, (_, bar) => start(new Date(), bars - 1 - bar));
-  const stats = await rpc('Plays/Stats', { from_unix: +starts[0] / 1000 });
-  const tabs = chips(
-    Object.fromEntries(Object.entries(PERIODS).map(([key, { label }]) => [`/stats/${key}`, label])),
-    `/stats/${name}`,
-  );
+  const stats = await rpc('Plays/Stats', { from_unix: unixOf(starts[0]) });
+
+  const tabLabels = Object.fromEntries(Object.entries(PERIODS).map(([key, { label }]) => [`/stats/${key}`, label]));
+  const tabs = chips(tabLabels, `/stats/${name}`);
   if (stats.plays === 0) return h('div', 'view', heading('Statistics'), tabs, noPlays());
-  // These rows come without covers.
+
+  // The rows of artists and genres come without covers, so they are replaced with the catalog's.
   const groups = [...stats.artists, ...stats.genres];
   const { rows } = await catalog('Get', { ids: groups.map(({ row }) => row.id).filter(Boolean) });
   for (const top of groups) top.row = rows.find((row) => row.id === top.row.id) ?? top.row;
+
   const songs = stats.songs.map(({ row }) => row);
+  const songRows = stats.songs.map(({ row, plays }, index) =>
+    songRow(row, { from: { among: { title: 'Top songs', songs, index } }, detail: counted(plays, 'play') }),
+  );
+  const chart = later(() => playsChart(starts, format));
   return h(
     'div',
     'view',
@@ -90,29 +115,18 @@ export async function statsView({ id }) {
       'Listening time': duration(stats.seconds * 1000),
       'Top artist': stats.artists[0]?.row.title ?? 'None',
     }),
-    section(
-      'Plays over time',
-      null,
-      later(() => columns(starts, format)),
-    ),
+    section('Plays over time', null, chart),
     stats.months.length > 0 &&
       h('p', 'quiet small', 'Older plays are kept as monthly counts, and those months are included whole.'),
     h('div', 'pair', ranking('Top artists', stats.artists), ranking('Top genres', stats.genres)),
-    section(
-      'Top songs',
-      null,
-      h(
-        'ul',
-        '',
-        stats.songs.map(({ row, plays }, index) =>
-          songRow(row, { from: { among: { title: 'Top songs', songs, index } }, detail: counted(plays, 'play') }),
-        ),
-      ),
-    ),
+    section('Top songs', null, h('ul', '', songRows)),
   );
 }
 
-/** @param {Record<string, string>} values By label. */
+/**
+ * A row of large figures with their labels.
+ * @param {Record<string, string>} values Keyed by label.
+ */
 export const figures = (values) =>
   h(
     'div',
@@ -120,40 +134,40 @@ export const figures = (values) =>
     Object.entries(values).map(([label, value]) => lines(value, label)),
   );
 
-/** @param {number} share */
+/** @param {number} share Its length, from 0 to 1. */
 function bar(share) {
   const element = h('i', '');
   element.style.setProperty('--share', `${share}`);
   return element;
 }
 
-/** @param {Date[]} starts @param {Intl.DateTimeFormatOptions} format */
-async function columns(starts, format) {
+/**
+ * A bar chart of the plays from each start to the next.
+ * @param {Date[]} starts
+ * @param {Intl.DateTimeFormatOptions} format
+ */
+async function playsChart(starts, format) {
+  const requests = starts.map((start, index) => {
+    const next = starts[index + 1];
+    return rpc('Plays/Stats', { from_unix: unixOf(start), to_unix: next ? unixOf(next) : 0, limit: 1 });
+  });
   /** @type {Stats[]} */
-  const parts = await Promise.all(
-    starts.map((from, at) =>
-      rpc('Plays/Stats', { from_unix: +from / 1000, to_unix: +(starts[at + 1] ?? 0) / 1000, limit: 1 }),
-    ),
-  );
-  const most = Math.max(1, ...parts.map(({ plays }) => plays));
-  return h(
-    'ol',
-    'columns',
-    parts.map(({ plays }, at) =>
-      h(
-        'li',
-        '',
-        h('span', 'quiet', starts[at].toLocaleDateString(undefined, format)),
-        bar(plays / most),
-        h('span', '', `${plays}`),
-      ),
-    ),
-  );
+  const intervals = await Promise.all(requests);
+
+  const most = Math.max(1, ...intervals.map(({ plays }) => plays));
+  const columns = intervals.map(({ plays }, index) => {
+    const label = starts[index].toLocaleDateString(undefined, format);
+    return h('li', '', h('span', 'quiet', label), bar(plays / most), h('span', '', `${plays}`));
+  });
+  return h('ol', 'columns', columns);
 }
 
-/** @param {string} title @param {Top[]} tops */
+/**
+ * @param {string} title
+ * @param {Top[]} tops
+ */
 function ranking(title, tops) {
-  const rows = tops.slice(0, 5).map(({ row, plays }) => {
+  const rows = tops.slice(0, RANKING_ROWS).map(({ row, plays }) => {
     const parts = [cover(row), h('span', 'lines', h('b', '', h('bdi', '', row.title)), bar(plays / tops[0].plays))];
     return h(
       'li',

@@ -11,22 +11,29 @@ import { followCues, liveScope, markCurrent } from '../player/cues.js';
 
 /** @import {Chapter, Episode} from '../../types.js' */
 
-/** @param {Chapter} chapter @param {number} index */
+/**
+ * @param {Chapter} chapter
+ * @param {number} index
+ */
 export const chapterTitle = ({ title }, index) => title || `Chapter ${index + 1}`;
 
-/** @param {AbortSignal} signal @param {Episode} episode */
+/**
+ * @param {AbortSignal} signal
+ * @param {Episode} episode
+ */
 export function episodeDetails(signal, episode) {
   const { chapters, notes } = episode;
   const mayJump = () => (isCurrent(episode) ? deck().may('seek') : !visit.isJam && mayAdd('now'));
   const build = (/** @type {AbortSignal} */ signal) => {
-    const rows = chapters.map((chapter, at) => {
+    const rows = chapters.map((chapter, index) => {
       const onclick = () => attempt(() => playEpisode(episode, chapter.start_ms));
-      const parts = [lines(chapterTitle(chapter, at)), h('span', 'number quiet', minutes(chapter.start_ms))];
+      const parts = [lines(chapterTitle(chapter, index)), h('span', 'number quiet', minutes(chapter.start_ms))];
       return h('li', 'row', mayJump() ? h('button', { className: 'main', onclick }, parts) : parts);
     });
     if (isCurrent(episode)) followCues(signal, chapters, (first, end) => markCurrent(rows, first, end));
     return rows;
   };
+
   const key = () => [isCurrent(episode), mayJump()];
   return [
     chapters.length > 0 && section('Chapters', null, liveScope(signal, key, build, h('ol', { id: 'chapters' }))),

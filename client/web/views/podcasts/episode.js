@@ -1,4 +1,4 @@
-// An episode or a part of a book: its row, its menu and its page.
+// An episode of a podcast, or a part of an audiobook: its row, its menu and its page.
 
 import { isAlone } from '../../local/routing.js';
 import { add, mayAdd } from '../../state/adding.js';
@@ -21,17 +21,22 @@ import { remaining } from './started.js';
 
 /** @import {Episode} from '../../types.js' */
 
-/** @param {Episode} episode */
+/**
+ * The path of the show that an episode belongs to.
+ * @param {Episode} episode
+ */
 const showPath = ({ song }) => pathOf({ type: 'podcasts', id: song.album_id ?? '' });
 
 /** @param {Episode} episode */
 const published = ({ published_unix: unix }) =>
   unix > 0 && new Date(unix * 1000).toLocaleDateString(undefined, { dateStyle: 'medium' });
 
-/** @param {Episode} episode */
-const verb = (episode) => (visit.isJam ? 'Add' : episode.position_ms > 0 ? 'Resume' : 'Play');
+/** @typedef {'Play' | 'Resume' | 'Pause' | 'Add'} Action */
 
-export const missing = () =>
+/** @type {Record<Action, import('../../ui/dom.js').IconName>} */
+const GLYPHS = { Play: 'play', Resume: 'play', Pause: 'pause', Add: 'add' };
+
+export const podcastNotFound = () =>
   empty(
     'podcast',
     'This is not among your podcasts',
@@ -39,32 +44,43 @@ export const missing = () =>
     link('/podcasts', 'button primary', 'Podcasts'),
   );
 
-/** @param {MouseEvent} event @param {Episode} episode */
+/**
+ * @param {MouseEvent} event
+ * @param {Episode} episode
+ */
 export function episodeMenu(event, episode) {
   const { song, finished, position_ms: positionMs } = episode;
+  const playNow = () => (visit.isJam ? add(song, { when: 'now' }) : playEpisode(episode));
+  const playHere = () => playEpisodeHere(episode);
+  const markPlayed = () => setPosition(song.id, { position_ms: song.length_ms });
+  const markUnplayed = () => setPosition(song.id, { clear: true });
+
   event.preventDefault();
   menu(event, song.title, [
-    mayAdd('now') &&
-      !isCurrent(episode) && [
-        'play',
-        'Play now',
-        () => (visit.isJam ? add(song, { when: 'now' }) : playEpisode(episode)),
-      ],
-    !isAlone() && !isGuest() && ['podcast', 'Play on this device only', () => playEpisodeHere(episode)],
-    mayAdd('next') && ['skip', 'Play next', () => add(song, { when: 'next' })],
-    mayAdd() && ['queue', 'Add to the queue', () => add(song)],
-    !finished && ['check', 'Mark as played', () => setPosition(song.id, { position_ms: song.length_ms })],
-    (finished || positionMs > 0) && ['history', 'Mark as unplayed', () => setPosition(song.id, { clear: true })],
-    ['podcast', episode.book ? 'Go to the book' : 'Go to the podcast', () => go(showPath(episode))],
+    mayAdd('now') && !isCurrent(episode) && { glyph: 'play', label: 'Play now', run: playNow },
+    !isAlone() && !isGuest() && { glyph: 'podcast', label: 'Play on this device only', run: playHere },
+    mayAdd('next') && { glyph: 'skip', label: 'Play next', run: () => add(song, { when: 'next' }) },
+    mayAdd() && { glyph: 'queue', label: 'Add to the queue', run: () => add(song) },
+    !finished && { glyph: 'check', label: 'Mark as played', run: markPlayed },
+    (finished || positionMs > 0) && { glyph: 'history', label: 'Mark as unplayed', run: markUnplayed },
+    {
+      glyph: 'podcast',
+      label: episode.book ? 'Go to the book' : 'Go to the podcast',
+      run: () => go(showPath(episode)),
+    },
   ]);
 }
 
-/** @param {Episode} episode @param {boolean} namesShow */
+/**
+ * @param {Episode} episode
+ * @param {boolean} namesShow Whether the row names the episode's show.
+ */
 export function episodeRow(episode, namesShow) {
-  const { song, position_ms: value } = episode;
+  const { song, position_ms: positionMs } = episode;
   const more = (/** @type {MouseEvent} */ event) => episodeMenu(event, episode);
   const names = lines(song.title, remaining(episode), namesShow && song.album, published(episode));
-  if (value > 0) names.append(h('progress', { max: song.length_ms || 1, value, ariaHidden: 'true' }));
+  if (positionMs > 0) names.append(h('progress', { max: song.length_ms || 1, value: positionMs, ariaHidden: 'true' }));
+
   return h(
     'li',
     { className: episode.finished ? 'row quiet' : 'row', oncontextmenu: more },
@@ -74,19 +90,30 @@ export function episodeRow(episode, namesShow) {
   );
 }
 
-/** What a button does with an episode now, if anything. @param {Episode} episode */
+/**
+ * What an episode's button does now, or null if the user may do nothing.
+ * @param {Episode} episode
+ * @returns {Action | null}
+ */
 function actionOf(episode) {
-  if (isCurrent(episode)) return deck().may('pause') && (deck().isPlaying ? 'Pause' : 'Resume');
-  return mayAdd() && verb(episode);
+  if (isCurrent(episode)) {
+    if (!deck().may('pause')) return null;
+    return deck().isPlaying ? 'Pause' : 'Resume';
+  }
+
+  if (!mayAdd()) return null;
+  if (visit.isJam) return 'Add';
+  return episode.position_ms > 0 ? 'Resume' : 'Play';
 }
 
-/** @param {string} action */
-const glyphOf = (action) => (action === 'Pause' ? 'pause' : action === 'Add' ? 'add' : 'play');
-
 /** @param {Episode} episode */
-const act = (episode) => attempt(() => (isCurrent(episode) ? deck().toggle() : playEpisode(episode)));
+const playOrPause = (episode) => attempt(() => (isCurrent(episode) ? deck().toggle() : playEpisode(episode)));
 
-/** A row has no signal that would end a watch of its own. @type {WeakMap<Element, () => void>} */
+/**
+ * The functions that redraw the rows' buttons. They share one watch, because a row has no signal that would end its
+ * own.
+ * @type {WeakMap<Element, () => void>}
+ */
 const redraws = new WeakMap();
 watch(undefined, () => {
   for (const element of document.getElementsByClassName('episode-play')) redraws.get(element)?.();
@@ -94,7 +121,7 @@ watch(undefined, () => {
 
 /** @param {Episode} episode */
 function rowButton(episode) {
-  const element = iconButton('play', '', () => act(episode), { className: 'episode-play' });
+  const element = iconButton('play', '', () => playOrPause(episode), { className: 'episode-play' });
   const isNew = changes();
   const draw = () => {
     const action = actionOf(episode);
@@ -103,14 +130,19 @@ function rowButton(episode) {
     if (!action) return;
     element.title = `${action} ${episode.song.title}`;
     element.ariaLabel = element.title;
-    fill(element, icon(glyphOf(action)));
+    fill(element, icon(GLYPHS[action]));
   };
+
   redraws.set(element, draw);
   draw();
   return element;
 }
 
-/** The main button of a page. @param {AbortSignal} signal @param {() => Episode | null} read */
+/**
+ * The main button of a page.
+ * @param {AbortSignal} signal
+ * @param {() => Episode | null} read Returns the latest state of its episode.
+ */
 export function playButton(signal, read) {
   const label = () => {
     const episode = read();
@@ -118,27 +150,28 @@ export function playButton(signal, read) {
   };
   const press = () => {
     const episode = read();
-    if (episode) act(episode);
+    if (episode) playOrPause(episode);
   };
   return live(signal, label, () => {
     const text = label();
-    return text && button(text, press, { id: 'play-all', className: 'primary large', glyph: glyphOf(text) });
+    return text && button(text, press, { id: 'play-all', className: 'primary large', glyph: GLYPHS[text] });
   });
 }
 
 /**
- * Loads something now, and again whenever this page saves a position. If that fails, the last value stays.
+ * Loads a value now, and again whenever this page saves a position. Resolves with a getter for the latest value. If a
+ * later load fails, the last value stays.
  * @template Value
  * @param {AbortSignal} signal
  * @param {() => Promise<Value>} load
  */
 export async function withPositions(signal, load) {
   let value = await load();
-  const again = async () => {
+  const reload = async () => {
     value = await load().catch(() => value);
     changed();
   };
-  events.addEventListener('positions', again, { signal });
+  events.addEventListener('positions', reload, { signal });
   return () => value;
 }
 
@@ -146,14 +179,15 @@ export async function withPositions(signal, load) {
 export async function episodeView({ signal, id }) {
   const latest = await withPositions(signal, () => loadEpisode(id));
   const episode = latest();
-  if (!episode) return missing();
-  const left = () => remaining(latest() ?? episode);
+  if (!episode) return podcastNotFound();
+
+  const timeLeft = () => remaining(latest() ?? episode);
   const { song, book } = episode;
   const details = [song.album && link(showPath(episode), 'strong', song.album), published(episode)];
   const head = banner(
     { ...song, type: 'podcasts' },
     book ? 'Audiobook' : 'Episode',
-    [...details, live(signal, left, left, h('span', ''))],
+    [...details, live(signal, timeLeft, timeLeft, h('span', ''))],
     [playButton(signal, latest), iconButton('more', 'More', (event) => episodeMenu(event, latest() ?? episode))],
   );
   return h('div', 'view', head, episodeDetails(signal, episode));

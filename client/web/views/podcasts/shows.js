@@ -12,37 +12,56 @@ import { empty } from '../../ui/states.js';
 import { libraryTabs } from '../library/browse.js';
 import { banner } from '../library/item.js';
 import { pathOf } from '../library/rows.js';
-import { episodeRow, missing, playButton, withPositions } from './episode.js';
+import { episodeRow, playButton, podcastNotFound, withPositions } from './episode.js';
 
 /** @import {Episode, Show} from '../../types.js' */
 
-/** @param {string} id @param {number} limit @returns {Promise<{shows: Show[], episodes: Episode[], total: number}>} */
-const list = (id, limit, offset = 0) => rpc('Podcasts/List', { id, offset, limit });
+const STARTED_SHOWN = 4;
 
-/** @param {Show} show @returns {import('../../types.js').Row} */
+/**
+ * @param {string} id A show's id, `started`, or an empty string for all shows.
+ * @param {number} limit
+ * @returns {Promise<{shows: Show[], episodes: Episode[], total: number}>}
+ */
+const listEpisodes = (id, limit, offset = 0) => rpc('Podcasts/List', { id, offset, limit });
+
+/**
+ * @param {Show} show
+ * @returns {import('../../types.js').Row}
+ */
 const showRow = ({ id, title, cover }) => ({ type: 'podcasts', id, title, cover });
 
-/** One show, or without an id all of them. @param {import('../../types.js').Context} context */
+/**
+ * The page of one show, or the overview if there is no id.
+ * @param {import('../../types.js').Context} context
+ */
 export async function podcastsView({ signal, id }) {
   /** @type {Show[]} */
   let shows = [];
   /** @type {import('../../types.js').Source<Episode>} */
   const source = async (offset, limit) => {
-    const page = await list(id, limit, offset);
+    const page = await listEpisodes(id, limit, offset);
     if (offset === 0) shows = page.shows;
     return { rows: page.episodes, total: page.total };
   };
   const episodes = await new VirtualList({ signal, source, row: (episode) => episodeRow(episode, !id) }).start();
   episodes.element.id = 'episodes';
   events.addEventListener('positions', () => episodes.refresh(), { signal });
+
   if (!id) return overview(signal, shows, episodes.element);
-  return shows[0] ? h('div', 'view', await showHead(signal, shows[0]), episodes.element) : missing();
+  if (!shows[0]) return podcastNotFound();
+  const head = await showHead(signal, shows[0]);
+  return h('div', 'view', head, episodes.element);
 }
 
-/** @param {AbortSignal} signal @param {Show} show */
+/**
+ * A show's banner, with a button that plays its next episode.
+ * @param {AbortSignal} signal
+ * @param {Show} show
+ */
 async function showHead(signal, show) {
   const next = await withPositions(signal, async () => {
-    const { shows, episodes } = await list(show.id, 1);
+    const { shows, episodes } = await listEpisodes(show.id, 1);
     return shows[0]?.next ? loadEpisode(shows[0].next) : (episodes[0] ?? null);
   });
   const title = () => next()?.song.title;
@@ -54,7 +73,11 @@ async function showHead(signal, show) {
   );
 }
 
-/** @param {AbortSignal} signal @param {Show[]} shows @param {HTMLElement} episodes */
+/**
+ * @param {AbortSignal} signal
+ * @param {Show[]} shows
+ * @param {HTMLElement} episodes
+ */
 async function overview(signal, shows, episodes) {
   const head = [heading('Library', button('Add', explainAdding, { glyph: 'add' })), libraryTabs('/podcasts')];
   if (shows.length === 0) {
@@ -62,7 +85,8 @@ async function overview(signal, shows, episodes) {
     const about = 'Add them with the jam command, and listen here.';
     return h('div', 'view', head, empty('podcast', 'No podcasts or audiobooks yet', about, ...actions));
   }
-  const started = await withPositions(signal, async () => (await list('started', 4)).episodes);
+
+  const started = await withPositions(signal, async () => (await listEpisodes('started', STARTED_SHOWN)).episodes);
   const resume = () => {
     const rows = started().map((episode) => episodeRow(episode, true));
     return rows.length > 0 && section('Continue listening', null, h('ul', { id: 'started' }, rows));
@@ -79,9 +103,14 @@ async function overview(signal, shows, episodes) {
 
 /** @param {Show} show */
 function showCard(show) {
-  const state = show.unfinished === 0 ? 'Played' : show.book ? 'Audiobook' : `${show.unfinished} unplayed`;
   const row = showRow(show);
-  return h('li', 'card', link(pathOf(row), '', cover(row), lines(show.title, state, show.author)));
+  return h('li', 'card', link(pathOf(row), '', cover(row), lines(show.title, stateOf(show), show.author)));
+}
+
+/** @param {Show} show */
+function stateOf({ unfinished, book }) {
+  if (unfinished === 0) return 'Played';
+  return book ? 'Audiobook' : `${unfinished} unplayed`;
 }
 
 function explainAdding() {

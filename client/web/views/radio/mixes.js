@@ -8,7 +8,10 @@ import { hero } from '../library/item.js';
 import { loadMixes, mixRow } from '../library/mix-shelf.js';
 import { card, openMenu, songRow } from '../library/rows.js';
 
-/** One mix, or without an id all of them. @param {import('../../types.js').Context} context */
+/**
+ * The page of one mix, or the overview if there is no id.
+ * @param {import('../../types.js').Context} context
+ */
 export async function mixView({ id }) {
   const mixes = await loadMixes();
   const about = 'Mixes follow what you play and like, and the artists that you follow.';
@@ -19,8 +22,10 @@ export async function mixView({ id }) {
         : empty('radio', 'No mixes yet', about, link('/search', 'button', 'Find songs'));
     return h('div', 'view', heading('Library'), libraryTabs('/mix'), content);
   }
+
   const mix = mixes.find((mix) => mix.id === id);
   if (!mix) return empty('radio', 'You have no such mix now', about, link('/mix', 'button primary', 'Your mixes'));
+
   const row = mixRow(mix);
   const more = iconButton('more', 'More', (event) => openMenu(event, row));
   const songs = mix.songs.map((song) => songRow(song, { within: row }));

@@ -1,4 +1,4 @@
-// Songs and artists like a given one.
+// Songs and artists that are similar to a given item.
 
 import { mayAdd } from '../../state/adding.js';
 import { isGuest, rpc } from '../../state/app.js';
@@ -13,25 +13,32 @@ import { pathOf, shelf, songRow } from '../library/rows.js';
 /** @import {Row} from '../../types.js' */
 /** @import {SimilarReply as Similar} from '../../wire.js' */
 
-/** @param {string} id @param {number} limit @returns {Promise<Similar>} */
+const LIMITS = { view: 30, preview: 8, artists: 10 };
+
+/**
+ * @param {string} id
+ * @param {number} limit
+ * @returns {Promise<Similar>}
+ */
 const similar = (id, limit) => rpc('Radio/Similar', { id, limit, room: isGuest() ? visit.code : '' });
 
 /** @param {Row} row */
 export function radioButton(row, isCompact = false) {
-  const [start, id] = [() => attempt(() => startRadio(row)), 'start-radio'];
   if (!mayAdd('now')) return null;
+  const start = () => attempt(() => startRadio(row));
+  const id = 'start-radio';
   return isCompact ? iconButton('radio', 'Start radio', start, { id }) : button('Radio', start, { id, glyph: 'radio' });
 }
 
 /** @param {import('../../types.js').Context} context */
 export async function similarView({ id }) {
-  const [{ rows }, { songs, artists }] = await Promise.all([catalog('Get', { ids: [id] }), similar(id, 30)]);
+  const [{ rows }, { songs, artists }] = await Promise.all([catalog('Get', { ids: [id] }), similar(id, LIMITS.view)]);
   const [row] = rows;
   return h(
     'div',
     'view',
     heading(`More like ${row?.title ?? 'this'}`, row && songs.length > 0 && radioButton(row)),
-    shelf('Similar artists', artists.slice(0, 10)),
+    shelf('Similar artists', artists.slice(0, LIMITS.artists)),
     songList(songs) ||
       empty(
         'radio',
@@ -42,24 +49,27 @@ export async function similarView({ id }) {
   );
 }
 
-/** A few of them, for the item's own page. @param {Row} row */
+/**
+ * A few similar songs or artists, for the item's own page.
+ * @param {Row} row
+ */
 export async function similarPreview({ type, id }) {
-  const [{ songs, artists }, path] = [await similar(id, 8), pathOf({ type: 'similar', id })];
+  const { songs, artists } = await similar(id, LIMITS.preview);
+  const path = pathOf({ type: 'similar', id });
   return type === 'song' ? songList(songs, path) : shelf('Similar artists', artists, path);
 }
 
-/** @param {Similar['songs']} songs @param {string} [path] Leads to more. */
-const songList = (songs, path) =>
-  songs.length > 0 &&
-  section(
-    'Similar songs',
-    path && link(path, 'quiet small', 'Show all'),
-    h(
-      'ul',
-      { id: 'similar' },
-      songs.map(({ song, reason }, index) => {
-        const among = { title: 'Similar songs', songs: songs.map((it) => it.song), index };
-        return songRow(song, { from: { among }, detail: reason });
-      }),
-    ),
+/**
+ * @param {Similar['songs']} suggestions
+ * @param {string} [path] Where "Show all" leads.
+ */
+function songList(suggestions, path) {
+  if (suggestions.length === 0) return null;
+
+  const title = 'Similar songs';
+  const songs = suggestions.map(({ song }) => song);
+  const rows = suggestions.map(({ song, reason }, index) =>
+    songRow(song, { from: { among: { title, songs, index } }, detail: reason }),
   );
+  return section(title, path && link(path, 'quiet small', 'Show all'), h('ul', { id: 'similar' }, rows));
+}

@@ -1,4 +1,4 @@
-// Deleting uploads from the library. The node decides who may.
+// Deleting uploads from the library. The node decides who may do so.
 
 import { currentPath, go, reload } from '../../state/address.js';
 import { isGuest, rpc } from '../../state/app.js';
@@ -8,24 +8,33 @@ import { confirm, toast } from '../../ui/overlays.js';
 
 /** @import {Row} from '../../types.js' */
 
-/** The most that one listing has. */
+/** The most rows that a node lists at once. */
 const SONGS_MAX = 500;
 
 /** @param {Row} row */
 const isUpload = ({ type, id, source }) => type === 'song' && source === '' && !id.startsWith('track-');
 
-/** The uploads that a song or an album stands for. An album may also have songs of a folder. @param {Row} row @returns {Promise<Row[]>} */
+/**
+ * The uploads among the songs of a song's or an album's row. An album may also have songs from a folder.
+ * @param {Row} row
+ * @returns {Promise<Row[]>}
+ */
 export async function uploadsIn(row) {
   if (row.type !== 'album' || isGuest()) return [row].filter(isUpload);
+  // If this fails, the album's menu opens without the item that deletes its uploads.
   const listed = await catalog('List', { type: 'song', within: row.id, limit: SONGS_MAX }).catch(() => null);
   return listed?.rows.filter(isUpload) ?? [];
 }
 
-/** A menu item, if there are uploads among the songs. @param {Row[]} songs @returns {import('../../ui/overlays.js').MenuItem} */
+/**
+ * A menu item, if there are uploads among the songs.
+ * @param {Row[]} songs
+ * @returns {import('../../ui/overlays.js').MenuItem}
+ */
 export function deleteUploadsItem(songs) {
   const uploads = isGuest() ? [] : songs.filter(isUpload);
   const label = uploads.length === 1 ? 'Delete the upload' : `Delete ${counted(uploads.length, 'upload')}`;
-  return uploads.length > 0 && ['close', label, () => deleteUploads(uploads)];
+  return uploads.length > 0 && { glyph: 'close', label, run: () => deleteUploads(uploads) };
 }
 
 /** @param {Row[]} songs */
@@ -35,14 +44,26 @@ async function deleteUploads(songs) {
     'Queues and playlists keep their songs, and the uploader can still find a file until the server clears it away. ' +
     'To undo this, upload the same files again.';
   if (!(await confirm(`Delete ${name} from the library?`, about, 'Delete'))) return;
+
   await rpc('Library/Remove', { ids: songs.map(({ id }) => id) }).catch((failure) => {
     const why = 'only its uploader or an operator may delete an upload, so nothing was deleted';
     throw failure.code === 'forbidden' ? new Error(why) : failure;
   });
   toast(`Deleted ${name}`);
-  const shown = currentPath().match(/^\/(?:album|artist|song)\/(.+)/)?.[1];
-  // A deleted song keeps its id, for playlists.
-  const isGone = shown && (shown === songs[0].id || (await catalog('Get', { ids: [shown] })).rows.length === 0);
-  if (isGone) go('/library', { replace: true });
+
+  if (await isShownItemGone(songs)) go('/library', { replace: true });
   else reload();
+}
+
+/**
+ * Whether the album, artist or song whose page is open no longer exists.
+ * @param {Row[]} deleted
+ */
+async function isShownItemGone(deleted) {
+  const shownId = currentPath().match(/^\/(?:album|artist|song)\/(.+)/)?.[1];
+  if (!shownId) return false;
+  // The catalog still finds a deleted song, because it keeps its id for playlists.
+  if (shownId === deleted[0].id) return true;
+  const { rows } = await catalog('Get', { ids: [shownId] });
+  return rows.length === 0;
 }

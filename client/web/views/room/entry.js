@@ -1,4 +1,4 @@
-// The way into a room, and the page that explains why a visit has ended.
+// The page for joining a room, and the page that explains why the user is no longer in one.
 
 import { keep, recall } from '../../kept.js';
 import { BASE } from '../../net/base.js';
@@ -19,25 +19,28 @@ import { lazy } from '../lazy.js';
 
 /** @import {Failure} from '../../api.js' */
 
-/** A retry of the host's link must be the same attempt, since the link works once. */
+/** The login link of `jam host` works only once, so a retry must repeat the same attempt. */
 const hostLogin = { secret: '', attempt: randomHex(32) };
 
 /** @param {string} secret */
 const preview = async (secret) => (await nodes.post('/web/preview', { invite: secret })).invite;
 
-/** The answer for the link that the page was opened with. @type {{secret: string, invite: ReturnType<typeof preview>} | null} */
+/**
+ * The preview of the link that the page was opened with.
+ * @type {{secret: string, invite: ReturnType<typeof preview>} | null}
+ */
 let prefetched = null;
 
 export function prefetchEntry() {
   const secret = linkSecret();
   if (secret) prefetched = { secret, invite: preview(secret) };
-  // The view reports it.
+  // The view reports a failure when it awaits this promise.
   prefetched?.invite.catch(() => {});
   dialEarly(nodes.origin);
 }
 
 /**
- * The prefetched answer serves once, since a link can end.
+ * The preview of an invite. The prefetched one is used only once, since a link can expire.
  * @param {string} secret
  */
 function inviteOf(secret) {
@@ -48,54 +51,80 @@ function inviteOf(secret) {
 
 /** @param {import('../../types.js').Context} context */
 export async function entryView(context) {
-  const [code, secret] = [roomCode(context.id), linkSecret()];
+  const code = roomCode(context.id);
+  const secret = linkSecret();
   hostLogin.secret ||= linkSecret('login=');
-  if (hostLogin.secret) return landHost(code);
+  if (hostLogin.secret) return redeemHostLogin(code);
+
   const invite = secret ? await inviteOf(secret) : null;
-  const known = !invite && isAdmitted() ? (await listRooms()).find(({ room }) => room === code) : null;
-  if (known && isOwnPersonal(known)) {
+  const rooms = !invite && isAdmitted() ? await listRooms() : [];
+  const knownRoom = rooms.find(({ room }) => room === code);
+  if (knownRoom && isOwnPersonal(knownRoom)) {
     await visit.open(code);
     if (visit.room) go(currentPath(), { replace: true });
     return loading();
   }
-  const logIn = button('I have an account', async () => view.replaceWith(await (await lazy.login()).loginView()), {
-    id: 'has-account',
-    className: 'plain',
-  });
+
+  const showLogin = async () => {
+    const { loginView } = await lazy.login();
+    view.replaceWith(await loginView());
+  };
+  const logIn = button('I have an account', showLogin, { id: 'has-account', className: 'plain' });
   /** @type {HTMLElement} */
   let view;
-  if (location.hash && !invite && !known) {
-    const [title, why] = secret
-      ? ['This link has ended', 'It has expired, is used up, or was withdrawn.']
-      : ['This link is incomplete', 'A part of it is missing.'];
-    view = gate(
-      title,
-      `${why} Ask the host for a new one.`,
-      recapLink(code),
-      !hasAccount() && logIn,
-      link('/', 'button', 'Home'),
-    );
+  if (location.hash && !invite && !knownRoom) {
+    view = invalidLinkView(code, secret, logIn);
   } else if (!invite && !isAdmitted()) {
     view = gate('This room needs an invite', 'Ask somebody in the room for a link, or log in.', logIn);
   } else {
-    const host = invite?.host ?? known?.owner?.name;
-    const others = (invite?.members ?? 0) - 1;
-    const about = [
-      invite && 'You are invited.',
-      host && `${host} is hosting.`,
-      others > 0 && `${counted(others, 'other has', 'others have')} joined.`,
-      nodes.person && `You are joining as ${nodes.person.name}.`,
-    ];
-    view = gate(
-      invite?.name ?? known?.name ?? 'Join the jam',
-      about.filter(Boolean).join(' '),
-      nowPlaying(invite?.song ?? (known?.playing ? known.current : null)),
-      !invite && !known && recapLink(code),
-      entryForm(invite?.room ?? code, invite ? secret : '', invite?.role),
-      hasAccount() ? link('/', 'button plain', 'Not now') : logIn,
-    );
+    view = joinView(code, secret, invite, knownRoom, logIn);
   }
   return view;
+}
+
+/**
+ * @param {string} code
+ * @param {string} secret Empty if the link's secret is malformed.
+ * @param {HTMLElement} logIn
+ */
+function invalidLinkView(code, secret, logIn) {
+  const title = secret ? 'This link has ended' : 'This link is incomplete';
+  const reason = secret ? 'It has expired, is used up, or was withdrawn.' : 'A part of it is missing.';
+  return gate(
+    title,
+    `${reason} Ask the host for a new one.`,
+    recapLink(code),
+    !hasAccount() && logIn,
+    link('/', 'button', 'Home'),
+  );
+}
+
+/**
+ * @param {string} code
+ * @param {string} secret
+ * @param {import('../../types.js').LinkTarget | null} invite
+ * @param {import('../../types.js').RoomSummary | undefined} knownRoom Set if there is no invite and the room is in the
+ *   user's list.
+ * @param {HTMLElement} logIn
+ */
+function joinView(code, secret, invite, knownRoom, logIn) {
+  const host = invite?.host ?? knownRoom?.owner?.name;
+  const others = (invite?.members ?? 0) - 1;
+  const about = [
+    invite && 'You are invited.',
+    host && `${host} is hosting.`,
+    others > 0 && `${counted(others, 'other has', 'others have')} joined.`,
+    nodes.person && `You are joining as ${nodes.person.name}.`,
+  ];
+
+  return gate(
+    invite?.name ?? knownRoom?.name ?? 'Join the jam',
+    about.filter(Boolean).join(' '),
+    nowPlaying(invite?.song ?? (knownRoom?.playing ? knownRoom.current : null)),
+    !invite && !knownRoom && recapLink(code),
+    entryForm(invite?.room ?? code, invite ? secret : '', invite?.role),
+    hasAccount() ? link('/', 'button plain', 'Not now') : logIn,
+  );
 }
 
 /** @param {{title: string, artist: string} | null | undefined} song */
@@ -108,57 +137,67 @@ const nowPlaying = (song) =>
     h('div', 'lines', h('span', 'eyebrow', 'Now playing'), lines(song.title, song.artist)),
   );
 
-/** Appears if the room has left a recap for this person. @param {string} room */
+/**
+ * A link that stays hidden unless the room has a recap for this person.
+ * @param {string} room
+ */
 function recapLink(room) {
   const anchor = Object.assign(link(`/recap/${room}`, 'button primary', 'See the recap'), { hidden: true });
-  if (isAdmitted())
+  if (isAdmitted()) {
     rpc('Party/Recap', { room }).then(
       ({ recap }) => anchor.toggleAttribute('hidden', !recap),
+      // After a failure, the link stays hidden.
       () => {},
     );
+  }
   return anchor;
 }
 
-/** @param {string} code @param {string} secret @param {string | undefined} role */
+/**
+ * @param {string} code
+ * @param {string} secret
+ * @param {string | undefined} role
+ */
 function entryForm(code, secret, role) {
   const placeholder = guestNames.map((words) => words[Math.floor(Math.random() * words.length)]).join(' ');
-  // The view behind the form loads while the person reads and types. It reports a failure when it opens.
-  (secret && role !== 'listener' ? lazy.search() : lazy.queue()).catch(() => {});
-  /** @param {Record<string, string>} values @param {string} submitter */
+  // The view behind the form loads while the person reads and types. A failure is reported when that view opens.
+  const nextView = secret && role !== 'listener' ? lazy.search() : lazy.queue();
+  nextView.catch(() => {});
+
+  /**
+   * @param {Record<string, string>} values
+   * @param {string} submitter
+   */
   const enter = async (values, submitter) => {
-    const [name, listens] = [values.name?.trim() || placeholder, submitter !== 'as-remote'];
-    // Before anything is awaited: a browser lets sound begin only inside the tap.
+    const name = values.name?.trim() || placeholder;
+    const listens = submitter !== 'as-remote';
+    // This must come before any `await`, because a browser lets sound begin only within the tap.
     if (listens) player.listen();
     dialEarly(nodes.origin);
+
     try {
-      if (secret) await (nodes.person ? nodes.post('/web/accept', { invite: secret }) : nodes.enter(name, secret));
+      if (secret && nodes.person) await nodes.post('/web/accept', { invite: secret });
+      else if (secret) await nodes.enter(name, secret);
     } catch (failure) {
       if (!visit.room) player.stopListening();
       throw failure;
     }
+
     if ('name' in values) keep('name', name);
     if (listens) keep('listens', 'yes');
     else sound.stop();
-    await visit.open(code);
-    // For the wall. Nobody needs to know if it fails.
-    if (visit.state?.requests_closed === false) rpc('Party/React', { room: code, kind: 'hello' }).catch(() => {});
-    const part = currentPath().split('/')[3];
-    if (visit.room)
-      go(secret && visit.may('add') ? '/search' : `/j/${code}${part ? `/${part}` : ''}`, { replace: true });
+    await openRoom(code, !!secret);
   };
-  const choices = [
-    h(
-      'button',
-      { id: 'as-remote' },
-      icon('queue'),
-      role === 'listener' ? 'Join without sound' : 'Join and choose songs',
-    ),
-    h('button', { id: 'come-in' }, icon('sound'), 'Listen on this device'),
-  ];
+
+  const silentLabel = role === 'listener' ? 'Join without sound' : 'Join and choose songs';
+  const joinSilently = h('button', { id: 'as-remote' }, icon('queue'), silentLabel);
+  const listen = h('button', { id: 'come-in' }, icon('sound'), 'Listen on this device');
   // Invited guests mostly stand next to the speakers, where their phones should stay silent.
   const isSilentFirst = role === 'guest' || role === 'dj';
-  const [first, second] = isSilentFirst ? choices : choices.reverse();
+  const first = isSilentFirst ? joinSilently : listen;
+  const second = isSilentFirst ? listen : joinSilently;
   first.className = 'primary';
+
   return form(
     enter,
     !nodes.person &&
@@ -175,12 +214,33 @@ function entryForm(code, secret, role) {
   );
 }
 
-/** The one-time link of `jam host`. That machine already plays, so the page starts as a remote. @param {string} code */
-async function landHost(code) {
+/**
+ * Enters a room, and goes to the view that comes first.
+ * @param {string} code
+ * @param {boolean} isInvited
+ */
+async function openRoom(code, isInvited) {
+  await visit.open(code);
+  // The wall announces the arrival. Nobody needs to know if that fails.
+  if (visit.state?.requests_closed === false) rpc('Party/React', { room: code, kind: 'hello' }).catch(() => {});
+  if (!visit.room) return;
+
+  // The path is `/j/CODE` or `/j/CODE/PART`.
+  const part = currentPath().split('/')[3];
+  const roomPath = part ? `/j/${code}/${part}` : `/j/${code}`;
+  go(isInvited && visit.may('add') ? '/search' : roomPath, { replace: true });
+}
+
+/**
+ * Logs in with the one-time link of `jam host`. That machine already plays, so the page starts as a remote control.
+ * @param {string} code
+ */
+async function redeemHostLogin(code) {
   history.replaceState(history.state, '', location.pathname);
   const failure = await nodes
     .admit({ action: 'redeem', ...hostLogin })
     .catch((/** @type {Failure} */ caught) => caught);
+  // Unless the node has refused it, the secret is kept for a retry.
   if (failure && failure.outcome !== 'refused') throw failure;
   hostLogin.secret = '';
   if (failure && !hasAccount()) {
@@ -190,16 +250,19 @@ async function landHost(code) {
       link('/login', 'button', 'Log in with a password'),
     );
   }
+
   sound.stop();
   await visit.open(code);
   if (visit.room) reload();
   return loading();
 }
 
+/** Explains why a node has disconnected this page from its room. */
 export function endedView() {
   const { failure, code, wasInside } = /** @type {NonNullable<typeof visit.ended>} */ (visit.ended);
   visit.ended = null;
   const home = link('/', failure.code === 'room_closed' ? 'button' : 'button primary', 'Home');
+
   if (['logged_out', 'unauthenticated'].includes(failure.code)) {
     return gate(
       'You are logged out',
@@ -207,6 +270,7 @@ export function endedView() {
       button('Log in', () => location.assign(`${BASE}/login`), { className: 'primary' }),
     );
   }
+
   if (failure.code === 'room_closed') return gate('The jam is over', explain(failure), recapLink(code), home);
   const title =
     wasInside && failure.code === 'not_member' ? 'You were removed from the room' : 'You cannot enter this room';

@@ -17,9 +17,15 @@ import { inviteToJam } from '../social/invite.js';
 import { notices } from './status.js';
 
 const CHECK_WALL_MS = 20_000;
+/** A link can be valid for at most 90 days. */
 const LINK_HOURS_MAX = 2160;
+const DEFAULT_USES = 100;
+const HOUR_SECS = 3600;
 
-/** The personal room becomes an ordinary one, so the music goes on, and guests never see later listening. */
+/**
+ * Turns the personal room into an ordinary one. That way the music goes on, and guests never see what the user listens
+ * to later.
+ */
 async function startJam() {
   const room = connectedRoom();
   await room.send({ kind: 'rename', name: `${userName()}’s jam` });
@@ -28,61 +34,87 @@ async function startJam() {
   await room.send({ kind: 'configure', setting: 'personal', value: 'off' });
 }
 
-/** @param {string} role @param {number} uses @param {number} hours */
+/**
+ * Creates an invite to the current room, and shows it as a QR code and as text.
+ * @param {string} role
+ * @param {number} uses
+ * @param {number} hours
+ */
 async function inviteBox(role, uses, hours, isShared = false) {
-  const invite = await (isShared ? sharedInvite(uses, hours) : roomInvite(role, uses, hours));
+  const invite = isShared ? await sharedInvite(uses, hours) : await roomInvite(role, uses, hours);
   const about = `It lets ${counted(invite.uses, 'person', 'people')} in until ${dateTime(invite.expiresUnix)}.`;
-  return linkBox(await publicLink(`/j/${visit.code}#${invite.secret}`), about);
+  const url = await publicLink(`/j/${visit.code}#${invite.secret}`);
+  return linkBox(url, about);
 }
 
-/** Bans somebody, and shows the link that replaces theirs. Resolves with whether it was applied. @param {import('../../api.js').Person} person */
+/**
+ * Bans somebody, and shows the link that replaces theirs. Resolves with whether it was applied.
+ * @param {import('../../api.js').Person} person
+ */
 export async function banPerson({ id, name }) {
   const applied = await submit({ kind: 'member', ...(id ? { id } : { name }), change: 'ban' });
   if (!applied) return false;
+
   const closed = applied.closed_link;
   if (!closed) {
     toast(`${name} is banned. No link has changed.`);
     return true;
   }
-  const hours = Math.min(Math.max(1, Math.ceil((closed.expires_unix - Date.now() / 1000) / 3600)), LINK_HOURS_MAX);
-  // An older cluster ends only the person's own link, and does not tell its uses.
+
+  // The new link lasts as long as the old one would have.
+  const hoursLeft = Math.ceil((closed.expires_unix - Date.now() / 1000) / HOUR_SECS);
+  const hours = Math.min(Math.max(1, hoursLeft), LINK_HOURS_MAX);
+  // An older cluster ends only the person's own link, and does not report its uses.
   const isShared = closed.role === 'guest' && closed.uses > 0;
   const about = isShared
     ? 'The link that they came by and all earlier guest links no longer work. This Guest link replaces them.'
     : `The link that they came by no longer works for anybody. This ${ROLES[closed.role]} link replaces it.`;
   dialog(`${name} is banned`, () => [
     h('p', '', about),
-    later(() => inviteBox(closed.role, closed.uses || 100, hours, isShared)),
+    later(() => inviteBox(closed.role, closed.uses || DEFAULT_USES, hours, isShared)),
   ]);
   return true;
 }
 
+/** The labels of the roles that the user can invite people as: up to their own role, but never as the owner. */
+function invitableRoles() {
+  const ownRank = Object.keys(ROLES).indexOf(visit.room?.you?.role ?? '');
+  const upToOwn = Object.entries(ROLES).slice(0, ownRank + 1);
+  return Object.fromEntries(upToOwn.filter(([role]) => role !== 'owner'));
+}
+
 export async function openInvite() {
   if (!visit.isJam && visit.may('manage')) await startJam();
-  const offered = Object.entries(ROLES).slice(
-    0,
-    Math.min(3, Object.keys(ROLES).indexOf(visit.room?.you?.role ?? '') + 1),
-  );
-  const role = select(Object.fromEntries(offered), 'guest', { id: 'invite-role' });
-  const uses = select({ 1: '1', 10: '10', 100: '100', 1000: '1,000' }, '100', { id: 'invite-uses' });
+
+  const roles = invitableRoles();
+  const role = select(roles, 'guest', { id: 'invite-role' });
+  const uses = select({ 1: '1', 10: '10', 100: '100', 1000: '1,000' }, `${DEFAULT_USES}`, { id: 'invite-uses' });
   const hours = select({ 1: '1 hour', 24: '1 day', 168: '1 week', [LINK_HOURS_MAX]: '90 days' }, '24', {});
+
   const box = h('div', 'contents');
   const build = () => inviteBox(role.value, Number(uses.value), Number(hours.value));
-  role.onchange = uses.onchange = hours.onchange = () => fill(box, later(build));
-  fill(box, later(build));
-  dialog('Invite people', ({ close }) => [
-    box,
-    h(
-      'div',
-      'inline',
-      h('label', 'field', 'Role', role),
-      h('label', 'field', 'People', uses),
-      h('label', 'field', 'Valid for', hours),
-    ),
-    inviteToJam(visit.code, Object.fromEntries(offered), close),
-    offered.length > 1 &&
-      button('Set up a wall screen', () => [close(), openWall()], { id: 'open-wall', glyph: 'screen' }),
-  ]);
+  const draw = () => fill(box, later(build));
+  for (const control of [role, uses, hours]) control.onchange = draw;
+  draw();
+
+  dialog('Invite people', ({ close }) => {
+    const setUpWall = () => {
+      close();
+      openWall();
+    };
+    return [
+      box,
+      h(
+        'div',
+        'inline',
+        h('label', 'field', 'Role', role),
+        h('label', 'field', 'People', uses),
+        h('label', 'field', 'Valid for', hours),
+      ),
+      inviteToJam(visit.code, roles, close),
+      'guest' in roles && button('Set up a wall screen', setUpWall, { id: 'open-wall', glyph: 'screen' }),
+    ];
+  });
 }
 
 function openWall() {
@@ -96,6 +128,7 @@ function openWall() {
       const address = h('b', { id: 'tv-address' }, tv);
       const longLink = await linkBox(elsewhere, 'Open this on the screen. Do not give it to guests.');
       checkWall();
+
       return [
         h('p', 'quiet', 'A wall shows the music and a guest link, and controls nothing.'),
         hasAccount() && h('p', 'quiet', 'Open this address on the TV, and enter the code that it shows.', address),
@@ -112,47 +145,68 @@ const wallNotice = notices.appendChild(h('div', { id: 'wall-notice', className: 
 /** Offers to replace the link on a wall that this browser set up, once that link has ended. */
 export async function checkWall() {
   const key = visit.may('invite') && wallKey();
-  // If the check fails, the next one tells.
-  if (!key || (await wallSecret(key).catch(() => 'unknown'))) return fill(wallNotice);
+  if (!key) return fill(wallNotice);
+  // A failed check counts as a working link, and the next check tries again.
+  const isWorking = await wallSecret(key).then(Boolean, () => true);
+  if (isWorking) return fill(wallNotice);
+
   const replace = async () => {
     await wallSecret(key, true);
     fill(wallNotice);
     toast('The wall shows a new link in a few seconds');
   };
+  const forgetWall = () => {
+    keep(`wall.${visit.code}`, '');
+    fill(wallNotice);
+  };
   fill(
     wallNotice,
     h('p', { role: 'alert' }, 'The link on the wall has ended.'),
     button('Replace it', () => attempt(replace), { id: 'replace-wall-link' }),
-    iconButton('close', 'I no longer use the wall', () => [keep(`wall.${visit.code}`, ''), fill(wallNotice)]),
+    iconButton('close', 'I no longer use the wall', forgetWall),
   );
 }
 
 export function watchWall() {
-  setInterval(() => document.hidden || checkWall(), CHECK_WALL_MS);
+  setInterval(() => {
+    if (!document.hidden) checkWall();
+  }, CHECK_WALL_MS);
   events.addEventListener('room', () => visit.ready.then(checkWall));
   checkWall();
 }
 
-/** The user's open invites to a room, or those for accounts. @param {string | null} room */
+/**
+ * The user's open invites, with buttons that withdraw them.
+ * @param {string | null} room Null lists the invites for new accounts.
+ */
 export const inviteList = (room) =>
-  later(async (again) => {
+  later(async (reload) => {
     const { invites } = await nodes.post('/web/account', { action: 'invites' });
-    const rows = invites
-      // The first operator's setup code no longer works once there is an operator.
-      .filter((invite) => invite.room === room && invite.purpose !== 'claim')
-      .map(({ id, purpose, uses_left: uses, expires_unix: expires }) => {
-        const withdraw = () =>
-          attempt(() => nodes.post('/web/account', { action: 'withdraw', invite: id }).then(again).then(checkWall));
-        return h(
-          'li',
-          'row',
-          lines(
-            `${ROLES[purpose] ?? capital(purpose)} link`,
-            `${counted(uses, 'use')} left`,
-            `until ${dateTime(expires)}`,
-          ),
-          button('Withdraw', withdraw),
-        );
-      });
+    // The first operator's setup code no longer works once there is an operator.
+    const open = invites.filter((invite) => invite.room === room && invite.purpose !== 'claim');
+    const rows = open.map((invite) => inviteRow(invite, reload));
     return rows.length > 0 ? h('ul', { id: 'invites' }, rows) : h('p', 'quiet', 'You have no open links.');
   });
+
+/**
+ * @param {import('../../types.js').Invite} invite
+ * @param {() => Promise<void>} reload
+ */
+function inviteRow({ id, purpose, uses_left: uses, expires_unix: expires }, reload) {
+  const withdraw = async () => {
+    await nodes.post('/web/account', { action: 'withdraw', invite: id });
+    await reload();
+    await checkWall();
+  };
+  const names = lines(
+    `${ROLES[purpose] ?? capital(purpose)} link`,
+    `${counted(uses, 'use')} left`,
+    `until ${dateTime(expires)}`,
+  );
+  return h(
+    'li',
+    'row',
+    names,
+    button('Withdraw', () => attempt(withdraw)),
+  );
+}

@@ -1,4 +1,4 @@
-// Who is here and how well in step, the room's members, and its bans.
+// The people who are here and how well their devices are in sync, the room's members, and its bans.
 
 import { changes, nodes, watch } from '../../state/app.js';
 import { command } from '../../state/commands.js';
@@ -8,61 +8,64 @@ import { counted, ROLES } from '../../ui/format.js';
 import { confirm, menu } from '../../ui/overlays.js';
 import { later } from '../../ui/states.js';
 import { banPerson, checkWall } from './invite.js';
-import { headcount, roomTabs, stepLabel } from './status.js';
+import { headcount, roomTabs, syncLabel } from './status.js';
 
 /** @import {Person} from '../../api.js' */
+/** @typedef {Extract<import('../../wire.js').Command, {kind: 'member'}>['change']} MemberChange */
+/** @import {MenuItem} from '../../ui/overlays.js' */
 
 const OUTDATED = { state: 'out-of-step', text: 'Must upgrade', title: 'This player is too old for live sound' };
 
 /** @param {import('../../types.js').Context} context */
 export function peopleView({ signal }) {
   let reload = async () => {};
-  const members = later(async (again) => {
-    reload = again;
-    const all = await nodes.post('/web/members', { room: visit.code });
-    const bannedRow = (/** @type {Person} */ person) =>
-      h(
-        'li',
-        'row',
-        avatar(person.name),
-        lines(person.name),
-        button('Lift the ban', () => change(person, 'unban').then(again)),
-      );
-    return [
-      section(
-        'Members',
-        null,
-        h(
-          'ul',
-          { id: 'members' },
-          all.members.map((member) => memberRow(member, again)),
-        ),
-      ),
-      visit.may('manage') &&
-        all.banned.length > 0 &&
-        section('Banned', null, h('ul', { id: 'banned' }, all.banned.map(bannedRow))),
-    ];
+  const members = later((reloadMembers) => {
+    reload = reloadMembers;
+    return memberSections(reloadMembers);
   });
-  const [isNew, key] = [changes(), () => [visit.state?.members, visit.room?.you]];
+
+  const isNew = changes();
+  const key = () => [visit.state?.members, visit.room?.you];
+  // The first call only records the key, since the members are loading already.
   isNew(key());
-  watch(signal, () => isNew(key()) && visit.room && reload());
+  watch(signal, () => {
+    if (isNew(key()) && visit.room) reload();
+  });
+
   return h(
     'div',
     'view narrow',
     h('h1', 'unseen', 'People'),
     roomTabs('/people'),
-    live(signal, () => [visit.room?.here, !visit.live], here),
+    live(signal, () => [visit.room?.here, !visit.live], listenerSection),
     members,
   );
 }
 
-function here() {
+/** @param {() => Promise<void>} reload */
+async function memberSections(reload) {
+  const { members, banned } = await nodes.post('/web/members', { room: visit.code });
+  const memberRows = members.map((member) => memberRow(member, reload));
+  const bannedRow = (/** @type {Person} */ person) => {
+    const unban = () => changeMember(person, 'unban').then(reload);
+    return h('li', 'row', avatar(person.name), lines(person.name), button('Lift the ban', unban));
+  };
+
+  return [
+    section('Members', null, h('ul', { id: 'members' }, memberRows)),
+    visit.may('manage') &&
+      banned.length > 0 &&
+      section('Banned', null, h('ul', { id: 'banned' }, banned.map(bannedRow))),
+  ];
+}
+
+function listenerSection() {
   const { total = 0, listeners = [] } = visit.room?.here ?? {};
   const rows = listeners.map(({ user, device, state, bound_ns: boundNs, must_upgrade: isOutdated }) => {
-    const label = isOutdated && visit.live ? OUTDATED : stepLabel(state, boundNs);
-    const step = h('span', { className: 'state', title: label.title ?? '' }, label.text);
-    step.dataset.state = label.state;
-    return h('li', 'row', avatar(user), lines(user, device), step);
+    const label = isOutdated && visit.live ? OUTDATED : syncLabel(state, boundNs);
+    const badge = h('span', { className: 'state', title: label.title ?? '' }, label.text);
+    badge.dataset.state = label.state;
+    return h('li', 'row', avatar(user), lines(user, device), badge);
   });
   return section(
     `Here now · ${headcount()}`,
@@ -72,50 +75,69 @@ function here() {
   );
 }
 
-/** @typedef {Extract<import('../../wire.js').Command, {kind: 'member'}>['change']} MemberChange */
+/**
+ * Resolves with whether the change was applied.
+ * @param {Person} person
+ * @param {MemberChange} change
+ */
+function changeMember(person, change) {
+  if (change === 'ban') return banPerson(person);
+  return command({ kind: 'member', ...(person.id ? { id: person.id } : { name: person.name }), change });
+}
 
-/** @param {Person} person @param {MemberChange} change */
-const change = (person, change) =>
-  change === 'ban'
-    ? banPerson(person)
-    : command({ kind: 'member', ...(person.id ? { id: person.id } : { name: person.name }), change });
-
-/** @param {{person: Person, role: string}} member @param {() => unknown} reload */
-function memberRow({ person, role }, reload) {
-  const [{ name }, isYou, isOwner] = [person, visit.room?.isYou(person), visit.may('manage')];
-  /** @param {MemberChange} what @param {[title: string, about: string, verb: string]} [question] */
-  const apply = (what, question) => async () => {
-    if ((question && !(await confirm(...question))) || !(await change(person, what))) return;
-    reload();
-    checkWall();
-  };
-  /** @type {import('../../ui/overlays.js').MenuItem[]} */
-  const roles = /** @type {const} */ (['dj', 'guest', 'listener']).map(
-    (other) => isOwner && other !== role && ['artist', `Make ${ROLES[other]}`, apply(other)],
-  );
-  const ban =
-    'This also ends the link that they came by, and every guest link of the room. Members stay, and you get a new link.';
-  const open = (/** @type {MouseEvent} */ event) =>
-    menu(event, name, [
-      ...roles,
-      isOwner && [
-        'people',
-        'Hand the room over',
-        apply('owner', [`Hand the room over to ${name}?`, 'You become a DJ.', 'Hand over']),
-      ],
-      [
-        'leave',
-        'Remove from the room',
-        apply('kick', [`Remove ${name}?`, 'They can come back with a valid link.', 'Remove']),
-      ],
-      isOwner && ['warning', 'Ban', apply('ban', [`Ban ${name}?`, ban, 'Ban'])],
-    ]);
-  const mayChange = !isYou && (isOwner || (visit.may('kick') && ['guest', 'listener'].includes(role)));
+/**
+ * @param {{person: Person, role: string}} member
+ * @param {() => unknown} reload
+ */
+function memberRow(member, reload) {
+  const { person, role } = member;
+  const isYou = visit.room?.isYou(person);
+  const mayChange = !isYou && (visit.may('manage') || (visit.may('kick') && ['guest', 'listener'].includes(role)));
+  const items = memberItems(member, reload);
   return h(
     'li',
     'row',
-    avatar(name),
-    lines(name, ROLES[role], isYou && 'you'),
-    mayChange && iconButton('more', `Manage ${name}`, open),
+    avatar(person.name),
+    lines(person.name, ROLES[role], isYou && 'you'),
+    mayChange && iconButton('more', `Manage ${person.name}`, (event) => menu(event, person.name, items)),
   );
+}
+
+/**
+ * @param {{person: Person, role: string}} member
+ * @param {() => unknown} reload
+ * @returns {MenuItem[]}
+ */
+function memberItems({ person, role }, reload) {
+  const { name } = person;
+  const isOwner = visit.may('manage');
+
+  const apply = async (/** @type {MemberChange} */ change) => {
+    if (!(await changeMember(person, change))) return;
+    reload();
+    checkWall();
+  };
+  const handOver = async () => {
+    if (await confirm(`Hand the room over to ${name}?`, 'You become a DJ.', 'Hand over')) await apply('owner');
+  };
+  const kick = async () => {
+    if (await confirm(`Remove ${name}?`, 'They can come back with a valid link.', 'Remove')) await apply('kick');
+  };
+  const ban = async () => {
+    const about =
+      'This also ends the link that they came by, and every guest link of the room. ' +
+      'Members stay, and you get a new link.';
+    if (await confirm(`Ban ${name}?`, about, 'Ban')) await apply('ban');
+  };
+
+  /** @type {MenuItem[]} */
+  const roles = /** @type {const} */ (['dj', 'guest', 'listener']).map(
+    (other) => isOwner && other !== role && { glyph: 'artist', label: `Make ${ROLES[other]}`, run: () => apply(other) },
+  );
+  return [
+    ...roles,
+    isOwner && { glyph: 'people', label: 'Hand the room over', run: handOver },
+    { glyph: 'leave', label: 'Remove from the room', run: kick },
+    isOwner && { glyph: 'warning', label: 'Ban', run: ban },
+  ];
 }

@@ -1,4 +1,4 @@
-// The songs that the room has played, the latest first. It follows the room.
+// The songs that the room has played, the latest first. The list updates as the room plays on.
 
 import { changed, isGuest, nodes } from '../../state/app.js';
 import { asRow } from '../../state/catalog.js';
@@ -19,17 +19,18 @@ const loadHistory = async () => (await nodes.post('/web/queue', { room: visit.co
 /** @param {import('../../types.js').Context} context */
 export async function playedView({ signal }) {
   const list = h('ul', { id: 'played' });
-  const show = rowsIn(list);
-  let loads = 0;
+  const show = listUpdater(list);
+  let latestLoad = 0;
   const load = async () => {
-    const own = ++loads;
+    const thisLoad = ++latestLoad;
     const entries = await loadHistory();
-    if (own === loads) show(entries);
+    if (thisLoad === latestLoad) show(entries);
     changed();
   };
-  // After a failure the rows stay. The shell reports a lost connection, and its return loads them again.
+  // After a failure the old rows stay. The shell reports a lost connection, and reconnecting loads them again.
   watchOrder(signal, () => load().catch(() => {}));
   await load();
+
   const count = () => list.children.length;
   const hasRecap = () => !!visit.state?.recap_unix;
   const recap = () => hasRecap() && h('div', 'actions', link(`/recap/${visit.code}`, 'button', icon('moon'), 'Recap'));
@@ -51,9 +52,10 @@ export async function playedView({ signal }) {
 /** @param {number} count */
 function head(count) {
   if (count === 0) {
-    const onward = link('/search', 'button', 'Find songs');
-    return empty('history', 'Nothing has been played yet', 'Finished songs appear here.', onward);
+    const findSongs = link('/search', 'button', 'Find songs');
+    return empty('history', 'Nothing has been played yet', 'Finished songs appear here.', findSongs);
   }
+
   const save = () => newPlaylist({ room: visit.code, evening: true });
   return h(
     'div',
@@ -63,23 +65,34 @@ function head(count) {
   );
 }
 
-/** Returns what updates the list. Rows that stay are not touched, so they keep their focus and selection. @param {HTMLElement} list */
-function rowsIn(list) {
-  /** By entry. @type {Map<number, HTMLElement>} */
+/**
+ * Returns a function that updates the list. Rows that stay are not touched, so they keep their focus and selection.
+ * @param {HTMLElement} list
+ */
+function listUpdater(list) {
+  /** Keyed by entry number. @type {Map<number, HTMLElement>} */
   let rows = new Map();
   return (/** @type {TimedEntry[]} */ entries) => {
     const songs = entries.map((entry) => ({ ...asRow(entry), entry: entry.entry }));
     const build = (/** @type {number} */ index) =>
       songRow(songs[index], { from: { among: { title: 'Played', songs, index } }, detail: originOf(entries[index]) });
+
     const earlier = rows;
     rows = new Map(entries.map(({ entry }, index) => [entry, earlier.get(entry) ?? build(index)]));
-    for (const [entry, row] of earlier) if (!rows.has(entry)) row.remove();
-    for (const [index, row] of [...rows.values()].entries())
+
+    for (const [entry, row] of earlier) {
+      if (!rows.has(entry)) row.remove();
+    }
+    for (const [index, row] of [...rows.values()].entries()) {
       if (list.children[index] !== row) list.insertBefore(row, list.children[index] ?? null);
+    }
   };
 }
 
-/** Empty if the node does not know. @param {TimedEntry} entry */
+/**
+ * Where a played song came from, or an empty string if the node does not know.
+ * @param {TimedEntry} entry
+ */
 function originOf({ added_by: by, requested, list }) {
   if (by.id === null && ['radio', 'autoplay'].includes(by.name)) return `from ${by.name}`;
   if (!visit.isJam) return '';

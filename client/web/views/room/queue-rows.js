@@ -17,6 +17,7 @@ import { albumLink, artistLinks, openMenu } from '../library/rows.js';
 
 /** @import {Waiting} from '../../state/order.js' */
 /** @import {Heading} from '../../state/sections.js' */
+/** @import {MenuItem} from '../../ui/overlays.js' */
 /** @typedef {import('../../ui/list.js').VirtualList<Heading | Waiting>} List */
 
 /** @param {Heading} heading */
@@ -34,71 +35,132 @@ export function headingRow({ section, title, count }) {
   );
 }
 
-/** @param {List} list @param {Waiting} item @param {number} index @param {boolean} isWhole Of the order. */
+/**
+ * @param {List} list
+ * @param {Waiting} item
+ * @param {number} index
+ * @param {boolean} isWhole Whether the list shows the room's whole order, and not only its queued entries.
+ */
 export function waitingRow(list, item, index, isWhole) {
-  const [{ song, section, own }, title] = [item, titleOf(item)];
+  const { song, section, own } = item;
+  const title = titleOf(item);
   const mayRemove = item.announcement ? visit.isDj : visit.may('remove') || (own && visit.may('edit_own'));
   const mayMove = visit.may('move') && !item.announcement;
+
   const follower = () => songAt(list, index + 1);
-  const drop = () => attempt(async () => remove(item, await follower()));
-  const playNow = () => [sound.listenIfAlone(), attempt(() => play(item))];
-  const moveBefore = async (/** @type {number} */ before) =>
-    move(item, await target(list, item, before), await follower());
+  const removeSong = () => attempt(async () => remove(item, await follower()));
+  const playNow = () => {
+    sound.listenIfAlone();
+    attempt(() => play(item));
+  };
+  const moveBefore = async (/** @type {number} */ before) => {
+    const target = await moveTarget(list, item, before);
+    await move(item, target, await follower());
+  };
+
   const more = (/** @type {MouseEvent} */ event) => {
-    const uploadedAlbum = isWhole && section === 'request' && song.id.startsWith('track-') && song.album;
-    const group = item.group > 0 ? item.group_title || 'this request' : uploadedAlbum;
-    /** @type {import('../../ui/overlays.js').MenuItem[]} */
+    const group = groupTitleOf(item, isWhole);
+    /** @type {MenuItem[]} */
     const queueing = [
-      visit.isDj && ['play', 'Play now', playNow],
-      mayMove && item.at > 0 && ['skip', 'Play next', () => moveBefore(0)],
+      visit.isDj && { glyph: 'play', label: 'Play now', run: playNow },
+      mayMove && item.at > 0 && { glyph: 'skip', label: 'Play next', run: () => moveBefore(0) },
       noteItem(item),
-      mayRemove && ['close', 'Remove from the queue', drop],
-      mayRemove && group && ['close', `Remove all of ${group}`, () => removeGroup(item.row, group)],
+      mayRemove && { glyph: 'close', label: 'Remove from the queue', run: removeSong },
+      mayRemove &&
+        group && { glyph: 'close', label: `Remove all of ${group}`, run: () => removeGroup(item.row, group) },
     ];
     event.preventDefault();
     if (song.id) openMenu(event, song, { queueing });
     else menu(event, title, queueing);
   };
-  const isShared = visit.isJam && section === 'request';
-  const names = lines(
-    title,
-    (isShared || section === 'pick' || item.announcement) && h('span', 'who', own ? 'you' : item.by),
-    song.artist && h('span', 'credit', artistLinks(song)),
-  );
-  const remarks = dotted([isShared && item.after_ms !== null && h('span', 'wait', waitOf(item)), item.note]);
-  if (remarks.length > 0) names.append(h('small', { className: 'quiet', title: item.note }, remarks));
+
+  // Any move turns a pick of autoplay or the radio into a request, so a pick has only *Play next*, and no grip.
+  const hasGrip = mayMove && !(isWhole && section === 'pick');
   const row = h(
     'li',
     // Dragging a link would interrupt the swipe.
     { className: 'row', oncontextmenu: more, ondragstart: () => false },
-    h('div', 'main', cover(song), names),
+    h('div', 'main', cover(song), songLines(item)),
     h('span', 'album quiet', albumLink(song)),
     h('span', 'length quiet', minutes(song.length_ms ?? 0)),
-    h('span', 'upvotes', isShared && isWhole && !item.announcement && upvoteButton(item)),
-    mayRemove && !mayMove && iconButton('close', `Remove ${title}`, drop, { className: 'remove' }),
+    h('span', 'upvotes', isJamRequest(item) && isWhole && !item.announcement && upvoteButton(item)),
+    mayRemove && !mayMove && iconButton('close', `Remove ${title}`, removeSong, { className: 'remove' }),
     (!!song.id || mayRemove) &&
       iconButton('more', `More about ${title}`, more, { id: `more-${item.row}`, className: 'more' }),
-    // Any move makes a request of a pick, so it only has *Play next*.
-    mayMove && !(isWhole && section === 'pick') && grip(list, { index, id: `move-${item.row}`, title }, moveBefore),
+    hasGrip && grip(list, { index, id: `move-${item.row}`, title }, moveBefore),
   );
-  if (visit.isDj) row.ondblclick = (event) => /** @type {Element} */ (event.target).closest('button, a') || playNow();
-  if (mayRemove) swipe(list, index, row, drop);
+
+  if (visit.isDj) {
+    row.ondblclick = ({ target }) => {
+      if (!(/** @type {Element} */ (target).closest('button, a'))) playNow();
+    };
+  }
+  if (mayRemove) swipe(list, index, row, removeSong);
   return row;
 }
 
-/** @param {List} list @param {number} index */
+/** @param {Waiting} item */
+const isJamRequest = ({ section }) => visit.isJam && section === 'request';
+
+/**
+ * The title, the requester and the artist, and below them the waiting time and the note.
+ * @param {Waiting} item
+ */
+function songLines(item) {
+  const { song, section, own } = item;
+  const namesRequester = isJamRequest(item) || section === 'pick' || item.announcement;
+  const names = lines(
+    titleOf(item),
+    namesRequester && h('span', 'who', own ? 'you' : item.by),
+    song.artist && h('span', 'credit', artistLinks(song)),
+  );
+
+  const wait = isJamRequest(item) && item.after_ms !== null && h('span', 'wait', waitOf(item));
+  const remarks = dotted([wait, item.note]);
+  if (remarks.length > 0) names.append(h('small', { className: 'quiet', title: item.note }, remarks));
+  return names;
+}
+
+/**
+ * A name for the songs that were requested together with this one, or an empty string if there are none.
+ * @param {Waiting} item
+ * @param {boolean} isWhole
+ */
+function groupTitleOf({ song, section, group, group_title: title }, isWhole) {
+  if (group > 0) return title || 'this request';
+  const isUploadRequest = isWhole && section === 'request' && song.id.startsWith('track-');
+  return isUploadRequest ? (song.album ?? '') : '';
+}
+
+/**
+ * The song at an index, or undefined if a heading is there or the list is shorter.
+ * @param {List} list
+ * @param {number} index
+ */
 async function songAt(list, index) {
   const item = await list.at(index);
   return item && 'row' in item ? item : undefined;
 }
 
-/** Where a song goes that is dropped before an index. It can leave its section only upwards. @param {List} list @param {Waiting} item @param {number} index */
-async function target(list, item, index) {
-  const [order, before] = [await showOrder(), await list.at(index)];
-  const end = headings(order).find(({ at }) => at > item.at)?.at ?? songCount(order);
+/**
+ * The row before which a song goes when it is dropped before an index. A song can leave its section only upwards.
+ * @param {List} list
+ * @param {Waiting} item
+ * @param {number} index
+ */
+async function moveTarget(list, item, index) {
+  const order = await showOrder();
+  const before = await list.at(index);
   if (index === 0) return order.rows[0] ?? item;
-  if (!before || before.at >= end) return { row: '', at: end, section: item.section };
-  return 'row' in before ? before : ((await songAt(list, index - 1)) ?? item);
+
+  // An empty `row` stands for the end of the song's section.
+  const sectionEnd = headings(order).find(({ at }) => at > item.at)?.at ?? songCount(order);
+  if (!before || before.at >= sectionEnd) return { row: '', at: sectionEnd, section: item.section };
+  if ('row' in before) return before;
+
+  // The song was dropped before a heading.
+  const songAbove = await songAt(list, index - 1);
+  return songAbove ?? item;
 }
 
 /** @param {Waiting} item */
@@ -106,7 +168,9 @@ function upvoteButton(item) {
   const { row, own, upvotes, upvoted } = item;
   const disabled = own || !visit.may('vote');
   if (disabled && upvotes === 0) return null;
-  return button(`${upvotes || ''}`, () => attempt(() => editOrder(upvoted ? 'withdraw_upvote' : 'upvote', row)), {
+
+  const toggle = () => attempt(() => editOrder(upvoted ? 'withdraw_upvote' : 'upvote', row));
+  return button(`${upvotes || ''}`, toggle, {
     id: `upvote-${row}`,
     className: 'upvote',
     glyph: 'upvote',
@@ -116,16 +180,19 @@ function upvoteButton(item) {
   });
 }
 
-/** A note belongs to an entry. @param {Waiting} item @returns {import('../../ui/overlays.js').MenuItem} */
+/**
+ * The menu item that writes or deletes a note. Only a song that has a queue entry can have one.
+ * @param {Waiting} item
+ * @returns {MenuItem}
+ */
 function noteItem({ entry, own, note, section, song }) {
-  const write = () =>
-    ask(
-      'Note for everybody',
-      'Save',
-      [field(song.title, 'text', { value: note, maxLength: 140, required: false })],
-      ({ text }) => visit.room?.send({ kind: 'note', entry, text }),
-    );
   if (!entry || section === 'pick') return null;
-  if (own) return visit.isJam && ['edit', 'Write a note', write];
-  return visit.isDj && note && ['edit', 'Delete the note', () => command({ kind: 'note', entry, text: '' })];
+
+  const writeNote = () => {
+    const input = field(song.title, 'text', { value: note, maxLength: 140, required: false });
+    ask('Note for everybody', 'Save', [input], ({ text }) => visit.room?.send({ kind: 'note', entry, text }));
+  };
+  const deleteNote = () => command({ kind: 'note', entry, text: '' });
+  if (own) return visit.isJam && { glyph: 'edit', label: 'Write a note', run: writeNote };
+  return visit.isDj && note && { glyph: 'edit', label: 'Delete the note', run: deleteNote };
 }

@@ -1,4 +1,4 @@
-// The songs that wait.
+// The room's queue: the current song, the waiting songs, and how the room continues after them.
 
 import { go } from '../../state/address.js';
 import { changed, changes, isGuest, watch } from '../../state/app.js';
@@ -20,7 +20,7 @@ import { empty } from '../../ui/states.js';
 import { newPlaylist } from '../library/menu.js';
 import { callLastSong, openRequests } from '../party/last-song.js';
 import { headingRow, waitingRow } from './queue-rows.js';
-import { origin, roomTabs } from './status.js';
+import { roomTabs, soundOrigin } from './status.js';
 
 export { playedView } from './played.js';
 
@@ -31,13 +31,20 @@ export { playedView } from './played.js';
 const isClosed = () => !!visit.state?.requests_closed;
 
 /** @param {import('../../types.js').Context} context */
-export const queueView = async ({ signal }) =>
-  h('div', 'view', h('h1', 'unseen', 'Queue'), roomTabs(''), await queue(signal));
+export async function queueView({ signal }) {
+  const tabs = roomTabs('');
+  const content = await queue(signal);
+  return h('div', 'view', h('h1', 'unseen', 'Queue'), tabs, content);
+}
 
-/** Also the content of the side panel. @param {AbortSignal} signal */
+/**
+ * The content of the view, which the side panel shows too.
+ * @param {AbortSignal} signal
+ */
 export async function queue(signal) {
   const { list, order } = await orderList(signal);
   const upcomingCount = () => songCount(order());
+
   const head = live(
     signal,
     () => [upcomingCount(), visit.room?.you, isClosed()],
@@ -53,6 +60,7 @@ export async function queue(signal) {
     ],
     h('div', 'heading'),
   );
+
   const library = watchRoomLibrary(signal, () => [
     visit.current?.entry,
     order().radio,
@@ -64,8 +72,9 @@ export async function queue(signal) {
     () => [upcomingCount() === 0, !visit.current, library()?.autoplay, isClosed(), !visit.state?.live],
     () => upcomingCount() === 0 && nothingQueued(!!library()?.autoplay),
   );
+
   return [
-    live(signal, () => [visit.current, liveRow(), visit.isJam, visit.isPlaying, origin()], nowPlaying),
+    live(signal, () => [visit.current, liveRow(), visit.isJam, visit.isPlaying, soundOrigin()], nowPlaying),
     h(
       'section',
       '',
@@ -82,17 +91,21 @@ export async function queue(signal) {
   ];
 }
 
-/** The list, and the page of the order that it fetched last. @param {AbortSignal} signal */
+/**
+ * The virtual list, and a getter for the page of the order that it fetched last.
+ * @param {AbortSignal} signal
+ */
 async function orderList(signal) {
   /** @type {Order} */
   let order;
-  // The list rebuilds a row only when its item differs.
+  // The list rebuilds a row only when its item differs, so each item includes the other state that its row depends on.
   const context = () => [
     visit.room?.you?.may,
     visit.isJam,
     visit.state?.list?.shuffle,
     visit.state?.settings['fair-turns'],
   ];
+
   /** @type {import('./queue-rows.js').List} */
   const list = new VirtualList({
     signal,
@@ -106,10 +119,12 @@ async function orderList(signal) {
     row: (item, index) => ('row' in item ? waitingRow(list, item, index, order.isWhole) : headingRow(item)),
   });
   list.element.id = 'queue';
+
   const isNew = changes();
   watchOrder(signal, () => list.refresh());
   watch(signal, () => {
     if (isNew(context())) list.refresh();
+    // The waiting times change as the current song plays.
     for (const { element, item } of list.rows.values()) {
       const wait = element.querySelector('.wait');
       if (wait && item && 'row' in item) write(wait, waitOf(item));
@@ -122,20 +137,18 @@ async function orderList(signal) {
 function nothingQueued(hasAutoplay) {
   const stops = 'The music stops after this song.';
   if (isClosed()) return empty('moon', 'Requests are closed', visit.current ? stops : 'The evening is over.');
-  return empty(
-    'queue',
-    'Nothing is queued',
-    visit.current && !hasAutoplay && !visit.state?.live ? stops : 'Songs that are added appear here.',
-  );
+  const willStop = visit.current && !hasAutoplay && !visit.state?.live;
+  return empty('queue', 'Nothing is queued', willStop ? stops : 'Songs that are added appear here.');
 }
 
 function nowPlaying() {
   const { current } = visit;
   const row = liveRow();
   const state = visit.isPlaying ? 'Now playing' : 'Paused';
-  if (!row) return current && card(asRow(current), state, current.note || origin() || current.album);
+  if (!row) return current && card(asRow(current), state, current.note || soundOrigin() || current.album);
+
   return [
-    card(row, state, origin()),
+    card(row, state, soundOrigin()),
     current &&
       h(
         'p',
@@ -145,7 +158,11 @@ function nowPlaying() {
   ];
 }
 
-/** @param {import('../../types.js').Row} row @param {string} state @param {string} remark */
+/**
+ * @param {import('../../types.js').Row} row
+ * @param {string} state
+ * @param {string} remark
+ */
 function card(row, state, remark) {
   const root = h('div', 'now-card in-queue');
   fill(
@@ -162,6 +179,7 @@ function card(row, state, remark) {
   return root;
 }
 
+/** The station that resumes after the requests, if there is one. */
 function interruptedStation() {
   const station = visit.playing.interruptedStation;
   if (!station) return null;
@@ -173,29 +191,39 @@ function interruptedStation() {
   );
 }
 
-/** @param {MouseEvent} event @param {Order} order @param {RoomLibrary | null} library */
+/**
+ * @param {MouseEvent} event
+ * @param {Order} order
+ * @param {RoomLibrary | null} library
+ */
 function queueMenu(event, { list, can_undo_clear: canUndo }, library) {
-  const autoplay = !library?.autoplay;
+  const turnsAutoplayOn = !library?.autoplay;
+  const autoplayLabel = `Turn autoplay ${turnsAutoplayOn ? 'on' : 'off'}`;
+  const toggleAutoplay = () => changeRoom({ autoplay: turnsAutoplayOn });
+
   menu(event, 'Queue', [
-    visit.may('move') && ['shuffle', list?.shuffle ? 'Turn shuffle off' : 'Shuffle', shuffle],
-    // Its switch is at the end of the queue, which may be far away.
-    library &&
-      visit.may('manage') &&
-      !isClosed() && ['radio', `Turn autoplay ${autoplay ? 'on' : 'off'}`, () => changeRoom({ autoplay })],
-    !isGuest() && ['add', 'Save as a playlist', () => newPlaylist({ room: visit.code })],
-    visit.isDj && list && ['pause', 'End the list early', endList],
-    visit.isDj && ['close', 'Clear', clear],
-    visit.isDj && canUndo && ['history', 'Undo the last clear', undoClear],
-    visit.isJam && visit.may('manage') && ['song', 'Wish list', () => go('/wishes')],
-    visit.isDj && visit.isJam && !isClosed() && ['moon', 'Last song', callLastSong],
-    visit.isDj && isClosed() && ['add', 'Open requests again', openRequests],
+    visit.may('move') && { glyph: 'shuffle', label: list?.shuffle ? 'Turn shuffle off' : 'Shuffle', run: shuffle },
+    // Autoplay also has a switch at the end of the queue, but that may be far away.
+    library && visit.may('manage') && !isClosed() && { glyph: 'radio', label: autoplayLabel, run: toggleAutoplay },
+    !isGuest() && { glyph: 'add', label: 'Save as a playlist', run: () => newPlaylist({ room: visit.code }) },
+    visit.isDj && list && { glyph: 'pause', label: 'End the list early', run: endList },
+    visit.isDj && { glyph: 'close', label: 'Clear', run: clear },
+    visit.isDj && canUndo && { glyph: 'history', label: 'Undo the last clear', run: undoClear },
+    visit.isJam && visit.may('manage') && { glyph: 'song', label: 'Wish list', run: () => go('/wishes') },
+    visit.isDj && visit.isJam && !isClosed() && { glyph: 'moon', label: 'Last song', run: callLastSong },
+    visit.isDj && isClosed() && { glyph: 'add', label: 'Open requests again', run: openRequests },
   ]);
 }
 
-/** What the room takes songs from beyond the rows. @param {RoomLibrary | null} library @param {Order} order */
+/**
+ * Shows where the room takes its songs from once the listed rows have played.
+ * @param {RoomLibrary | null} library
+ * @param {Order} order
+ */
 function continuation(library, { isWhole, radio }) {
   if (!library || isClosed()) return null;
-  // A radio is the last cursor.
+
+  // A whole order has rows for the songs of every cursor except a radio's, which is always the last cursor.
   const unlisted = library.cursors.filter((cursor) => !isWhole || (radio && cursor === library.cursors.at(-1)));
   const cursors = unlisted.map(({ cursor, title, shuffle }) =>
     h(
@@ -205,6 +233,7 @@ function continuation(library, { isWhole, radio }) {
       visit.isDj && button('Stop', () => attempt(() => changeRoom({ stop_cursor: cursor })), { className: 'plain' }),
     ),
   );
+
   const autoplay = visit.may('manage')
     ? toggle('Autoplay when the queue ends', 'autoplay', library.autoplay, (autoplay) =>
         attempt(() => changeRoom({ autoplay })),

@@ -1,4 +1,4 @@
-// A room's name, rules and links, and the ways out of it.
+// A room's name, rules and links, and the buttons that leave or close it.
 
 import { go } from '../../state/address.js';
 import { hasAccount, nodes, rpc } from '../../state/app.js';
@@ -17,6 +17,7 @@ import { roomTabs } from './status.js';
 
 /** @import {RoomLibrary} from '../../types.js' */
 
+/** The labels of the guests' rights, by the name of their setting. */
 const GUESTS_MAY = {
   'guests-add': 'Add songs',
   'guests-add-next': 'Put a song next',
@@ -29,46 +30,46 @@ const GUESTS_MAY = {
 
 /** @param {import('../../types.js').Context} context */
 export async function settingsView({ signal }) {
-  const rename = () =>
-    ask(
-      'Rename the room',
-      'Rename',
-      [field('Name', 'name', { value: visit.state?.name, maxLength: 100 })],
-      ({ name }) => visit.room?.send({ kind: 'rename', name }),
-    );
-  const first = await rpc('Library/ShowRoom', { room: visit.code });
-  const library = watchRoomLibrary(signal, () => visit.code, first);
+  const initialLibrary = await rpc('Library/ShowRoom', { room: visit.code });
+  const latestLibrary = watchRoomLibrary(signal, () => visit.code, initialLibrary);
   const links = visit.may('invite') && section('Your links', null, inviteList(visit.code));
-  const parts = live(
-    signal,
-    () => [visit.state?.name, visit.state?.settings, visit.room?.you, library()],
-    () => [
-      h(
-        'div',
-        'row',
-        lines(visit.state?.name, `Code ${visit.code}`),
-        visit.may('manage') && button('Rename', rename, { id: 'rename-room' }),
-      ),
-      visit.may('manage') && scheduleLink(),
-      ...(visit.may('manage') ? rules(library() ?? first) : [summary(library() ?? first)]),
-      region(first.region),
+
+  const key = () => [visit.state?.name, visit.state?.settings, visit.room?.you, latestLibrary()];
+  const build = () => {
+    const library = latestLibrary() ?? initialLibrary;
+    const isOwner = visit.may('manage');
+    const names = lines(visit.state?.name, `Code ${visit.code}`);
+    return [
+      h('div', 'row', names, isOwner && button('Rename', askToRename, { id: 'rename-room' })),
+      isOwner && scheduleLink(),
+      ...(isOwner ? ruleSettings(library) : [ruleSummary(library)]),
+      regionSetting(initialLibrary.region),
       links,
-      h('div', 'actions', exits()),
-    ],
-  );
-  return h(
-    'div',
-    'view narrow',
-    h('h1', 'unseen', visit.may('manage') ? 'Room settings' : 'About the room'),
-    roomTabs('/settings'),
-    parts,
-  );
+      h('div', 'actions', exitButtons()),
+    ];
+  };
+
+  const title = visit.may('manage') ? 'Room settings' : 'About the room';
+  return h('div', 'view narrow', h('h1', 'unseen', title), roomTabs('/settings'), live(signal, key, build));
 }
 
-/** @param {string} title @param {...(HTMLElement | HTMLElement[] | false)} settings */
+function askToRename() {
+  const input = field('Name', 'name', { value: visit.state?.name, maxLength: 100 });
+  ask('Rename the room', 'Rename', [input], ({ name }) => visit.room?.send({ kind: 'rename', name }));
+}
+
+/**
+ * @param {string} title
+ * @param {...(HTMLElement | HTMLElement[] | false)} settings
+ */
 const group = (title, ...settings) => section(title, null, h('div', 'group', ...settings));
 
-/** @param {RoomLibrary} library @param {'guests_search' | 'autoplay' | 'exclude_explicit'} name @param {string} id @param {string} label */
+/**
+ * @param {RoomLibrary} library
+ * @param {'guests_search' | 'autoplay' | 'exclude_explicit'} name
+ * @param {string} id
+ * @param {string} label
+ */
 const libraryFlag = (library, name, id, label) =>
   toggle(label, id, library[name], (isOn) => attempt(() => changeRoom({ [name]: isOn })));
 
@@ -76,7 +77,7 @@ const libraryFlag = (library, name, id, label) =>
 const sourceFlags = ({ restricted_sources: sources }) =>
   sources.map((source, index) =>
     toggle(`Use the restricted source “${source.name}”`, `open-source-${index}`, source.open, (isOn) => {
-      const names = sources.filter((it) => (it === source ? isOn : it.open)).map(({ name }) => name);
+      const names = sources.filter((other) => (other === source ? isOn : other.open)).map(({ name }) => name);
       return attempt(async () => {
         await changeRoom({ open_sources: { names } });
         source.open = isOn;
@@ -84,18 +85,27 @@ const sourceFlags = ({ restricted_sources: sources }) =>
     }),
   );
 
-/** Only operators set it. @param {string} name */
-function region(name) {
+/**
+ * Shows the room's region, which only operators can change.
+ * @param {string} name
+ */
+function regionSetting(name) {
   const edit = () => editRegions({ type: 'room', id: visit.code, title: visit.state?.name ?? '', regions: [name] });
   const change = nodes.person?.kind === 'operator' && button('Change', edit, { id: 'room-region' });
   return (name || change) && group('Region', h('div', 'setting', h('span', '', name || 'None'), change));
 }
 
-/** For people who cannot change the rules: only those that affect their requests. @param {RoomLibrary} library */
-function summary(library) {
+/**
+ * For people who cannot change the rules, this lists those that affect their requests.
+ * @param {RoomLibrary} library
+ */
+function ruleSummary(library) {
   const values = visit.state?.settings ?? {};
-  const allowed = Object.entries(GUESTS_MAY).flatMap(([name, label]) => (values[name] === 'on' ? [label] : []));
+  const allowed = Object.entries(GUESTS_MAY)
+    .filter(([name]) => values[name] === 'on')
+    .map(([, label]) => label);
   if (library.guests_search) allowed.unshift('Search the library');
+
   const waitingMax = Number(values.waiting);
   const sentences = [
     allowed.length > 0 && `Guests may ${new Intl.ListFormat('en').format(allowed).toLowerCase()}.`,
@@ -105,28 +115,47 @@ function summary(library) {
     library.autoplay && 'Autoplay continues when the queue ends.',
     library.exclude_explicit && 'Songs tagged explicit are excluded.',
   ];
-  const rows = sentences.flatMap((text) => (text ? [h('p', 'setting', text)] : []));
+  const rows = sentences.filter(Boolean).map((text) => h('p', 'setting', text));
   return rows.length > 0 && group('Rules', rows);
 }
 
-/** @param {RoomLibrary} library */
-function rules(library) {
+/**
+ * Changes one of the room's settings. Resolves with whether the change was applied.
+ * @param {string} name
+ * @param {string} value
+ */
+const configure = (name, value) => command({ kind: 'configure', setting: name, value });
+
+/**
+ * The switch for a setting that is on or off.
+ * @param {string} name
+ * @param {string} label
+ */
+function flag(name, label) {
+  const checked = visit.state?.settings[name] === 'on';
+  return toggle(label, `setting-${name}`, checked, (isOn) => configure(name, isOn ? 'on' : 'off'));
+}
+
+/**
+ * The drop-down list for a setting with several values.
+ * @param {string} name
+ * @param {string} label
+ * @param {Record<string, string>} options Labels by value.
+ */
+function choice(name, label, options) {
   const values = visit.state?.settings ?? {};
-  /** @param {string} name @param {string} value */
-  const set = (name, value) => command({ kind: 'configure', setting: name, value });
-  /** @param {string} name @param {string} label */
-  const flag = (name, label) =>
-    toggle(label, `setting-${name}`, values[name] === 'on', (isOn) => set(name, isOn ? 'on' : 'off'));
-  /** @param {string} name @param {string} label @param {Record<string, string>} options */
-  const choice = (name, label, options) => {
-    const control = select({ ...options, [values[name]]: options[values[name]] ?? values[name] }, values[name], {
-      id: `setting-${name}`,
-    });
-    control.onchange = async () => {
-      if (!(await set(name, control.value))) control.value = values[name];
-    };
-    return setting(label, control);
+  const current = values[name];
+  // The current value is offered even if it is none of the usual ones.
+  const control = select({ ...options, [current]: options[current] ?? current }, current, { id: `setting-${name}` });
+  control.onchange = async () => {
+    const isApplied = await configure(name, control.value);
+    if (!isApplied) control.value = values[name];
   };
+  return setting(label, control);
+}
+
+/** @param {RoomLibrary} library */
+function ruleSettings(library) {
   return [
     group(
       'Guests may',
@@ -164,48 +193,58 @@ function rules(library) {
   ];
 }
 
-function exits() {
-  const leave = () => {
-    visit.leave();
-    go('/');
-  };
-  /** @param {[title: string, about: string, verb: string]} question @param {import('../../api.js').Command} request */
-  const end = (question, request) => async () => {
-    const { room } = visit;
-    if (!room || !(await confirm(...question))) return false;
-    visit.endsQuietly = true;
-    // The socket may end before the answer arrives.
-    const hasEnded = await attempt(() =>
-      room.send(request).catch((failure) => room.failure ?? Promise.reject(failure)),
-    );
-    visit.endsQuietly = false;
-    if (hasEnded) leave();
-    return hasEnded;
-  };
-  const close = async () => {
-    const speakers = speakersOfRoom();
-    const schedule = await scheduleOfRoom();
-    const lost = schedule ? ` So is its schedule${schedule.times.length > 0 ? ', with its weekly times' : ''}.` : '';
-    const kept = schedule ? ', with the same schedule' : '';
-    const next = speakers.length > 0 ? ` You can then start the next party on ${namesOf(speakers)}${kept}.` : '';
-    const about = `Its queue and its links are deleted for everybody.${lost}${next}`;
-    const isClosed = await end(['Close the room?', about, 'Close the room'], { kind: 'close' })();
-    if (isClosed && speakers.length > 0) attempt(() => offerNextParty(speakers, schedule));
-  };
+function exitButtons() {
+  const leave = button('Leave for now', leaveRoom, { id: 'leave', glyph: 'leave' });
+  if (visit.may('manage')) {
+    return [leave, button('Close the room', closeRoom, { id: 'close-room', className: 'danger' })];
+  }
+
   const id = visit.room?.you?.person.id;
-  return [
-    button('Leave for now', leave, { id: 'leave', glyph: 'leave' }),
-    visit.may('manage')
-      ? button('Close the room', close, { id: 'close-room', className: 'danger' })
-      : id &&
-        button(
-          'Leave for good',
-          end(['Leave for good?', 'You may need a new link to come back.', 'Leave'], {
-            kind: 'member',
-            id,
-            change: 'kick',
-          }),
-          { className: 'danger' },
-        ),
-  ];
+  return [leave, id && button('Leave for good', () => leaveForGood(id), { className: 'danger' })];
+}
+
+function leaveRoom() {
+  visit.leave();
+  go('/');
+}
+
+/** @param {string} id The user's own id. */
+async function leaveForGood(id) {
+  const { room } = visit;
+  if (!room || !(await confirm('Leave for good?', 'You may need a new link to come back.', 'Leave'))) return;
+  await leaveWith(room, { kind: 'member', id, change: 'kick' });
+}
+
+async function closeRoom() {
+  const speakers = speakersOfRoom();
+  const schedule = await scheduleOfRoom();
+  const times = schedule && schedule.times.length > 0 ? ', with its weekly times' : '';
+  const lost = schedule ? ` So is its schedule${times}.` : '';
+  const kept = schedule ? ', with the same schedule' : '';
+  const next = speakers.length > 0 ? ` You can then start the next party on ${namesOf(speakers)}${kept}.` : '';
+  const about = `Its queue and its links are deleted for everybody.${lost}${next}`;
+
+  const { room } = visit;
+  if (!room || !(await confirm('Close the room?', about, 'Close the room'))) return;
+  const isClosed = await leaveWith(room, { kind: 'close' });
+  if (isClosed && speakers.length > 0) attempt(() => offerNextParty(speakers, schedule));
+}
+
+/**
+ * Sends a command that ends the user's membership, and then leaves the room. Resolves with whether it succeeded.
+ * @param {import('../../net/room.js').Room} room
+ * @param {import('../../api.js').Command} request
+ */
+async function leaveWith(room, request) {
+  visit.endsQuietly = true;
+  const hasEnded = await attempt(() =>
+    room.send(request).catch((failure) => {
+      // The node may close the socket before the response arrives, which counts as success.
+      if (!room.failure) throw failure;
+    }),
+  );
+  visit.endsQuietly = false;
+
+  if (hasEnded) leaveRoom();
+  return hasEnded;
 }

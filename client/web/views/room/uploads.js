@@ -1,4 +1,4 @@
-// Uploads with their overall progress. They go on while the user navigates.
+// Uploads and their overall progress. They continue while the user navigates.
 
 import { attachLyrics, fittedCover } from '../../net/beside.js';
 import { upload } from '../../net/upload.js';
@@ -18,95 +18,135 @@ import { notices } from './status.js';
 
 /** @import {Found} from '../../state/folders.js' */
 
+/**
+ * @typedef {object} Progress
+ * @property {number} index The song that is being uploaded.
+ * @property {number} bytes How much of all songs has been sent.
+ * @property {boolean} [isSent] Whether the node has the whole file, and is checking it.
+ * @property {number} [percent] How far that check is.
+ */
+
 const panel = notices.appendChild(h('div', { id: 'uploads' }));
-let previous = Promise.resolve();
+/** Batches are uploaded one after the other. This settles when the last one has ended. */
+let lastBatch = Promise.resolve();
 
-addEventListener('beforeunload', (event) => panel.querySelector('progress') && event.preventDefault());
+// The browser asks before the user leaves a page with a running upload.
+addEventListener('beforeunload', (event) => {
+  if (panel.querySelector('progress')) event.preventDefault();
+});
 
-/** Asks for files or a folder to keep in the library. @param {MouseEvent} event */
+/**
+ * Asks for files or a folder to keep in the library.
+ * @param {MouseEvent} event
+ */
 export function chooseForLibrary(event) {
-  const choose = (/** @type {boolean} */ webkitdirectory) => {
-    const input = h('input', { type: 'file', multiple: true, webkitdirectory });
+  const choose = (/** @type {boolean} */ isFolder) => {
+    const input = h('input', { type: 'file', multiple: true, webkitdirectory: isFolder });
     input.onchange = () => attempt(() => uploadAll([...(input.files ?? [])], true));
     input.click();
   };
   menu(event, 'Upload to the library', [
-    ['song', 'Choose files', () => choose(false)],
-    ['album', 'Choose a folder', () => choose(true)],
+    { glyph: 'song', label: 'Choose files', run: () => choose(false) },
+    { glyph: 'album', label: 'Choose a folder', run: () => choose(true) },
   ]);
 }
 
-/** @param {(File | FileSystemEntry)[]} dropped @param {boolean} toLibrary Otherwise they are queued. */
+/**
+ * Starts to upload the songs among some files and folders. It resolves before the uploads have ended.
+ * @param {(File | FileSystemEntry)[]} dropped
+ * @param {boolean} toLibrary If false, the songs are queued in the room instead.
+ */
 export async function uploadAll(dropped, toLibrary) {
   if (!isAdmitted()) throw new Error('join a room or log in first');
   if (!toLibrary && !mayAdd()) throw new Error('you may not add songs in this room');
   const songs = await findSongs(dropped);
   if (songs.length === 0) throw new Error('there are no songs among these files');
   const room = toLibrary ? null : (await ensureRoom()).code;
-  const [life, label] = [new AbortController(), h('span', '', `${counted(songs.length, 'song')} waiting`)];
-  const bar = h('progress', {
-    ariaLabel: 'Upload',
-    value: 0,
-    max: songs.reduce((sum, { file }) => sum + file.size, 1),
-  });
-  /** @type {HTMLElement} */
-  const row = panel.appendChild(
-    h(
-      'div',
-      'notice',
-      h('span', 'lines', label, bar),
-      button('Cancel', () => [life.abort(), row.remove()]),
-    ),
-  );
-  previous = previous.then(async () => {
-    const titles = await send(songs, room, life.signal, (index, bytes, isSent, percent) => {
-      const checked = percent === undefined ? '' : ` (${percent}%)`;
-      write(
-        label,
-        `${isSent ? 'Checking' : 'Uploading'} ${index + 1} of ${songs.length}${checked}: ${songs[index].file.name}`,
-      );
-      bar.value = bytes;
-    });
-    row.remove();
+
+  const notice = progressNotice(songs);
+  lastBatch = lastBatch.then(async () => {
+    const titles = await uploadSongs(songs, room, notice.signal, notice.show);
+    notice.element.remove();
     if (titles.length === 0) return;
-    toast(
-      `Added ${titles.length === 1 ? titles[0] : counted(titles.length, 'song')}${toLibrary ? ' to the library' : ''}`,
-    );
-    if (toLibrary && /^\/(library|$)/.test(currentPath()) && !document.querySelector('dialog')) reload();
+
+    const added = titles.length === 1 ? titles[0] : counted(titles.length, 'song');
+    toast(`Added ${added}${toLibrary ? ' to the library' : ''}`);
+    const showsLibraryOrHome = /^\/(library|$)/.test(currentPath());
+    if (toLibrary && showsLibraryOrHome && !document.querySelector('dialog')) reload();
   });
 }
 
 /**
- * Resolves with the titles that were added.
+ * Adds a progress bar to the page. Its Cancel button aborts the returned signal.
  * @param {Found[]} songs
- * @param {string | null} room Null: the library.
- * @param {AbortSignal} signal
- * @param {(index: number, bytes: number, isSent?: boolean, percent?: number) => void} progress
  */
-async function send(songs, room, signal, progress) {
-  const [order, titles] = [new AlbumOrder(), /** @type {string[]} */ ([])];
-  /** By track. @type {Map<string, {folder: string, path: string}>} */
+function progressNotice(songs) {
+  const label = h('span', '', `${counted(songs.length, 'song')} waiting`);
+  // The sum starts at 1, because the maximum of a progress bar must be positive.
+  const totalBytes = songs.reduce((sum, { file }) => sum + file.size, 1);
+  const bar = h('progress', { ariaLabel: 'Upload', value: 0, max: totalBytes });
+
+  const controller = new AbortController();
+  const cancel = () => {
+    controller.abort();
+    element.remove();
+  };
+  const element = h('div', 'notice', h('span', 'lines', label, bar), button('Cancel', cancel));
+  panel.append(element);
+
+  /** @param {Progress} progress */
+  const show = ({ index, bytes, isSent, percent }) => {
+    const verb = isSent ? 'Checking' : 'Uploading';
+    const checked = percent === undefined ? '' : ` (${percent}%)`;
+    write(label, `${verb} ${index + 1} of ${songs.length}${checked}: ${songs[index].file.name}`);
+    bar.value = bytes;
+  };
+  return { element, signal: controller.signal, show };
+}
+
+/**
+ * Uploads songs, and adds them in album order. A song that fails is reported and skipped. Resolves with the titles that
+ * were added.
+ * @param {Found[]} songs
+ * @param {string | null} room Null adds them to the library.
+ * @param {AbortSignal} signal
+ * @param {(progress: Progress) => void} onProgress
+ */
+async function uploadSongs(songs, room, signal, onProgress) {
+  const order = new AlbumOrder();
+  /** @type {string[]} */
+  const titles = [];
+  /** Keyed by track. @type {Map<string, {folder: string, path: string}>} */
   const locations = new Map();
   let sentBytes = 0;
+
   for (const [index, { file, path, folder, disc, cover, lyrics }] of songs.entries()) {
-    progress(index, sentBytes);
+    onProgress({ index, bytes: sentBytes });
     /** @type {import('../../net/upload.js').Progress} */
-    const moved = (share, percent) => progress(index, sentBytes + share * file.size, share === 1, percent);
-    const song = await upload(nodes, file, moved, signal, await fittedCover(cover)).catch(
-      (failure) => void (signal.aborted || report(file.name, failure)),
-    );
+    const onFileProgress = (share, percent) =>
+      onProgress({ index, bytes: sentBytes + share * file.size, isSent: share === 1, percent });
+    const picture = await fittedCover(cover);
+    const song = await upload(nodes, file, onFileProgress, signal, picture).catch((failure) => {
+      if (!signal.aborted) report(file.name, failure);
+      return null;
+    });
     if (signal.aborted) break;
     sentBytes += file.size;
-    if (song) locations.set(song.track, { folder: path.split('/').slice(0, -1).join('/'), path });
-    if (song && lyrics) await attachLyrics(nodes, song.track, lyrics).catch((failure) => report(lyrics.name, failure));
-    const ready = [
-      ...(song ? order.push({ ...song, disc: song.disc || disc }) : []),
-      ...(songs[index + 1]?.folder === folder ? [] : order.finish()),
-    ];
+
+    const ready = [];
+    if (song) {
+      locations.set(song.track, { folder: path.split('/').slice(0, -1).join('/'), path });
+      if (lyrics) await attachLyrics(nodes, song.track, lyrics).catch((failure) => report(lyrics.name, failure));
+      ready.push(...order.push({ ...song, disc: song.disc || disc }));
+    }
+    const isLastOfFolder = songs[index + 1]?.folder !== folder;
+    if (isLastOfFolder) ready.push(...order.finish());
+
     for (const { track, title } of ready) {
       try {
-        if (room && room !== visit.code) throw new Error('you have left the room, so it was not queued');
-        await (room ? enqueue(asRow({ track, title })) : rpc('Library/Keep', { track, ...locations.get(track) }));
+        if (!room) await rpc('Library/Keep', { track, ...locations.get(track) });
+        else if (room === visit.code) await enqueue(asRow({ track, title }));
+        else throw new Error('you have left the room, so it was not queued');
         titles.push(title);
       } catch (failure) {
         report(title, failure);
@@ -116,7 +156,11 @@ async function send(songs, room, signal, progress) {
   return titles;
 }
 
-/** @param {string} name @param {unknown} failure */
+/**
+ * Shows a file's failure until the user dismisses it.
+ * @param {string} name
+ * @param {unknown} failure
+ */
 function report(name, failure) {
   const row = h('div', 'notice problem', h('p', { role: 'alert' }, h('bdi', '', name), ': ', explain(failure)));
   row.append(iconButton('close', 'Dismiss', () => row.remove()));

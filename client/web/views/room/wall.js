@@ -1,4 +1,4 @@
-// A read-only view for a TV: the song, what follows, who is here, and a guest link.
+// The wall: a read-only view for a TV, with the current song, the next songs, who is here, and a guest link.
 
 import { isOnLan } from '../../net/lan.js';
 import { linkSecret, roomCode } from '../../state/address.js';
@@ -17,68 +17,81 @@ import { wallRecap } from '../party/recap.js';
 import { wallNews } from '../party/wall-news.js';
 import { wallLyrics } from '../player/lyrics.js';
 import { timeline } from '../player/timeline.js';
-import { activity, headcount, origin } from './status.js';
+import { activity, headcount, soundOrigin } from './status.js';
 
 const CHECK_LINK_MS = 3_000;
 const NEXT_SONGS = 3;
+const AVATARS_MAX = 8;
+/** The blank video that keeps the screen on. */
+const VIDEO = { width: 16, height: 9, frameMs: 1_000 };
 
 const isOver = () => !!visit.state?.requests_closed && !visit.hasSound;
 
 /** @param {import('../../types.js').Context} context */
 export async function wallView({ signal, id }) {
   const secret = linkSecret();
-  // A member needs no invite, so if this fails the room still decides.
+  // A member needs no invite, so a failure is ignored, and the room decides when the page connects.
   if (secret && nodes.person) await nodes.post('/web/accept', { invite: secret }).catch(() => {});
   else if (secret && nodes.needsLogin) await nodes.enter('Wall screen', secret);
   await visit.open(roomCode(id), { isWall: true });
+
   const root = h('div', { id: 'wall', className: 'bare' });
   if (signal.aborted) return root;
-  const row = () => liveRow() ?? (visit.current ? asRow(visit.current) : { type: 'song', id: '', title: '' });
+  const coverKey = () => [currentRow().id, visit.live?.stream];
   fill(
     root,
     topBar(signal),
-    live(
-      signal,
-      () => [row().id, visit.live?.stream],
-      () => cover(row(), root),
-      h('div', 'art'),
-    ),
-    h(
-      'div',
-      'song',
-      text(
-        signal,
-        () => [visit.state?.requests_closed && 'Last song', liveProblem(), activity()].filter(Boolean).join(' · '),
-        h('p', { className: 'news', role: 'status' }),
-      ),
-      text(signal, () => row().title || 'Nothing is playing', h('h2', { id: 'title', dir: 'auto' })),
-      text(signal, () => row().artist, h('p', { className: 'by', dir: 'auto' })),
-      text(signal, () => [origin(), visit.playing.entry?.note].filter(Boolean).join(' · '), h('p', 'quiet')),
-      wallLyrics(signal),
-      timeline(signal),
-    ),
+    live(signal, coverKey, () => cover(currentRow(), root), h('div', 'art')),
+    currentSong(signal),
     upNext(signal),
     ...guestLink(signal, secret),
     live(signal, isOver, () => isOver() && wallRecap(), h('div', { id: 'wall-end' })),
-    ownersText(signal),
+    ownerMessage(signal),
     wallNews(signal),
     stayAwake(signal),
   );
   return root;
 }
 
-/** @param {AbortSignal} signal @param {() => string | undefined | null} read @param {HTMLElement} element */
-const text = (signal, read, element) => live(signal, read, read, element);
+/**
+ * Keeps an element's text equal to the result of `read`.
+ * @param {AbortSignal} signal
+ * @param {() => string | undefined | null} read
+ * @param {HTMLElement} element
+ */
+const liveText = (signal, read, element) => live(signal, read, read, element);
+
+/** The live sound or the current song, or a placeholder if there is neither. */
+const currentRow = () => liveRow() ?? (visit.current ? asRow(visit.current) : { type: 'song', id: '', title: '' });
+
+/** @param {AbortSignal} signal */
+function currentSong(signal) {
+  const news = () =>
+    [visit.state?.requests_closed && 'Last song', liveProblem(), activity()].filter(Boolean).join(' · ');
+  const remarks = () => [soundOrigin(), visit.playing.entry?.note].filter(Boolean).join(' · ');
+  return h(
+    'div',
+    'song',
+    liveText(signal, news, h('p', { className: 'news', role: 'status' })),
+    liveText(signal, () => currentRow().title || 'Nothing is playing', h('h2', { id: 'title', dir: 'auto' })),
+    liveText(signal, () => currentRow().artist, h('p', { className: 'by', dir: 'auto' })),
+    liveText(signal, remarks, h('p', 'quiet')),
+    wallLyrics(signal),
+    timeline(signal),
+  );
+}
 
 /** @param {AbortSignal} signal */
 function upNext(signal) {
-  const [root, isNew] = [h('ul', 'next'), changes()];
-  let loads = 0;
+  const root = h('ul', 'next');
+  const isNew = changes();
+  let latestLoad = 0;
   const load = async () => {
-    const own = ++loads;
+    const thisLoad = ++latestLoad;
     const order = await showOrder(0, NEXT_SONGS);
     const titles = order.isWhole ? headings(order) : [{ title: 'Up next', at: 0 }];
-    if (own !== loads || !isNew([order.rows, titles])) return;
+    if (thisLoad !== latestLoad || !isNew([order.rows, titles])) return;
+
     const items = order.rows.map((row) => {
       const title = titles.find(({ at }) => at === row.at)?.title;
       const names = lines(
@@ -91,21 +104,26 @@ function upNext(signal) {
     });
     fill(root, items);
   };
+
   watchOrder(signal, load);
   load();
   return root;
 }
 
-/** It stays while the wall has no connection. @param {AbortSignal} signal */
-function ownersText(signal) {
+/**
+ * The line that the owner has set for the wall. It stays while the wall has no connection.
+ * @param {AbortSignal} signal
+ */
+function ownerMessage(signal) {
   const root = h('p', { id: 'wall-text', dir: 'auto' });
-  let loads = 0;
+  let latestLoad = 0;
   const load = async () => {
-    const own = ++loads;
+    const thisLoad = ++latestLoad;
     const order = await showOrder(0, NEXT_SONGS);
     // An older node sends no text.
-    if (own === loads && order.isWhole) write(root, order.wall_text ?? '');
+    if (thisLoad === latestLoad && order.isWhole) write(root, order.wall_text ?? '');
   };
+
   watchOrder(signal, load);
   load();
   return root;
@@ -113,36 +131,50 @@ function ownersText(signal) {
 
 /** @param {AbortSignal} signal */
 function topBar(signal) {
-  const names = () => [...new Set(visit.room?.here.listeners.map(({ user }) => user))].slice(0, 8);
+  const names = () => [...new Set(visit.room?.here.listeners.map(({ user }) => user))].slice(0, AVATARS_MAX);
   const isSilent = () => ['remote', 'blocked'].includes(player.state);
+  const toggleSound = () => (isSilent() ? player.listen() : player.stopListening());
   return h(
     'div',
     'top',
-    text(signal, () => visit.state?.name, h('h1', { dir: 'auto' })),
-    live(signal, isSilent, () =>
-      button(isSilent() ? 'Play sound here' : 'Stop sound here', () =>
-        isSilent() ? player.listen() : player.stopListening(),
-      ),
-    ),
+    liveText(signal, () => visit.state?.name, h('h1', { dir: 'auto' })),
+    live(signal, isSilent, () => button(isSilent() ? 'Play sound here' : 'Stop sound here', toggleSound)),
     live(signal, names, () => names().map(avatar), h('div', 'faces')),
-    text(signal, () => `${headcount()} here`, h('span', '')),
+    liveText(signal, () => `${headcount()} here`, h('span', '')),
   );
 }
 
-/** The fragment of the link to show, or null. It never carries more than a guest's rights. @param {string} secret */
+/**
+ * The URL fragment of the guest link. It is empty if the room needs no invite, and null if no link works. It never
+ * grants more than a guest's rights.
+ * @param {string} secret The invite with which the wall was opened.
+ */
 async function guestFragment(secret) {
-  const key = location.hash.match(/&wall=([0-9a-f]{64})/)?.[1];
-  if (!key && secret && ['guest', 'listener'].includes((await preview(secret)).invite?.role ?? '')) return `#${secret}`;
-  const shared = key ?? wallKey();
-  if (shared) return wallSecret(shared).then((found) => found && `#${found}`);
+  const keyInAddress = location.hash.match(/&wall=([0-9a-f]{64})/)?.[1];
+  if (!keyInAddress && secret) {
+    const { invite } = await preview(secret);
+    if (['guest', 'listener'].includes(invite?.role ?? '')) return `#${secret}`;
+  }
+
+  const key = keyInAddress ?? wallKey();
+  if (key) {
+    const guestSecret = await wallSecret(key);
+    return guestSecret && `#${guestSecret}`;
+  }
+
   return nodes.needsLogin || visit.state?.settings.access === 'private' ? null : '';
 }
 
-/** @param {AbortSignal} signal @param {string} secret */
+/**
+ * The guest link as a QR code and as text. It is checked periodically, since it can end or be replaced.
+ * @param {AbortSignal} signal
+ * @param {string} secret
+ */
 function guestLink(signal, secret) {
   const figure = h('figure', { id: 'wall-invite' });
   const address = h('p', { id: 'wall-address' });
   let isNew = changes();
+
   const check = async () => {
     if (signal.aborted) return;
     try {
@@ -154,11 +186,12 @@ function guestLink(signal, secret) {
         fill(address, url && howToJoin(url));
       }
     } catch {
-      // The wall already shows connection trouble.
+      // The wall already shows connection trouble. Forgetting the URL makes the next check draw again.
       isNew = changes();
     }
     setTimeout(check, CHECK_LINK_MS);
   };
+
   check();
   return [figure, address];
 }
@@ -169,10 +202,13 @@ const howToJoin = (url) => [
   h('b', '', url.replace(/^http:\/\//, '')),
 ];
 
-/** Plain HTTP has no wake lock, but browsers keep the screen on for a large video that plays. @param {AbortSignal} signal */
+/**
+ * Keeps the screen on. Plain HTTP has no wake lock, but browsers also keep the screen on while a large video plays.
+ * @param {AbortSignal} signal
+ */
 function stayAwake(signal) {
   if (navigator.wakeLock) {
-    // The lock ends whenever the page is hidden, and a battery saver may refuse it.
+    // The lock ends whenever the page is hidden. A battery saver may refuse it, which the wall cannot change.
     const lock = () =>
       navigator.wakeLock.request('screen').then(
         (held) => signal.addEventListener('abort', () => held.release()),
@@ -182,9 +218,10 @@ function stayAwake(signal) {
     lock();
     return null;
   }
-  const canvas = h('canvas', { width: 16, height: 9 });
-  const pen = canvas.getContext('2d');
-  const timer = setInterval(() => pen?.fillRect(0, 0, 16, 9), 1_000);
+
+  const canvas = h('canvas', { width: VIDEO.width, height: VIDEO.height });
+  const context = canvas.getContext('2d');
+  const timer = setInterval(() => context?.fillRect(0, 0, VIDEO.width, VIDEO.height), VIDEO.frameMs);
   signal.addEventListener('abort', () => clearInterval(timer));
   return h('video', {
     srcObject: canvas.captureStream?.(),

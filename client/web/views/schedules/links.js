@@ -1,4 +1,4 @@
-// The owner's ways to the schedule: a link, and a notice in every view when a time did not fire.
+// The owner's links to the schedule: one in the room's settings, and a notice in every view after a time was missed.
 
 import { currentPath } from '../../state/address.js';
 import { changed, changes, watch } from '../../state/app.js';
@@ -15,6 +15,7 @@ export function scheduleLink() {
   return h('div', 'row', lines('Schedule', 'Alarms, opening hours, announcements'), open);
 }
 
+/** Keeps the notice about missed times current. Only the room's owner sees it. */
 export function startMissedTimes() {
   let missed = { code: '', count: 0 };
   const load = async () => {
@@ -26,8 +27,12 @@ export function startMissedTimes() {
     changed();
   };
   const isNew = changes();
-  watch(undefined, () => isNew([visit.may('manage')]) && load());
+  watch(undefined, () => {
+    if (isNew([visit.may('manage')])) load();
+  });
+  // This signal never aborts, since the notice lasts as long as the page.
   watchOrder(new AbortController().signal, load);
+
   const count = () =>
     missed.code === visit.code && visit.may('manage') && currentPath() !== path() ? missed.count : 0;
   const notice = () =>

@@ -3,13 +3,15 @@
 /** @import {HouseSpeaker} from '../../wire.js' */
 
 /**
- * Those that play this room now, or else the most likely one of the others.
- * @param {HouseSpeaker[]} house @param {string} room
+ * The speakers that play this room now, or else the one that is most likely to play.
+ * @param {HouseSpeaker[]} house
+ * @param {string} room
  */
 export function proposedSpeakers(house, room) {
-  const inRoom = house.filter((it) => it.room === room);
+  const inRoom = house.filter((speaker) => speaker.room === room);
   if (inRoom.length > 0) return inRoom;
 
-  const likely = house.find((it) => it.is_running && it.is_own) ?? house.find((it) => it.is_running) ?? house[0];
+  const running = house.filter((speaker) => speaker.is_running);
+  const likely = running.find((speaker) => speaker.is_own) ?? running[0] ?? house[0];
   return likely ? [likely] : [];
 }

@@ -1,4 +1,4 @@
-// What a room's owner sets up in advance: weekly times, announcements, and the text on the wall.
+// A room's schedule, which its owner sets up in advance: weekly times, announcements, and the text on the wall.
 
 import { upload } from '../../net/upload.js';
 import { changed, nodes, rpc } from '../../state/app.js';
@@ -10,35 +10,48 @@ import { ask, field } from '../../ui/forms.js';
 import { attempt, toast } from '../../ui/overlays.js';
 import { roomTabs } from '../room/status.js';
 import { editTime } from './time-form.js';
-import { ACTIONS, instantOf, nextOf, ownZone, warningsOf, whatOf, whenOf, willFire } from './wording.js';
+import {
+  ACTIONS,
+  describeAction,
+  describeInstant,
+  describeNext,
+  describeTime,
+  ownZone,
+  warningsOf,
+  willFire,
+} from './wording.js';
 
 /** @import {Announcement, Input, MissedTime, RoomSchedule, ScheduleReply, WeeklyTime} from '../../wire.js' */
-/** @typedef {{room: string, show: (reply: ScheduleReply) => void}} Editor */
+/** @typedef {{room: string, show: (reply: ScheduleReply) => void}} Editor `show` displays the result of an edit. */
+
+const DAY_MINUTES = 1440;
 
 /** @param {import('../../types.js').Context} context */
 export async function scheduleView({ signal }) {
   const room = visit.code;
   let schedule = await rpc('Schedule/Show', { room });
+  // This counts the updates, so that a slow refresh does not overwrite the result of a later edit.
   let version = 0;
   /** @param {RoomSchedule | null} latest */
-  const take = (latest) => {
+  const update = (latest) => {
     version += 1;
     schedule = latest ?? schedule;
     changed();
   };
   watchOrder(signal, async () => {
-    const before = version;
+    const versionBefore = version;
     // The shell already shows connection trouble.
     const latest = await rpc('Schedule/Show', { room }).catch(() => null);
-    if (before === version) take(latest);
+    if (versionBefore === version) update(latest);
   });
+
   /** @type {Editor} */
-  const editor = { room, show: (reply) => take(reply.schedule) };
+  const editor = { room, show: (reply) => update(reply.schedule) };
   const parts = () => [
-    misses(editor, schedule.misses),
-    times(editor, schedule),
-    announcements(editor, schedule.announcements),
-    wallText(editor, schedule.wall_text),
+    missesSection(editor, schedule.misses),
+    timesSection(editor, schedule),
+    announcementsSection(editor, schedule.announcements),
+    wallTextSection(editor, schedule.wall_text),
   ];
   return h(
     'div',
@@ -49,119 +62,154 @@ export async function scheduleView({ signal }) {
   );
 }
 
-/** @param {Editor} editor @param {MissedTime[]} all */
-function misses({ room, show }, all) {
-  const through = all.at(-1)?.number;
-  if (!through) return null;
-  const dismiss = () => attempt(() => rpc('Schedule/Dismiss', { room, through }).then(show));
-  const rows = [...all].reverse().map(({ action, due_unix: due, partly, reason }) => {
-    const title = `${instantOf(due)}: ${ACTIONS[action] ?? action}`;
+/**
+ * @param {Editor} editor
+ * @param {MissedTime[]} misses
+ */
+function missesSection({ room, show }, misses) {
+  const lastNumber = misses.at(-1)?.number;
+  if (!lastNumber) return null;
+
+  const dismiss = () => attempt(() => rpc('Schedule/Dismiss', { room, through: lastNumber }).then(show));
+  const rows = [...misses].reverse().map(({ action, due_unix: due, partly, reason }) => {
+    const title = `${describeInstant(due)}: ${ACTIONS[action] ?? action}`;
     return h('li', 'row', lines(title, partly ? 'Only in part' : 'Did not happen', capital(reason)));
   });
   return section('Missed', button('Dismiss', dismiss, { id: 'dismiss-misses' }), h('ul', { id: 'misses' }, rows));
 }
 
-/** @param {Editor} editor @param {RoomSchedule} schedule */
-function times({ room, show }, schedule) {
-  const all = schedule.times;
-  const save = (/** @type {Input<WeeklyTime>} */ time) => rpc('Schedule/SaveTime', { room, time }).then(show);
-  const row = (/** @type {WeeklyTime} */ time) => {
-    const { id, off, zone } = time;
-    const name = whenOf(time);
-    const remove = async () => {
-      show(await rpc('Schedule/Remove', { room, id }));
-      toast(`Removed ${name}`, () => save({ ...time, id: 0 }));
-    };
-    const box = h('input', { type: 'checkbox', role: 'switch', id: `time-${id}`, ariaLabel: name, checked: !off });
-    box.onchange = async () => {
-      if (!(await attempt(() => save({ ...time, off: !off })))) box.checked = !off;
-    };
-    const next = willFire(time, schedule) && nextOf(time);
-    const about = lines(name, whatOf(time), ...warningsOf(time, schedule), zone !== ownZone() && zone, next);
-    const edit = () => attempt(() => editTime(time, save));
-    return h(
-      'li',
-      'row',
-      h('button', { type: 'button', className: 'main', id: `edit-${id}`, onclick: edit }, about),
-      box,
-      iconButton('close', `Remove ${name}`, () => attempt(remove)),
-    );
-  };
-  const sorted = [...all].sort((one, other) => one.minute - other.minute);
+/**
+ * @param {Editor} editor
+ * @param {Input<WeeklyTime>} time An id of 0 adds a new time.
+ */
+const saveTime = ({ room, show }, time) => rpc('Schedule/SaveTime', { room, time }).then(show);
+
+/**
+ * @param {Editor} editor
+ * @param {RoomSchedule} schedule
+ */
+function timesSection(editor, schedule) {
+  const sorted = [...schedule.times].sort((a, b) => a.minute - b.minute);
+  const rows = sorted.map((time) => timeRow(editor, schedule, time));
+  const add = () => attempt(() => editTime(null, (time) => saveTime(editor, time)));
   return section(
     'Weekly times',
-    button('Add', () => attempt(() => editTime(null, save)), { id: 'add-time', glyph: 'add', ariaLabel: 'Add a time' }),
-    all.length > 0
-      ? h('ul', { id: 'times' }, sorted.map(row))
+    button('Add', add, { id: 'add-time', glyph: 'add', ariaLabel: 'Add a time' }),
+    rows.length > 0
+      ? h('ul', { id: 'times' }, rows)
       : h('p', 'quiet', 'Wake up to a playlist, or open and close the room at the same hours each week.'),
   );
 }
 
-/** @param {Editor} editor @param {Announcement[]} all */
-function announcements(editor, all) {
-  const { room, show } = editor;
-  const row = (/** @type {Announcement} */ clip) => {
-    const { id, track, title, every_minutes: every } = clip;
-    const play = async () => {
-      show(await rpc('Schedule/Announce', { room, track, next: true }));
-      toast(`${title} is next`);
-    };
-    const remove = async () => {
-      show(await rpc('Schedule/Remove', { room, id }));
-      toast(`Removed ${title}`, () =>
-        rpc('Schedule/Announce', { room, track, title, every_minutes: every }).then(show),
-      );
-    };
-    const when = every > 0 ? `Every ${counted(every, 'minute')}` : 'On request';
-    const about = lines(title, when, minutes(clip.length_ms), clip.lost && 'Its clip is lost; add the file again');
-    const edit = () => editAnnouncement(editor, clip);
-    return h(
-      'li',
-      'row',
-      h('button', { type: 'button', className: 'main', id: `edit-${id}`, onclick: edit }, about),
-      button('Play next', () => attempt(play), { id: `announce-${id}`, ariaLabel: `Play next: ${title}` }),
-      iconButton('close', `Remove ${title}`, () => attempt(remove)),
-    );
+/**
+ * @param {Editor} editor
+ * @param {RoomSchedule} schedule
+ * @param {WeeklyTime} time
+ */
+function timeRow(editor, schedule, time) {
+  const { id, off, zone } = time;
+  const name = describeTime(time);
+  const edit = () => attempt(() => editTime(time, (edited) => saveTime(editor, edited)));
+  const remove = async () => {
+    const reply = await rpc('Schedule/Remove', { room: editor.room, id });
+    editor.show(reply);
+    toast(`Removed ${name}`, () => saveTime(editor, { ...time, id: 0 }));
   };
-  const more = { id: 'add-announcement', ariaLabel: 'Add an announcement' };
+
+  const box = h('input', { type: 'checkbox', role: 'switch', id: `time-${id}`, ariaLabel: name, checked: !off });
+  box.onchange = async () => {
+    const isSaved = await attempt(() => saveTime(editor, { ...time, off: !off }));
+    if (!isSaved) box.checked = !off;
+  };
+
+  const next = willFire(time, schedule) && describeNext(time);
+  const about = lines(name, describeAction(time), ...warningsOf(time, schedule), zone !== ownZone() && zone, next);
+  return h(
+    'li',
+    'row',
+    h('button', { type: 'button', className: 'main', id: `edit-${id}`, onclick: edit }, about),
+    box,
+    iconButton('close', `Remove ${name}`, () => attempt(remove)),
+  );
+}
+
+/**
+ * @param {Editor} editor
+ * @param {Announcement[]} announcements
+ */
+function announcementsSection(editor, announcements) {
+  const rows = announcements.map((announcement) => announcementRow(editor, announcement));
+  const add = () => editAnnouncement(editor, null);
   return section(
     'Announcements',
-    button('Add', () => editAnnouncement(editor, null), { ...more, glyph: 'add' }),
-    all.length > 0
-      ? h('ul', { id: 'announcements' }, all.map(row))
+    button('Add', add, { id: 'add-announcement', ariaLabel: 'Add an announcement', glyph: 'add' }),
+    rows.length > 0
+      ? h('ul', { id: 'announcements' }, rows)
       : h('p', 'quiet', 'A short clip that plays between songs. Guests cannot skip it.'),
   );
 }
 
-/** @param {Editor} editor @param {Announcement | null} known */
-function editAnnouncement({ room, show }, known) {
-  const file = h('input', { type: 'file', id: 'clip', required: true });
-  const interval = { type: 'number', min: '1', max: '1440', required: false, placeholder: 'Only on request' };
+/**
+ * @param {Editor} editor
+ * @param {Announcement} announcement
+ */
+function announcementRow(editor, announcement) {
+  const { room, show } = editor;
+  const { id, track, title, every_minutes: every, length_ms: lengthMs, lost } = announcement;
+  const edit = () => editAnnouncement(editor, announcement);
+  const play = async () => {
+    show(await rpc('Schedule/Announce', { room, track, next: true }));
+    toast(`${title} is next`);
+  };
+  const remove = async () => {
+    show(await rpc('Schedule/Remove', { room, id }));
+    toast(`Removed ${title}`, () => rpc('Schedule/Announce', { room, track, title, every_minutes: every }).then(show));
+  };
+
+  const when = every > 0 ? `Every ${counted(every, 'minute')}` : 'On request';
+  const about = lines(title, when, minutes(lengthMs), lost && 'Its clip is lost; add the file again');
+  return h(
+    'li',
+    'row',
+    h('button', { type: 'button', className: 'main', id: `edit-${id}`, onclick: edit }, about),
+    button('Play next', () => attempt(play), { id: `announce-${id}`, ariaLabel: `Play next: ${title}` }),
+    iconButton('close', `Remove ${title}`, () => attempt(remove)),
+  );
+}
+
+/**
+ * @param {Editor} editor
+ * @param {Announcement | null} existing Null adds a new one.
+ */
+function editAnnouncement({ room, show }, existing) {
+  const fileInput = h('input', { type: 'file', id: 'clip', required: true });
+  const interval = { type: 'number', min: '1', max: `${DAY_MINUTES}`, required: false, placeholder: 'Only on request' };
   const fields = [
-    !known && h('label', 'field', 'An audio file of up to two minutes', file),
-    field('Title', 'clip-title', { value: known?.title ?? '', required: false, maxLength: 100 }),
-    field('Every so many minutes', 'every', { ...interval, value: `${known?.every_minutes || ''}` }),
+    !existing && h('label', 'field', 'An audio file of up to two minutes', fileInput),
+    field('Title', 'clip-title', { value: existing?.title ?? '', required: false, maxLength: 100 }),
+    field('Every so many minutes', 'every', { ...interval, value: `${existing?.every_minutes || ''}` }),
   ];
-  ask(known ? 'Edit the announcement' : 'Add an announcement', 'Save', fields, async (values) => {
-    const chosen = file.files?.[0];
-    const track = chosen ? (await upload(nodes, chosen, () => {})).track : known?.track;
-    const asked = { room, track, title: values['clip-title'], every_minutes: Number(values.every) };
-    show(await rpc('Schedule/Announce', asked));
+
+  ask(existing ? 'Edit the announcement' : 'Add an announcement', 'Save', fields, async (values) => {
+    const file = fileInput.files?.[0];
+    const clip = file ? await upload(nodes, file, () => {}) : existing;
+    const request = { room, track: clip?.track, title: values['clip-title'], every_minutes: Number(values.every) };
+    show(await rpc('Schedule/Announce', request));
   });
 }
 
-/** @param {Editor} editor @param {string} shown */
-function wallText({ room, show }, shown) {
-  const edit = () =>
-    ask(
-      'Text on the wall',
-      'Save',
-      [field('One line, or nothing', 'text', { value: shown, required: false, maxLength: 120 })],
-      ({ text }) => rpc('Schedule/SetWallText', { room, text }).then(show),
-    );
+/**
+ * @param {Editor} editor
+ * @param {string} current
+ */
+function wallTextSection({ room, show }, current) {
+  const edit = () => {
+    const input = field('One line, or nothing', 'text', { value: current, required: false, maxLength: 120 });
+    ask('Text on the wall', 'Save', [input], ({ text }) => rpc('Schedule/SetWallText', { room, text }).then(show));
+  };
   return section(
     'On the wall',
     button('Edit', edit, { id: 'edit-wall-text', glyph: 'edit', ariaLabel: 'Edit the text on the wall' }),
-    h('p', { className: shown ? '' : 'quiet', dir: 'auto' }, shown || 'A line of your own, such as today’s offer.'),
+    h('p', { className: current ? '' : 'quiet', dir: 'auto' }, current || 'A line of your own, such as today’s offer.'),
   );
 }

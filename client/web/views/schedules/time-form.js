@@ -16,43 +16,54 @@ import { ACTIONS, clockOf, DAYS, ownZone } from './wording.js';
 const PLAYLISTS_MAX = 500;
 const MATCHES_MAX = 8;
 const SEARCH_AFTER_MS = 250;
+/** A new time starts out as 07:00 from Monday to Friday. */
+const DEFAULT_TIME = { minute: 7 * 60, days: [1, 2, 3, 4, 5] };
 
-/** @param {WeeklyTime | null} known @param {(time: Input<WeeklyTime>) => Promise<unknown>} save */
-export async function editTime(known, save) {
+/**
+ * @param {WeeklyTime | null} existing Null adds a new time.
+ * @param {(time: Input<WeeklyTime>) => Promise<unknown>} save
+ */
+export async function editTime(existing, save) {
   const [{ playlists }, house, stations] = await Promise.all([
     rpc('Playlists/List', { limit: PLAYLISTS_MAX }),
     hasAccount() ? rpc('Speakers/List').then((list) => list.house) : [],
     isGuest() ? [] : rpc('Stations/List').then((list) => list.stations),
   ]);
-  const days = new Set(known?.days ?? [1, 2, 3, 4, 5]);
-  const speakers = speakerChoices(house, known ? known.speakers : proposedSpeakers(house, visit.code));
-  const action = select(ACTIONS, known?.action ?? 'start', { id: 'time-action', name: 'action' });
+
+  const days = new Set(existing?.days ?? DEFAULT_TIME.days);
+  const speakers = speakerChoices(house, existing ? existing.speakers : proposedSpeakers(house, visit.code));
+  const action = select(ACTIONS, existing?.action ?? 'start', { id: 'time-action', name: 'action' });
   const lists = [
     ...playlists.map(({ row }) => row),
     ...stations.map(({ id, name }) => ({ id, title: `Station: ${name}` })),
   ];
-  const starting = h('div', 'starting', musicFields(known, lists), speakerFields(known, speakers));
+
+  // The music and the speakers matter only for a time that starts the music.
+  const starting = h('div', 'starting', musicFields(existing, lists), speakerFields(existing, speakers));
   const showFields = () => {
     starting.hidden = action.value !== 'start';
   };
   action.onchange = showFields;
   showFields();
+
   const fields = [
     h(
       'div',
       'action-and-time',
-      field('Time', 'time', { type: 'time', value: clockOf(known?.minute ?? 7 * 60) }),
+      field('Time', 'time', { type: 'time', value: clockOf(existing?.minute ?? DEFAULT_TIME.minute) }),
       h('label', 'field', 'What', action),
     ),
     dayButtons(days),
-    h('label', 'field', 'Time zone', zoneSelect(known?.zone ?? ownZone())),
+    h('label', 'field', 'Time zone', zoneSelect(existing?.zone ?? ownZone())),
     starting,
   ];
-  ask(known ? 'Edit the time' : 'Add a time', 'Save', fields, (values) => {
+
+  ask(existing ? 'Edit the time' : 'Add a time', 'Save', fields, (values) => {
     if (days.size === 0) throw new Error('choose at least one day');
     const [hours, minutes] = values.time.split(':').map(Number);
-    const when = { id: known?.id ?? 0, days: [...days], minute: 60 * hours + minutes, zone: values.zone };
+    const when = { id: existing?.id ?? 0, days: [...days], minute: 60 * hours + minutes, zone: values.zone };
     if (values.action !== 'start') return save({ ...when, action: values.action });
+
     const chosen = speakers.filter(({ id }) => values[id]).map(({ id, name }) => ({ id, name }));
     return save({
       ...when,
@@ -65,12 +76,16 @@ export async function editTime(known, save) {
   });
 }
 
-/** @param {Set<number>} days */
+/**
+ * One toggle button for each day of the week.
+ * @param {Set<number>} days The buttons change this set in place.
+ */
 function dayButtons(days) {
   const buttons = DAYS.map((name, index) => {
     const day = index + 1;
     const flip = () => {
-      if (!days.delete(day)) days.add(day);
+      if (days.has(day)) days.delete(day);
+      else days.add(day);
       element.ariaPressed = `${days.has(day)}`;
     };
     /** @type {HTMLButtonElement} */
@@ -87,22 +102,41 @@ function zoneSelect(chosen) {
   return select(labels, chosen, { id: 'time-zone', name: 'zone' });
 }
 
-/** @param {WeeklyTime | null} known @param {{id: string, title: string}[]} lists */
-function musicFields(known, lists) {
+/**
+ * @param {WeeklyTime | null} existing
+ * @param {{id: string, title: string}[]} lists
+ */
+function musicFields(existing, lists) {
   /** @type {Record<string, string>} */
   const labels = { '': 'What the room has queued', library: 'The whole library', 'daily-mix': 'Your daily mix' };
   for (const { id, title } of lists) labels[id] = title;
-  if (known?.list) labels[known.list] ??= known.list_title;
-  const music = select(labels, known ? known.list : 'library', { id: 'time-list', name: 'list' });
+  if (existing?.list) labels[existing.list] ??= existing.list_title;
+  const music = select(labels, existing ? existing.list : 'library', { id: 'time-list', name: 'list' });
+
+  return [
+    h('label', 'field', 'Music', music),
+    musicSearch(music),
+    setting('Shuffle', switchBox('shuffle', existing ? existing.shuffle : true)),
+  ];
+}
+
+/**
+ * A search field whose results become options of `music`. The best result is selected.
+ * @param {HTMLSelectElement} music
+ */
+function musicSearch(music) {
   const found = music.appendChild(h('optgroup', { label: 'Found', hidden: true }));
   const search = h('input', { id: 'time-search', type: 'search', autocomplete: 'off' });
+  const status = h('span', { className: 'quiet', role: 'status' });
+  const label = (/** @type {import('../../wire.js').Row} */ row) =>
+    [`${capital(row.type)}: ${row.title}`, row.type !== 'artist' && row.artist].filter(Boolean).join(' · ');
+
   const find = async () => {
     const words = search.value.trim();
     if (!words) return;
     const { rows } = await catalog('Search', { words, also: ['genre'], limit: MATCHES_MAX });
     if (words !== search.value.trim()) return;
-    const label = (/** @type {import('../../wire.js').Row} */ row) =>
-      [`${capital(row.type)}: ${row.title}`, row.type !== 'artist' && row.artist].filter(Boolean).join(' · ');
+
     status.textContent = rows.length > 0 ? '' : 'Nothing found';
     if (rows.length === 0) return;
     const options = rows.map((row) => h('option', { value: row.id }, label(row)));
@@ -110,44 +144,55 @@ function musicFields(known, lists) {
     found.hidden = false;
     options[0].selected = true;
   };
-  const status = h('span', { className: 'quiet', role: 'status' });
+
   let timer = 0;
   search.oninput = () => {
     clearTimeout(timer);
     timer = setTimeout(() => attempt(find), SEARCH_AFTER_MS);
   };
   // Enter would save the time before the search has answered.
-  search.onkeydown = (event) => void (event.key === 'Enter' && event.preventDefault());
-  return [
-    h('label', 'field', 'Music', music),
-    h('label', 'field', 'Or find an album, an artist or a song', search, status),
-    setting('Shuffle', switchBox('shuffle', known ? known.shuffle : true)),
-  ];
+  search.onkeydown = (event) => {
+    if (event.key === 'Enter') event.preventDefault();
+  };
+  return h('label', 'field', 'Or find an album, an artist or a song', search, status);
 }
 
-/** A speaker that was withdrawn stays listed, so that it can be taken out. @param {ScheduledSpeaker[]} house @param {ScheduledSpeaker[]} chosen */
+/**
+ * A chosen speaker that the user no longer has stays listed, so that it can be turned off.
+ * @param {ScheduledSpeaker[]} house
+ * @param {ScheduledSpeaker[]} chosen
+ */
 function speakerChoices(house, chosen) {
-  const withdrawn = chosen.filter(({ id }) => house.every((it) => it.id !== id));
-  return [...house, ...withdrawn].map(({ id, name }) => ({ id, name, isOn: chosen.some((it) => it.id === id) }));
+  const houseIds = house.map(({ id }) => id);
+  const chosenIds = chosen.map(({ id }) => id);
+  const withdrawn = chosen.filter(({ id }) => !houseIds.includes(id));
+  return [...house, ...withdrawn].map(({ id, name }) => ({ id, name, isOn: chosenIds.includes(id) }));
 }
 
-/** @param {WeeklyTime | null} known @param {(ScheduledSpeaker & {isOn: boolean})[]} speakers */
-function speakerFields(known, speakers) {
+/**
+ * @param {WeeklyTime | null} existing
+ * @param {(ScheduledSpeaker & {isOn: boolean})[]} speakers
+ */
+function speakerFields(existing, speakers) {
   if (speakers.length === 0) {
     const warning =
       'You have no speaker that stays on. It plays only on devices that are in the room then, such as this page.';
     return [h('p', { id: 'no-speaker', className: 'quiet small' }, warning)];
   }
+
   const limits = { type: 'number', min: '0', max: '100', required: false, placeholder: 'As it is then' };
   return [
     ...speakers.map(({ id, name, isOn }) => setting(`Play on ${speakerName(name)}`, switchBox(id, isOn))),
     field('Volume of these speakers, from 0 to 100', 'volume', {
       ...limits,
       id: 'time-volume',
-      value: `${known?.volume ?? ''}`,
+      value: `${existing?.volume ?? ''}`,
     }),
   ];
 }
 
-/** @param {string} name @param {boolean} checked */
+/**
+ * @param {string} name
+ * @param {boolean} checked
+ */
 const switchBox = (name, checked) => h('input', { type: 'checkbox', role: 'switch', name, checked });

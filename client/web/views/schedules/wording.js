@@ -1,53 +1,85 @@
-// A weekly time in words.
+// Describes weekly times in words.
 
 import { speakerName } from '../../texts.js';
 
 /** @import {RoomSchedule, WeeklyTime} from '../../wire.js' */
 
-/** From Monday, which is day 1. */
+/** The schedule numbers them from 1, which is Monday. */
 export const DAYS = ['Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday', 'Sunday'];
 /** @type {Record<string, string>} */
 export const ACTIONS = { start: 'Start the music', 'last-song': 'Call the last song', pause: 'Pause' };
-/** @type {Record<string, string>} */
+/** The names of common sets of days. @type {Record<string, string>} */
 const DAY_SETS = { '1,2,3,4,5,6,7': 'Every day', '1,2,3,4,5': 'Weekdays', '6,7': 'Weekends' };
 
 export const ownZone = () => Intl.DateTimeFormat().resolvedOptions().timeZone;
 
-/** As a field for a time has it, such as `07:05`. @param {number} minute */
+/**
+ * Formats a minute of the day as a time input does, such as `07:05`.
+ * @param {number} minute
+ */
 export const clockOf = (minute) =>
   [Math.floor(minute / 60), minute % 60].map((part) => `${part}`.padStart(2, '0')).join(':');
 
-/** @param {WeeklyTime} time */
-export const whenOf = ({ minute, days }) =>
-  `${clockOf(minute)} ${DAY_SETS[days.join()] ?? days.map((day) => DAYS[day - 1].slice(0, 3)).join(', ')}`;
+/**
+ * Such as `07:00 Weekdays` or `18:30 Fri, Sat`.
+ * @param {WeeklyTime} time
+ */
+export function describeTime({ minute, days }) {
+  const dayNames = DAY_SETS[days.join()] ?? days.map((day) => DAYS[day - 1].slice(0, 3)).join(', ');
+  return `${clockOf(minute)} ${dayNames}`;
+}
 
 /** @param {number} unix */
 const dayOf = (unix) => new Date(unix * 1000).toLocaleDateString(undefined, { month: 'short', day: 'numeric' });
 
-/** On the same clock as `whenOf`, but in the browser's zone. @param {number} unix */
-export function instantOf(unix) {
+/**
+ * A date and a time, on the same 24-hour clock as `describeTime`, but in the browser's zone.
+ * @param {number} unix
+ */
+export function describeInstant(unix) {
   const date = new Date(unix * 1000);
   return `${dayOf(unix)}, ${clockOf(date.getHours() * 60 + date.getMinutes())}`;
 }
 
-/** @param {WeeklyTime} time */
-export const nextOf = ({ next_unix: next, zone }) =>
-  `next ${zone === ownZone() ? dayOf(next) : `${instantOf(next)} your time`}`;
+/**
+ * When a time fires next. For a time in another zone, this includes the hour in the browser's zone.
+ * @param {WeeklyTime} time
+ */
+export function describeNext({ next_unix: next, zone }) {
+  return zone === ownZone() ? `next ${dayOf(next)}` : `next ${describeInstant(next)} your time`;
+}
 
-/** @param {WeeklyTime} time */
-export function whatOf({ action, list_title: title, shuffle, speakers, volume }) {
-  const what = title ? `${shuffle ? 'Shuffle' : 'Play'} ${title}` : (ACTIONS[action] ?? action);
+/**
+ * Such as `Shuffle Jazz on Kitchen at 30%`.
+ * @param {WeeklyTime} time
+ */
+export function describeAction({ action, list_title: title, shuffle, speakers, volume }) {
+  const verb = shuffle ? 'Shuffle' : 'Play';
+  const what = title ? `${verb} ${title}` : (ACTIONS[action] ?? action);
   const names = new Intl.ListFormat('en').format(speakers.map(({ name }) => speakerName(name)));
   return [what, names && `on ${names}`, volume !== null && `at ${volume}%`].filter(Boolean).join(' ');
 }
 
-/** An older node sends no warnings. @param {WeeklyTime} time @param {RoomSchedule} schedule */
+/**
+ * The schedule's warnings about one time. An older node sends none.
+ * @param {WeeklyTime} time
+ * @param {RoomSchedule} schedule
+ */
 const ownWarnings = ({ id }, { warnings = [] }) => warnings.filter((warning) => warning.time === id);
 
-/** @param {WeeklyTime} time @param {RoomSchedule} schedule */
-export const willFire = (time, schedule) => time.next_unix > 0 && ownWarnings(time, schedule).every((it) => it.partly);
+/**
+ * Whether a time is expected to fire, at least in part.
+ * @param {WeeklyTime} time
+ * @param {RoomSchedule} schedule
+ */
+export const willFire = (time, schedule) =>
+  time.next_unix > 0 && ownWarnings(time, schedule).every((warning) => warning.partly);
 
-/** Why a time would not go as planned. @param {WeeklyTime} time @param {RoomSchedule} schedule */
+/**
+ * Why a time would not go as planned.
+ * @param {WeeklyTime} time
+ * @param {RoomSchedule} schedule
+ */
 export function warningsOf(time, schedule) {
   if (schedule.without_music.includes(time.id)) return ['Its music is gone; choose other music'];
 

@@ -1,4 +1,4 @@
-// The services that get an account's plays: ListenBrainz, servers with its API, and Last.fm.
+// The services to which an account's plays are sent: ListenBrainz, other servers with its API, and Last.fm.
 
 import { randomHex } from '../../net/random.js';
 import { nodes, rpc } from '../../state/app.js';
@@ -23,46 +23,54 @@ export function scrobbling() {
 /** @param {Reload} reload */
 async function services(reload) {
   const list = await rpc('Scrobbling/List');
-  const lacksLastFm = list.has_lastfm_key && !list.scrobblers.some(({ service }) => service === 'lastfm');
-  /** @param {string} label @param {string} verb @param {string} id @param {() => unknown} run */
+  const mayConnectLastFm = list.has_lastfm_key && !list.scrobblers.some(({ service }) => service === 'lastfm');
+  /**
+   * @param {string} label
+   * @param {string} verb
+   * @param {string} id
+   * @param {() => unknown} run
+   */
   const action = (label, verb, id, run) =>
     setting(
       label,
       button(verb, () => attempt(run), { id }),
     );
+
+  const rows = list.scrobblers.map((scrobbler) => serviceRow(scrobbler, reload));
+  const isOperator = nodes.person?.kind === 'operator';
+  const keyVerb = list.has_lastfm_key ? 'Change' : 'Set';
   return [
     list.is_history_off &&
-      list.scrobblers.length > 0 &&
+      rows.length > 0 &&
       h('p', 'problem small', 'Your listening history is off, so nothing new is sent.'),
-    h(
-      'ul',
-      { id: 'scrobblers' },
-      list.scrobblers.map((scrobbler) => serviceRow(scrobbler, reload)),
-    ),
+    h('ul', { id: 'scrobblers' }, rows),
     h(
       'div',
       'group',
       action('ListenBrainz, or a server with its API', 'Connect', 'connect-listenbrainz', () =>
         connectListenBrainz('', reload),
       ),
-      lacksLastFm && action('Last.fm', 'Connect', 'connect-lastfm', () => connectLastFm(reload)),
-      nodes.person?.kind === 'operator' &&
-        action('This server’s key for Last.fm', list.has_lastfm_key ? 'Change' : 'Set', 'lastfm-key', () =>
-          setLastFmKey(reload),
-        ),
+      mayConnectLastFm && action('Last.fm', 'Connect', 'connect-lastfm', () => connectLastFm(reload)),
+      isOperator && action('This server’s key for Last.fm', keyVerb, 'lastfm-key', () => setLastFmKey(reload)),
     ),
   ];
 }
 
-/** @param {Scrobbler} scrobbler @param {Reload} reload */
+/**
+ * @param {Scrobbler} scrobbler
+ * @param {Reload} reload
+ */
 function serviceRow(scrobbler, reload) {
   const { id, title, user, state, problem, waiting, sent, rejected, dropped } = scrobbler;
-  const loss = waiting > 0 ? ` The plays that are waiting (${waiting}) are never sent.` : '';
-  const disconnect = async () =>
-    (await confirm(`Disconnect ${title}?`, `Jam deletes its token.${loss}`, 'Disconnect')) &&
-    rpc('Scrobbling/Remove', { id }).then(reload);
+  const disconnect = async () => {
+    const loss = waiting > 0 ? ` The plays that are waiting (${waiting}) are never sent.` : '';
+    if (!(await confirm(`Disconnect ${title}?`, `Jam deletes its token.${loss}`, 'Disconnect'))) return;
+    await rpc('Scrobbling/Remove', { id });
+    await reload();
+  };
   const reconnect = () =>
     scrobbler.service === 'lastfm' ? connectLastFm(reload) : connectListenBrainz(scrobbler.url, reload);
+
   return h(
     'li',
     '',
@@ -90,14 +98,20 @@ function serviceRow(scrobbler, reload) {
   );
 }
 
-/** @param {string} href @param {string} label */
-const outsideLink = (href, label) =>
+/**
+ * @param {string} href
+ * @param {string} label
+ */
+const externalLink = (href, label) =>
   h('div', 'actions', h('a', { href, className: 'button', target: '_blank', rel: 'noopener noreferrer' }, label));
 
-/** @param {string} address @param {Reload} reload */
+/**
+ * @param {string} address
+ * @param {Reload} reload
+ */
 function connectListenBrainz(address, reload) {
   const fields = [
-    outsideLink('https://listenbrainz.org/settings/', 'Find your token at ListenBrainz'),
+    externalLink('https://listenbrainz.org/settings/', 'Find your token at ListenBrainz'),
     field('User token', 'token', { type: 'password' }),
     field('Address, for another server such as Maloja', 'url', { type: 'url', required: false, value: address }),
   ];
@@ -110,12 +124,13 @@ function connectListenBrainz(address, reload) {
 /** @param {Reload} reload */
 async function connectLastFm(reload) {
   const { url, token } = await rpc('Scrobbling/Authorize');
-  // Last.fm takes the token once, so sending the form again must get the first answer.
+  // Last.fm accepts the token only once, so submitting the form again must get the first response.
   const request = randomHex(16);
   const steps = [
     h('p', 'quiet', 'Allow access at Last.fm, and then come back here.'),
-    outsideLink(url, 'Open Last.fm'),
+    externalLink(url, 'Open Last.fm'),
   ];
+
   ask('Connect Last.fm', 'I have allowed it', steps, async () => {
     const { added } = await rpc('Scrobbling/Add', { service: 'lastfm', token, request });
     if (!added) throw new Error('Last.fm has no permission yet; open it and allow access');
@@ -127,7 +142,7 @@ async function connectLastFm(reload) {
 function setLastFmKey(reload) {
   const fields = [
     h('p', 'quiet', 'With an API account of yours, everybody on this server can connect Last.fm.'),
-    outsideLink('https://www.last.fm/api/account/create', 'Create an API account'),
+    externalLink('https://www.last.fm/api/account/create', 'Create an API account'),
     field('API key', 'api_key'),
     field('Shared secret', 'secret', { type: 'password' }),
   ];

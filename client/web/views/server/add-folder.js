@@ -1,4 +1,5 @@
-// The step that adds a music folder to this installation. Only whoever starts a node chooses which files it may read.
+// Instructions for adding a music folder. The page cannot add one itself, because only the person who starts a node
+// chooses which files it may read.
 
 import { nodes } from '../../state/app.js';
 import { withFolder } from '../../state/server.js';
@@ -14,29 +15,38 @@ async function build() {
   const installation = await nodes.post('/web/installation', {});
   const placeholder = installation.system === 'windows' ? 'D:\\Music' : '/mnt/music';
   const label = `Its full path on node ${installation.node} (${new URL(nodes.origin).hostname})`;
-  const [path, steps] = [field(label, 'folder', { placeholder, autocapitalize: 'off' }), h('div', 'contents')];
-  const draw = () => fill(steps, stepsFor(installation, path.querySelector('input')?.value.trim() || placeholder));
-  path.oninput = draw;
+  const pathField = field(label, 'folder', { placeholder, autocapitalize: 'off' });
+
+  const steps = h('div', 'contents');
+  const draw = () => {
+    const path = pathField.querySelector('input')?.value.trim() || placeholder;
+    fill(steps, stepsFor(installation, path));
+  };
+  pathField.oninput = draw;
   draw();
-  return [h('p', 'quiet', 'For safety, a folder can be added only on the machine that has it.'), path, steps];
+
+  return [h('p', 'quiet', 'For safety, a folder can be added only on the machine that has it.'), pathField, steps];
 }
 
-/** @param {import('../../calls.js').Installation} installation @param {string} path */
+/**
+ * @param {import('../../calls.js').Installation} installation
+ * @param {string} path
+ */
 function stepsFor(installation, path) {
   const { command, setting, flags } = withFolder(installation, path);
-  if (command)
+  if (command) {
     return [
       snippet('Quit Jam there, and run this, with any other options that you use:', command),
       h('p', 'quiet', 'The room, the queue and the guests’ link come back, and Jam remembers the folders.'),
     ];
+  }
+
+  const serviceHint =
+    'The packaged service reads /etc/jam/jamd.toml, and restarts with “systemctl restart jamd”. ' +
+    'It runs as the user jam, and cannot see /home.';
   return [
     snippet('Put this in jamd’s settings file, and restart it:', setting),
     snippet('Or, if its command line names the folders:', flags),
-    installation.system === 'linux' &&
-      h(
-        'p',
-        'quiet',
-        'The packaged service reads /etc/jam/jamd.toml, and restarts with “systemctl restart jamd”. It runs as the user jam, and cannot see /home.',
-      ),
+    installation.system === 'linux' && h('p', 'quiet', serviceHint),
   ];
 }

@@ -1,4 +1,4 @@
-// Adding a machine: a join token, or the steps for a cluster that has none.
+// Adding a machine to the cluster: with a join token, or by manual steps if the cluster has no tokens.
 
 import { createJoinToken } from '../../net/operator.js';
 import { nodes } from '../../state/app.js';
@@ -17,11 +17,12 @@ const PROGRAMS = {
   'jamd --edge': 'An edge, which only serves listeners',
 };
 
-/** @param {number[]} ids Those of the members. */
+/** @param {number[]} ids The node ids that are in use. */
 export function addMachine(ids) {
   const body = later(async () => {
     const { setup, host } = await nodes.post('/web/installation', {});
     if (setup === 'manual') return manualSteps(ids);
+
     const exposure = isSecureContext ? '' : ' This connection is not encrypted, so use a network that you trust.';
     return form(
       async ({ program }) => fill(body, await joinSteps(program)),
@@ -47,17 +48,19 @@ async function joinSteps(program) {
   ];
 }
 
-/** @param {number[]} ids */
+/** @param {number[]} ids The node ids that are in use. */
 function manualSteps(ids) {
   let id = 1;
   while (ids.includes(id)) id += 1;
+
   return [
     h('p', '', 'This cluster was set up with --id and --peers, so it has no join tokens.'),
     snippet('As an operator, reserve an id for the new machine’s address:', `jam cluster add ${id}=HOST:PORT`),
     h(
       'p',
       'quiet',
-      'Then start jamd there with that --id, all nodes in --peers, an empty data folder, and the cluster’s peer token or a certificate.',
+      'Then start jamd there with that --id, all nodes in --peers, an empty data folder, ' +
+        'and the cluster’s peer token or a certificate.',
     ),
   ];
 }

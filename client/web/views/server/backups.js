@@ -12,23 +12,26 @@ import { caution, snippet } from './parts.js';
 
 /** @import {Installation} from '../../calls.js' */
 
-/** @param {{unix: number, title: string, about: string}[]} backups @param {boolean} isComplete Every node has reported. @param {Installation} [installation] */
+/**
+ * @param {{unix: number, title: string, about: string}[]} backups
+ * @param {boolean} isComplete Whether every node has reported.
+ * @param {Installation} [installation]
+ */
 export function backupSection(backups, isComplete, installation) {
+  const rows = backups.map(({ unix, title, about }) => {
+    const date = new Date(unix * 1000).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'short' });
+    const names = h('span', 'lines', h('b', '', title), h('span', 'quiet wraps', about));
+    return h('div', 'setting', names, h('span', 'small', date));
+  });
+
   const everySecs = installation?.backup_every_secs;
-  const rows = backups.map(({ unix, title, about }) =>
-    h(
-      'div',
-      'setting',
-      h('span', 'lines', h('b', '', title), h('span', 'quiet wraps', about)),
-      h('span', 'small', new Date(unix * 1000).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'short' })),
-    ),
-  );
   const notes = [
     isComplete && rows.length === 0 && 'There is no backup yet. Download one, and keep it on another disk.',
     !isComplete && 'A machine that has not reported may know of a later backup.',
     secondFolderProblem(installation),
     !!everySecs && `A backup is scheduled every ${duration(everySecs * 1000)}.`,
   ].map((text) => text && h('p', 'setting quiet', text));
+
   return section(
     'Backups',
     button('Download a backup', askToDownload, { glyph: 'download', id: 'download-backup' }),
@@ -42,10 +45,15 @@ function askToDownload() {
       prepareBackup(nodes),
       nodes.post('/web/installation', {}),
     ]);
+
     const songs = h('input', { type: 'checkbox', role: 'switch', id: 'with-songs', checked: true });
     const exposure = isSecureContext ? '' : ' Neither is this connection, so use a network that you trust.';
+    const submit = async () => {
+      const name = await startDownload(songs.checked);
+      fill(body, nextSteps(name, !!host));
+    };
     return form(
-      async () => fill(body, nextSteps(await download(songs.checked), !!host)),
+      submit,
       h('p', '', 'One file with all accounts, rooms, playlists and history.'),
       h('div', 'group', setting(`With uploads and copied songs (${size(bytes)})`, songs)),
       uncopied > 0 &&
@@ -57,15 +65,25 @@ function askToDownload() {
   dialog('Download a backup', () => body);
 }
 
-/** The browser writes the file as it arrives. Resolves with its name. @param {boolean} withSongs */
-async function download(withSongs) {
+/**
+ * Starts the download, which the browser writes to disk as it arrives. Resolves with the name of the file.
+ * @param {boolean} withSongs
+ */
+async function startDownload(withSongs) {
   await prepareBackup(nodes);
-  const name = `backup-${new Date().toISOString().slice(0, 19).replaceAll(':', '')}Z.jam`;
+  const timestamp = new Date()
+    .toISOString()
+    .replace(/\.\d+Z$/, 'Z')
+    .replaceAll(':', '');
+  const name = `backup-${timestamp}.jam`;
   h('a', { href: BACKUP_URL + (withSongs ? '?songs' : ''), download: name }).click();
   return name;
 }
 
-/** @param {string} name @param {boolean} isHosted */
+/**
+ * @param {string} name
+ * @param {boolean} isHosted Whether the node runs as `jam host`.
+ */
 const nextSteps = (name, isHosted) => [
   h('p', { role: 'status' }, 'Your browser’s downloads show the progress, and whether it failed. Stay logged in.'),
   snippet('To verify the file:', `jam cluster backup check ${name}`),

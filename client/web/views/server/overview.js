@@ -1,4 +1,4 @@
-// The operator's first view: which failure the cluster survives, its machines and their disks, and its backups.
+// The operator's overview: which failures the cluster survives, its machines and their disks, and its backups.
 
 import { nodes, rpc } from '../../state/app.js';
 import { lastBackups, size } from '../../state/server.js';
@@ -14,7 +14,7 @@ import { health, polled } from './parts.js';
 /** @import {NodeReport} from '../../calls.js' */
 /** @typedef {Awaited<ReturnType<typeof load>>} Status */
 
-/** For each report, a node looks through all its songs. */
+/** Polls are rare, because a node looks through all its songs for each report. */
 const POLL_MS = 5_000;
 
 /** @param {AbortSignal} signal */
@@ -22,38 +22,42 @@ export const overview = (signal) => polled(signal, POLL_MS, load, build);
 
 async function load() {
   let problem = '';
-  // A node with a separate port for administration refuses some of these.
+  // A node with a separate port for administration refuses some of these calls. Their parts are left out.
   const omit = (/** @type {unknown} */ failure) => {
     problem = explain(failure);
     return undefined;
   };
+
   const [status, failover, inspected, installation] = await Promise.all([
     rpc('Cluster/Status'),
     rpc('Failover/Show').catch(omit),
     rpc('Cluster/Inspect').catch(omit),
     nodes.post('/web/installation', {}).catch(omit),
   ]);
-  return { all: status.nodes, failover, reports: inspected?.reports ?? [], installation, problem };
+  return { members: status.nodes, failover, reports: inspected?.reports ?? [], installation, problem };
 }
 
 /** @param {Status} status */
 function build(status) {
-  const { all, reports, installation, problem } = status;
-  const versions = new Set([installation, ...reports].flatMap((it) => it?.version ?? []));
+  const { members, reports, installation, problem } = status;
+  const versions = new Set([installation, ...reports].flatMap((source) => source?.version ?? []));
+  const ids = members.map(({ id }) => id);
+  const rows = members.map((node) => machineRow(node, status));
+
   const backups = lastBackups(reports, installation);
-  const isComplete = !problem && reports.filter(({ disk }) => disk).length === all.length;
-  const none = isComplete ? 'Never' : 'Unknown';
-  const ids = all.map(({ id }) => id);
-  const rows = all.map((node) => machineRow(node, status));
+  const isComplete = !problem && reports.filter(({ disk }) => disk).length === members.length;
+  const noBackup = isComplete ? 'Never' : 'Unknown';
+  const lastBackup = backups[0]
+    ? new Date(backups[0].unix * 1000).toLocaleDateString(undefined, { dateStyle: 'medium' })
+    : noBackup;
+
   return [
-    survival(status),
+    faultTolerance(status),
     problem && h('p', 'problem', `Some details are missing. ${problem}`),
     figures({
-      'Machines up': `${all.filter(({ alive }) => alive).length} of ${all.length}`,
+      'Machines up': `${members.filter(({ alive }) => alive).length} of ${members.length}`,
       Version: [...versions].join(', ') || 'Unknown',
-      'Last backup': backups[0]
-        ? new Date(backups[0].unix * 1000).toLocaleDateString(undefined, { dateStyle: 'medium' })
-        : none,
+      'Last backup': lastBackup,
     }),
     section(
       'Machines',
@@ -64,28 +68,40 @@ function build(status) {
   ];
 }
 
-/** @param {Status} status */
-function survival({ all, failover }) {
-  const voters = all.filter(({ role }) => role !== 'learner');
-  const count = `Voters that are up: ${voters.filter(({ alive }) => alive).length} of ${voters.length}.`;
-  if (!failover) return h('p', { id: 'survival' }, count);
-  if (all.length === 1 && failover.has_quorum) return singleMachine();
-  const needed = failover.machines.filter((it) => !it.survives_loss).map(({ name }) => `“${name}”`);
-  const isSafe = failover.has_quorum && needed.length === 0;
-  const missing = [...new Set(failover.machines.map((it) => it.waits_for).filter(Boolean))].join(', and for ');
+/**
+ * Says whether the music goes on if a machine fails.
+ * @param {Status} status
+ */
+function faultTolerance({ members, failover }) {
+  if (!failover) {
+    const voters = members.filter(({ role }) => role !== 'learner');
+    const up = voters.filter(({ alive }) => alive);
+    return h('p', { id: 'survival' }, `Voters that are up: ${up.length} of ${voters.length}.`);
+  }
+  if (members.length === 1 && failover.has_quorum) return singleMachine();
+
+  const critical = failover.machines.filter((machine) => !machine.survives_loss).map(({ name }) => `“${name}”`);
+  const isSafe = failover.has_quorum && critical.length === 0;
+  const risk = failover.has_quorum
+    ? `The music stops if the machine ${critical.join(' or ')} fails`
+    : 'Too few machines are running';
+  const title = isSafe ? 'The music goes on if any one machine fails' : risk;
+
+  const awaited = new Set(failover.machines.map((machine) => machine.waits_for).filter(Boolean));
   const about =
-    failover.has_quorum && missing ? `To survive that, it waits for ${missing}.` : failover.overview.join(' ');
-  const which = `the machine ${needed.join(' or ')}`;
-  const risk = failover.has_quorum ? `The music stops if ${which} fails` : 'Too few machines are running';
+    failover.has_quorum && awaited.size > 0
+      ? `To survive that, it waits for ${[...awaited].join(', and for ')}.`
+      : failover.overview.join(' ');
+
   return h(
     'div',
     { id: 'survival', className: isSafe ? 'safe' : '' },
     icon(isSafe ? 'check' : 'warning'),
-    h('div', '', h('h2', '', isSafe ? 'The music goes on if any one machine fails' : risk), h('p', 'quiet', about)),
+    h('div', '', h('h2', '', title), h('p', 'quiet', about)),
   );
 }
 
-/** The usual setup of a home, so it is no warning. */
+/** One machine is the usual setup at home, so this is not styled as a warning. */
 function singleMachine() {
   const about = 'The music stops while it is off. With three machines, it goes on if any one fails.';
   return h(
@@ -96,17 +112,23 @@ function singleMachine() {
   );
 }
 
-/** @param {Status['all'][number]} node @param {Status} status */
+/**
+ * @param {Status['members'][number]} node
+ * @param {Status} status
+ */
 function machineRow({ id, role, address, alive, is_drained, is_edge }, { failover, reports }) {
-  const [machine, report] = [failover?.machines.find((it) => it.node === id), reports.find((it) => it.node === id)];
+  const machine = failover?.machines.find(({ node }) => node === id);
+  const report = reports.find(({ node }) => node === id);
   const title = machine && machine.name !== `node ${id}` ? `${machine.name} (node ${id})` : `Node ${id}`;
-  const state = alive ? (is_drained ? 'Drained' : 'Up') : machine?.is_away ? 'Away' : 'Down';
+
+  const upState = is_drained ? 'Drained' : 'Up';
+  const downState = machine?.is_away ? 'Away' : 'Down';
   const learner = is_edge ? 'Edge' : 'No vote yet';
   const details = [role === 'learner' ? learner : capital(role), address, report && `Jam ${report.version}`];
   return h(
     'li',
     '',
-    h('div', 'inline', icon('server'), lines(title, ...details), health(state, alive)),
+    h('div', 'inline', icon('server'), lines(title, ...details), health(alive ? upState : downState, alive)),
     report && storage(report),
   );
 }
@@ -121,11 +143,12 @@ function storage({ disk, stall, store_problem, songs_missing }) {
     songs_missing > 0 && `It has yet to copy ${counted(songs_missing, 'file')}.`,
   ].map((text) => text && h('p', 'small problem', text));
   if (!disk) return problems;
+
   const { songs_bytes: songs, log_bytes: log, free_bytes: free } = disk;
-  const value = (songs ?? 0) + log;
+  const usedBytes = (songs ?? 0) + log;
   const used = `${songs === null ? '' : `Songs ${size(songs)} · `}Database ${size(log)}`;
   return [
-    h('progress', { value, max: value + free, ariaLabel: 'Share of the available space that Jam uses' }),
+    h('progress', { value: usedBytes, max: usedBytes + free, ariaLabel: 'Share of the available space that Jam uses' }),
     h('p', 'setting small quiet', h('span', '', used), `${size(free)} free`),
     ...problems,
   ];

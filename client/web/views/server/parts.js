@@ -1,4 +1,4 @@
-// What the operator's views share.
+// Parts that the operator's views share.
 
 import { changed } from '../../state/app.js';
 import { explain } from '../../texts.js';
@@ -8,10 +8,19 @@ import { toast } from '../../ui/overlays.js';
 
 /** @import {Child} from '../../ui/dom.js' */
 
-/** @template Status @param {AbortSignal} signal @param {number} everyMs @param {() => Promise<Status>} load @param {(status: Status) => Child[]} build */
+/**
+ * Loads a status periodically while the page is visible, and builds its content again when it changes. If a later load
+ * fails, the old content stays below a warning.
+ * @template Status
+ * @param {AbortSignal} signal
+ * @param {number} everyMs
+ * @param {() => Promise<Status>} load
+ * @param {(status: Status) => Child[]} build
+ */
 export async function polled(signal, everyMs, load, build) {
   let status = await load();
   const problem = h('p', { className: 'problem', role: 'status' });
+
   const poll = async () => {
     if (signal.aborted) return;
     try {
@@ -24,6 +33,7 @@ export async function polled(signal, everyMs, load, build) {
     setTimeout(poll, everyMs);
   };
   setTimeout(poll, everyMs);
+
   return [
     problem,
     live(
@@ -34,17 +44,25 @@ export async function polled(signal, everyMs, load, build) {
   ];
 }
 
-/** @param {string} text @param {boolean} isWell */
-export function health(text, isWell) {
+/**
+ * A status label, in the colours of the player's states.
+ * @param {string} text
+ * @param {boolean} isHealthy
+ */
+export function health(text, isHealthy) {
   const element = h('span', 'state', text);
-  element.dataset.state = isWell ? 'playing' : 'starved';
+  element.dataset.state = isHealthy ? 'playing' : 'starved';
   return element;
 }
 
 /** @param {string} text */
 export const caution = (text) => h('p', 'caution', icon('warning'), text);
 
-/** A step with a line to paste. @param {string} label @param {string} text */
+/**
+ * An instruction with a line of code and a button that copies it.
+ * @param {string} label
+ * @param {string} text
+ */
 export function snippet(label, text) {
   const code = h('code', '', text);
   const copy = () => {

@@ -6,38 +6,50 @@ import { button, h, write } from '../../ui/dom.js';
 import { counted } from '../../ui/format.js';
 
 const POLL_MS = 2_000;
-/** A status counts every song, so browsing a library at rest does not ask with each view. */
-const REST_MS = 15_000;
+/** A status counts every song. So after one without a scan, new views do not ask again for this long. */
+const IDLE_MS = 15_000;
 
 let nextCheckMs = 0;
 
-/** Hidden unless a scan runs. New songs load on request, so that no list moves under a finger. @param {AbortSignal} signal @param {boolean} isEmpty The view has no rows. */
+/**
+ * A notice that is hidden unless a scan runs or has found songs. New songs load only when the user asks, so that no
+ * list moves under a finger.
+ * @param {AbortSignal} signal
+ * @param {boolean} isEmpty Whether the view has no rows. Such a view reloads by itself.
+ */
 export function scanNotice(signal, isEmpty) {
-  const [title, count] = [h('b', { role: 'status' }), h('span', 'quiet wraps')];
+  const title = h('b', { role: 'status' });
+  const count = h('span', 'quiet wraps');
   // A first scan reads files while it lists them, so it has no total.
   const bar = h('progress', { ariaLabel: 'Scan' });
-  const show = button('Refresh', reload, { hidden: true });
-  const row = h('div', 'setting', h('span', 'lines', title, count, bar), show);
+  const refresh = button('Refresh', reload, { hidden: true });
+  const row = h('div', 'setting', h('span', 'lines', title, count, bar), refresh);
   const notice = h('div', { id: 'scan', className: 'group', hidden: true }, row);
-  /** @type {number | undefined} */
+
+  /** The number of songs at the first poll, which is what the view shows. @type {number | undefined} */
   let itemsShown;
   const poll = async () => {
     if (signal.aborted) return;
     // The shell reports a lost connection.
     const status = document.hidden ? null : await rpc('Sources/Status').catch(() => null);
     if (!status || status.scanning) setTimeout(poll, POLL_MS);
-    else nextCheckMs = performance.now() + REST_MS;
+    else nextCheckMs = performance.now() + IDLE_MS;
     if (!status || signal.aborted) return;
+
     const { items, scanning, sources } = status;
     itemsShown ??= items;
-    if (isEmpty && items > itemsShown && !document.querySelector('dialog, input:focus')) return reload();
-    const running = sources.filter((it) => it.scanning);
-    const files = running.reduce((sum, it) => sum + it.files_seen, 0);
+    const hasNewSongs = items > itemsShown;
+    if (isEmpty && hasNewSongs && !document.querySelector('dialog, input:focus')) return reload();
+
+    const running = sources.filter((source) => source.scanning);
+    const files = running.reduce((sum, source) => sum + source.files_seen, 0);
     write(title, scanning ? `Scanning ${running.map(({ name }) => name).join(', ')}` : 'The scan has ended');
     write(count, counted(items, 'song') + (scanning ? ` so far · ${counted(files, 'file')} seen` : ''));
-    [bar.hidden, show.hidden] = [!scanning, items <= itemsShown];
-    notice.hidden = !scanning && items <= itemsShown;
+    bar.hidden = !scanning;
+    refresh.hidden = !hasNewSongs;
+    notice.hidden = !scanning && !hasNewSongs;
   };
+
   if (!isGuest() && performance.now() >= nextCheckMs) poll();
   return notice;
 }

@@ -1,4 +1,4 @@
-// The inbox: invitations, others' edits of playlists, and new songs of followed artists.
+// The inbox: invitations, other people's edits of playlists, and new songs of followed artists.
 
 import { go } from '../../state/address.js';
 import { events, hasAccount, rpc, watch } from '../../state/app.js';
@@ -15,45 +15,57 @@ import { sentence } from './wording.js';
 
 /** @import {InboxItem, Link, Row} from '../../wire.js' */
 
+/** An item with more rows than this shows the rest only on request. */
 const FOLDED_ROWS = 4;
 
 /** @param {import('../../types.js').Context} context */
 export async function inboxView({ signal }) {
   if (!hasAccount()) return needsAccount();
   await loadInbox();
-  /** What was unread during this visit keeps its mark. @type {Set<string>} */
-  const fresh = new Set();
-  let marked = '';
+
+  /**
+   * The ids of the items that were unread while this view was open. They keep their "New" badge.
+   * @type {Set<string>}
+   */
+  const newIds = new Set();
+  let markedVersion = '';
   watch(signal, () => {
     const { page } = inbox;
-    if (!page?.unread || page.version === marked || signal.aborted || document.hidden) return;
-    marked = page.version;
-    for (const { id, unread } of page.items) if (unread) fresh.add(id);
+    if (!page?.unread || page.version === markedVersion || signal.aborted || document.hidden) return;
+    markedVersion = page.version;
+    for (const { id, unread } of page.items) {
+      if (unread) newIds.add(id);
+    }
     attempt(() => rpc('Social/MarkRead', page.position).then(() => loadInbox()));
   });
-  const items = () => (inbox.page?.items ?? []).map((item) => ({ ...item, unread: fresh.has(item.id) }));
+
+  const items = () => (inbox.page?.items ?? []).map((item) => ({ ...item, unread: newIds.has(item.id) }));
   const about = 'New songs of artists that you follow, invitations, and edits of shared playlists show up here.';
+  const build = () => {
+    const rows = items().map(inboxRow);
+    return rows.length > 0 ? h('ul', { id: 'inbox' }, rows) : empty('bell', 'Nothing new', about);
+  };
   return h(
     'div',
     'view narrow',
     heading('Inbox', link('/people', 'button', icon('people'), 'Find people')),
-    live(signal, items, () =>
-      items().length > 0 ? h('ul', { id: 'inbox' }, items().map(entry)) : empty('bell', 'Nothing new', about),
-    ),
+    live(signal, items, build),
   );
 }
 
 /** @param {InboxItem} item */
-function entry(item) {
+function inboxRow(item) {
   const isMusic = item.kind === 'arrivals';
-  const named = (/** @type {Link} */ it) =>
-    isMusic ? link(pathOf({ type: 'artist', id: it.id }), 'strong', h('bdi', '', it.name)) : personLink(it);
-  const words = sentence(item).map((part) => (typeof part === 'string' ? part : named(part)));
+  const senderLink = (/** @type {Link} */ sender) =>
+    isMusic ? link(pathOf({ type: 'artist', id: sender.id }), 'strong', h('bdi', '', sender.name)) : personLink(sender);
+  const words = sentence(item).map((part) => (typeof part === 'string' ? part : senderLink(part)));
+
   const dismiss = async () => {
     await answer(item, 'dismiss');
     document.getElementById('view')?.focus({ preventScroll: true });
     toast('Dismissed', () => answer(item, 'restore'));
   };
+
   return h(
     'li',
     '',
@@ -75,7 +87,10 @@ const summary = (row) => [
   lines(row.title, row.type === 'room' ? 'Jam' : row.artist, row.songs > 0 && counted(row.songs, 'song')),
 ];
 
-/** @param {InboxItem} item */
+/**
+ * The albums or playlists that an item is about.
+ * @param {InboxItem} item
+ */
 function subjects({ rows, rows_total: total }) {
   const tiles = rows.map((row) => link(pathOf(row), 'tile', summary(row)));
   const rest = total > rows.length && link('/library/albums?order=added', 'button', 'All recently added albums');
@@ -94,18 +109,25 @@ function invitation(item) {
     events.dispatchEvent(new Event('playlists'));
     go(row.type === 'room' ? `/j/${row.id}` : pathOf(row));
   };
-  const yes = button(
-    'Accept',
-    async () => {
-      yes.disabled = true;
-      yes.disabled = await attempt(accept);
-    },
-    { id: `accept-${item.id}`, className: 'primary', ariaLabel: `Accept ${row.title}` },
-  );
-  return h('div', 'tile', summary(row), yes);
+
+  // The button is disabled during the request, and enabled again only if that fails.
+  const onclick = async () => {
+    acceptButton.disabled = true;
+    const isAccepted = await attempt(accept);
+    acceptButton.disabled = isAccepted;
+  };
+  const acceptButton = button('Accept', onclick, {
+    id: `accept-${item.id}`,
+    className: 'primary',
+    ariaLabel: `Accept ${row.title}`,
+  });
+  return h('div', 'tile', summary(row), acceptButton);
 }
 
-/** @param {InboxItem} item @param {'accept' | 'dismiss' | 'restore'} action */
+/**
+ * @param {InboxItem} item
+ * @param {'accept' | 'dismiss' | 'restore'} action
+ */
 async function answer({ id, serial }, action) {
   try {
     await rpc('Social/Answer', { id, serial, action });

@@ -12,41 +12,53 @@ import { nameField, relation } from './person.js';
  * @typedef {object} Offer
  * @property {string} target A room's code or a playlist's id.
  * @property {Record<string, string>} roles Labels by role.
- * @property {string} role The one chosen at first.
- * @property {Map<string, string>} [members] Who needs no invitation, and why.
+ * @property {string} role The role that is selected at first.
+ * @property {Map<string, string>} [members] The people who need no invitation, by id, with the label of their role.
  */
 
 const SHOWN_MAX = 50;
 
-/** For the room's invite dialog. @param {string} target @param {Record<string, string>} roles @param {() => void} close */
-export const inviteToJam = (target, roles, close) =>
-  hasAccount() &&
-  button('Invite friends on this server', () => [close(), openPicker({ target, roles, role: 'guest' })], {
-    id: 'invite-friends',
-    glyph: 'people',
-  });
+/**
+ * The button for the room's invite dialog.
+ * @param {string} target
+ * @param {Record<string, string>} roles
+ * @param {() => void} close Closes that dialog.
+ */
+export function inviteToJam(target, roles, close) {
+  if (!hasAccount()) return null;
+  const open = () => {
+    close();
+    openPicker({ target, roles, role: 'guest' });
+  };
+  return button('Invite friends on this server', open, { id: 'invite-friends', glyph: 'people' });
+}
 
-/** For the head of a playlist. @param {import('../../wire.js').Playlist} playlist */
+/**
+ * The button for a playlist's banner, or null if the user has no role to offer.
+ * @param {import('../../wire.js').Playlist} playlist
+ */
 export function inviteToPlaylist({ row, role, visibility, owner, editors, smart }) {
   const roles = {
     ...(visibility !== 'private' && { follower: 'Follower' }),
     ...(role === 'owner' && !smart && { editor: 'Editor' }),
   };
-  const [first] = Object.keys(roles);
-  const members = new Map(editors.map(({ id }) => [id, 'Editor'])).set(owner.id, 'Owner');
-  const open = () => openPicker({ target: row.id, roles, role: first, members });
-  return (
-    hasAccount() &&
-    row.id !== 'likes' &&
-    !!first &&
-    iconButton('people', 'Invite friends', open, { id: 'invite-to-playlist' })
-  );
+  const [firstRole] = Object.keys(roles);
+  if (!hasAccount() || row.id === 'likes' || !firstRole) return null;
+
+  const members = new Map(editors.map(({ id }) => [id, 'Editor']));
+  members.set(owner.id, 'Owner');
+  const open = () => openPicker({ target: row.id, roles, role: firstRole, members });
+  return iconButton('people', 'Invite friends', open, { id: 'invite-to-playlist' });
 }
 
-/** Gives up the role of an editor. @param {import('../../types.js').Row} playlist */
+/**
+ * Gives up the role of an editor.
+ * @param {import('../../types.js').Row} playlist
+ */
 export async function stopEditing({ id, title }) {
-  if (!(await confirm(`Stop editing ${title}?`, 'Only its owner can make you an editor again.', 'Stop editing')))
-    return;
+  const about = 'Only its owner can make you an editor again.';
+  if (!(await confirm(`Stop editing ${title}?`, about, 'Stop editing'))) return;
+
   await rpc('Playlists/Change', { playlist: id, remove_editors: [userName()] });
   events.dispatchEvent(new Event('playlists'));
   go('/library/playlists', { replace: true });
@@ -54,24 +66,27 @@ export async function stopEditing({ id, title }) {
 
 /** @param {Offer} offer */
 function openPicker({ target, roles, role, members }) {
-  const chosen = select(roles, role, { id: 'invited-as' });
-  let [words, refresh] = ['', async () => {}];
+  const roleSelect = select(roles, role, { id: 'invited-as' });
+  let words = '';
+  let refresh = async () => {};
+
   const row = (/** @type {import('../../wire.js').PersonCard} */ person) => {
     const { id, name, invited } = person;
     const send = () =>
-      rpc('Social/Invite', { person: id, target, role: chosen.value, withdraw: invited }).then(refresh);
+      rpc('Social/Invite', { person: id, target, role: roleSelect.value, withdraw: invited }).then(refresh);
     const verb = invited ? 'Withdraw' : 'Invite';
-    const style = { id: `invite-${id}`, className: invited ? '' : 'primary', ariaLabel: `${verb} ${name}` };
+    const properties = { id: `invite-${id}`, className: invited ? '' : 'primary', ariaLabel: `${verb} ${name}` };
     return h(
       'li',
       'row',
       avatar(name),
       lines(name, members?.get(id) ?? (invited ? 'Invited' : relation(person))),
-      !members?.has(id) && button(verb, () => attempt(send), style),
+      !members?.has(id) && button(verb, () => attempt(send), properties),
     );
   };
-  const list = later(async (again) => {
-    refresh = again;
+
+  const list = later(async (reload) => {
+    refresh = reload;
     const { people, total } = await rpc('Social/People', { words, target, limit: SHOWN_MAX });
     if (total === 0) return h('p', 'quiet', words ? 'Nobody has this name.' : 'Nobody else has an account yet.');
     return [
@@ -79,12 +94,13 @@ function openPicker({ target, roles, role, members }) {
       total > SHOWN_MAX && h('p', 'quiet', 'Type a name to find others.'),
     ];
   });
+
   dialog('Invite friends', ({ signal }) => [
     nameField('', signal, (typed) => {
       words = typed;
       refresh();
     }),
-    h('label', 'field', 'Invite as', chosen),
+    h('label', 'field', 'Invite as', roleSelect),
     list,
   ]);
 }

@@ -12,7 +12,8 @@ import { isSelf, nameField, needsAccount, personActions, personRow, relation } f
 /** @import {Context} from '../../types.js' */
 /** @import {PersonCard, PersonProfile} from '../../wire.js' */
 
-/** The lists of a profile, and what each says when it is empty. */
+const LONG_NAME_CHARS = 20;
+/** The lists of a profile, and the title that each shows when it is empty. */
 const LISTS = new Map([
   ['followers', 'No followers yet'],
   ['following', 'Not following anybody yet'],
@@ -28,12 +29,14 @@ export function friendsView(context) {
 /** @param {Context} context */
 function directoryView({ signal, query }) {
   const found = h('div', '');
-  let life = new AbortController();
-  signal.addEventListener('abort', () => life.abort());
+  let controller = new AbortController();
+  signal.addEventListener('abort', () => controller.abort());
+
   const search = (/** @type {string} */ words) => {
-    life.abort();
-    life = new AbortController();
+    controller.abort();
+    controller = new AbortController();
     setQuery({ q: words });
+
     const title = words ? 'Nobody has this name' : 'Nobody else has an account yet';
     const none = empty(
       'people',
@@ -41,11 +44,10 @@ function directoryView({ signal, query }) {
       'Your account page has links for new people.',
       link('/account', 'button', 'Account'),
     );
-    fill(
-      found,
-      later(() => peopleList({ words }, life.signal, none)),
-    );
+    const list = later(() => peopleList({ words }, controller.signal, none));
+    fill(found, list);
   };
+
   const words = query.get('q') ?? '';
   search(words);
   return h(
@@ -72,8 +74,13 @@ async function peopleList(filter, signal, none, onChange) {
       none.hidden = total > 0;
       return { rows: people, total };
     },
-    row: (person) => personRow(person, () => Promise.all([list.refresh(), onChange?.()])),
+    row: (person) => personRow(person, refresh),
   });
+  const refresh = async () => {
+    list.refresh();
+    await onChange?.();
+  };
+
   await list.start();
   list.element.id = 'accounts';
   return [list.element, none];
@@ -81,40 +88,53 @@ async function peopleList(filter, signal, none, onChange) {
 
 /** @param {Context} context */
 async function profileView({ signal, id, query }) {
-  const [head, body] = [h('div', 'hero profile'), h('div', '')];
-  const load = async () => {
+  const listName = query.get('show') ?? '';
+  const path = `/people/${encodeURIComponent(id)}`;
+  const head = h('div', 'hero profile');
+  const body = h('div', '');
+
+  const loadHead = async () => {
     const profile = await rpc('Social/Profile', { person: id === 'me' ? '' : id });
-    fill(
-      tint(head, profile.person.name),
-      hero(profile, () => load().then(showBody)),
-    );
+    const refresh = () => loadHead().then(showBody);
+    tint(head, profile.person.name);
+    fill(head, hero(profile, refresh));
     return profile;
   };
-  const [list, path] = [query.get('show') ?? '', `/people/${encodeURIComponent(id)}`];
   const showBody = async (/** @type {PersonProfile} */ profile) => {
-    const title = (list !== 'blocked' || isSelf(profile.person)) && LISTS.get(list);
-    const none = title && empty('people', title, '', link('/people', 'button', 'Find people'));
-    fill(body, none ? await peopleList({ list, person: profile.person.id }, signal, none, load) : playlists(profile));
+    // Only the user's own profile has a list of blocked people.
+    const emptyTitle = (listName !== 'blocked' || isSelf(profile.person)) && LISTS.get(listName);
+    if (!emptyTitle) return fill(body, playlists(profile));
+    const none = empty('people', emptyTitle, '', link('/people', 'button', 'Find people'));
+    fill(body, await peopleList({ list: listName, person: profile.person.id }, signal, none, loadHead));
   };
-  const profile = await load().catch((failure) => (failure.code === 'person_unknown' ? null : Promise.reject(failure)));
-  if (!profile)
+
+  const profile = await loadHead().catch((failure) => {
+    if (failure.code !== 'person_unknown') throw failure;
+    return null;
+  });
+  if (!profile) {
     return empty(
       'people',
       'There is no such account',
       'It may have been deleted.',
       link('/people', 'button', 'Find people'),
     );
+  }
   await showBody(profile);
+
   const tabs = {
     [path]: 'Playlists',
     [`${path}?show=followers`]: 'Followers',
     [`${path}?show=following`]: 'Following',
     ...(isSelf(profile.person) && { [`${path}?show=blocked`]: 'Blocked' }),
   };
-  return h('div', 'view', head, chips(tabs, list ? `${path}?show=${list}` : path), body);
+  return h('div', 'view', head, chips(tabs, listName ? `${path}?show=${listName}` : path), body);
 }
 
-/** @param {PersonProfile} profile @param {() => unknown} refresh */
+/**
+ * @param {PersonProfile} profile
+ * @param {() => unknown} refresh
+ */
 function hero({ person, followers, following, playlists_total: lists }, refresh) {
   const counts = [
     counted(lists, 'public playlist'),
@@ -127,7 +147,7 @@ function hero({ person, followers, following, playlists_total: lists }, refresh)
       'div',
       'text',
       h('p', 'eyebrow', dotted(['Profile', relation(person)])),
-      h('h1', { dir: 'auto', className: person.name.length > 20 ? 'long' : '' }, person.name),
+      h('h1', { dir: 'auto', className: person.name.length > LONG_NAME_CHARS ? 'long' : '' }, person.name),
       h('p', '', dotted(counts)),
       h('div', 'actions', isSelf(person) ? link('/people', 'button', 'Find people') : personActions(person, refresh)),
     ),
@@ -136,12 +156,7 @@ function hero({ person, followers, following, playlists_total: lists }, refresh)
 
 /** @param {PersonProfile} profile */
 function playlists({ person, playlists: rows }) {
-  if (rows.length > 0)
-    return h(
-      'ul',
-      'cards',
-      rows.map((row) => card(row)),
-    );
+  if (rows.length > 0) return h('ul', 'cards', rows.map(card));
   const hint = isSelf(person) ? 'Edit a playlist and make it public to show it here.' : '';
   return empty('library', 'No public playlists', hint);
 }

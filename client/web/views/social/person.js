@@ -1,4 +1,4 @@
-// A person as a link and as a row, and what can be done about them.
+// A person as a link and as a row, with the buttons that follow, remove and block them.
 
 import { hasAccount, isGuest, nodes, rpc } from '../../state/app.js';
 import { avatar, button, h, iconButton, lines, link } from '../../ui/dom.js';
@@ -8,6 +8,7 @@ import { empty } from '../../ui/states.js';
 
 /** @import {Link, PersonCard} from '../../wire.js' */
 
+/** A search starts after a pause in typing of this length. */
 const TYPING_MS = 150;
 
 const hasProfile = (/** @type {Link} */ { id }) => hasAccount() && id.startsWith('person-');
@@ -21,31 +22,45 @@ export const needsAccount = () =>
     link('/login', 'button primary', 'Log in'),
   );
 
-/** Only the name, if there is no profile to open. @param {Link} person */
+/**
+ * A link to a person's profile, or only their name if there is no profile to open.
+ * @param {Link} person
+ */
 export function personLink(person) {
   const name = h('bdi', '', person.name);
   return hasProfile(person) ? link(`/people/${person.id}`, 'strong', name) : name;
 }
 
-/** @param {PersonCard} person */
+/**
+ * How a person relates to the user, or false if there is nothing to say.
+ * @param {PersonCard} person
+ */
 export const relation = (person) => (person.blocked ? 'Blocked' : person.follows_you && 'Follows you');
 
-/** @param {PersonCard} person @param {() => unknown} refresh */
+/**
+ * @param {PersonCard} person
+ * @param {() => unknown} refresh
+ */
 export function personRow(person, refresh) {
   const parts = [avatar(person.name), lines(person.name, isSelf(person) ? 'You' : relation(person))];
   const main = hasProfile(person) ? link(`/people/${person.id}`, 'main', parts) : h('span', 'main', parts);
   return h('li', 'row', main, personActions(person, refresh));
 }
 
-/** @param {PersonCard} person @param {() => unknown} refresh Called after each change. */
+/**
+ * @param {PersonCard} person
+ * @param {() => unknown} refresh Called after each change.
+ */
 export function personActions(person, refresh) {
   if (isSelf(person)) return [];
   const { id, name, followed, blocked } = person;
+
   const restrict = (/** @type {string} */ action) => rpc('Social/Restrict', { person: id, action }).then(refresh);
   const follow = () => attempt(() => rpc('Playlists/Like', { ids: [id], undo: followed }).then(refresh));
   const remove = async () => {
-    if (await confirm(`Remove ${name}?`, 'They are not notified, and can follow you again.', 'Remove'))
+    if (await confirm(`Remove ${name}?`, 'They are not notified, and can follow you again.', 'Remove')) {
       await restrict('remove_follower');
+    }
   };
   const block = async () => {
     const about = 'They can no longer follow or invite you, and your inbox leaves out their edits.';
@@ -53,25 +68,39 @@ export function personActions(person, refresh) {
     await restrict('block');
     toast(`Blocked ${name}`, () => restrict('unblock'));
   };
+
   const more = (/** @type {MouseEvent} */ event) =>
     menu(event, name, [
-      person.follows_you && ['close', 'Remove this follower', remove],
-      blocked ? ['check', 'Unblock', () => restrict('unblock')] : ['warning', 'Block', block],
+      person.follows_you && { glyph: 'close', label: 'Remove this follower', run: remove },
+      blocked
+        ? { glyph: 'check', label: 'Unblock', run: () => restrict('unblock') }
+        : { glyph: 'warning', label: 'Block', run: block },
     ]);
   const verb = followed ? 'Unfollow' : 'Follow';
-  const style = { id: `follow-${id}`, className: followed ? 'follow' : 'follow primary', ariaLabel: `${verb} ${name}` };
-  return [hasProfile(person) && button(verb, follow, style), iconButton('more', `More about ${name}`, more)];
+  const properties = {
+    id: `follow-${id}`,
+    className: followed ? 'follow' : 'follow primary',
+    ariaLabel: `${verb} ${name}`,
+  };
+  return [hasProfile(person) && button(verb, follow, properties), iconButton('more', `More about ${name}`, more)];
 }
 
-/** @param {string} value @param {AbortSignal} signal @param {(words: string) => unknown} search */
+/**
+ * @param {string} value
+ * @param {AbortSignal} signal
+ * @param {(words: string) => unknown} search
+ */
 export function nameField(value, signal, search) {
   const label = 'Find people by name';
   const input = h('input', { type: 'search', id: 'find-people', value, placeholder: label, ariaLabel: label });
-  let timer = 0;
   input.maxLength = 50;
+
+  let timer = 0;
   input.oninput = () => {
     clearTimeout(timer);
-    timer = setTimeout(() => signal.aborted || search(input.value), TYPING_MS);
+    timer = setTimeout(() => {
+      if (!signal.aborted) search(input.value);
+    }, TYPING_MS);
   };
   return h('label', 'search-field', icon('search'), input);
 }

@@ -6,23 +6,22 @@ import { card, songRow } from '../library/rows.js';
 
 const TITLE = 'Popular on this server';
 const SHOWN = { songs: 5, albums: 10 };
+/** More songs are fetched than shown, so that a tap plays on through the others. */
+const SONGS_FETCHED = 25;
 
-/** Nothing, while nobody who shares their listening has played a song. A tap plays on through the songs that are not shown. */
+/** Resolves with null until somebody who shares their listening has played a song. */
 export async function popular() {
-  const { songs, albums, sharing } = await rpc('Social/Popular', { limit: 25 });
+  const { songs, albums, sharing } = await rpc('Social/Popular', { limit: SONGS_FETCHED });
   if (songs.length === 0) return null;
+
   const rows = songs
     .slice(0, SHOWN.songs)
     .map((song, index) => songRow(song, { from: { among: { title: TITLE, songs, index } } }));
+  const cards = albums.slice(0, SHOWN.albums).map(card);
   const element = section(
     TITLE,
     !sharing && link('/account', 'quiet small', 'Share yours'),
-    albums.length > 0 &&
-      h(
-        'ul',
-        'shelf',
-        albums.slice(0, SHOWN.albums).map((album) => card(album)),
-      ),
+    cards.length > 0 && h('ul', 'shelf', cards),
     h('ol', '', rows),
     h('p', 'quiet small', 'From the last 30 days of people who share their listening.'),
   );

@@ -7,17 +7,22 @@ import { h, link, live } from '../../ui/dom.js';
 import { icon } from '../../ui/icons.js';
 
 const POLL_MS = 10_000;
+const BADGE_COUNT_MAX = 99;
 
 /** `page` is null until it has loaded. @type {{page: import('../../wire.js').InboxPage | null}} */
 export const inbox = { page: null };
-let [asked, shown] = [0, 0];
+// Requests are numbered, so that a late response does not replace a newer one.
+let latestRequest = 0;
+let shownRequest = 0;
 
 /** @param {string} [version] Lets the node answer that nothing has changed. */
 export async function loadInbox(version = '') {
-  const own = ++asked;
+  const thisRequest = ++latestRequest;
   const page = await rpc('Social/Inbox', { version });
-  if (own < shown || page.version === version) return;
-  [inbox.page, shown] = [page, own];
+  if (thisRequest < shownRequest || page.version === version) return;
+
+  inbox.page = page;
+  shownRequest = thisRequest;
   changed();
 }
 
@@ -33,7 +38,8 @@ async function poll() {
 
 function bell() {
   const count = inbox.page?.unread ?? 0;
-  const badge = count > 0 && h('span', { id: 'unread', className: 'badge' }, count > 99 ? '99+' : `${count}`);
+  const text = count > BADGE_COUNT_MAX ? `${BADGE_COUNT_MAX}+` : `${count}`;
+  const badge = count > 0 && h('span', { id: 'unread', className: 'badge' }, text);
   return Object.assign(link('/inbox', 'button round', icon('bell'), badge), {
     id: 'open-inbox',
     ariaLabel: count > 0 ? `Inbox, ${count} unread` : 'Inbox',
@@ -43,15 +49,17 @@ function bell() {
 const isOtherPerson = changes();
 let isStarted = false;
 
-/** May be called again, as after another login. */
+/** Starts the polling and shows the bell. It may be called again, for example after another login. */
 export function startInbox() {
   if (isOtherPerson(nodes.person?.id)) inbox.page = null;
   poll();
   if (isStarted) return;
+
   isStarted = true;
   setInterval(poll, POLL_MS);
   document.addEventListener('visibilitychange', poll);
   addEventListener('focus', poll);
+
   const key = () => [hasAccount(), inbox.page?.unread];
   document.getElementById('inbox-slot')?.append(live(undefined, key, () => hasAccount() && bell()));
 }

@@ -1,10 +1,11 @@
-// What an inbox item says.
+// The sentences of inbox items.
 
 import { counted } from '../../ui/format.js';
 
 /** @import {InboxItem} from '../../wire.js' */
 
-/** @type {Record<string, string>} */
+const NAMES_MAX = 3;
+/** Keyed by the role that is offered. @type {Record<string, string>} */
 const INVITED = {
   listener: 'invited you to listen to a jam',
   guest: 'invited you to a jam',
@@ -13,22 +14,35 @@ const INVITED = {
   follower: 'invited you to follow a playlist',
 };
 
-/** As `a, b and c`. @template Part @param {Part[]} parts @returns {(Part | string)[]} */
-const listed = (parts) => parts.flatMap((part, at) => [at === parts.length - 1 ? ' and ' : ', ', part]).slice(1);
+/**
+ * Puts separators between parts, as in `a, b and c`.
+ * @template Part
+ * @param {Part[]} parts
+ * @returns {(Part | string)[]}
+ */
+const listed = (parts) => parts.flatMap((part, index) => [index === parts.length - 1 ? ' and ' : ', ', part]).slice(1);
 
-/** Its people or artists stay apart from the text, so that they can become links. @param {InboxItem} item */
+/**
+ * An item's sentence, in parts. Its people or artists are kept apart from the text, so that they can become links.
+ * @param {InboxItem} item
+ */
 export function sentence(item) {
-  const [first, others] = [item.from.slice(0, 3), item.from_total - 3];
-  const names = listed([...first, ...(others > 0 ? [counted(others, 'other')] : [])]);
+  const named = item.from.slice(0, NAMES_MAX);
+  const others = item.from_total - NAMES_MAX;
+  const names = listed(others > 0 ? [...named, counted(others, 'other')] : named);
+
   if (item.kind === 'arrivals') return [`${counted(item.added, 'new song')} by `, ...names];
   if (item.kind === 'edits') return [...names, ` ${edits(item)}`];
   return [...names, ` ${item.kind === 'editor' ? 'made you an editor' : INVITED[item.role]}`];
 }
 
-/** @param {InboxItem} item */
+/**
+ * Such as `removed 1 song, moved 2 and renamed the playlist`.
+ * @param {InboxItem} item
+ */
 function edits({ added, removed, moved, renamed }) {
   const done = Object.entries({ added, removed, moved })
     .filter(([, count]) => count > 0)
-    .map(([verb, count], at) => `${verb} ${at === 0 ? counted(count, 'song') : count.toLocaleString('en')}`);
+    .map(([verb, count], index) => `${verb} ${index === 0 ? counted(count, 'song') : count.toLocaleString('en')}`);
   return listed(renamed ? [...done, 'renamed the playlist'] : done).join('');
 }

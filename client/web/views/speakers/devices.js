@@ -1,4 +1,4 @@
-// Where the sound plays, and this device's quality and speaker delay.
+// The device picker: where the sound plays, and this device's quality, channel and speaker delay.
 
 import { moveToRoom } from '../../local/routing.js';
 import { changed, offline, player } from '../../state/app.js';
@@ -18,6 +18,8 @@ import { houseDevice, houseSpeakers } from './house.js';
 const TRIM_ABOUT =
   'A phone or a Bluetooth speaker can play up to a third of a second later than the browser reports. ' +
   'Play the clicks here and on another device. If this one is late, raise the delay until you hear one click.';
+/** The buttons change the delay by these amounts. */
+const TRIM_STEPS_MS = { down: [-20, -2], up: [2, 20] };
 const CHANNELS = { stereo: 'Stereo', left: 'Left channel', right: 'Right channel', mono: 'Mono' };
 const QUALITIES = { automatic: 'Automatic', saver: 'Data saver', highest: 'Highest' };
 const QUALITY_ABOUT = {
@@ -27,64 +29,75 @@ const QUALITY_ABOUT = {
 };
 
 const soundsHere = () => sound.speaker?.sounds ?? player.state !== 'remote';
-const others = () => sound.speaker?.list.filter(({ id, house }) => id !== sound.speaker?.id && !house) ?? [];
+/** The account's other devices, apart from the house's speakers. */
+const otherDevices = () => sound.speaker?.list.filter(({ id, house }) => id !== sound.speaker?.id && !house) ?? [];
 
 export function openDevices() {
-  if (decks.local) return offerRoom();
+  if (decks.local) return openLocalDevices();
   if (!visit.room) attempt(() => sound.speaker?.refresh());
-  dialog('Devices and sound', ({ signal }) => {
-    const setClicks = (/** @type {boolean} */ isOn) => {
-      player.clicks = isOn;
-      return true;
-    };
-    signal.onabort = () => setClicks(false);
-    const step = (/** @type {number} */ ms) => button(texts.trimBy(ms), () => sound.trimBy(ms));
-    const trim = live(
-      signal,
-      () => sound.trimMs,
-      () => texts.trim(sound.trimMs),
-      h('output', { id: 'trim' }),
-    );
-    return [
-      live(
-        signal,
-        () => [soundsHere(), others(), houseSpeakers(), visit.code],
-        () => [thisDevice(), ...others().map(otherDevice), ...houseSpeakers().map(houseDevice)],
-        h('ul', { id: 'speakers' }),
-      ),
-      networkSpeakers(signal),
-      qualitySetting(signal),
-      channelSetting(),
-      h(
-        'details',
-        '',
-        h('summary', { id: 'calibration' }, h('b', '', 'Speaker delay'), icon('down')),
-        h(
-          'div',
-          '',
-          h('p', 'quiet small', TRIM_ABOUT),
-          h('div', { id: 'trim-steps', className: 'inline' }, [-20, -2].map(step), trim, [2, 20].map(step)),
-          toggle('Play clicks instead of the music', 'clicks', false, setClicks),
-          live(signal, accuracy, accuracy, h('p', 'quiet small')),
-        ),
-      ),
-    ];
-  });
+
+  const key = () => [soundsHere(), otherDevices(), houseSpeakers(), visit.code];
+  const rows = () => [thisDevice(), ...otherDevices().map(otherDevice), ...houseSpeakers().map(houseDevice)];
+  dialog('Devices and sound', ({ signal }) => [
+    live(signal, key, rows, h('ul', { id: 'speakers' })),
+    networkSpeakers(signal),
+    qualitySetting(signal),
+    channelSetting(),
+    delaySetting(signal),
+  ]);
 }
 
-/** Other speakers can only play a room. */
-function offerRoom() {
+/** The dialog while this device plays by itself. Other speakers can play only a room, so it offers to move to one. */
+function openLocalDevices() {
   dialog('Devices and sound', ({ close, signal }) => {
-    const move = () => [close(), attempt(() => moveToRoom().then(openDevices))];
+    const listenToJam = () => {
+      close();
+      sound.listen();
+    };
+    const move = () => {
+      close();
+      attempt(() => moveToRoom().then(openDevices));
+    };
     return [
       h('div', 'row current', icon('speaker'), lines('This device', 'Playing by itself')),
       qualitySetting(signal),
       h('p', 'quiet', 'Other speakers stream from the server, at normal speed.'),
       visit.isJam
-        ? button('Listen to the jam', () => [close(), sound.listen()])
+        ? button('Listen to the jam', listenToJam)
         : button('Play on other speakers', move, { id: 'move-to-room', disabled: offline.isOn }),
     ];
   });
+}
+
+/**
+ * The manual latency correction, with clicks to calibrate it by ear. The clicks stop when the dialog closes.
+ * @param {AbortSignal} signal
+ */
+function delaySetting(signal) {
+  const setClicks = (/** @type {boolean} */ isOn) => {
+    player.clicks = isOn;
+    return true;
+  };
+  signal.onabort = () => setClicks(false);
+
+  const stepButton = (/** @type {number} */ ms) => button(texts.trimBy(ms), () => sound.trimBy(ms));
+  const trimText = () => texts.trim(sound.trimMs);
+  const trim = live(signal, trimText, trimText, h('output', { id: 'trim' }));
+  const steps = [...TRIM_STEPS_MS.down.map(stepButton), trim, ...TRIM_STEPS_MS.up.map(stepButton)];
+
+  return h(
+    'details',
+    '',
+    h('summary', { id: 'calibration' }, h('b', '', 'Speaker delay'), icon('down')),
+    h(
+      'div',
+      '',
+      h('p', 'quiet small', TRIM_ABOUT),
+      h('div', { id: 'trim-steps', className: 'inline' }, steps),
+      toggle('Play clicks instead of the music', 'clicks', false, setClicks),
+      live(signal, accuracy, accuracy, h('p', 'quiet small')),
+    ),
+  );
 }
 
 /** @param {AbortSignal} signal */
@@ -115,23 +128,27 @@ function channelSetting() {
   return setting('This device plays', choice);
 }
 
+/** Describes this device's error bound and dropouts, or returns an empty string unless it plays. */
 function accuracy() {
-  const [boundNs, { underruns, silences }] = [sound.state === 'playing' ? player.boundNs() : null, player.report()];
+  const boundNs = sound.state === 'playing' ? player.boundNs() : null;
+  const { underruns, silences } = player.report();
   return boundNs === null ? '' : texts.honest(boundMs(boundNs), underruns, silences);
 }
 
 function thisDevice() {
-  const here = (/** @type {boolean} */ also) => {
+  /** @param {{also: boolean}} options `also` keeps the other speakers playing. */
+  const playHere = (options) => {
     sound.listen();
-    sound.speaker?.here({ also });
+    sound.speaker?.here(options);
     changed();
   };
   const actions = soundsHere()
     ? [button('Stop', () => sound.stop(), { id: 'stop-here' })]
     : [
-        sound.elsewhere && button('Also here', () => here(true)),
-        button('Play here', () => here(false), { id: 'play-here', className: 'primary' }),
+        sound.elsewhere && button('Also here', () => playHere({ also: true })),
+        button('Play here', () => playHere({ also: false }), { id: 'play-here', className: 'primary' }),
       ];
+
   return h(
     'li',
     soundsHere() ? 'row current' : 'row',
@@ -144,10 +161,20 @@ function thisDevice() {
 /** @param {import('../../sound/speaker.js').SpeakerRow} row */
 function otherDevice({ id, name, sounds, room, volume, asked_room: askedRoom }) {
   const isOn = sounds && room === visit.code;
-  const shown = speakerName(name);
-  const slider = h('input', { type: 'range', id: `volume-${id}`, value: `${volume}`, ariaLabel: `Volume of ${shown}` });
+  const displayName = speakerName(name);
+  const slider = h('input', {
+    type: 'range',
+    id: `volume-${id}`,
+    value: `${volume}`,
+    ariaLabel: `Volume of ${displayName}`,
+  });
   slider.onchange = () => sound.speaker?.setVolume(id, slider.valueAsNumber, false);
-  const state = isOn ? 'Sound is on' : askedRoom ? 'Getting ready…' : sounds ? 'In another room' : 'Silent';
+
+  let state = 'Silent';
+  if (isOn) state = 'Sound is on';
+  else if (askedRoom) state = 'Getting ready…';
+  else if (sounds) state = 'In another room';
+
   const actions = isOn
     ? [slider, button('Stop', () => sound.speaker?.stop(id))]
     : button('Play there', () => sound.speaker?.send(id));
@@ -155,7 +182,7 @@ function otherDevice({ id, name, sounds, room, volume, asked_room: askedRoom }) 
     'li',
     isOn ? 'row current' : 'row',
     icon('speaker'),
-    lines(shown === name ? name : capital(shown), state),
+    lines(displayName === name ? name : capital(displayName), state),
     actions,
   );
 }

@@ -1,4 +1,5 @@
-// The house's speakers in the device picker: the account's own `jam host`, headless players and bridges, and those shared with it.
+// The house's speakers in the device picker: the account's own `jam host`, headless players and bridges, and those that
+// other accounts share with it.
 
 import { rpc, userName } from '../../state/app.js';
 import { ensureRoom } from '../../state/rooms.js';
@@ -13,14 +14,18 @@ import { attempt, confirm, dialog, menu } from '../../ui/overlays.js';
 
 /** @import {HouseSpeaker} from '../../wire.js' */
 
-/** One that is off is shown only if it is shared. */
+/** The speakers to list. One that is not running is listed only if it is shared. */
 export const houseSpeakers = () =>
-  sound.speaker?.house.filter((it) => it.is_running || !it.is_own || it.shared_with.length > 0) ?? [];
+  sound.speaker?.house.filter((speaker) => speaker.is_running || !speaker.is_own || speaker.shared_with.length > 0) ??
+  [];
 
 /** @param {HouseSpeaker} speaker */
 const titleOf = ({ name }) => (speakerName(name) === name ? name : capital(speakerName(name)));
 
-/** @param {HouseSpeaker} speaker */
+/**
+ * Whether a speaker plays the room that this page is in.
+ * @param {HouseSpeaker} speaker
+ */
 const playsHere = ({ room, is_preparing: isPreparing }) => room !== '' && room === visit.code && !isPreparing;
 
 /** @param {HouseSpeaker} speaker */
@@ -33,6 +38,7 @@ export function houseDevice(speaker) {
   });
   const label = lines(titleOf(speaker), stateOf(speaker), sharingOf(speaker));
   const head = h('div', isOn ? 'row current' : 'row', icon('speaker'), label, isRunning && mainAction(speaker), more);
+
   const slider = h('input', {
     type: 'range',
     id: `volume-${id}`,
@@ -61,64 +67,77 @@ function sharingOf({ is_own: isOwn, owner, shared_with: users }) {
 /** @param {HouseSpeaker} speaker */
 function mainAction(speaker) {
   const { id } = speaker;
-  const more = { id: `use-${id}` };
+  const properties = { id: `use-${id}` };
   const stop = () => sound.speaker?.stop(id);
-  if (speaker.is_own && speaker.is_borrowed) return button('Take back', stop, more);
-  // A bridge in its own room is not in the list, and its devices have their own switches.
-  const isListed = sound.speaker?.list.some((row) => row.house === id);
-  if (playsHere(speaker) || (speaker.is_yours && speaker.is_preparing)) return isListed && button('Stop', stop, more);
-  return button('Play there', () => attempt(() => playOn(speaker, false)), more);
+  if (speaker.is_own && speaker.is_borrowed) return button('Take back', stop, properties);
+
+  if (playsHere(speaker) || (speaker.is_yours && speaker.is_preparing)) {
+    // A bridge in its own room is not in the list, and its devices have their own switches.
+    const isListed = sound.speaker?.list.some((row) => row.house === id);
+    return isListed && button('Stop', stop, properties);
+  }
+  return button('Play there', () => attempt(() => playOn(speaker, { also: false })), properties);
 }
 
-/** @param {HouseSpeaker} speaker @param {boolean} also */
-async function playOn({ id, name, user, is_busy: takeOver }, also) {
+/**
+ * @param {HouseSpeaker} speaker
+ * @param {{also: boolean}} options `also` keeps the other speakers playing.
+ */
+async function playOn({ id, name, user, is_busy: takeOver }, { also }) {
   const about = `${user} is using it, and will be told.`;
   if (takeOver && !(await confirm(`Take over ${speakerName(name)}?`, about, 'Take over'))) return;
   await ensureRoom();
   sound.speaker?.send(id, { also, takeOver });
 }
 
-/** @param {MouseEvent} event @param {HouseSpeaker} speaker */
+/**
+ * @param {MouseEvent} event
+ * @param {HouseSpeaker} speaker
+ */
 function openMenu(event, speaker) {
   const canPlay = speaker.is_running && !playsHere(speaker);
   const canStop = sound.speaker?.list.some((row) => row.house === speaker.id && row.sounds);
   menu(event, titleOf(speaker), [
-    canPlay && ['speaker', 'Also play there', () => playOn(speaker, true)],
-    canStop && ['close', 'Stop', () => sound.speaker?.stop(speaker.id)],
+    canPlay && { glyph: 'speaker', label: 'Also play there', run: () => playOn(speaker, { also: true }) },
+    canStop && { glyph: 'close', label: 'Stop', run: () => sound.speaker?.stop(speaker.id) },
     speaker.is_own
-      ? ['people', 'Share…', () => openSharing(speaker)]
-      : ['leave', 'Remove from my list', () => giveUp(speaker)],
+      ? { glyph: 'people', label: 'Share…', run: () => openSharing(speaker) }
+      : { glyph: 'leave', label: 'Remove from my list', run: () => giveUp(speaker) },
   ]);
 }
 
-/** @param {HouseSpeaker} speaker */
+/**
+ * Gives up the use of a speaker that somebody else has shared.
+ * @param {HouseSpeaker} speaker
+ */
 async function giveUp({ id, name, owner }) {
   if (!(await confirm(`Remove ${speakerName(name)}?`, `Only ${owner} can share it with you again.`, 'Remove'))) return;
-  await share(id, userName(), true);
+  await changeShare(id, userName(), { withdraw: true });
 }
 
-/** @param {string} speaker @param {string} account @param {boolean} withdraw */
-async function share(speaker, account, withdraw) {
+/**
+ * @param {string} speaker
+ * @param {string} account
+ * @param {{withdraw: boolean}} options
+ */
+async function changeShare(speaker, account, { withdraw }) {
   await rpc('Speakers/Share', { speaker, account, withdraw });
   await sound.speaker?.refresh();
 }
 
 /** @param {HouseSpeaker} speaker */
 function openSharing({ id, name }) {
-  const users = () => sound.speaker?.house.find((it) => it.id === id)?.shared_with ?? [];
-  const row = (/** @type {string} */ user) =>
-    h(
-      'li',
-      'row',
-      avatar(user),
-      lines(user),
-      button('Remove', () => attempt(() => share(id, user, true)), { ariaLabel: `Remove ${user}` }),
-    );
+  const users = () => sound.speaker?.house.find((speaker) => speaker.id === id)?.shared_with ?? [];
+  const row = (/** @type {string} */ user) => {
+    const remove = () => attempt(() => changeShare(id, user, { withdraw: true }));
+    return h('li', 'row', avatar(user), lines(user), button('Remove', remove, { ariaLabel: `Remove ${user}` }));
+  };
+
   dialog(`Share ${speakerName(name)}`, ({ signal }) => {
-    const adding = form(
+    const shareForm = form(
       async ({ account }) => {
-        await share(id, account, false);
-        adding.reset();
+        await changeShare(id, account, { withdraw: false });
+        shareForm.reset();
       },
       field('Name of an account', 'account', { pattern: '.*\\S.*' }),
       h('button', { className: 'primary', id: 'share-speaker' }, 'Share'),
@@ -126,7 +145,7 @@ function openSharing({ id, name }) {
     return [
       h('p', 'quiet', 'They can play their own music on it and set its volume. You can take it back at any time.'),
       live(signal, users, () => users().map(row), h('ul', { id: 'shared-with' })),
-      adding,
+      shareForm,
     ];
   });
 }

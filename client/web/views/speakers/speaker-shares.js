@@ -6,10 +6,16 @@ import { button, h } from '../../ui/dom.js';
 import { toggle } from '../../ui/forms.js';
 import { dialog } from '../../ui/overlays.js';
 
-/** Asks only an account that has speakers. Resolves with their ids, or with null if it is cancelled. @returns {Promise<string[] | null>} */
+/**
+ * Asks which of the user's speakers to share, if they have any. Resolves with the chosen ids, or with null if the user
+ * cancels.
+ * @returns {Promise<string[] | null>}
+ */
 export async function chooseSpeakers() {
-  const own = (await rpc('Speakers/List')).house.filter((speaker) => speaker.is_own);
+  const { house } = await rpc('Speakers/List');
+  const own = house.filter((speaker) => speaker.is_own);
   if (own.length === 0) return [];
+
   /** @type {Set<string>} */
   const chosen = new Set();
   const switches = own.map(({ id, name }) =>
@@ -19,19 +25,27 @@ export async function chooseSpeakers() {
       return true;
     }),
   );
+
   return new Promise((resolve) => {
     dialog('Invite a friend', ({ signal, close }) => {
       signal.onabort = () => resolve(null);
+      const finish = () => {
+        resolve([...chosen]);
+        close();
+      };
       return [
         h('p', 'quiet', 'Somebody who lives with you can use your speakers. You can take them back at any time.'),
         h('div', 'group', switches),
-        button('Create the link', () => [resolve([...chosen]), close()], { className: 'primary', id: 'submit' }),
+        button('Create the link', finish, { className: 'primary', id: 'submit' }),
       ];
     });
   });
 }
 
-/** @param {string[]} speakers @param {string} invite Its id. */
+/**
+ * @param {string[]} speakers
+ * @param {string} invite The id of the invite.
+ */
 export async function shareWithInvite(speakers, invite) {
   for (const speaker of speakers) await rpc('Speakers/Share', { speaker, invite });
 }

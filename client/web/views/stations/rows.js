@@ -11,22 +11,31 @@ import { attempt, menu, toast } from '../../ui/overlays.js';
 
 /** @import {Station} from '../../wire.js' */
 
-/** The rest of an address may hold a password. @param {string} url */
-const hostOf = (url) => url.split('/')[2]?.split('@').at(-1);
+/**
+ * Only the host of an address is shown, because the rest may hold a password.
+ * @param {string} url
+ */
+function hostOf(url) {
+  const [, , authority] = url.split('/');
+  return authority?.split('@').at(-1);
+}
 
 /** @param {string} value */
 export const addressField = (value = '') =>
   field('Address', 'url', { value, inputMode: 'url', spellcheck: false, placeholder: 'https://', maxLength: 2048 });
 
-/** `again` loads the list anew. @param {Station} station @param {() => unknown} again */
-export function stationRow(station, again) {
+/**
+ * @param {Station} station
+ * @param {() => unknown} reload Loads the list once more.
+ */
+export function stationRow(station, reload) {
   const { id, name } = station;
   /** @param {MouseEvent} event */
   const more = (event) =>
     menu(event, name, [
-      ['play', 'Play', () => play(station)],
-      ['edit', 'Edit', () => edit(station, again)],
-      ['close', 'Remove', () => remove(station, again)],
+      { glyph: 'play', label: 'Play', run: () => play(station) },
+      { glyph: 'edit', label: 'Edit', run: () => edit(station, reload) },
+      { glyph: 'close', label: 'Remove', run: () => remove(station, reload) },
     ]);
   return h(
     'li',
@@ -41,47 +50,65 @@ export function stationRow(station, again) {
   );
 }
 
-/** Call it inside a tap. @param {Station} station */
+/**
+ * Call this within a tap, since it may start sound.
+ * @param {Station} station
+ */
 async function play({ id, name, url }) {
   // This stops an episode or a download that the device plays by itself.
   if (!offline.isOn) hooks.add?.({ type: 'station', id, title: name }, { when: 'now' });
   sound.listenIfAlone();
   const room = await ensureRoom();
+
   // The node tries the station first, which may take seconds.
   toast(`Tuning in to ${name}`);
-  const before = visit.state?.live;
-  const previous = before?.kind === 'station' ? await savedAs(before.name) : undefined;
+  const replaced = visit.state?.live;
+  const previousStation = replaced?.kind === 'station' ? await findSaved(replaced.name) : undefined;
   const { stream } = await start(room.code, { name, url });
+
   const undo = () =>
-    previous && visit.state?.live?.stream === stream
-      ? start(room.code, previous)
+    previousStation && visit.state?.live?.stream === stream
+      ? start(room.code, previousStation)
       : rpc('Live/End', { room: room.code, stream });
-  // A pipe, or somebody else's station, can't be brought back.
-  toast(`Tuning in to ${name}`, before && !previous ? undefined : undo);
+  // A pipe, or somebody else's station, cannot be brought back.
+  const canUndo = !replaced || !!previousStation;
+  toast(`Tuning in to ${name}`, canUndo && undo);
 }
 
-/** @param {string} room @param {{name: string, url: string}} station */
+/**
+ * @param {string} room
+ * @param {{name: string, url: string}} station
+ */
 const start = (room, { name, url }) => rpc('Live/Start', { room, kind: 'station', name, url });
 
-/** Rooms know a station only by its name. @param {string} name */
-async function savedAs(name) {
+/**
+ * The user's station of this name, if there is exactly one. A room knows a station only by its name.
+ * @param {string} name
+ */
+async function findSaved(name) {
   const { stations } = await rpc('Stations/List', { words: name });
   const named = stations.filter((station) => station.name === name);
   return named.length === 1 ? named[0] : undefined;
 }
 
-/** @param {Station} station @param {() => unknown} again */
-function edit(station, again) {
+/**
+ * @param {Station} station
+ * @param {() => unknown} reload
+ */
+function edit(station, reload) {
   const fields = [field('Name', 'name', { value: station.name, maxLength: 200 }), addressField(station.url)];
   ask('Edit the station', 'Save', fields, async ({ name, url }) => {
     await rpc('Stations/Edit', { id: station.id, name, url });
-    await again();
+    await reload();
   });
 }
 
-/** @param {Station} station @param {() => unknown} again */
-async function remove({ id, name, url, homepage }, again) {
+/**
+ * @param {Station} station
+ * @param {() => unknown} reload
+ */
+async function remove({ id, name, url, homepage }, reload) {
   await rpc('Stations/Remove', { id });
-  toast(`Removed ${name}`, () => rpc('Stations/Save', { name, url, homepage }).then(again));
-  await again();
+  toast(`Removed ${name}`, () => rpc('Stations/Save', { name, url, homepage }).then(reload));
+  await reload();
 }

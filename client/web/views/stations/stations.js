@@ -1,4 +1,4 @@
-// The user's radio stations, and the ways to save more: an address, or an M3U or PLS file.
+// The user's radio stations, and saving more of them from an address or from an M3U or PLS file.
 
 import { isGuest, rpc } from '../../state/app.js';
 import { button, fill, h, heading, iconButton } from '../../ui/dom.js';
@@ -9,25 +9,27 @@ import { empty, later } from '../../ui/states.js';
 import { libraryTabs } from '../library/browse.js';
 import { addressField, stationRow } from './rows.js';
 
-/** In base64, so much fits into one request. */
-const FILE_BYTES_MAX = 45 << 10;
+/** A file of this size still fits into one request once it is encoded as base64. */
+const FILE_KIB_MAX = 45;
 
 export function stationsView() {
   if (isGuest()) return h('div', 'view', empty('radio', 'Stations need an account', 'Ask the host to play one.'));
+
   /** @type {() => Promise<void>} */
-  let again;
+  let reload;
   const warning = h('div', 'contents');
-  const add = () => askAddress(warning, again);
+  const add = () => askAddress(warning, reload);
   const picker = h('input', { id: 'station-file', type: 'file', hidden: true });
   picker.onchange = () => {
     const files = [...(picker.files ?? [])];
     picker.value = '';
-    for (const file of files) attempt(() => importFile(file).then(again));
+    for (const file of files) attempt(() => importFile(file).then(reload));
   };
-  const list = later(async (reload) => {
-    again = reload;
+
+  const list = later(async (reloadList) => {
+    reload = reloadList;
     const { stations } = await rpc('Stations/List');
-    const rows = stations.map((station) => stationRow(station, reload));
+    const rows = stations.map((station) => stationRow(station, reloadList));
     if (rows.length > 0) return h('ul', { id: 'stations' }, rows);
     return empty(
       'radio',
@@ -37,6 +39,7 @@ export function stationsView() {
       button('Choose a file', () => picker.click()),
     );
   });
+
   const head = heading(
     'Library',
     button('Add', add, { id: 'add-station', glyph: 'add' }),
@@ -45,30 +48,40 @@ export function stationsView() {
   return h('div', 'view', head, libraryTabs('/stations'), warning, list, picker);
 }
 
-/** A warning is too long for a toast, so it goes into `warning`. @param {HTMLElement} warning @param {() => unknown} again */
-function askAddress(warning, again) {
+/**
+ * @param {HTMLElement} warning Shows the node's warning about the station, which is too long for a toast.
+ * @param {() => unknown} reload
+ */
+function askAddress(warning, reload) {
   const nameField = field('Name', 'name', {
     required: false,
     placeholder: 'What the station calls itself',
     maxLength: 200,
   });
+
   ask('Add a station', 'Save', [addressField(), nameField], async ({ url, name }) => {
     const reply = await rpc('Stations/Save', { url, name, check: true });
     const saved = reply.station?.name ?? name;
     toast(reply.is_new ? `Saved ${saved}` : `You have this station already, as ${saved}`);
     const alert = { id: 'station-warning', className: 'problem', role: 'alert' };
     fill(warning, reply.warning && h('p', alert, h('bdi', '', saved), ` may not play: ${reply.warning}.`));
-    await again();
+    await reload();
   });
 }
 
-/** The node reads it, since it may be in any encoding. @param {File} file */
+/**
+ * Sends the raw bytes for the node to parse, since the file may be in any encoding.
+ * @param {File} file
+ */
 async function importFile(file) {
-  if (file.size > FILE_BYTES_MAX)
-    throw new Error(`the file is larger than ${FILE_BYTES_MAX >> 10} KiB, the limit for stations; split it`);
+  if (file.size > FILE_KIB_MAX * 1024) {
+    throw new Error(`the file is larger than ${FILE_KIB_MAX} KiB, the limit for stations; split it`);
+  }
+
   const bytes = new Uint8Array(await file.arrayBuffer());
   const encoded = btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
   const { added, known, skipped } = await rpc('Stations/Import', { file: encoded });
+
   const parts = [
     `Saved ${counted(added, 'station')}`,
     known > 0 && `you had ${known} already`,
