@@ -30,7 +30,7 @@ use crate::changes::{Changes, operation};
 pub struct AppPasswords {
     changes: Changes,
     pub keys: Arc<Keys>,
-    known: login::Known,
+    recent_logins: login::RecentLogins,
 }
 
 #[tonic::async_trait]
@@ -40,16 +40,22 @@ impl wire::app_passwords_server::AppPasswords for AppPasswords {
         request: Request<AppPasswordsRequest>,
     ) -> Result<Response<AppPasswordsReply>, Status> {
         let who = Requester::of(request.extensions());
-        Ok(Response::new(self.answer(&who, request.into_inner()).await?))
+        let reply = self.answer(&who, request.into_inner()).await?;
+        Ok(Response::new(reply))
     }
 }
 
 impl AppPasswords {
     pub fn new(changes: &Changes) -> Arc<Self> {
         let keys = Arc::new(Keys::new(changes.clone()));
-        Arc::new(Self { changes: changes.clone(), keys, known: login::Known::default() })
+        Arc::new(Self {
+            changes: changes.clone(),
+            keys,
+            recent_logins: login::RecentLogins::default(),
+        })
     }
 
+    /// Creates or revokes a password if the request asks for it, and lists the caller's passwords.
     async fn answer(
         &self,
         who: &Requester,
@@ -59,14 +65,17 @@ impl AppPasswords {
         let no_account = || ApiError::Forbidden(no_account.to_owned());
         let id = who.person().ok_or_else(no_account)?;
         self.changes.people.limits.account.take(Some(id))?;
+
         self.changes.people.catch_up().await?;
         let state = self.changes.group.read(Shard::clone);
         let person = state.people().get(id).ok_or(Denial::LoggedOut)?;
         let caller = self.changes.caller(who, "", &asked.request)?;
+
         let created = match (asked.create, asked.revoke) {
             (None, None) => None,
             (Some(_), None) if person.kind == people::Kind::Guest => return Err(no_account()),
             (Some(name), None) => Some(self.create(who, caller, name.trim()).await?),
+            // A repeated request has revoked it already.
             (None, Some(_)) if state.answer_to(&caller).is_some() => None,
             (None, Some(named)) => {
                 let short_id = find(state.people().app_passwords_of(id), &named)?;
@@ -78,6 +87,7 @@ impl AppPasswords {
                 return Err(ApiError::Invalid("send either `create` or `revoke`".to_owned()));
             }
         };
+
         let own = self.changes.group.read(|state| state.people().app_passwords_of(id).to_vec());
         let mut reply = AppPasswordsReply {
             passwords: own.iter().map(describe).collect(),
@@ -85,9 +95,10 @@ impl AppPasswords {
             public_url: self.changes.people.settings.public_url.clone().unwrap_or_default(),
             ..AppPasswordsReply::default()
         };
+
         if let Some(short_id) = created {
             let revoked = "this app password has been revoked since; create another one";
-            let new = own.iter().find(|it| it.short_id() == short_id);
+            let new = own.iter().find(|password| password.short_id() == short_id);
             let new = new.ok_or_else(|| ApiError::Invalid(revoked.to_owned()))?;
             reply.password = self.keys.password(new).ok_or(ApiError::Unknown)?;
             reply.id = describe(new).id;
@@ -95,12 +106,13 @@ impl AppPasswords {
         Ok(reply)
     }
 
-    /// Returns the short id.
+    /// Creates a password with a random salt, and returns its short id.
     async fn create(&self, who: &Requester, caller: Caller, name: &str) -> Result<u64, ApiError> {
         check_text("an app password's name", USER_NAME_BYTES_MAX, name)?;
-        // Before the feature level is in force, other nodes may not take keys.
+        // This checks the feature level. Before it is in force, other nodes may not accept keys.
         self.changes.current().await?;
         let key = self.keys.replicated_key().await?;
+
         let salt: [u8; 16] = rand::random();
         let new = StoredAppPassword {
             id: secret::id(&key.password(&salt)).to_wire(),
@@ -124,7 +136,9 @@ impl AppPasswords {
         let people = &self.changes.people;
         let record = people.record(who.actor(), action);
         people.audit.write(&record, "asked").await;
+
         let committed = self.changes.commit(operation(Some(caller), change)).await;
+
         let code = committed.as_ref().err().map(ApiError::code);
         people.audit.write(&record, code.as_ref().map_or("ok", |code| code.as_str())).await;
         Ok(committed?.decode::<Id>().0)
@@ -133,8 +147,8 @@ impl AppPasswords {
 
 /// The short id of the password with this id or name.
 fn find(own: &[AppPassword], named: &str) -> Result<u64, ApiError> {
-    let by_id = own.iter().find(|it| describe(it).id == named);
-    let found = by_id.or_else(|| own.iter().find(|it| it.name == named.trim()));
+    let by_id = own.iter().find(|password| describe(password).id == named);
+    let found = by_id.or_else(|| own.iter().find(|password| password.name == named.trim()));
     let unknown = "you have no app password of this name or id; `jam app-password list` shows them";
     found.map(AppPassword::short_id).ok_or_else(|| ApiError::Invalid(unknown.to_owned()))
 }

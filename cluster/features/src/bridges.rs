@@ -35,7 +35,8 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// For this long, a new leader waits for a bridge's report before it says that there is none.
 const WARM_UP: Duration = Duration::from_secs(3);
 const WARM_UP_POLL: Duration = Duration::from_millis(50);
-/// A player that quits waits at most so much longer, while its node asks the leader about bridges.
+/// A player that quits waits at most this much longer, while its node asks the leader about
+/// bridges.
 const LOOKUP_TIMEOUT: Duration = Duration::from_millis(500);
 const EXPIRY_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -46,16 +47,28 @@ pub struct BridgesService {
     forwarder: Forwarder,
     stopping: watch::Receiver<bool>,
     registry: Mutex<Registry>,
-    /// The last term that this node led, and since when.
-    leading: Mutex<Option<(u64, Instant)>>,
+    /// The last term that this node led.
+    leadership: Mutex<Option<Leadership>>,
+}
+
+struct Leadership {
+    term: u64,
+    /// When this node first noticed that it leads in this term.
+    since: Instant,
 }
 
 impl BridgesService {
     pub fn new(group: Group, forwarder: Forwarder, stopping: watch::Receiver<bool>) -> Self {
-        Self { group, forwarder, stopping, registry: Mutex::default(), leading: Mutex::default() }
+        Self {
+            group,
+            forwarder,
+            stopping,
+            registry: Mutex::default(),
+            leadership: Mutex::default(),
+        }
     }
 
-    /// Runs for as long as the node does.
+    /// Drops the bridges that have stopped reporting. Runs for as long as the node does.
     pub async fn expire_silent(self: Arc<Self>) {
         loop {
             poll::pause(EXPIRY_INTERVAL).await;
@@ -78,28 +91,39 @@ impl BridgesService {
             })
         });
         let Some(call) = call else { return false };
-        let answer = timeout(LOOKUP_TIMEOUT, self.forward(call)).await;
-        let list = answer.ok().and_then(Result::ok).and_then(|answer| answer.list);
-        list.is_some_and(|list| list.attached > 0)
+
+        // Without an answer in time, no device is known to receive it.
+        let Ok(Ok(answer)) = timeout(LOOKUP_TIMEOUT, self.forward(call)).await else {
+            return false;
+        };
+        answer.list.is_some_and(|list| list.attached > 0)
     }
 
-    /// Since when this node leads, if it does.
+    /// Returns since when this node leads, if it does. The first call in a term records that time.
     fn note_leadership(&self) -> Option<Instant> {
         let status = self.group.status();
-        let mut leading = self.leading.lock().unwrap_or_else(PoisonError::into_inner);
-        leading.take_if(|(term, _)| *term != status.term);
-        let leads = status.leader == Some(status.id);
-        leads.then(|| leading.get_or_insert((status.term, Instant::now())).1)
+        let mut leadership = self.leadership.lock().unwrap_or_else(PoisonError::into_inner);
+        leadership.take_if(|last| last.term != status.term);
+        if status.leader != Some(status.id) {
+            return None;
+        }
+
+        let current =
+            leadership.get_or_insert(Leadership { term: status.term, since: Instant::now() });
+        Some(current.since)
     }
 
+    /// Has the leader answer a call. A node that stops gives up reads, but not changes.
     async fn forward(&self, call: BridgeCall) -> Result<BridgeAnswer, ApiError> {
         let kind = if call.change.is_some() { RequestKind::Edit } else { RequestKind::Read };
         let deadline = Instant::now() + CALL_TIMEOUT;
         let attempt = |leader| self.attempt(leader, call.clone(), deadline);
+
         let mut stopping = self.stopping.clone();
         tokio::select! {
             biased;
             answer = self.forwarder.at_leader(kind, deadline, attempt) => answer,
+            // An error means that the sender is gone, so the node is stopping then too.
             _ = stopping.wait_for(|is_stopping| *is_stopping), if kind == RequestKind::Read => {
                 Err(ApiError::Unavailable("this node is stopping; try another one".into()))
             }
@@ -126,8 +150,10 @@ impl BridgesService {
         let leads_since = self.note_leadership().ok_or(ApiError::NotLeader)?;
         let caller = self.caller(&call)?;
         if let Some(report) = call.report {
-            return Ok(BridgeAnswer { list: None, changes: self.hold(&caller, report).await? });
+            let changes = self.hold(&caller, report).await?;
+            return Ok(BridgeAnswer { list: None, changes });
         }
+
         let wanted = call.change.as_ref().map(|change| change.bridge.as_str());
         while leads_since.elapsed() < WARM_UP && !self.registry().has(&caller.room, wanted) {
             sleep(WARM_UP_POLL).await;
@@ -135,17 +161,20 @@ impl BridgesService {
         self.registry().expel(&caller.room, |author| {
             self.group.read(|state| state.may_enter(author.id(), &caller.room).is_ok())
         });
+
         if let Some(change) = call.change {
             let outcome = self.registry().request(&caller, change)?;
             match timeout(CALL_TIMEOUT, outcome).await {
                 Ok(Ok(outcome)) => outcome?,
+                // The bridge has left or not answered in time, and may have made the change.
                 _ => return Err(ApiError::Unknown),
             }
         }
+
         Ok(BridgeAnswer { list: Some(self.registry().list(&caller)), changes: Vec::new() })
     }
 
-    /// Takes a report, and waits for changes to answer it with.
+    /// Stores a report, and waits for changes to answer it with.
     async fn hold(
         &self,
         caller: &Caller,
@@ -153,9 +182,12 @@ impl BridgesService {
     ) -> Result<Vec<ChangeBridgeRequest>, ApiError> {
         let mut waiting = self.registry().report(caller, report, Instant::now())?;
         let changes = timeout(HOLD, waiting.wait_for(|changes| !changes.is_empty())).await;
-        Ok(changes.ok().and_then(Result::ok).map(|it| Vec::clone(&it)).unwrap_or_default())
+        // There are none if the time is up or the bridge has left.
+        let Ok(Ok(changes)) = changes else { return Ok(Vec::new()) };
+        Ok(Vec::clone(&changes))
     }
 
+    /// Checks that the author of a call may enter its room, and looks up their role.
     fn caller(&self, call: &BridgeCall) -> Result<Caller, ApiError> {
         let author = Author::from_wire(&call.person, &call.name)?;
         let room = RoomCode::parse(&call.room)?;
@@ -189,26 +221,30 @@ fn authenticate<T>(request: &Request<T>, room: &str, user: &str) -> Result<Bridg
 impl Bridges for BridgesService {
     async fn list(&self, request: Request<ListBridgesRequest>) -> Reply<BridgeList> {
         let call = authenticate(&request, &request.get_ref().room, &request.get_ref().user)?;
-        Ok(Response::new(self.forward(call).await?.list.unwrap_or_default()))
+        let answer = self.forward(call).await?;
+        Ok(Response::new(answer.list.unwrap_or_default()))
     }
 
     async fn change(&self, request: Request<ChangeBridgeRequest>) -> Reply<BridgeList> {
         Requester::of(request.extensions()).take_turn()?;
         let mut call = authenticate(&request, &request.get_ref().room, &request.get_ref().user)?;
         call.change = Some(request.into_inner());
-        Ok(Response::new(self.forward(call).await?.list.unwrap_or_default()))
+        let answer = self.forward(call).await?;
+        Ok(Response::new(answer.list.unwrap_or_default()))
     }
 
     async fn report(&self, request: Request<BridgeReport>) -> Reply<BridgeChanges> {
         let mut call = authenticate(&request, &request.get_ref().room, &request.get_ref().user)?;
         call.report = Some(request.into_inner());
-        Ok(Response::new(BridgeChanges { changes: self.forward(call).await?.changes }))
+        let answer = self.forward(call).await?;
+        Ok(Response::new(BridgeChanges { changes: answer.changes }))
     }
 }
 
 #[tonic::async_trait]
 impl BridgeRelay for BridgesService {
     async fn relay(&self, request: Request<BridgeCall>) -> Reply<BridgeAnswer> {
-        Ok(Response::new(self.answer(request.into_inner()).await?))
+        let answer = self.answer(request.into_inner()).await?;
+        Ok(Response::new(answer))
     }
 }

@@ -20,9 +20,11 @@ use jam_proto::wire::log::v1::{Caller, LibraryChange, LogEntry};
 use jam_world::World;
 
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
-/// A read waits so long for the leader, and then answers from what this node has.
+/// A read waits this long for the leader, and then answers from this node's own state.
 const READ_TIMEOUT: Duration = Duration::from_millis(500);
 const REQUEST_BYTES_MAX: usize = 64;
+/// How much of a request's hash identifies it in the log.
+const REQUEST_HASH_BYTES: usize = 16;
 
 /// The replicated state, as the services of features use it. Cheap to clone.
 #[derive(Clone)]
@@ -35,7 +37,7 @@ pub struct Changes {
 }
 
 impl Changes {
-    /// The state with all acknowledged changes, or without a quorum what this node has.
+    /// The state with all acknowledged changes, or this node's own state if there is no quorum.
     pub async fn read(&self) -> Shard {
         if self.group.contact().is_live()
             && let Err(error) = self.forwarder.catch_up(READ_TIMEOUT).await
@@ -50,7 +52,9 @@ impl Changes {
         self.people.catch_up().await?;
         self.group.settled_level().await;
         let state = self.group.read(Shard::clone);
-        let (needed, in_force) = (FeatureLevel::LIBRARY, state.level());
+
+        let needed = FeatureLevel::LIBRARY;
+        let in_force = state.level();
         if in_force < needed {
             return Err(ApiError::LevelNeeded { command: "library", needed, in_force });
         }
@@ -65,10 +69,12 @@ impl Changes {
         self.world.blocking(work).await.map_err(|error| ApiError::Unavailable(error.to_string()))
     }
 
-    /// Who asks for a change, which counts against their rate limit. `user` is the name of somebody
-    /// without a login. `request` may be empty if the change can be repeated safely.
+    /// Identifies the caller of a change for the log, and counts the change against their rate
+    /// limit. `user` is the name of somebody without a login. `request` may be empty if the change
+    /// can be repeated safely.
     pub fn caller(&self, who: &Requester, user: &str, request: &str) -> Result<Caller, ApiError> {
         self.people.limits.library.take(who.person())?;
+
         let mut caller = match who.actor() {
             Actor::Device(device) => Caller { device: device.to_wire(), ..Caller::default() },
             _ => {
@@ -76,17 +82,19 @@ impl Changes {
                 Caller { user: user.to_owned(), operates, ..Caller::default() }
             }
         };
+
         if !request.is_empty() {
             check_text("a request id", REQUEST_BYTES_MAX, request)?;
             let sent = [&caller.device[..], caller.user.as_bytes(), request.as_bytes()].join(&0);
-            caller.request = blake3::hash(&sent).as_bytes()[..16].to_vec();
+            caller.request = blake3::hash(&sent).as_bytes()[..REQUEST_HASH_BYTES].to_vec();
         }
         Ok(caller)
     }
 
-    /// What the log would answer to an operation, if it came right after `state`.
+    /// A dry run: returns what the log would answer to an operation that came right after `state`.
     pub fn try_out(&self, mut state: Shard, op: Op) -> Result<Answer, ApiError> {
-        let (now, level) = (self.clock.now().0, level::needed(&op).0);
+        let now = self.clock.now().0;
+        let level = level::needed(&op).0;
         let entry = LogEntry { proposed_stamp: now, proposed_effective: now, level, op: Some(op) };
         answer(&state.apply(state.epoch().term, &entry).outcome)
     }
@@ -94,26 +102,30 @@ impl Changes {
     /// Commits a client's operation. One that would be refused is not proposed, so it writes
     /// nothing.
     pub async fn commit(&self, op: Op) -> Result<Answer, ApiError> {
-        let (this, state, tried) = (self.clone(), self.current().await?, op.clone());
+        let this = self.clone();
+        let state = self.current().await?;
+        let tried = op.clone();
         self.compute(move || this.try_out(state, tried)).await??;
         self.propose(op).await
     }
 
     /// Commits an operation without trying it first, and returns when this node has applied it.
     pub async fn propose(&self, op: Op) -> Result<Answer, ApiError> {
-        let answer = answer(&self.forwarder.propose(op, COMMIT_TIMEOUT).await?)?;
+        let outcome = self.forwarder.propose(op, COMMIT_TIMEOUT).await?;
+        let answer = answer(&outcome)?;
         // It was applied, so no error may say that it was not.
         self.people.catch_up().await.map_err(|_| ApiError::Unknown)?;
         Ok(answer)
     }
 }
 
-/// A change of the library as an operation. A node's own has no caller.
+/// Wraps a change of the library in an operation. A change that a node makes by itself has no
+/// caller.
 pub fn operation(caller: Option<Caller>, kind: Kind) -> Op {
     Op::Library(Box::new(LibraryChange { caller, kind: Some(kind) }))
 }
 
-/// Who a caller is. `user` is the name of somebody without a login.
+/// The author of a request. `user` is the name of somebody without a login.
 pub(crate) fn author(who: &Requester, user: &str) -> Result<Author, ApiError> {
     match who.author()? {
         Some(author) => Ok(author),
@@ -123,14 +135,21 @@ pub(crate) fn author(who: &Requester, user: &str) -> Result<Author, ApiError> {
 
 /// What a caller may see. `room` is that of the request, and may be empty.
 pub fn viewer(state: &Shard, who: &Requester, room: &str) -> Result<Viewer, ApiError> {
-    let room = (!room.is_empty()).then(|| RoomCode::parse(room)).transpose()?;
+    let room = optional_room(room)?;
     Ok(state.viewer(who.person(), who.operates(state), room.as_ref()))
 }
 
 /// As [`viewer`], for a caller who only looks: see [`Shard::browsing_viewer`].
 pub fn browsing_viewer(state: &Shard, who: &Requester, room: &str) -> Result<Viewer, ApiError> {
-    let room = (!room.is_empty()).then(|| RoomCode::parse(room)).transpose()?;
+    let room = optional_room(room)?;
     Ok(state.browsing_viewer(who.person(), who.operates(state), room.as_ref()))
+}
+
+fn optional_room(room: &str) -> Result<Option<RoomCode>, ApiError> {
+    if room.is_empty() {
+        return Ok(None);
+    }
+    Ok(Some(RoomCode::parse(room)?))
 }
 
 fn answer(outcome: &Outcome) -> Result<Answer, ApiError> {

@@ -1,5 +1,5 @@
-//! Who may make a node fetch an address, and how a failed fetch reaches them. [`jam_fetch`] decides
-//! which addresses.
+//! Checks that a caller may make a node fetch an address, and turns a failed fetch into an API
+//! error. [`jam_fetch`] decides which addresses are allowed.
 
 use jam_engine::error::api_error::ApiError;
 use jam_fetch::Error;
@@ -8,16 +8,15 @@ use jam_proto::error_code::ErrorCode;
 use jam_proto::people::Denial;
 use tonic::Code;
 
-/// Every call that takes an address for a node to fetch asks this first. Guests make nodes fetch
-/// nothing.
+/// Refuses guests. Every call that takes an address for a node to fetch checks this first.
 pub fn expect_may_fetch(who: &Requester) -> Result<(), ApiError> {
-    match who.is_guest()? {
-        true => Err(Denial::NeedsAccount.into()),
-        false => Ok(()),
+    if who.is_guest()? {
+        return Err(Denial::NeedsAccount.into());
     }
+    Ok(())
 }
 
-/// The error for the caller.
+/// Converts a failed fetch to the error that the caller gets.
 pub fn refusal(error: Error) -> ApiError {
     let message = error.to_string();
     let (grpc, code) = match error {

@@ -25,9 +25,9 @@
 //! | `playlists` | Playlists, likes, ratings, follows and inboxes |
 //! | `radio` | Radios, autoplay, similar songs and mixes |
 //! | `orders` | All that a room will play, and the copying of its next songs |
-//! | `cursors` | What takes the place of orders at feature level 11 |
+//! | `cursors` | The predecessor of orders, used at feature level 11 |
 //! | `library` | Music folders, copies, search, and queueing from the catalog |
-//! | `fetching` | Who may make a node fetch an address |
+//! | `fetching` | Checks that a caller may make a node fetch an address |
 //! | `changes` | Reads the replicated state, and commits changes |
 #![allow(missing_docs, reason = "items are public only for the other crates of the node")]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]

@@ -30,13 +30,13 @@ use tonic::{Request, Response, Status};
 use super::secret::Key;
 use crate::changes::Changes;
 
-/// In the data folder: one key a line, in hex.
+/// The file in the data folder that holds the keys, one a line, in hex.
 const FILE: &str = "app-keys";
 const KEYS_MAX: usize = 256;
 const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(2);
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
-/// By id.
+/// Keys by their ids.
 type Ring = BTreeMap<u64, Key>;
 
 pub struct Keys {
@@ -51,7 +51,7 @@ impl Keys {
         Self { changes, ring: ArcSwap::from_pointee(Ring::new()), writing: Arc::default() }
     }
 
-    /// `None`: this node lacks its key.
+    /// Derives a stored password. Returns `None` if this node lacks its key.
     pub(super) fn password(&self, stored: &AppPassword) -> Option<String> {
         self.ring.load().get(&stored.key).map(|key| key.password(&stored.salt))
     }
@@ -67,7 +67,8 @@ impl Keys {
         Ok(SealedSecret { key: key.id(), sealed: key.seal(secret, context) })
     }
 
-    /// `None`: it is lost, because a majority lacks its key.
+    /// Decrypts a secret from the log. Returns `None` if it is lost, because a majority lacks its
+    /// key.
     pub(crate) async fn unseal(
         &self,
         secret: &SealedSecret,
@@ -85,10 +86,13 @@ impl Keys {
     /// Fetches the keys that this node has missed, for as long as it is polled.
     pub async fn follow(self: Arc<Self>) {
         loop {
-            let (state, ring) = (self.changes.group.read(Shard::clone), self.ring.load_full());
-            let is_complete = state.people().app_passwords().all(|it| ring.contains_key(&it.key))
-                && state.scrobbling().sealing_keys().all(|key| ring.contains_key(&key));
+            let state = self.changes.group.read(Shard::clone);
+            let ring = self.ring.load_full();
+            let is_complete =
+                state.people().app_passwords().all(|password| ring.contains_key(&password.key))
+                    && state.scrobbling().sealing_keys().all(|key| ring.contains_key(&key));
             drop(state);
+
             if !is_complete && let Err(error) = self.synchronize().await {
                 tracing::debug!(%error, "could not fetch the keys of app passwords");
             }
@@ -96,17 +100,20 @@ impl Keys {
         }
     }
 
-    /// A key that a majority of the voters has on disk.
+    /// Returns a key that a majority of the voters has on disk. Creates one if this node has none.
     pub(super) async fn replicated_key(self: &Arc<Self>) -> Result<Key, ApiError> {
         let this = self.clone();
         in_own_task(async move {
-            this.store(Vec::new()).await?;
+            this.load().await?;
             let known = this.ring.load().values().next().copied();
             let key = known.unwrap_or_else(|| Key(rand::random()));
             this.store(vec![key]).await?;
-            let too_few = "too few nodes have stored the key of app passwords; try again";
-            let is_replicated = this.synchronize().await?;
-            is_replicated.then_some(key).ok_or_else(|| ApiError::Unavailable(too_few.to_owned()))
+
+            if !this.synchronize().await? {
+                let too_few = "too few nodes have stored the key of app passwords; try again";
+                return Err(ApiError::Unavailable(too_few.to_owned()));
+            }
+            Ok(key)
         })
         .await
     }
@@ -114,23 +121,32 @@ impl Keys {
     /// Exchanges keys with all members but edges. Returns whether a majority of the voters now has
     /// this node's.
     pub(super) async fn synchronize(&self) -> Result<bool, ApiError> {
-        self.store(Vec::new()).await?;
+        self.load().await?;
+
         let mut members = self.changes.group.status().members;
         // An edge fetches the keys that it lacks.
         members.retain(|member| !member.is_edge());
         let answers = join_all(members.iter().map(|member| self.exchange_with(member))).await;
+
         let voters = members.iter().filter(|member| member.voter).count();
-        let holders =
-            members.iter().zip(&answers).filter(|(it, keys)| it.voter && keys.is_some()).count();
-        let keys: Vec<Key> = answers.into_iter().flatten().flatten().collect();
+        let holders = members
+            .iter()
+            .zip(&answers)
+            .filter(|(member, keys)| member.voter && keys.is_some())
+            .count();
+        let received = answers.into_iter().flatten();
+        let keys: Vec<Key> = received.flatten().collect();
         self.store(keys).await?;
         Ok(holders > voters / 2)
     }
 
+    /// Sends this node's keys to a member, and returns the member's. Any failure gives `None`,
+    /// because callers only count the members that answered.
     async fn exchange_with(&self, member: &Member) -> Option<Vec<Key>> {
         if member.id == self.changes.group.status().id {
             return Some(Vec::new());
         }
+
         let links = self.changes.forwarder.links();
         let mut request = links.request(self.to_wire());
         self.changes.group.sign(member.id, request.metadata_mut()).ok()?;
@@ -139,16 +155,23 @@ impl Keys {
         Some(from_wire(answer.get_ref()))
     }
 
-    /// Makes the file and the memory hold the union of both and of `new`.
+    /// Adds the file's keys to those in memory.
+    async fn load(&self) -> Result<(), ApiError> {
+        self.store(Vec::new()).await
+    }
+
+    /// Merges the file's keys, those in memory and `new`, and stores the union in both places.
     async fn store(&self, mut new: Vec<Key>) -> Result<(), ApiError> {
         let writing = self.writing.clone().lock_owned().await;
         new.extend(self.ring.load().values().copied());
+
         let stored = self.changes.people.in_folder(move |disk, data| {
             let path = data.join(FILE);
             let mut ring = match disk.read(&path) {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ring::new(),
                 read => parse(&read?),
             };
+
             let count = ring.len();
             ring.extend(new.into_iter().map(|key| (key.id(), key)));
             if ring.len() > KEYS_MAX {
@@ -158,9 +181,11 @@ impl Keys {
                 let text: String = ring.values().map(|key| hex::encode(key.0) + "\n").collect();
                 replace_secret(disk, &path, text.as_bytes())?;
             }
-            // The lock lasts as long as the write, also if the caller has given up.
+
+            // The lock lasts as long as the write, even if the caller has given up.
             Ok((ring, writing))
         });
+
         let (ring, _writing) = stored.await.map_err(|error| {
             ApiError::Unavailable(format!("this node can't use its file {FILE}: {error}"))
         })?;

@@ -14,7 +14,7 @@ use lru::LruCache;
 
 use super::{AppPasswords, secret};
 
-const KNOWN_MAX: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
+const RECENT_LOGINS_MAX: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
 /// Longer names and salts are wrong without being folded or hashed.
 const FIELD_BYTES_MAX: usize = 1024;
 
@@ -36,15 +36,15 @@ pub enum Credentials {
 type Logins = LruCache<(Option<IpAddr>, DeviceId), ()>;
 
 /// The passwords that were accepted lately, each with the address that sent it.
-pub(super) struct Known(Mutex<Logins>);
+pub(super) struct RecentLogins(Mutex<Logins>);
 
-impl Default for Known {
+impl Default for RecentLogins {
     fn default() -> Self {
-        Self(Mutex::new(LruCache::new(KNOWN_MAX)))
+        Self(Mutex::new(LruCache::new(RECENT_LOGINS_MAX)))
     }
 }
 
-impl Known {
+impl RecentLogins {
     fn lock(&self) -> MutexGuard<'_, Logins> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -73,8 +73,10 @@ impl AppPasswords {
         from: Option<IpAddr>,
     ) -> Result<Principal, ApiError> {
         self.limit(given, from)?;
+
         let state = self.changes.read().await;
         let mut found = self.identify(state.people(), given);
+        // The token may be that of a password whose key has not reached this node yet.
         if found.is_none() && self.lacks_key(state.people(), given) {
             let keys = self.keys.clone();
             let has_majority = in_own_task(async move { keys.synchronize().await }).await?;
@@ -84,6 +86,7 @@ impl AppPasswords {
                 return Err(ApiError::Unavailable(message.to_owned()));
             }
         }
+
         let device = found.ok_or(Denial::WrongPassword)?;
         let person = state.people().of_device(device).ok_or(Denial::WrongPassword)?;
         Ok(Principal::Person(Claims {
@@ -99,37 +102,43 @@ impl AppPasswords {
     /// with a revoked password does not lock out a household.
     fn limit(&self, given: &Credentials, from: Option<IpAddr>) -> Result<(), ApiError> {
         let found = self.changes.group.read(|state| self.identify(state.people(), given));
-        let mut known = self.known.lock();
-        if found.is_none_or(|id| known.get(&(from, id)).is_none()) {
+        let mut recent = self.recent_logins.lock();
+        if found.is_none_or(|id| recent.get(&(from, id)).is_none()) {
             self.changes.people.limits.app_logins.take(from)?;
         }
         if let Some(id) = found {
-            known.put((from, id), ());
+            recent.put((from, id), ());
         }
         Ok(())
     }
 
+    /// The id of the app password that the credentials prove, if any.
     fn identify(&self, people: &People, given: &Credentials) -> Option<DeviceId> {
         let (person, id) = match given {
             Credentials::Token { salt, .. } if salt.len() > FIELD_BYTES_MAX => return None,
             Credentials::Token { user, token, salt } => {
                 let own = people.app_passwords_of(account(people, user)?.id);
                 let fits = |password: String| secret::is_token_of(&password, token, salt);
-                let found = own.iter().find(|it| self.keys.password(it).is_some_and(fits));
-                return found.map(|it| it.id);
+                let found = own.iter().find(|stored| self.keys.password(stored).is_some_and(fits));
+                return found.map(|stored| stored.id);
             }
             Credentials::Password { user, password } => {
                 (account(people, user)?, secret::id(&decode(password)?))
             }
             Credentials::ApiKey(key) => (people.of_device(secret::id(key))?, secret::id(key)),
         };
-        people.app_passwords_of(person.id).iter().any(|it| it.id == id).then_some(id)
+
+        people.app_passwords_of(person.id).iter().any(|stored| stored.id == id).then_some(id)
     }
 
+    /// Whether a login by token names an account with a password that this node can't derive.
     fn lacks_key(&self, people: &People, given: &Credentials) -> bool {
         let Credentials::Token { user, .. } = given else { return false };
         account(people, user).is_some_and(|person| {
-            people.app_passwords_of(person.id).iter().any(|it| self.keys.password(it).is_none())
+            people
+                .app_passwords_of(person.id)
+                .iter()
+                .any(|stored| self.keys.password(stored).is_none())
         })
     }
 }
@@ -138,6 +147,7 @@ fn account<'a>(people: &'a People, user: &str) -> Option<&'a Person> {
     if user.len() > FIELD_BYTES_MAX { None } else { people.named(&names::fold(user)) }
 }
 
+/// Returns the plain password, or `None` if its hex form is malformed.
 fn decode(password: &str) -> Option<String> {
     match password.strip_prefix("enc:") {
         Some(digits) => String::from_utf8(hex::decode(digits).ok()?).ok(),

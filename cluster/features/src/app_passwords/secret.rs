@@ -1,19 +1,18 @@
-//! How a password follows from a key, and its id and tokens from the password. The key also
-//! encrypts the tokens of scrobbling services. Stored passwords and tokens depend on every constant
-//! here.
+//! Derives a password from a key, and its id and tokens from the password. The key also encrypts
+//! the tokens of scrobbling services. Stored passwords and tokens depend on every constant here.
 
 use jam_proto::ids::DeviceId;
 use jam_proto::people::secrets::digest;
 use md5::{Digest, Md5};
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 
-/// Without letters and digits that look alike, since people type these on phones.
+/// It omits letters and digits that look alike, since people type passwords on phones.
 const ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
 /// 100 bits, so a fast hash protects a password well enough.
 const LETTERS: usize = 20;
 const GROUP_LETTERS: usize = 5;
 
-/// It has no `Debug`, so that it can't be logged.
+/// A secret key. It has no `Debug`, so that it can't be logged.
 #[derive(Clone, Copy)]
 pub(super) struct Key(pub [u8; 32]);
 
@@ -34,7 +33,8 @@ impl Key {
         groups.join("-")
     }
 
-    /// A random nonce and the ciphertext. [`Self::unseal`] needs the same `context`.
+    /// Returns a random nonce followed by the ciphertext. [`Self::unseal`] needs the same
+    /// `context`.
     pub fn seal(&self, secret: &str, context: &str) -> Vec<u8> {
         let nonce: [u8; NONCE_LEN] = rand::random();
         let mut text = secret.as_bytes().to_vec();
@@ -48,6 +48,7 @@ impl Key {
         [&nonce[..], &text[..]].concat()
     }
 
+    /// Returns `None` if `sealed` is damaged, or was made with another key or context.
     pub fn unseal(&self, sealed: &[u8], context: &str) -> Option<String> {
         let (nonce, text) = sealed.split_at_checked(NONCE_LEN)?;
         let nonce = Nonce::try_assume_unique_for_key(nonce).ok()?;

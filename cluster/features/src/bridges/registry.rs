@@ -18,7 +18,7 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(6);
 const PER_PERSON_MAX: usize = 4;
 /// The owner's bridges are exempt, so that guests can't crowd them out.
 const PER_ROOM_MAX: usize = 16;
-/// A report has at most 64 KiB.
+/// This bounds the leader's memory, since a report has at most 64 KiB.
 const BRIDGES_MAX: usize = 1000;
 const DEVICES_MAX: usize = 256;
 const STREAMS_MAX: usize = 8;
@@ -36,6 +36,7 @@ pub(super) struct Caller {
     pub role: Role,
 }
 
+/// The running bridges, by room and bridge id.
 #[derive(Default)]
 pub(super) struct Registry(BTreeMap<(RoomCode, String), Entry>);
 
@@ -43,12 +44,19 @@ struct Entry {
     run_by: Author,
     only_me: bool,
     bridge: Bridge,
+    /// The sequence number of the newest report. Older reports that arrive later are ignored.
     sequence: i64,
     seen: Instant,
-    /// A change stays until its outcome arrives or its caller gives up, so a lost answer loses
-    /// none.
-    pending: Vec<(ChangeBridgeRequest, oneshot::Sender<Outcome>)>,
+    /// A change stays until its outcome arrives or its caller gives up, so none is lost with the
+    /// answer to a report.
+    pending: Vec<PendingChange>,
+    /// Publishes the pending changes to the reports that wait for them.
     waiting: watch::Sender<Vec<ChangeBridgeRequest>>,
+}
+
+struct PendingChange {
+    change: ChangeBridgeRequest,
+    done: oneshot::Sender<Outcome>,
 }
 
 impl Registry {
@@ -61,6 +69,7 @@ impl Registry {
     ) -> Result<watch::Receiver<Vec<ChangeBridgeRequest>>, ApiError> {
         let bridge = report.bridge.unwrap_or_default();
         validate(&bridge)?;
+
         let key = (caller.room.clone(), bridge.id.clone());
         if !self.0.contains_key(&key) {
             self.expect_space(caller)?;
@@ -69,10 +78,13 @@ impl Registry {
         if entry.run_by != caller.author {
             return Err(ApiError::Forbidden("somebody else's bridge has this id".into()));
         }
+
         let waiting = entry.waiting.subscribe();
         if report.sequence >= entry.sequence {
-            (entry.bridge, entry.only_me) = (bridge, report.only_me);
-            (entry.sequence, entry.seen) = (report.sequence, now);
+            entry.bridge = bridge;
+            entry.only_me = report.only_me;
+            entry.sequence = report.sequence;
+            entry.seen = now;
             entry.settle(&report.outcomes);
             if report.leaving {
                 self.0.remove(&key);
@@ -91,22 +103,26 @@ impl Registry {
         if change.encoded_len() > CHANGE_BYTES_MAX {
             return Err(ApiError::Limit(format!("a change has at most {CHANGE_BYTES_MAX} bytes")));
         }
+
         let gone = "this bridge is not running";
         let entry = self.0.get_mut(&(caller.room.clone(), change.bridge.clone()));
         let entry = entry.ok_or_else(|| ApiError::Invalid(gone.into()))?;
         entry.expect_control(caller)?;
+        // Abandoned changes do not count against the limit.
         entry.settle(&[]);
         if entry.pending.len() >= PENDING_MAX {
             return Err(ApiError::RateLimited { what: "changes of this bridge", wait_ms: 1000 });
         }
+
         let (done, outcome) = oneshot::channel();
         entry.waiting.send_modify(|waiting| waiting.push(change.clone()));
-        entry.pending.push((change, done));
+        entry.pending.push(PendingChange { change, done });
         Ok(outcome)
     }
 
+    /// Lists the bridges that the caller controls, and counts the attached devices of all.
     pub fn list(&self, caller: &Caller) -> BridgeList {
-        let shown = self.in_room(&caller.room).filter(|it| it.expect_control(caller).is_ok());
+        let shown = self.in_room(&caller.room).filter(|entry| entry.expect_control(caller).is_ok());
         let counts = self.in_room(&caller.room).map(|entry| entry.bridge.attached);
         BridgeList {
             bridges: shown.map(|entry| entry.bridge.clone()).collect(),
@@ -114,7 +130,7 @@ impl Registry {
         }
     }
 
-    /// Whether the room has this bridge, or any.
+    /// Whether the room has the bridge `id`, or any bridge if `id` is `None`.
     pub fn has(&self, room: &RoomCode, id: Option<&str>) -> bool {
         self.in_room(room).any(|entry| id.is_none_or(|id| id == entry.bridge.id))
     }
@@ -161,7 +177,7 @@ impl Entry {
         }
     }
 
-    /// The right to see this bridge's devices and stream URLs, and to change them.
+    /// Checks the right to see this bridge's devices and stream URLs, and to change them.
     fn expect_control(&self, caller: &Caller) -> Result<(), ApiError> {
         if caller.author == self.run_by {
             Ok(())
@@ -176,17 +192,20 @@ impl Entry {
 
     /// Passes outcomes on, and drops the changes that nobody waits for.
     fn settle(&mut self, outcomes: &[BridgeOutcome]) {
-        for (change, done) in std::mem::take(&mut self.pending) {
-            if let Some(outcome) = outcomes.iter().find(|it| it.request == change.request) {
+        for PendingChange { change, done } in std::mem::take(&mut self.pending) {
+            if let Some(outcome) = outcomes.iter().find(|outcome| outcome.request == change.request)
+            {
                 let printable = outcome.error.chars().filter(|letter| !letter.is_control());
                 let error = ApiError::Invalid(printable.take(ERROR_CHARS_MAX).collect());
                 // The caller may have given up.
                 let _ = done.send(if outcome.error.is_empty() { Ok(()) } else { Err(error) });
             } else if !done.is_closed() {
-                self.pending.push((change, done));
+                self.pending.push(PendingChange { change, done });
             }
         }
-        self.waiting.send_replace(self.pending.iter().map(|(change, _)| change.clone()).collect());
+
+        let changes = self.pending.iter().map(|pending| pending.change.clone());
+        self.waiting.send_replace(changes.collect());
     }
 }
 

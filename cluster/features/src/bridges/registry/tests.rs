@@ -18,8 +18,11 @@ fn change(request: &str) -> ChangeBridgeRequest {
 }
 
 #[test]
-fn only_its_person_and_the_owner_see_and_control_a_bridge() {
-    let (mut registry, now, own) = (Registry::default(), Instant::now(), caller(1, Role::Listener));
+fn only_the_person_who_runs_a_bridge_and_the_owner_see_and_control_it() {
+    let mut registry = Registry::default();
+    let now = Instant::now();
+    let own = caller(1, Role::Listener);
+
     for only_me in [false, true] {
         registry.report(&own, BridgeReport { only_me, ..report("a") }, now).expect("listed");
         let namesake = Caller { author: Author::new(None, "ann"), ..caller(0, Role::Dj) };
@@ -35,6 +38,7 @@ fn only_its_person_and_the_owner_see_and_control_a_bridge() {
             assert_eq!(registry.request(&who, change("1")).is_ok(), may);
         }
     }
+
     assert!(registry.report(&caller(2, Role::Owner), report("a"), now).is_err());
     let elsewhere = Caller { room: RoomCode::from_random(6), ..own };
     assert_eq!(registry.list(&elsewhere), BridgeList::default());
@@ -42,7 +46,10 @@ fn only_its_person_and_the_owner_see_and_control_a_bridge() {
 
 #[test]
 fn a_change_is_repeated_until_its_outcome_arrives() {
-    let (mut registry, now, own) = (Registry::default(), Instant::now(), caller(1, Role::Owner));
+    let mut registry = Registry::default();
+    let now = Instant::now();
+    let own = caller(1, Role::Owner);
+
     registry.report(&own, report("a"), now).expect("listed");
     let [mut done, mut refused, abandoned] =
         ["1", "2", "3"].map(|id| registry.request(&own, change(id)).expect("queued"));
@@ -61,12 +68,16 @@ fn a_change_is_repeated_until_its_outcome_arrives() {
 }
 
 #[test]
-fn a_bridge_leaves_by_silence_but_not_by_an_overtaken_report() {
-    let (mut registry, now, own) = (Registry::default(), Instant::now(), caller(1, Role::Owner));
+fn a_silent_bridge_expires_and_an_outdated_report_does_not_remove_it() {
+    let mut registry = Registry::default();
+    let now = Instant::now();
+    let own = caller(1, Role::Owner);
+
     registry.report(&own, BridgeReport { sequence: 2, ..report("a") }, now).expect("listed");
     registry.report(&own, BridgeReport { leaving: true, ..report("a") }, now).expect("ignored");
     registry.expire(now + SILENCE_TIMEOUT / 2);
     assert!(registry.has(&own.room, Some("a")));
+
     registry.expire(now + SILENCE_TIMEOUT);
     assert!(!registry.has(&own.room, None));
 }
@@ -75,13 +86,16 @@ fn a_bridge_leaves_by_silence_but_not_by_an_overtaken_report() {
 fn the_bridges_of_guests_leave_space_for_the_owners() {
     let mut registry = Registry::default();
     let mut add = |person: usize, role, id: usize| {
-        let (caller, report) = (caller(person as u8, role), report(&id.to_string()));
+        let caller = caller(person as u8, role);
+        let report = report(&id.to_string());
         registry.report(&caller, report, Instant::now()).map(drop).map_err(|error| error.code())
     };
+
     for id in 0..PER_ROOM_MAX {
         assert_eq!(add(1 + id, Role::Guest, id), Ok(()));
     }
     assert_eq!(add(50, Role::Guest, 50), Err(ErrorCode::Limit));
+
     for id in 0..PER_PERSON_MAX {
         assert_eq!(add(60, Role::Owner, 60 + id), Ok(()));
     }
