@@ -48,6 +48,7 @@ impl Live for LiveService {
         let who = Requester::of(request.extensions());
         let wire::EndLiveRequest { room, stream, user, request } = request.into_inner();
         let change = ChangeLive { room, stream, kind: Some(Change::End(true)) };
+
         let caller = caller(&self.changes, &who, &user, request).await?;
         let answer = self.changes.commit(live_operation(caller, change)).await?;
         let ended = answer.decode::<Option<EntryId>>().is_some();
@@ -60,8 +61,10 @@ impl Live for LiveService {
         who.expect_enter(&code).await?;
         let room = self.changes.group.read(|state| state.room(&code).cloned());
         let room = room.ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
+
         let Some(live) = room.live() else { return Ok(Response::new(Default::default())) };
-        Ok(Response::new(self.relay.show(&code, live).await))
+        let shown = self.relay.show(&code, live).await;
+        Ok(Response::new(shown))
     }
 }
 
@@ -83,27 +86,36 @@ async fn start(
         _ => delay_ms,
     };
     let mut start = StartLive { kind, name, url, delay_ms };
+
     let caller = caller(changes, who, &user, request).await?;
-    let starting = |start: StartLive| {
+    let operation_for = |start: StartLive| {
         let change = ChangeLive { room: room.clone(), stream: 0, kind: Some(Change::Start(start)) };
         live_operation(caller.clone(), change)
     };
+
     let state = changes.current().await?;
-    if known_kind == Some(Kind::Station) && state.answer_to(&caller).is_none() {
+    let is_repeat = state.answer_to(&caller).is_some();
+    if known_kind == Some(Kind::Station) && !is_repeat {
         let user = User::new(who.person(), &user);
         let saved = state.stations().stations_of(&user).to_vec();
+
         // Only somebody who may start the station makes this node fetch it.
-        let tried = starting(start.clone());
-        let trying = changes.clone();
-        changes.compute(move || trying.try_out(state, tried)).await??;
+        let trial = operation_for(start.clone());
+        let own_changes = changes.clone();
+        changes.compute(move || own_changes.try_out(state, trial)).await??;
+
         let url = address::parse(&start.url).map_err(refusal)?;
         let announced = probe::name(fetcher, &url).await.map_err(|why| unplayable(&why))?;
         if !is_named {
-            let own = saved.into_iter().find(|station| station.url == url.as_str());
-            start.name = own.map_or_else(|| probe::name_or_host(&announced, &url), |it| it.name);
+            start.name = match saved.into_iter().find(|station| station.url == url.as_str()) {
+                Some(station) => station.name,
+                None => probe::name_or_host(&announced, &url),
+            };
         }
     }
-    Ok(changes.commit(starting(start)).await?.decode::<EntryId>().0)
+
+    let answer = changes.commit(operation_for(start)).await?;
+    Ok(answer.decode::<EntryId>().0)
 }
 
 fn unplayable(why: &str) -> ApiError {
@@ -118,11 +130,12 @@ async fn caller(
     user: &str,
     mut request: String,
 ) -> Result<Caller, ApiError> {
-    // This node may itself repeat the proposal.
+    // The change needs a request id, because this node may itself repeat the proposal.
     if request.is_empty() {
         request = hex::encode(rand::random::<[u8; 16]>());
     }
     let caller = changes.caller(who, user, &request)?;
+
     let needed = FeatureLevel::LIVE;
     let in_force = changes.current().await?.level();
     if in_force < needed {

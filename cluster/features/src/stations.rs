@@ -50,11 +50,14 @@ impl Stations for StationService {
         let asked = request.into_inner();
         let caller = self.caller(&who, &asked.user, &asked.request).await?;
         let url = address::parse(&asked.url).map_err(refusal)?;
+
+        // A station that does not play is saved anyway, with a warning.
         let mut probed = Ok(String::new());
         if asked.check {
             expect_may_fetch(&who)?;
             probed = probe::name(&self.fetcher, &url).await;
         }
+
         let mut station = self.new_station(&url, probed.as_deref().unwrap_or_default());
         if !asked.name.trim().is_empty() {
             station.name = asked.name.trim().to_owned();
@@ -62,14 +65,11 @@ impl Stations for StationService {
         station.homepage = asked.homepage.trim().to_owned();
         let Count(added) =
             self.commit(caller, Kind::Add(NewStations { stations: vec![station] })).await?;
+
         let user = User::new(who.person(), &asked.user);
         let station = self.changes.group.read(|state| {
-            state
-                .stations()
-                .stations_of(&user)
-                .iter()
-                .find(|it| it.url == url.as_str())
-                .map(to_wire)
+            let saved = state.stations().stations_of(&user);
+            saved.iter().find(|station| station.url == url.as_str()).map(to_wire)
         });
         let warning = probed.err().unwrap_or_default();
         Ok(Response::new(wire::SaveStationReply { station, is_new: added > 0, warning }))
@@ -82,17 +82,22 @@ impl Stations for StationService {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
         let caller = self.caller(&who, &asked.user, &asked.request).await?;
+
         let bytes = STANDARD
             .decode(&asked.file)
             .map_err(|_| ApiError::Invalid("send the file in base64".to_owned()))?;
         let list = self.changes.compute(move || jam_files::stations::parse(&bytes)).await?;
         let list = list.map_err(|why| ApiError::Invalid(format!("can't use this file: {why}")))?;
+
         let mut stations = Vec::new();
         for listed in &list.stations {
-            let mut mirrors = listed.addresses.iter().filter_map(|it| address::parse(it).ok());
-            let url = mirrors.find(|url| url.as_str().len() <= URL_BYTES_MAX);
-            stations.extend(url.map(|url| self.new_station(&url, &listed.name)));
+            // A station without a usable address is counted as skipped.
+            let mut mirrors = listed.addresses.iter().filter_map(|link| address::parse(link).ok());
+            if let Some(url) = mirrors.find(|url| url.as_str().len() <= URL_BYTES_MAX) {
+                stations.push(self.new_station(&url, &listed.name));
+            }
         }
+
         let usable = stations.len() as u32;
         let skipped = (list.skipped + list.stations.len()) as u32 - usable;
         let Count(added) = self.commit(caller, Kind::Add(NewStations { stations })).await?;
@@ -133,10 +138,11 @@ impl Stations for StationService {
 impl StationService {
     /// Counts the request against the caller's limit, and checks that the cluster knows stations.
     async fn caller(&self, who: &Requester, user: &str, request: &str) -> Result<Caller, ApiError> {
-        // This node may itself repeat the proposal.
+        // The change needs a request id, because this node may itself repeat the proposal.
         let random = hex::encode(rand::random::<[u8; 16]>());
         let request = if request.is_empty() { random.as_str() } else { request };
         let caller = self.changes.caller(who, user, request)?;
+
         let needed = FeatureLevel::LIVE;
         let in_force = self.changes.current().await?.level();
         if in_force < needed {
@@ -147,7 +153,8 @@ impl StationService {
 
     async fn commit(&self, caller: Caller, kind: Kind) -> Result<Count, ApiError> {
         let change = library_change::Kind::ChangeStations(ChangeStations { kind: Some(kind) });
-        Ok(self.changes.commit(operation(Some(caller), change)).await?.decode())
+        let answer = self.changes.commit(operation(Some(caller), change)).await?;
+        Ok(answer.decode())
     }
 
     /// `name` is the station's own, and may be long or empty.
@@ -161,13 +168,14 @@ impl StationService {
     }
 }
 
-/// The best match first, or without words all by name.
+/// The stations that match `words`, the best first. Without words, all stations by name.
 fn matching(saved: &[SavedStation], words: &str) -> Vec<wire::Station> {
     if words.trim().is_empty() {
         let mut all = Vec::from_iter(saved.iter().map(to_wire));
         all.sort_by_cached_key(|station| sort_key(&station.name));
         return all;
     }
+
     let mut index = Index::default();
     for (at, station) in saved.iter().enumerate() {
         let document = Document { title: &station.name, ..Document::default() };
@@ -177,7 +185,7 @@ fn matching(saved: &[SavedStation], words: &str) -> Vec<wire::Station> {
     hits.iter().map(|hit| to_wire(&saved[hit.id.key as usize])).collect()
 }
 
-/// It puts 2 before 10.
+/// A key for natural order, in which 2 comes before 10.
 fn sort_key(name: &str) -> String {
     let letters = Vec::from_iter(jam_search::fold(name).chars());
     let runs = letters.chunk_by(|left, right| left.is_ascii_digit() && right.is_ascii_digit());
@@ -193,7 +201,7 @@ fn to_wire(station: &SavedStation) -> wire::Station {
     wire::Station { id: format!("station-{id}"), name, url, homepage, added_unix }
 }
 
-/// No station has the number 0.
+/// The number in a station's id. A malformed id gives 0, which no station has.
 fn number(id: &str) -> u64 {
     id.strip_prefix("station-").and_then(|number| number.parse().ok()).unwrap_or(0)
 }

@@ -27,7 +27,8 @@ impl LiveChunks for ChunksService {
     async fn fetch(&self, request: Request<FetchChunksRequest>) -> Reply<ChunkList> {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
-        Ok(Response::new(list(self.0.fetch(&who, &asked).await?)))
+        let fetched = self.0.fetch(&who, &asked).await?;
+        Ok(Response::new(list(fetched)))
     }
 }
 
@@ -40,7 +41,8 @@ impl LiveRelay for ChunksService {
 
     async fn fetch(&self, request: Request<FetchChunksRequest>) -> Reply<ChunkList> {
         let asked = request.into_inner();
-        Ok(Response::new(list(self.0.fetch_for_node(&asked).await?)))
+        let fetched = self.0.fetch_for_node(&asked).await?;
+        Ok(Response::new(list(fetched)))
     }
 }
 

@@ -26,7 +26,7 @@ use jam_proto::wire::v1::{FetchChunksRequest, LiveChunk, PushChunksRequest, Show
 use tokio::time::{Instant, sleep};
 
 use self::buffer::{Buffer, POLL_HOLD};
-pub use self::buffer::{Fetched, Kept, Signs};
+pub use self::buffer::{BufferedChunk, Fetched, SenderActivity};
 use crate::changes::{Changes, operation};
 
 /// Chunks are kept for this long after they were due, as preroll and for outputs whose clock is
@@ -37,7 +37,12 @@ const AHEAD_SLACK: Flicks = Flicks::from_secs(2);
 /// The buffer of a stream that nobody has pushed or fetched for this long is dropped.
 const UNUSED_TIMEOUT: Duration = Duration::from_secs(90);
 
-pub(super) type Key = (RoomCode, EntryId);
+/// Identifies one live stream.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Key {
+    pub room: RoomCode,
+    pub stream: EntryId,
+}
 
 pub struct Relay {
     changes: Changes,
@@ -52,21 +57,22 @@ impl Relay {
     /// Takes a push from a client.
     pub async fn push(&self, who: &Requester, pushed: PushChunksRequest) -> Result<(), ApiError> {
         let key = key_of(&pushed.room, pushed.stream)?;
-        who.expect_enter(&key.0).await?;
+        who.expect_enter(&key.room).await?;
+
         let device = match who.actor() {
             Actor::Device(device) => Some(device),
             _ => None,
         };
         // In this order, a stream that ends in between is reported as ended.
-        let is_sender = self
-            .changes
-            .group
-            .read(|it| it.live().is_live_sender(it.core(), &key.0, device, &pushed.user));
+        let is_sender = self.changes.group.read(|state| {
+            state.live().is_live_sender(state.core(), &key.room, device, &pushed.user)
+        });
         let live = self.live(&key)?;
         if !is_sender {
             let message = "only the device that started this live sound may send it";
             return Err(Rejection::other(ErrorCode::NotAllowed, message).into());
         }
+
         self.buffer(&key).count_push(pushed.chunks.len())?;
         self.accept(&key, &live, pushed)
     }
@@ -78,13 +84,13 @@ impl Relay {
         stream: EntryId,
         chunk: LiveChunk,
     ) -> Result<(), ApiError> {
-        self.push_own(&(room.clone(), stream), vec![chunk], String::new())
+        self.push_own(&Key { room: room.clone(), stream }, vec![chunk], String::new())
     }
 
     /// Says why a station has no sound at the moment. Every member sees `problem`, until the next
     /// chunk.
     pub fn report(&self, room: &RoomCode, stream: EntryId, problem: &str) {
-        let key = (room.clone(), stream);
+        let key = Key { room: room.clone(), stream };
         if let Err(error) = self.push_own(&key, Vec::new(), chunk::clean_text(problem)) {
             tracing::debug!(%error, "could not report a station's problem");
         }
@@ -103,18 +109,21 @@ impl Relay {
         who: &Requester,
         asked: &FetchChunksRequest,
     ) -> Result<Fetched, ApiError> {
-        let key = (who.enter(&asked.room).await?, EntryId(asked.stream));
+        let room = who.enter(&asked.room).await?;
+        let key = Key { room, stream: EntryId(asked.stream) };
         let live = self.live(&key)?;
+
         // The sender of a paused microphone goes on pushing, and nobody may hear that, not even
         // afterwards.
         if !live.is_relayed() {
             sleep(POLL_HOLD).await;
             return Ok(Fetched::default());
         }
+
         let from = asked.from.max(chunk::number_at(live.from) - 1);
         let fetched = self.demand(&key).wait(asked.epoch, from).await;
-        // They may have been kicked meanwhile.
-        who.expect_enter(&key.0).await?;
+        // The listener may have been kicked meanwhile.
+        who.expect_enter(&key.room).await?;
         Ok(fetched)
     }
 
@@ -129,6 +138,7 @@ impl Relay {
         if decodes {
             return self.changes.compute(move || pcm::write(&fetched)).await;
         }
+
         let mut body = Vec::new();
         for kept in &fetched.chunks {
             chunk::write_for_page(&kept.chunk, &kept.chunk.packets, &mut body);
@@ -140,13 +150,14 @@ impl Relay {
     pub(super) async fn show(&self, room: &RoomCode, live: &Live) -> ShowLiveReply {
         let mut shown = ShowLiveReply { stream: live.stream.0, ..ShowLiveReply::default() };
         if live.hold.is_none() {
-            let buffer = self.demand(&(room.clone(), live.stream));
+            let buffer = self.demand(&Key { room: room.clone(), stream: live.stream });
             let number = chunk::number_at(self.changes.clock.now());
+            // Non-voters pull on demand, so the current chunk may not be here yet.
             if !peers::is_voter(&self.changes) {
                 buffer.wait(self.changes.clock.epoch(), number).await;
             }
             shown.title = buffer.title_at(number);
-            shown.problem = buffer.signs().problem;
+            shown.problem = buffer.activity().problem;
         }
         shown
     }
@@ -167,8 +178,8 @@ impl Relay {
         Ok(buffer.wait(asked.epoch, asked.from).await)
     }
 
-    pub(super) fn signs(&self, key: &Key) -> Signs {
-        self.lock().get(key).map(|buffer| buffer.signs()).unwrap_or_default()
+    pub(super) fn activity(&self, key: &Key) -> SenderActivity {
+        self.lock().get(key).map(|buffer| buffer.activity()).unwrap_or_default()
     }
 
     /// Commits a change that this node has decided on. A failure is logged, and whatever caused the
@@ -181,12 +192,12 @@ impl Relay {
         }
     }
 
-    /// Drops the chunks that have sounded, and the buffers of streams that are over.
+    /// Drops the chunks that have been played, and the buffers of streams that are over.
     pub(super) fn sweep(&self) {
         let buffers = self.lock().clone();
         for (key, buffer) in buffers {
-            let room = self.changes.group.read(|state| state.room(&key.0).cloned());
-            if room.is_some_and(|room| room.has_ended(key.1))
+            let room = self.changes.group.read(|state| state.room(&key.room).cloned());
+            if room.is_some_and(|room| room.has_ended(key.stream))
                 || Instant::now() >= buffer.used_at() + UNUSED_TIMEOUT
             {
                 self.lock().remove(&key);
@@ -197,9 +208,9 @@ impl Relay {
     }
 
     fn push_own(&self, key: &Key, chunks: Vec<LiveChunk>, problem: String) -> Result<(), ApiError> {
-        let room = key.0.to_string();
+        let room = key.room.to_string();
         let pushed =
-            PushChunksRequest { room, stream: key.1.0, user: String::new(), chunks, problem };
+            PushChunksRequest { room, stream: key.stream.0, user: String::new(), chunks, problem };
         self.accept(key, &self.live(key)?, pushed)
     }
 
@@ -215,39 +226,43 @@ impl Relay {
             return Err(ApiError::Invalid(format!("push at most {limit} chunks at a time")));
         }
         chunk::check_text(&pushed.problem)?;
+
         let clock = &self.changes.clock;
         let latest = clock.now() + live.delay() + AHEAD_SLACK;
-        for one in &pushed.chunks {
-            chunk::check(one)?;
-            if one.epoch != clock.epoch() {
+        for pushed_chunk in &pushed.chunks {
+            chunk::check(pushed_chunk)?;
+            if pushed_chunk.epoch != clock.epoch() {
                 let message = "this node and the sender follow different clock epochs; try again";
                 return Err(ApiError::Unavailable(message.to_owned()));
             }
-            if chunk::due(one.number) > latest {
+            if chunk::due(pushed_chunk.number) > latest {
                 let message =
                     "a chunk is due later than the stream's delay allows; send it in its time";
                 return Err(ApiError::Invalid(message.to_owned()));
             }
         }
+
         let oldest = self.oldest_number();
-        pushed.chunks.retain(|one| one.number >= oldest);
+        pushed.chunks.retain(|chunk| chunk.number >= oldest);
         peers::pass_on(&self.changes, &pushed);
         self.buffer(key).insert(pushed.chunks, pushed.problem);
         Ok(())
     }
 
-    /// The live sound of a stream, by what this node has applied.
-    fn live(&self, (code, stream): &Key) -> Result<Live, ApiError> {
+    /// Looks up a stream in the state that this node has applied.
+    fn live(&self, Key { room: code, stream }: &Key) -> Result<Live, ApiError> {
         let room = self.changes.group.read(|state| state.room(code).cloned());
         if room.as_ref().is_some_and(|room| room.has_ended(*stream)) {
             return Err(Rejection::other(ErrorCode::NotCurrent, "this live sound has ended").into());
         }
+
         let live = room.as_ref().and_then(|room| room.live()).filter(|live| live.stream == *stream);
         let message = "this node does not know that live sound yet; try again, or try another node";
         live.cloned().ok_or_else(|| ApiError::Unavailable(message.to_owned()))
     }
 
-    /// The buffer of a stream that has a listener here.
+    /// Returns the buffer of a stream for a listener. A node that is no voter starts to pull the
+    /// stream, unless it does already.
     fn demand(&self, key: &Key) -> Arc<Buffer> {
         let buffer = self.buffer(key);
         if !peers::is_voter(&self.changes) && buffer.begin_pull() {
@@ -271,5 +286,5 @@ impl Relay {
 }
 
 fn key_of(room: &str, stream: u64) -> Result<Key, ApiError> {
-    Ok((RoomCode::parse(room)?, EntryId(stream)))
+    Ok(Key { room: RoomCode::parse(room)?, stream: EntryId(stream) })
 }

@@ -24,7 +24,7 @@ const STATION_TIMEOUT: Duration = Duration::from_secs(60);
 /// missed pushes.
 const BREAK_MAX: Duration = Duration::from_secs(3);
 
-/// It ends the problem of a station for as long as that is tried again.
+/// The suffix of a station's problem for as long as the station is tried again.
 pub(crate) const RECONNECTING: &str = "; reconnecting";
 
 pub struct Watchdog {
@@ -39,32 +39,35 @@ impl Watchdog {
         Self { relay, expected: BTreeMap::new(), last_round: Instant::now() }
     }
 
-    /// The streams whose sender has been silent for too long, each with its end.
+    /// The streams whose sender has been silent for too long, each with the change that ends it.
     fn overdue(&mut self, state: &Shard) -> Vec<(Key, Change)> {
         let now = Instant::now();
         let mut earlier = std::mem::take(&mut self.expected);
         if now > self.last_round + BREAK_MAX {
             earlier.clear();
         }
+
         let mut overdue = Vec::new();
         for (room, live) in state.live().live_rooms(state.core()) {
             let is_station = live.kind == Kind::Station;
             if is_station && !room.is_sounding() {
                 continue;
             }
-            let key = (room.code().clone(), live.stream);
+
+            let key = Key { room: room.code().clone(), stream: live.stream };
             let since = earlier.get(&key).copied().unwrap_or(now);
-            let signs = self.relay.signs(&key);
+            let activity = self.relay.activity(&key);
             let silence = |last: Option<Instant>| {
                 now.saturating_duration_since(since.max(last.unwrap_or(since)))
             };
-            if is_station && silence(signs.sounded_at) >= STATION_TIMEOUT {
-                let problem = match signs.problem.as_str() {
+
+            if is_station && silence(activity.new_chunk_at) >= STATION_TIMEOUT {
+                let problem = match activity.problem.as_str() {
                     "" => "the station sent no sound for a minute",
                     problem => problem.trim_end_matches(RECONNECTING),
                 };
                 overdue.push((key.clone(), Change::Failed(problem.to_owned())));
-            } else if !is_station && silence(signs.pushed_at) >= SENDER_TIMEOUT {
+            } else if !is_station && silence(activity.pushed_at) >= SENDER_TIMEOUT {
                 overdue.push((key.clone(), Change::SenderGone(true)));
             }
             self.expected.insert(key, since);
@@ -87,15 +90,16 @@ impl Job for Watchdog {
     async fn run(&mut self, leader: &Leader) {
         let state = leader.group.read(Shard::clone);
         let mut changes = self.overdue(&state);
-        for (room, at) in
-            state.live().ending_interruptions(state.view(), state.orders(), leader.clock.now())
-        {
-            changes.push(((room, EntryId(0)), Change::EndInterruption(at.0)));
+        let ending =
+            state.live().ending_interruptions(state.view(), state.orders(), leader.clock.now());
+        for (room, at) in ending {
+            changes.push((Key { room, stream: EntryId(0) }, Change::EndInterruption(at.0)));
         }
         self.last_round = Instant::now();
+
         let relay = &self.relay;
         let proposals =
-            changes.iter().map(|((room, stream), kind)| relay.propose(room, *stream, kind.clone()));
+            changes.iter().map(|(key, kind)| relay.propose(&key.room, key.stream, kind.clone()));
         join_all(Vec::from_iter(proposals)).await;
     }
 }

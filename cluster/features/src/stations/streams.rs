@@ -1,6 +1,6 @@
 //! The leader fetches each station that a room hears, and relays it as live sound.
 //!
-//! The stations follow from the replicated state, and chunks lie on an absolute grid. So a new
+//! The stations follow from the replicated state, and chunks are numbered by shared time. So a new
 //! leader takes over by starting them again, and a station that is held or over is disconnected by
 //! dropping its task.
 
@@ -87,9 +87,9 @@ impl Fetching {
         self.relay.fail(&station.room, station.stream, &problem).await;
     }
 
-    /// Returns a problem that a new connection would not solve. Once a station has played, any
-    /// failure may pass: servers answer with 404 while their source reconnects. The relay ends a
-    /// station that stays silent.
+    /// Reconnects until there is a problem that a new connection would not solve, and returns it.
+    /// Once a station has played, any failure may be temporary: servers answer with 404 while their
+    /// source reconnects. The watchdog ends a station that stays silent.
     async fn stay_connected(&self, station: &Station, sender: &Sender) -> String {
         let mut pause = RETRY_PAUSE_MIN;
         loop {
@@ -98,6 +98,7 @@ impl Fetching {
                 Ok(stream) => receive(stream, sender).await,
                 Err(problem) => problem,
             };
+
             match problem {
                 Problem::FileEnded => {
                     // Its last chunks are still to be heard.
@@ -105,8 +106,8 @@ impl Fetching {
                     return "the address is a file, which has ended; `jam add URL` queues files"
                         .to_owned();
                 }
-                Problem::Lasting(why) if sender.written_frames() == 0 => return why,
-                Problem::Lasting(why) | Problem::Passing(why) => {
+                Problem::Permanent(why) if sender.written_frames() == 0 => return why,
+                Problem::Permanent(why) | Problem::Temporary(why) => {
                     tracing::debug!(stream = station.stream.0, why, "reconnecting to a station");
                     // The advice after the cause is for somebody who has just typed the address.
                     let cause = why.split(';').next().unwrap_or_default();
@@ -114,6 +115,7 @@ impl Fetching {
                     self.relay.report(&station.room, station.stream, &problem);
                 }
             }
+
             if began.elapsed() > RETRY_PAUSE_MAX {
                 pause = RETRY_PAUSE_MIN;
             }
@@ -122,8 +124,8 @@ impl Fetching {
         }
     }
 
-    /// Returns only with an error. Gaps are left out, so that the relay notices a station without
-    /// sound.
+    /// Encodes the station's sound and passes it to the relay. Returns only with an error. Gaps are
+    /// left out, so that the watchdog notices a station without sound.
     async fn publish(&self, station: &Station, sender: &Sender) -> anyhow::Result<()> {
         let Changes { world, clock, .. } = &self.changes;
         let mut encoder = Encoder::new()?;
@@ -131,11 +133,13 @@ impl Fetching {
             sleep(POLL_INTERVAL).await;
             let sound = sender.poll(clock.epoch(), clock.now());
             let Some(sound) = sound.filter(|sound| !sound.is_gap()) else { continue };
+
             let encode = move || encoder.encode(&sound).map(|chunk| (encoder, chunk));
             let (returned, chunk) = world.blocking(encode).await??;
             encoder = returned;
-            // The stream has just ended, or this node has lost its clock. The job then drops this
-            // task.
+
+            // A chunk is refused if the stream has just ended, or this node has lost its clock. The
+            // job then drops this task.
             if let Err(error) = self.relay.publish(&station.room, station.stream, chunk) {
                 tracing::debug!(stream = station.stream.0, ?error, "a station's chunk was refused");
             }

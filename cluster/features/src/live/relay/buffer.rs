@@ -16,7 +16,7 @@ pub const POLL_HOLD: Duration = Duration::from_secs(1);
 /// Chunks may overtake each other between nodes. One that follows a hole is withheld for this long,
 /// in case the hole fills.
 const HOLE_WAIT: Duration = Duration::from_millis(400);
-/// More than the longest delay and what is kept of the past.
+/// This covers more than the longest delay plus the time that played chunks are kept.
 const CHUNKS_MAX: usize = 64;
 /// A sender that reconnects may push all that it has twice over, and then ten times the rate of its
 /// sound.
@@ -33,15 +33,15 @@ pub struct Buffer {
 struct Inner {
     /// The clock epoch of `chunks`, which is the newest that was seen.
     epoch: u64,
-    chunks: BTreeMap<i64, Arc<Kept>>,
-    signs: Signs,
+    chunks: BTreeMap<i64, Arc<BufferedChunk>>,
+    activity: SenderActivity,
     pushes: Bucket,
     asked_at: Instant,
     is_pulled: bool,
 }
 
 /// A chunk in a buffer.
-pub struct Kept {
+pub struct BufferedChunk {
     pub chunk: LiveChunk,
     arrived: Instant,
     /// It is decoded once, for all pages that have no decoder.
@@ -51,19 +51,19 @@ pub struct Kept {
 /// The answer to a listener.
 #[derive(Default)]
 pub struct Fetched {
-    /// With consecutive numbers.
-    pub chunks: Vec<Arc<Kept>>,
+    /// Their numbers are consecutive.
+    pub chunks: Vec<Arc<BufferedChunk>>,
     /// The chunk before the first, as preroll.
-    pub(super) previous: Option<Arc<Kept>>,
+    pub(super) previous: Option<Arc<BufferedChunk>>,
     pub problem: String,
 }
 
-/// The last signs of life from a stream's sender.
+/// When a stream's sender was last heard from, and what it reported.
 #[derive(Clone, Default)]
-pub struct Signs {
+pub struct SenderActivity {
     pub pushed_at: Option<Instant>,
-    /// When a new chunk came.
-    pub sounded_at: Option<Instant>,
+    /// When the last new chunk arrived.
+    pub new_chunk_at: Option<Instant>,
     pub problem: String,
 }
 
@@ -73,7 +73,7 @@ impl Default for Buffer {
         let inner = Inner {
             epoch: 0,
             chunks: BTreeMap::new(),
-            signs: Signs::default(),
+            activity: SenderActivity::default(),
             pushes: Bucket::new(PUSH_BURST, PUSH_EVERY, now),
             asked_at: now,
             is_pulled: false,
@@ -100,8 +100,9 @@ impl Buffer {
     pub fn insert(&self, chunks: Vec<LiveChunk>, problem: String) {
         let now = Instant::now();
         let mut inner = self.lock();
-        inner.signs.pushed_at = Some(now);
-        inner.signs.problem = problem;
+        inner.activity.pushed_at = Some(now);
+        inner.activity.problem = problem;
+
         let mut has_new = false;
         for chunk in chunks {
             if chunk.epoch > inner.epoch {
@@ -110,7 +111,7 @@ impl Buffer {
             }
             let number = chunk.number;
             if chunk.epoch == inner.epoch && !inner.chunks.contains_key(&number) {
-                let kept = Kept { chunk, arrived: now, pcm: OnceLock::new() };
+                let kept = BufferedChunk { chunk, arrived: now, pcm: OnceLock::new() };
                 inner.chunks.insert(number, Arc::new(kept));
                 has_new = true;
             }
@@ -118,8 +119,9 @@ impl Buffer {
                 inner.chunks.pop_first();
             }
         }
+
         if has_new {
-            inner.signs.sounded_at = Some(now);
+            inner.activity.new_chunk_at = Some(now);
             self.arrivals.send_replace(());
         }
     }
@@ -129,17 +131,19 @@ impl Buffer {
         let deadline = Instant::now() + POLL_HOLD;
         let mut arrivals = self.arrivals.subscribe();
         self.lock().asked_at = Instant::now();
+
         loop {
             let ready_at = self.lock().ready_at(epoch, from);
             let now = Instant::now();
             if ready_at.is_some_and(|at| at <= now) {
-                return self.lock().run_from(from);
+                return self.lock().consecutive_from(from);
             }
             if now >= deadline {
-                return Fetched { problem: self.signs().problem, ..Fetched::default() };
+                return Fetched { problem: self.activity().problem, ..Fetched::default() };
             }
+
             let until = ready_at.map_or(deadline, |at| at.min(deadline));
-            // Either way it is time to look.
+            // After an arrival as after a timeout, the loop checks again.
             let _ = timeout_at(until, arrivals.changed()).await;
         }
     }
@@ -151,21 +155,25 @@ impl Buffer {
         last.map(|(_, kept)| kept.chunk.title.clone()).unwrap_or_default()
     }
 
-    pub fn signs(&self) -> Signs {
-        self.lock().signs.clone()
+    pub fn activity(&self) -> SenderActivity {
+        self.lock().activity.clone()
     }
 
+    /// The time of the last push or request.
     pub fn used_at(&self) -> Instant {
         let inner = self.lock();
-        inner.signs.pushed_at.map_or(inner.asked_at, |at| at.max(inner.asked_at))
+        inner.activity.pushed_at.map_or(inner.asked_at, |at| at.max(inner.asked_at))
     }
 
-    /// Drops the chunks that lie before a number of an epoch.
+    /// Drops the chunks of earlier epochs, and those of `epoch` before `number`.
     pub fn drop_before(&self, epoch: u64, number: i64) {
-        self.lock().chunks.retain(|_, it| (it.chunk.epoch, it.chunk.number) >= (epoch, number));
+        self.lock()
+            .chunks
+            .retain(|_, kept| (kept.chunk.epoch, kept.chunk.number) >= (epoch, number));
     }
 
-    /// Whether the caller has to start pulling, because nothing does yet.
+    /// Marks the stream as pulled. Returns true if it was not, so that the caller has to start the
+    /// pull.
     pub fn begin_pull(&self) -> bool {
         let mut inner = self.lock();
         inner.asked_at = Instant::now();
@@ -188,17 +196,21 @@ impl Buffer {
 impl Inner {
     /// When the first chunk from `from` on may go out, if there is one.
     fn ready_at(&self, epoch: u64, from: i64) -> Option<Instant> {
-        let (number, kept) = self.chunks.range(from..).next().filter(|_| epoch == self.epoch)?;
+        if epoch != self.epoch {
+            return None;
+        }
+        let (number, kept) = self.chunks.range(from..).next()?;
         Some(if *number == from { kept.arrived } else { kept.arrived + HOLE_WAIT })
     }
 
-    fn run_from(&self, from: i64) -> Fetched {
+    /// The first chunk from `from` on, and those that follow it without a hole.
+    fn consecutive_from(&self, from: i64) -> Fetched {
         let first = self.chunks.range(from..).next().map_or(from, |(number, _)| *number);
         let numbers = (first..=i64::MAX).take(FETCHED_MAX);
         Fetched {
             chunks: numbers.map_while(|number| self.chunks.get(&number).cloned()).collect(),
             previous: first.checked_sub(1).and_then(|number| self.chunks.get(&number).cloned()),
-            problem: self.signs.problem.clone(),
+            problem: self.activity.problem.clone(),
         }
     }
 }
@@ -223,11 +235,13 @@ mod tests {
         let buffer = Buffer::default();
         insert(&buffer, 1, [10, 12, 14]);
         assert_eq!(numbers(&buffer, 1, 10).await, [10]);
+
         let late = async {
             sleep(HOLE_WAIT / 2).await;
             insert(&buffer, 1, [11]);
         };
         assert_eq!(tokio::join!(numbers(&buffer, 1, 11), late).0, [11, 12]);
+
         assert_eq!(numbers(&buffer, 1, 13).await, [14]);
         assert!(numbers(&buffer, 1, 15).await.is_empty());
     }
@@ -237,6 +251,7 @@ mod tests {
         let buffer = Buffer::default();
         insert(&buffer, 1, 0..100);
         assert_eq!(numbers(&buffer, 1, i64::MIN).await, Vec::from_iter(36..44));
+
         insert(&buffer, 2, [500]);
         insert(&buffer, 1, [501]);
         assert!(numbers(&buffer, 1, 0).await.is_empty());

@@ -17,7 +17,7 @@ pub fn write(fetched: &Fetched) -> Vec<u8> {
     let mut previous = fetched.previous.as_ref();
     for kept in &fetched.chunks {
         let pcm = kept.pcm.get_or_init(|| {
-            decode(previous.map(|it| &it.chunk), &kept.chunk).unwrap_or_else(|error| {
+            decode(previous.map(|previous| &previous.chunk), &kept.chunk).unwrap_or_else(|error| {
                 tracing::debug!(?error, "a chunk of live sound can't be decoded, so it is silence");
                 vec![0; FRAMES * FRAME_BYTES]
             })
@@ -28,12 +28,14 @@ pub fn write(fetched: &Fetched) -> Vec<u8> {
     body
 }
 
+/// Decodes a chunk, with the end of the previous one as preroll.
 fn decode(previous: Option<&LiveChunk>, chunk: &LiveChunk) -> Result<Vec<u8>, ErrorCode> {
     let mut decoder = Decoder::new(Channels::Stereo, SampleRate::Hz48000)?;
     let mut samples = [0; 2 * PACKET_FRAMES];
-    for packet in previous.iter().flat_map(|it| &it.packets).skip(PACKETS - PREROLL_PACKETS) {
+    for packet in previous.iter().flat_map(|chunk| &chunk.packets).skip(PACKETS - PREROLL_PACKETS) {
         decoder.decode_to_slice(packet, &mut samples, false)?;
     }
+
     let mut pcm = Vec::with_capacity(FRAMES * FRAME_BYTES);
     for packet in &chunk.packets {
         decoder.decode_to_slice(packet, &mut samples, false)?;

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::net::peers::classify;
-use jam_proto::ids::{EntryId, RoomCode};
 use jam_proto::live::chunk;
 use jam_proto::wire::peer::v1::live_relay_client::LiveRelayClient;
 use jam_proto::wire::v1::{ChunkList, FetchChunksRequest, PushChunksRequest};
 use tokio::time::{sleep, timeout};
 
+use super::Key;
 use super::buffer::{Buffer, POLL_HOLD};
 use crate::changes::Changes;
 
@@ -19,6 +19,8 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// The first attempt may find a connection that has broken unnoticed.
 const PUSH_ATTEMPTS: usize = 3;
+/// A pull starts this many chunks before the one that is due.
+const PREROLL_CHUNKS: i64 = 2;
 
 pub fn is_voter(changes: &Changes) -> bool {
     let statuses = changes.group.status_changes();
@@ -60,7 +62,7 @@ async fn push(changes: &Changes, address: &str, pushed: PushChunksRequest) -> Re
 
 /// Fills a buffer for as long as listeners ask for it. It asks two voters at once, so that the
 /// death of one delays nothing.
-pub async fn pull(changes: Changes, key: (RoomCode, EntryId), buffer: Arc<Buffer>) {
+pub async fn pull(changes: Changes, key: Key, buffer: Arc<Buffer>) {
     let is_unwanted = async {
         while buffer.continue_pull() {
             sleep(POLL_HOLD).await;
@@ -74,28 +76,30 @@ pub async fn pull(changes: Changes, key: (RoomCode, EntryId), buffer: Arc<Buffer
     }
 }
 
-/// Pulls from one of the voters with an even or an odd position. One that has nothing may be cut
-/// off from the sender, so the next is asked then.
-async fn pull_from_half(
-    changes: &Changes,
-    key: &(RoomCode, EntryId),
-    buffer: &Buffer,
-    half: usize,
-) {
+/// Pulls from one of the voters at the even (`half` is 0) or the odd positions. A voter without
+/// chunks may be cut off from the sender, so the next one is asked then.
+async fn pull_from_half(changes: &Changes, key: &Key, buffer: &Buffer, half: usize) {
     // Edges begin with different voters.
     let mut turn = changes.group.status().id as usize;
-    let mut asked =
-        FetchChunksRequest { room: key.0.to_string(), stream: key.1.0, epoch: 0, from: i64::MIN };
+    let mut asked = FetchChunksRequest {
+        room: key.room.to_string(),
+        stream: key.stream.0,
+        epoch: 0,
+        from: i64::MIN,
+    };
+
     loop {
         let voters = Vec::from_iter(other_voters(changes).into_iter().skip(half).step_by(2));
         let Some(address) = voters.get(turn % voters.len().max(1)) else {
             sleep(POLL_HOLD).await;
             continue;
         };
+
         let epoch = changes.clock.epoch();
-        let preroll = chunk::number_at(changes.clock.now()) - 2;
+        let preroll = chunk::number_at(changes.clock.now()) - PREROLL_CHUNKS;
         asked.from = if epoch == asked.epoch { asked.from.max(preroll) } else { preroll };
         asked.epoch = epoch;
+
         let mut last = None;
         match fetch(changes, address, asked.clone()).await {
             Ok(list) => {
@@ -122,5 +126,6 @@ async fn fetch(
     let links = changes.forwarder.links();
     let mut voter = LiveRelayClient::new(links.to_member(address, false)?);
     let reply = timeout(POLL_HOLD + CALL_TIMEOUT, voter.fetch(links.request(asked))).await;
-    Ok(reply.map_err(|_| ApiError::Unknown)?.map_err(|status| classify(&status))?.into_inner())
+    let reply = reply.map_err(|_| ApiError::Unknown)?;
+    reply.map(|response| response.into_inner()).map_err(|status| classify(&status))
 }

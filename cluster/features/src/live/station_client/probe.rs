@@ -10,26 +10,27 @@ use jam_sender::{POLL_INTERVAL, Sender};
 use tokio::time::{sleep, timeout};
 
 use super::connect::{Problem, Stream, connect};
-use super::receive::{number, receive};
+use super::receive::{numeric_header, receive};
 
 /// Together with [`SOUND_TIMEOUT`], this is within the time that clients wait for an answer.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(7);
-/// For each address. It leaves time for a mirror.
+/// The timeout for each address. It leaves time for a mirror.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(4);
 const SOUND_TIMEOUT: Duration = Duration::from_secs(1);
 /// Some servers give an endless stream a length above this.
 const FILE_BYTES_MAX: usize = 1_000_000_000;
 
-/// What the station calls itself, which may be long or empty; or why it does not play.
+/// Returns the name that the station announces, which may be long or empty, or the reason why it
+/// does not play.
 pub(crate) async fn name(fetcher: &Fetcher, url: &Url) -> Result<String, String> {
     ask(fetcher, url).await.map_err(|problem| match problem {
-        Problem::Passing(why) | Problem::Lasting(why) => why,
+        Problem::Temporary(why) | Problem::Permanent(why) => why,
         Problem::FileEnded => "the address is a file; `jam add URL` queues files".to_owned(),
     })
 }
 
-/// `name` within the limit. Rooms see it, and a path may hold a secret, so only the host can stand
-/// in for an empty one.
+/// Cuts `name` to the limit. An empty name is replaced by the host only, because rooms see the name
+/// and a path may hold a secret.
 pub(crate) fn name_or_host(name: &str, url: &Url) -> String {
     let name = if name.is_empty() { url.host_str().unwrap_or_default() } else { name };
     let end = (0..=NAME_BYTES_MAX).rev().find(|end| name.is_char_boundary(*end));
@@ -38,11 +39,12 @@ pub(crate) fn name_or_host(name: &str, url: &Url) -> String {
 
 async fn ask(fetcher: &Fetcher, url: &Url) -> Result<String, Problem> {
     let connecting = timeout(CONNECT_TIMEOUT, connect(fetcher, url.as_str(), ANSWER_TIMEOUT));
-    let silent = |_| Problem::Passing("the station does not answer".to_owned());
+    let silent = |_| Problem::Temporary("the station does not answer".to_owned());
     let stream = connecting.await.map_err(silent)??;
     if is_file(&stream.response) {
         return Err(Problem::FileEnded);
     }
+
     let name = match stream.listed_name.as_str() {
         "" => clean(&decode_text(stream.response.header("icy-name").unwrap_or_default())),
         listed => listed.to_owned(),
@@ -52,11 +54,12 @@ async fn ask(fetcher: &Fetcher, url: &Url) -> Result<String, Problem> {
 }
 
 fn is_file(response: &Response) -> bool {
-    number(response, "content-length").is_some_and(|bytes| bytes < FILE_BYTES_MAX)
+    numeric_header(response, "content-length").is_some_and(|bytes| bytes < FILE_BYTES_MAX)
         && ["icy-name", "icy-metaint"].iter().all(|name| response.header(name).is_none())
 }
 
-/// A stream that is only slow to decode passes.
+/// Fails if the stream ends or breaks before its first sound. A stream that is only slow to decode
+/// passes.
 async fn expect_sound(stream: Stream) -> Result<(), Problem> {
     let sender = Sender::new(Kind::Station, Kind::Station.default_delay_ms(&[]));
     let first_sound = async {
@@ -64,11 +67,13 @@ async fn expect_sound(stream: Stream) -> Result<(), Problem> {
             sleep(POLL_INTERVAL).await;
         }
     };
+
     tokio::select! {
         problem = receive(stream, &sender) => match sender.written_frames() {
             0 => Err(problem),
             _ => Ok(()),
         },
+        // Both the first sound and the timeout count as success.
         _ = timeout(SOUND_TIMEOUT, first_sound) => Ok(()),
     }
 }

@@ -18,23 +18,27 @@ const SOUND_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 pub(crate) async fn receive(stream: Stream, sender: &Sender) -> Problem {
     tokio::select! {
         problem = decode(stream, sender) => problem,
-        () = silence(sender) => Problem::Passing("the station sends no sound".to_owned()),
+        () = silence(sender) => Problem::Temporary("the station sends no sound".to_owned()),
     }
 }
 
 async fn decode(Stream { mut response, start, .. }: Stream, sender: &Sender) -> Problem {
-    let title_interval = number(&response, "icy-metaint").and_then(NonZeroUsize::new);
-    let is_file = number(&response, "content-length").is_some();
+    let title_interval = numeric_header(&response, "icy-metaint").and_then(NonZeroUsize::new);
+    let is_file = numeric_header(&response, "content-length").is_some();
     let decoding = match Decoding::start(sender.feed(), title_interval) {
         Ok(decoding) => decoding,
-        Err(error) => return Problem::Passing(format!("the node can't start a decoder: {error}")),
+        Err(error) => {
+            return Problem::Temporary(format!("the node can't start a decoder: {error}"));
+        }
     };
+
     let transferred = transfer(start, &mut response, &decoding).await;
-    match (transferred, decoding.finish().await) {
+    let decoded = decoding.finish().await;
+    match (transferred, decoded) {
         (Err(error), _) => error.into(),
         (Ok(()), Err(error)) => Problem::unplayable(error),
         (Ok(()), Ok(())) if is_file => Problem::FileEnded,
-        (Ok(()), Ok(())) => Problem::Passing("the station closed the connection".to_owned()),
+        (Ok(()), Ok(())) => Problem::Temporary("the station closed the connection".to_owned()),
     }
 }
 
@@ -55,6 +59,7 @@ async fn transfer(
     }
 }
 
+/// Returns when a whole check interval has passed without new sound.
 async fn silence(sender: &Sender) {
     loop {
         let before = sender.written_frames();
@@ -65,6 +70,6 @@ async fn silence(sender: &Sender) {
     }
 }
 
-pub(super) fn number(response: &Response, header: &str) -> Option<usize> {
+pub(super) fn numeric_header(response: &Response, header: &str) -> Option<usize> {
     std::str::from_utf8(response.header(header)?).ok()?.trim().parse().ok()
 }
