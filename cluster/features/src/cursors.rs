@@ -20,9 +20,9 @@ use crate::changes::operation;
 use crate::library::queueing::{Queueing, is_temporary};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// Before a cursor that can't go on is looked at again.
+/// The pause before a cursor that can't go on is tried again.
 const BACKOFF: Duration = Duration::from_secs(2);
-/// Songs that one look through a selection yields.
+/// How many songs one pass through a selection yields.
 const PICKS: usize = 16;
 
 /// Refills each cursor in a task of its own, so that a slow source holds up no other room.
@@ -51,23 +51,28 @@ impl Job for RefillCursors {
     }
 
     async fn run(&mut self, leader: &Leader) {
-        let (state, now) = (leader.group.read(Shard::clone), leader.clock.now());
+        let state = leader.group.read(Shard::clone);
+        let now = leader.clock.now();
         if state.level() >= FeatureLevel::LISTS {
             return;
         }
+
         for (code, cursor) in state.library().cursors() {
             if state.room(code).is_some_and(|room| cursor.needs_refill(room, now)) {
                 self.running.entry((code.clone(), cursor.id)).or_insert_with(|| {
-                    let queueing = self.queueing.clone();
-                    self.tasks
-                        .spawn(Filling { queueing, room: code.clone(), cursor: cursor.id }.run())
+                    let filling = Filling {
+                        queueing: self.queueing.clone(),
+                        room: code.clone(),
+                        cursor: cursor.id,
+                    };
+                    self.tasks.spawn(filling.run())
                 });
             }
         }
     }
 }
 
-/// One round for one cursor.
+/// One round of refills for one cursor.
 struct Filling {
     queueing: Queueing,
     room: RoomCode,
@@ -77,7 +82,7 @@ struct Filling {
 /// What a cursor can do next. Each refill still lacks its room and its cursor.
 struct Picks {
     next: Vec<Refill>,
-    /// For a shuffle whose source does not answer.
+    /// A song that has a copy, as the fallback for a shuffle whose source does not answer.
     copied: Option<Refill>,
 }
 
@@ -97,28 +102,28 @@ impl Filling {
         if picks.next.is_empty() {
             return Err(ApiError::Unavailable("no song is available".to_owned()));
         }
+
         for refill in picks.next {
             if let Err(error) = self.take(refill).await {
-                return self.take(picks.copied.ok_or(error)?).await;
+                let fallback = picks.copied.ok_or(error)?;
+                return self.take(fallback).await;
             }
         }
         Ok(())
     }
 
-    /// The state and the cursor, while that needs more songs.
+    /// Returns the state and the cursor if the cursor needs more songs.
     fn due(&self) -> Option<(Shard, Cursor)> {
         let changes = &self.queueing.changes;
         let state = changes.group.read(Shard::clone);
-        let cursor = state
-            .library()
-            .room(&self.room)?
-            .cursors
-            .iter()
-            .find(|it| it.id == self.cursor)?
-            .clone();
-        cursor.needs_refill(state.room(&self.room)?, changes.clock.now()).then_some((state, cursor))
+        let cursors = &state.library().room(&self.room)?.cursors;
+        let cursor = cursors.iter().find(|cursor| cursor.id == self.cursor)?.clone();
+        let is_due = cursor.needs_refill(state.room(&self.room)?, changes.clock.now());
+        is_due.then_some((state, cursor))
     }
 
+    /// Commits one refill if the cursor still needs songs, and copies its song first if necessary.
+    /// A refill with item 0 skips the song.
     async fn take(&self, refill: Refill) -> Result<(), ApiError> {
         let Some((state, cursor)) = self.due() else { return Ok(()) };
         let Queueing { changes, sources, .. } = &self.queueing;
@@ -128,8 +133,9 @@ impl Filling {
             taken: cursor.taken(),
             ..refill
         };
-        if let Err(refusal) = changes.try_out(state, operation(None, Kind::Refill(refill.clone())))
-        {
+
+        let trial = operation(None, Kind::Refill(refill.clone()));
+        if let Err(refusal) = changes.try_out(state, trial) {
             match refusal.code() {
                 ErrorCode::NotCopied => match sources.copy(ItemId(refill.item)).await {
                     Ok(_) => {}
@@ -147,23 +153,26 @@ impl Filling {
                 _ => return Err(refusal),
             }
         }
+
         changes.commit(operation(None, Kind::Refill(refill))).await.map(drop)
     }
 }
 
 impl Picks {
     fn of(state: &Shard, room: &RoomCode, cursor: &Cursor) -> Self {
-        let (selection, is_shuffled) =
-            (Selection::parse(&cursor.plan.selection), cursor.plan.seed != 0);
+        let selection = Selection::parse(&cursor.plan.selection);
+        let is_shuffled = cursor.plan.seed != 0;
         let viewer = state.viewer(cursor.by.id(), false, Some(room));
         let members =
             selection.map(|selection| state.members_to_play(&viewer, selection, is_shuffled));
         let mut left = in_play_order(&cursor.plan, members.unwrap_or_default());
         left.retain(|member| !cursor.has_taken(member));
+
         // The whole library never ends: a scan may still find songs.
         if left.is_empty() && selection != Some(Selection::Library) {
             return Self { next: vec![Refill { ends: true, ..Refill::default() }], copied: None };
         }
+
         let refill = |member: &Member<'_>| Refill {
             member: member.key,
             item: member.item.id.0,

@@ -38,7 +38,8 @@ const ATTEMPTS_MAX: usize = 6;
 
 pub struct OrderService {
     queueing: Queueing,
-    /// One page is made at a time, which bounds what a crowd takes from the music.
+    /// The lock lets only one page be made at a time, which bounds the CPU time that many clients
+    /// can take from the music.
     recent: Arc<Mutex<Recent>>,
 }
 
@@ -56,50 +57,65 @@ impl Order for OrderService {
         &self,
         request: Request<ShowOrderRequest>,
     ) -> Result<Response<OrderPage>, Status> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
         let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
         who.expect_enter(&code).await?;
+
         let Queueing { changes, members, .. } = self.queueing.clone();
+        // This only catches up. The state is read under the lock, so that a cached list is never
+        // replaced by an older one.
         changes.read().await;
-        // The state is read under the lock, so a kept list never gives way to an older one.
         let mut recent = self.recent.clone().lock_owned().await;
-        let view =
-            self.view(changes.group.read(Shard::clone), &who, &asked.room, &asked.user).await?;
-        let shown = changes.compute(move || {
+        let state = changes.group.read(Shard::clone);
+        let view = self.view(state, &who, &asked.room, &asked.user).await?;
+
+        let make_page = move || {
             let rest = recent.rest(&members, &view.state, &view.room, &view.order);
             let played = if asked.with_played { view.played() } else { Vec::new() };
             OrderPage { played, ..view.page(rest, page(asked.offset, asked.limit)) }
-        });
-        Ok(Response::new(shown.await?))
+        };
+        let shown = changes.compute(make_page).await?;
+        Ok(Response::new(shown))
     }
 
     async fn edit(
         &self,
         request: Request<EditOrderRequest>,
     ) -> Result<Response<EditOrderReply>, Status> {
-        let (who, mut asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let mut asked = request.into_inner();
         let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
         who.expect_enter(&code).await?;
-        // This node may itself repeat the proposal.
+
+        // The change needs a request id, because this node may itself repeat the proposal.
         if asked.request.is_empty() {
             asked.request = hex::encode(rand::random::<[u8; 16]>());
         }
         let caller = self.queueing.changes.caller(&who, &asked.user, &asked.request)?;
         let Queueing { changes, choices, waits, sources, .. } = &self.queueing;
-        let choice = (asked.action == "play").then(|| choices.begin(&caller.request, true));
+        // The choice measures how long a chosen song takes to start.
+        let choice =
+            if asked.action == "play" { Some(choices.begin(&caller.request, true)) } else { None };
         let mut wait = waits.resume(sources, &caller, asked.report_progress);
+
         for _ in 0..ATTEMPTS_MAX {
-            if let Some(reply) = self.attempt(&who, &caller, &asked, &mut wait).await? {
-                if let Some(choice) = choice.filter(|_| reply.preparing.is_none()) {
-                    let state = changes.group.read(Shard::clone);
-                    // The answer to a repeat has no song.
-                    match state.room(&code).filter(|_| reply.song.is_some()) {
-                        Some(room) => choice.applied(room, None, changes.clock.now()),
-                        None => choice.repeated(),
+            let Some(reply) = self.attempt(&who, &caller, &asked, &mut wait).await? else {
+                continue;
+            };
+            if let Some(choice) = choice
+                && reply.preparing.is_none()
+            {
+                let state = changes.group.read(Shard::clone);
+                // The answer to a repeated request has no song.
+                match state.room(&code) {
+                    Some(room) if reply.song.is_some() => {
+                        choice.applied(room, None, changes.clock.now())
                     }
+                    _ => choice.repeated(),
                 }
-                return Ok(Response::new(reply));
             }
+            return Ok(Response::new(reply));
         }
         Err(ApiError::Unavailable("the list keeps changing; try again".to_owned()).into())
     }
@@ -117,19 +133,24 @@ impl OrderService {
         room: &str,
         user: &str,
     ) -> Result<View, ApiError> {
-        let (needed, in_force) = (FeatureLevel::LISTS, state.level());
+        let needed = FeatureLevel::LISTS;
+        let in_force = state.level();
         if in_force < needed {
             return Err(ApiError::LevelNeeded { command: "the play order", needed, in_force });
         }
-        let (code, viewer) = (RoomCode::parse(room)?, viewer(&state, who, room)?);
-        let (user, clock) = (User::new(who.person(), user), &self.queueing.changes.clock);
+
+        let code = RoomCode::parse(room)?;
+        let viewer = viewer(&state, who, room)?;
+        let user = User::new(who.person(), user);
+
+        let clock = &self.queueing.changes.clock;
         // A clock without an epoch may be ahead, and would show songs as played that never were.
         let now = if clock.epoch() == 0 { state.last_stamp() } else { clock.now() };
         let now = state.outage().unwrap_or(now);
         self.queueing.changes.compute(move || View::of(state, &code, viewer, user, now)).await?
     }
 
-    /// `None`: nothing was changed, and another attempt may succeed.
+    /// Tries an edit once. Returns `None` if nothing was changed, and another attempt may succeed.
     async fn attempt(
         &self,
         who: &Requester,
@@ -137,20 +158,25 @@ impl OrderService {
         asked: &EditOrderRequest,
         wait: &mut Wait<'_>,
     ) -> Result<Option<EditOrderReply>, ApiError> {
-        let (changes, queueing) = (&self.queueing.changes, self.queueing.clone());
+        let changes = &self.queueing.changes;
+        let queueing = self.queueing.clone();
         let state = changes.current().await?;
         if let Some(first) = state.answer_to(caller) {
             return Ok(Some(edited(first, None)));
         }
+
         let view = self.view(state, who, &asked.room, &asked.user).await?;
-        let (sender, asked) = (caller.clone(), asked.clone());
+        let sender = caller.clone();
+        let asked = asked.clone();
         let prepared = changes.compute(move || prepare(&queueing, view, sender, &asked)).await??;
+
         if let Some(item) = prepared.uncopied {
             let Some(percent) = wait.copy(item).await? else { return Ok(None) };
             let title = prepared.song.map(|song| song.title).unwrap_or_default();
             let preparing = Some(Preparation { title, percent });
             return Ok(Some(EditOrderReply { preparing, ..EditOrderReply::default() }));
         }
+
         let kind = library_change::Kind::ChangeOrder(prepared.change);
         match changes.propose(operation(Some(caller.clone()), kind)).await {
             Err(error) if error.code() == ErrorCode::Unavailable => Ok(None),
@@ -164,29 +190,38 @@ fn edited(answer: Answer, song: Option<Row>) -> EditOrderReply {
     EditOrderReply { revision: answer.revision, song, count, preparing: None }
 }
 
+/// Turns a request into a change for the log, and checks it in a dry run.
 fn prepare(
     queueing: &Queueing,
     mut view: View,
     caller: Caller,
     asked: &EditOrderRequest,
 ) -> Result<Prepared, ApiError> {
-    let (row, before) = (row_id(&view, &asked.row)?, row_id(&view, &asked.before)?);
+    let row = row_id(&view, &asked.row)?;
+    let before = row_id(&view, &asked.before)?;
     let kind = action(asked, row, before)?;
-    let focus: Vec<RowId> = row.into_iter().chain(before).filter(|it| it.key().is_some()).collect();
+
+    // The state holds only an excerpt of the list. A new shuffle needs a new one, and so does an
+    // edit that names songs of the list.
+    let focus: Vec<RowId> = row.into_iter().chain(before).filter(|id| id.key().is_some()).collect();
     if let Kind::Shuffle(seed) = kind {
         view.order.set_shuffle(seed);
     }
-    let list = view.order.list().filter(|_| !focus.is_empty() || matches!(kind, Kind::Shuffle(_)));
+    let needs_excerpt = !focus.is_empty() || matches!(kind, Kind::Shuffle(_));
+    let list = if needs_excerpt { view.order.list() } else { None };
     let whole = list.map(|list| queueing.members.whole(&view.state, view.room.code(), list));
     let excerpt = whole.as_ref().map(|whole| view.order.excerpt(whole, &focus));
+
     let plays = matches!(kind, Kind::Play(_));
     let is_undo = matches!(kind, Kind::UndoClear(_) | Kind::UndoList(_));
     let is_checked = is_undo && view.state.level() >= FeatureLevel::CONTROLS;
     let undoes = if is_checked { asked.undoes } else { 0 };
     let change = ChangeOrder { room: asked.room.clone(), excerpt, undoes, kind: Some(kind) };
-    // The trial comes first, so that somebody who may not play the song causes no copy.
+
+    // The dry run comes first, so that somebody who may not play the song causes no copy.
     let op = operation(Some(caller), library_change::Kind::ChangeOrder(change.clone()));
     queueing.changes.try_out(view.state.clone(), op)?;
+
     let row = row.and_then(|id| match id.key().zip(whole.as_ref()) {
         Some((key, whole)) => whole.slot(key).map(|slot| whole.row(slot)),
         None => view.order.row(id),
@@ -194,7 +229,10 @@ fn prepare(
     let wanted = row.as_ref().filter(|row| plays && view.entry_of(row).is_none());
     let item = wanted.and_then(|row| view.state.library().item(row.item?));
     let uncopied = item.filter(|item| view.state.copy_of(item).is_none());
-    uncopied.map(|item| expect_playable(&view.state, item)).transpose()?;
+    if let Some(item) = uncopied {
+        expect_playable(&view.state, item)?;
+    }
+
     let song = row.map(|row| view.song(&row, view.entry_of(&row)));
     Ok(Prepared { change, song, uncopied: uncopied.map(|item| item.id) })
 }
@@ -218,7 +256,7 @@ fn action(
         ("play", Some(row)) => Kind::Play(row),
         ("remove", Some(row)) => Kind::Remove(row),
         (action @ ("move" | "move_back"), Some(row)) => {
-            let before = before.map(|it| it.to_string()).unwrap_or_default();
+            let before = before.map(|row| row.to_string()).unwrap_or_default();
             Kind::Move(MoveRow { row, before, unpin: action == "move_back" })
         }
         ("next", Some(row)) => Kind::Next(row),

@@ -32,29 +32,31 @@ pub struct PartyService {
 #[tonic::async_trait]
 impl Party for PartyService {
     async fn react(&self, request: Request<wire::ReactRequest>) -> Reply<wire::ReactReply> {
-        let (who, mut asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let mut asked = request.into_inner();
         reactions::check_kind(&asked.kind)?;
         self.expect_inside(&who, &asked.room).await?;
+
         if let Some(author) = who.author()? {
             asked.user = author.to_string();
         }
         check_user_name(&asked.user).map_err(ApiError::from)?;
-        self.changes
-            .people
-            .limits
-            .reactions
-            .take(User::new(who.person(), &asked.user).to_string())?;
-        Ok(Response::new(self.reactions.post_at_leader(asked).await?))
+        let user = User::new(who.person(), &asked.user);
+        self.changes.people.limits.reactions.take(user.to_string())?;
+
+        let reply = self.reactions.post_at_leader(asked).await?;
+        Ok(Response::new(reply))
     }
 
     async fn reactions(
         &self,
         request: Request<wire::ReactionsRequest>,
     ) -> Reply<wire::ReactionList> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
         self.expect_inside(&who, &asked.room).await?;
         let list = self.reactions.read_at_leader(asked.clone()).await?;
-        // They may have been kicked meanwhile.
+        // The caller may have been kicked meanwhile.
         self.expect_inside(&who, &asked.room).await?;
         Ok(Response::new(list))
     }
@@ -63,28 +65,37 @@ impl Party for PartyService {
         &self,
         request: Request<wire::LastSongRequest>,
     ) -> Reply<wire::LastSongReply> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
         let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
         let kind = Kind::LastSong(!asked.cancel);
         let effect: Effect =
             self.commit(&who, &asked.user, asked.request, asked.room, kind).await?;
         let changed = effect == Effect::Changed;
-        let (now, is_inside) = (self.changes.clock.now(), who.may_enter(&code));
-        let room =
-            self.changes.group.read(|state| state.room(&code).filter(|_| is_inside).cloned());
+
+        let now = self.changes.clock.now();
+        let room = if who.may_enter(&code) {
+            self.changes.group.read(|state| state.room(&code).cloned())
+        } else {
+            None
+        };
+        // The first entry may be an announcement, which is not listed.
         let head = room.map(|room| room.queue_head_at(now.max(room.last_effective()), 2));
         let entry = listed(head.unwrap_or_default()).next();
         let (title, artist) =
-            entry.map(|it| (it.title.clone(), it.artist.clone())).unwrap_or_default();
+            entry.map(|entry| (entry.title.clone(), entry.artist.clone())).unwrap_or_default();
         Ok(Response::new(wire::LastSongReply { changed, title, artist }))
     }
 
     async fn recap(&self, request: Request<wire::RecapRequest>) -> Reply<wire::RecapReply> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
         let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
         let state = self.changes.read().await;
         expect_level(&state)?;
-        let (viewer, user) = (viewer(&state, &who, "")?, User::new(who.person(), &asked.user));
+
+        let viewer = viewer(&state, &who, "")?;
+        let user = User::new(who.person(), &asked.user);
         let requests_closed = state.evenings().are_requests_closed(&code);
         let is_running = !requests_closed && state.room(&code).is_some();
         let new_evening = state.evenings().is_new_evening(&code, self.changes.people.now_unix());
@@ -94,14 +105,16 @@ impl Party for PartyService {
     }
 
     async fn add_wish(&self, request: Request<wire::AddWishRequest>) -> Reply<wire::AddWishReply> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
         let kind = Kind::Wish(asked.text.split_whitespace().collect::<Vec<_>>().join(" "));
         let Id(id) = self.commit(&who, &asked.user, asked.request, asked.room, kind).await?;
         Ok(Response::new(wire::AddWishReply { id }))
     }
 
     async fn wishes(&self, request: Request<wire::WishesRequest>) -> Reply<wire::WishList> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
         let state = self.changes.read().await;
         expect_level(&state)?;
         let wishes = views::wishes(&state, &User::new(who.person(), &asked.user));
@@ -112,7 +125,8 @@ impl Party for PartyService {
         &self,
         request: Request<wire::RemoveWishesRequest>,
     ) -> Reply<wire::RemoveWishesReply> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
         let kind = Kind::RemoveWishes(WishIds { ids: asked.ids });
         let Count(removed) =
             self.commit(&who, &asked.user, asked.request, asked.room, kind).await?;
@@ -121,6 +135,8 @@ impl Party for PartyService {
 }
 
 impl PartyService {
+    /// Checks that the room exists and the caller may enter it, and that the feature level
+    /// suffices.
     async fn expect_inside(&self, who: &Requester, room: &str) -> Result<(), ApiError> {
         let code = RoomCode::parse(room)?;
         who.expect_enter(&code).await?;
@@ -137,21 +153,24 @@ impl PartyService {
         room: String,
         kind: Kind,
     ) -> Result<T, ApiError> {
-        // This node may itself repeat the proposal.
+        // The change needs a request id, because this node may itself repeat the proposal.
         if request.is_empty() {
             request = hex::encode(rand::random::<[u8; 16]>());
         }
         let caller = self.changes.caller(who, user, &request)?;
         expect_level(&self.changes.current().await?)?;
+
         let change =
             ChangeParty { room, now_unix: self.changes.people.now_unix(), kind: Some(kind) };
         let op = operation(Some(caller), library_change::Kind::ChangeParty(change));
-        Ok(self.changes.commit(op).await?.decode())
+        let answer = self.changes.commit(op).await?;
+        Ok(answer.decode())
     }
 }
 
 fn expect_level(state: &Shard) -> Result<(), ApiError> {
-    let (needed, in_force) = (FeatureLevel::DAILY, state.level());
+    let needed = FeatureLevel::DAILY;
+    let in_force = state.level();
     if in_force < needed {
         return Err(ApiError::LevelNeeded {
             command: "last songs, recaps, wishes and reactions",

@@ -21,11 +21,11 @@ use crate::changes::operation;
 use crate::library::members::playlist_revision;
 use crate::library::queueing::{Queueing, is_temporary};
 
-/// Also how often a running copy is compared with what the room needs by then.
+/// This is also how often a running copy is compared with what the room needs by then.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A scan changes the library all the time, and each look at it may read whole lists.
 const LIBRARY_INTERVAL: Duration = Duration::from_secs(2);
-/// After a failure that may pass.
+/// The pause after a failure that may be temporary.
 const BACKOFF: Duration = Duration::from_secs(2);
 
 /// Fills each room in a task of its own, so that a slow source holds up no other room.
@@ -33,18 +33,32 @@ pub struct FillOrders {
     queueing: Queueing,
     /// Each returns its room if it failed.
     tasks: JoinSet<Option<RoomCode>>,
-    /// The last task of each room, and what it started from.
-    rooms: BTreeMap<RoomCode, (Inputs, AbortHandle)>,
-    /// The library's generation, and when that was read.
-    library: (u64, Instant),
+    rooms: BTreeMap<RoomCode, LastTask>,
+    library_generation: u64,
+    /// When `library_generation` was read.
+    library_read_at: Instant,
+}
+
+/// The last task of a room, and what it started from.
+struct LastTask {
+    inputs: Inputs,
+    handle: AbortHandle,
 }
 
 /// All that a room's needs depend on.
 #[derive(PartialEq)]
 struct Inputs {
-    room: (Revision, Option<EntryId>),
-    /// The library's generation, and the playlist's revision.
-    songs: (u64, u64),
+    room_revision: Revision,
+    /// The entry that is being played.
+    heard: Option<EntryId>,
+    songs: SongsVersion,
+}
+
+/// Changes whenever the songs of a room's list may have changed.
+#[derive(PartialEq)]
+struct SongsVersion {
+    library_generation: u64,
+    playlist_revision: u64,
 }
 
 impl FillOrders {
@@ -53,7 +67,8 @@ impl FillOrders {
             queueing,
             tasks: JoinSet::new(),
             rooms: BTreeMap::new(),
-            library: (0, Instant::now()),
+            library_generation: 0,
+            library_read_at: Instant::now(),
         }
     }
 }
@@ -67,37 +82,48 @@ impl Job for FillOrders {
 
     fn clean_up(&mut self) {
         while let Some(ended) = self.tasks.try_join_next() {
-            ended.ok().flatten().and_then(|failed| self.rooms.remove(&failed));
+            // Without its last task, a room gets a new one in the next round.
+            if let Ok(Some(failed)) = ended {
+                self.rooms.remove(&failed);
+            }
         }
     }
 
     async fn run(&mut self, leader: &Leader) {
-        let (state, now) = (leader.group.read(Shard::clone), leader.clock.now());
+        let state = leader.group.read(Shard::clone);
+        let now = leader.clock.now();
         if state.level() < FeatureLevel::LISTS {
             return;
         }
-        if self.library.1.elapsed() >= LIBRARY_INTERVAL {
-            self.library = (self.queueing.members.generation(state.library()), Instant::now());
+
+        if self.library_read_at.elapsed() >= LIBRARY_INTERVAL {
+            self.library_generation = self.queueing.members.generation(state.library());
+            self.library_read_at = Instant::now();
         }
+
         let codes = state.orders().ordered_rooms(state.core());
         self.rooms.retain(|code, _| codes.contains(code));
         for room in codes.into_iter().filter_map(|code| state.room(code)) {
-            let (code, heard) = (room.code(), room.at(now).entry.map(|entry| entry.id));
+            let code = room.code();
+            let heard = room.at(now).entry.map(|entry| entry.id);
             let list = state.orders().stored_order(code).and_then(|order| order.list());
-            let playlist = list.map_or(0, |list| playlist_revision(&state, code, list));
-            let inputs =
-                Inputs { room: (room.revision(), heard), songs: (self.library.0, playlist) };
+            let songs = SongsVersion {
+                library_generation: self.library_generation,
+                playlist_revision: list.map_or(0, |list| playlist_revision(&state, code, list)),
+            };
+            let inputs = Inputs { room_revision: room.revision(), heard, songs };
+
             let last = self.rooms.get(code);
-            if last.is_none_or(|(before, task)| *before != inputs && task.is_finished()) {
+            if last.is_none_or(|last| last.inputs != inputs && last.handle.is_finished()) {
                 let filling = Filling {
                     queueing: self.queueing.clone(),
                     room: code.clone(),
-                    generation: self.library.0,
-                    recounts: last.is_none_or(|(before, _)| before.songs != inputs.songs),
+                    generation: self.library_generation,
+                    recounts: last.is_none_or(|last| last.inputs.songs != inputs.songs),
                     only_copied: false,
                 };
-                let task = self.tasks.spawn(filling.run(leader.clone()));
-                self.rooms.insert(code.clone(), (inputs, task));
+                let handle = self.tasks.spawn(filling.run(leader.clone()));
+                self.rooms.insert(code.clone(), LastTask { inputs, handle });
             }
         }
     }
@@ -108,6 +134,7 @@ impl Job for FillOrders {
 struct Filling {
     queueing: Queueing,
     room: RoomCode,
+    /// The library's generation when the task started.
     generation: u64,
     /// Whether a new length of the list is worth a log entry by itself.
     recounts: bool,
@@ -115,9 +142,14 @@ struct Filling {
     only_copied: bool,
 }
 
-type Copying = (ItemId, BoxFuture<'static, Result<(), ApiError>>);
+/// The copying of one song, which is polled over several rounds.
+struct Copying {
+    item: ItemId,
+    done: BoxFuture<'static, Result<(), ApiError>>,
+}
 
 impl Filling {
+    /// Returns the room if the filling has failed.
     async fn run(mut self, leader: Leader) -> Option<RoomCode> {
         let error = self.fill_and_copy(&leader).await.err()?;
         tracing::debug!(%error, "could not fill a queue");
@@ -125,35 +157,48 @@ impl Filling {
         Some(self.room)
     }
 
+    /// Fills the room's queue and copies the song that it needs next, until it needs none.
     async fn fill_and_copy(&mut self, leader: &Leader) -> Result<(), ApiError> {
-        let (mut copying, mut stalled): (Option<Copying>, Option<ItemId>) = (None, None);
+        let mut copying: Option<Copying> = None;
+        // The song whose copy has failed for a temporary reason.
+        let mut stalled: Option<ItemId> = None;
         let mut has_passed_over = false;
+
         while leader.has(FillOrders::NEEDS) {
-            let (state, now) = (leader.group.read(Shard::clone), leader.clock.now());
+            let state = leader.group.read(Shard::clone);
+            let now = leader.clock.now();
             let item = stalled.and_then(|id| state.library().item(id));
-            stalled = item.filter(|it| state.state_of(it) == ItemState::Indexed).map(|it| it.id);
+            stalled =
+                item.filter(|item| state.state_of(item) == ItemState::Indexed).map(|item| item.id);
             let is_last = state.room(&self.room).is_some_and(|room| room.queue_len_at(now) <= 1);
             self.only_copied = stalled.is_some() && (self.only_copied || is_last);
-            // A mark that comes and goes between two looks at the library must still count as a
-            // change.
+
+            // A song may be marked as unreachable and unmarked again between two reads of the
+            // library's generation. Reading it now makes that count as a change.
             if state.library().unreachable_items().next().is_some() {
                 self.queueing.members.generation(state.library());
             }
+
             let needed = self.fill(state).await?;
-            let Some(item) = needed.or(stalled.filter(|_| self.only_copied)) else {
+            let retried = if self.only_copied { stalled } else { None };
+            let Some(item) = needed.or(retried) else {
                 self.sort_ahead();
                 return Ok(());
             };
+
             // A copy that is no longer awaited goes on by itself.
-            let running = copying.take().filter(|(running, _)| *running == item);
-            let (_, mut copy) = running.unwrap_or_else(|| self.copy(item, stalled == Some(item)));
-            match timeout(POLL_INTERVAL, &mut copy).await {
-                Err(_) => copying = Some((item, copy)),
+            let running = copying.take().filter(|running| running.item == item);
+            let mut copy = running.unwrap_or_else(|| self.copy(item, stalled == Some(item)));
+            match timeout(POLL_INTERVAL, &mut copy.done).await {
+                // The copy is still running. The next round checks that it is still needed.
+                Err(_) => copying = Some(copy),
                 Ok(Ok(())) => has_passed_over = false,
                 Ok(Err(error)) if self.queueing.sources.is_passed_over(item) => {
                     tracing::debug!(song = %item, %error, "passing over a song until its file is back");
                     stalled = None;
-                    if std::mem::replace(&mut has_passed_over, true) {
+                    let is_second_in_a_row = has_passed_over;
+                    has_passed_over = true;
+                    if is_second_in_a_row {
                         self.end_silence(leader).await?;
                     }
                 }
@@ -185,7 +230,8 @@ impl Filling {
 
     /// Brings the room up to date, and returns the song that it needs copied.
     async fn fill(&mut self, state: Shard) -> Result<Option<ItemId>, ApiError> {
-        let (changes, this) = (&self.queueing.changes, self.clone());
+        let changes = &self.queueing.changes;
+        let this = self.clone();
         let needs = |this: &Self, state: &Shard| {
             state.order_needs(&this.room, this.queueing.changes.clock.now())
         };
@@ -195,11 +241,16 @@ impl Filling {
         if excerpt.is_none() && !is_due {
             return Ok(uncopied);
         }
+
         self.propose(excerpt, 0).await?;
-        let (this, state) = (self.clone(), changes.group.read(Shard::clone));
-        changes.compute(move || needs(&this, &state).1).await
+
+        let this = self.clone();
+        let state = changes.group.read(Shard::clone);
+        let (_, uncopied) = changes.compute(move || needs(&this, &state)).await?;
+        Ok(uncopied)
     }
 
+    /// The excerpt that the room's list should have, if it differs from the stored one.
     fn new_excerpt(&self, state: &Shard) -> Option<Excerpt> {
         let order =
             state.orders().order_at(state.view(), &self.room, self.queueing.changes.clock.now())?;
@@ -211,7 +262,10 @@ impl Filling {
             &members,
             self.only_copied && list.seed != 0,
         );
-        let (new, old) = (order.excerpt(&whole, &[]), list.to_excerpt());
+
+        let new = order.excerpt(&whole, &[]);
+        let old = list.to_excerpt();
+        // The comparison ignores the version, and the length unless the list is recounted.
         let total = if self.recounts { old.total } else { new.total };
         (new != Excerpt { version: new.version, total, ..old }).then_some(new)
     }
@@ -226,6 +280,7 @@ impl Filling {
         if let Some(list) = list.filter(|list| list.seed != 0)
             && members.generation(state.library()) == generation
         {
+            // Only the effect on the cache matters, so nothing waits for the result.
             tokio::spawn(async move {
                 changes.compute(move || members.of(&state, &room, &list, true)).await
             });
@@ -240,9 +295,10 @@ impl Filling {
             }
             sources.copy(item).await.map(drop)
         };
-        (item, copy.boxed())
+        Copying { item, done: copy.boxed() }
     }
 
+    /// Proposes a fill. `unplayable` is the id of an item to skip, or 0.
     async fn propose(&self, excerpt: Option<Excerpt>, unplayable: u32) -> Result<(), ApiError> {
         let kind = Some(change_order::Kind::Fill(FillOrder { unplayable }));
         let change = ChangeOrder { room: self.room.to_string(), excerpt, undoes: 0, kind };

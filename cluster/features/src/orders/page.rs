@@ -22,9 +22,10 @@ use super::recent::Rest;
 use super::removed;
 use crate::library::rows;
 
-/// Waiting times need the length of every earlier song, so only so many songs of a list have one.
+/// Waiting times need the length of every earlier song, so only this many songs of a list have one.
 const TIMED_MAX: usize = 1_000;
 
+/// A room's order at one time, with what is needed to show it to one caller.
 pub(super) struct View {
     pub state: Shard,
     pub room: Arc<Room>,
@@ -32,6 +33,7 @@ pub(super) struct View {
     viewer: Viewer,
     user: User,
     now: SharedTime,
+    /// The entry that is being played, unless the current song still waits for its copy.
     heard: Option<Entry>,
     /// The first waiting entry of each row.
     waiting: BTreeMap<RowId, Entry>,
@@ -47,48 +49,32 @@ impl View {
     ) -> Result<Self, ApiError> {
         let found = state.room(code).cloned().zip(state.orders().order_at(state.view(), code, now));
         let (room, order) = found.ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
+
         let mut queue = room.queue_at(now.max(room.last_effective())).into_iter();
-        let heard = queue.next().filter(|_| !order.is_switching());
-        let waiting = queue.rev().filter_map(|it| Some((order.row_of(it.id)?, it))).collect();
+        let first = queue.next();
+        let heard = if order.is_switching() { None } else { first };
+        // In reverse, so that the first entry of a row overwrites its later ones.
+        let waiting =
+            queue.rev().filter_map(|entry| Some((order.row_of(entry.id)?, entry))).collect();
         Ok(Self { state, room, order, viewer, user, now, heard, waiting })
     }
 
+    /// The page with the rows in `range`. `rest` is what the room's list still has to play.
     pub fn page(&self, rest: Option<&Rest>, range: Range<usize>) -> OrderPage {
-        let (order, code) = (&self.order, self.room.code());
+        let order = &self.order;
+        let code = self.room.code();
         let whole = rest.map(|rest| &rest.whole);
-        let slots = rest.map(|rest| rest.slots.as_slice()).unwrap_or_default();
-        let row_at = |at: usize| match at.checked_sub(order.requests.len()) {
-            None => order.requests.get(at).cloned(),
-            Some(at) if at < slots.len() => whole.map(|whole| whole.row(slots[at])),
-            Some(at) => order.picks.get(at - slots.len()).cloned(),
-        };
-        // In a plain queue, repeat suspends turns.
-        let has_turns =
-            self.state.orders().stored_order(code).is_some() || self.room.repeat() == Repeat::Off;
-        let rounds = if has_turns { order.rounds() } else { BTreeMap::new() };
-        let timed = order.requests.len() + TIMED_MAX;
-        let earlier = (0..range.start).take_while(|_| range.start < timed).map_while(row_at);
-        let mut after_ms: u64 = earlier.filter_map(|row| self.length_ms(&row)).sum();
-        let rows = range.map_while(|at| {
-            let row = row_at(at)?;
-            let length_ms = self.length_ms(&row).filter(|_| at < timed);
-            let shown = OrderRow {
-                after_ms: length_ms.map(|_| after_ms),
-                round: rounds.get(&row.id).map(|round| *round as u32),
-                ..self.row(&row, self.entry_of(&row))
-            };
-            after_ms += length_ms.unwrap_or(0);
-            Some(shown)
-        });
-        let station = self.state.library().radio().room(code).and_then(|it| it.station.as_ref());
+        let station =
+            self.state.library().radio().room(code).and_then(|radio| radio.station.as_ref());
         let schedule = self.state.schedules().schedule(code);
-        let own_schedule = schedule.filter(|_| self.may_schedule());
+        let own_schedule = if schedule.is_some() && self.may_schedule() { schedule } else { None };
+
         OrderPage {
             revision: self.room.revision().0,
             current: order.current.as_ref().map(|row| self.row(row, self.heard.as_ref())),
-            rows: rows.collect(),
+            rows: self.rows_in(rest, range),
             requests: order.requests.len() as u32,
-            from_list: slots.len() as u32,
+            from_list: rest.map_or(0, |rest| rest.slots.len() as u32),
             picks: order.picks.len() as u32,
             list: whole.map(|list| describe(list, rows::list_title(&self.state, code, list))),
             radio: station.map(|station| station.title.clone()).unwrap_or_default(),
@@ -97,14 +83,51 @@ impl View {
             can_restore_lists: self.state.level() >= FeatureLevel::CONTROLS,
             removed: removed::requests_of(&self.state, code, &self.user),
             requests_closed: self.state.evenings().are_requests_closed(code),
-            wall_text: schedule.map(|it| it.wall_text.clone()).unwrap_or_default(),
-            missed_times: own_schedule.map_or(0, |it| it.misses.len() as u32),
-            last_miss: own_schedule.and_then(|it| it.misses.last().cloned()),
+            wall_text: schedule.map(|schedule| schedule.wall_text.clone()).unwrap_or_default(),
+            missed_times: own_schedule.map_or(0, |schedule| schedule.misses.len() as u32),
+            last_miss: own_schedule.and_then(|schedule| schedule.misses.last().cloned()),
             played: Vec::new(),
         }
     }
 
-    /// The origins of the history, of which a guest sees only what followed their arrival.
+    /// The rows in `range` with their waiting times. Requests come first, then the rest of the
+    /// list, then the picks.
+    fn rows_in(&self, rest: Option<&Rest>, range: Range<usize>) -> Vec<OrderRow> {
+        let order = &self.order;
+        let slots = rest.map(|rest| rest.slots.as_slice()).unwrap_or_default();
+        let row_at = |at: usize| match at.checked_sub(order.requests.len()) {
+            None => order.requests.get(at).cloned(),
+            Some(at) if at < slots.len() => rest.map(|rest| rest.whole.row(slots[at])),
+            Some(at) => order.picks.get(at - slots.len()).cloned(),
+        };
+
+        // In a plain queue, repeat suspends turns.
+        let has_turns = self.state.orders().stored_order(self.room.code()).is_some()
+            || self.room.repeat() == Repeat::Off;
+        let rounds = if has_turns { order.rounds() } else { BTreeMap::new() };
+
+        let timed_end = order.requests.len() + TIMED_MAX;
+        let mut after_ms: u64 = if range.start < timed_end {
+            (0..range.start).map_while(row_at).filter_map(|row| self.length_ms(&row)).sum()
+        } else {
+            0
+        };
+
+        let mut shown = Vec::new();
+        for at in range {
+            let Some(row) = row_at(at) else { break };
+            let length_ms = if at < timed_end { self.length_ms(&row) } else { None };
+            shown.push(OrderRow {
+                after_ms: length_ms.is_some().then_some(after_ms),
+                round: rounds.get(&row.id).map(|round| *round as u32),
+                ..self.row(&row, self.entry_of(&row))
+            });
+            after_ms += length_ms.unwrap_or(0);
+        }
+        shown
+    }
+
+    /// Where each entry of the history came from. A guest sees only what followed their arrival.
     pub fn played(&self) -> Vec<PlayedEntry> {
         let code = self.room.code();
         let Some(room) =
@@ -112,6 +135,7 @@ impl View {
         else {
             return Vec::new();
         };
+
         let with_origin = |entry: &Entry| {
             let origin = self.state.evenings().origin_of(
                 self.state.core(),
@@ -136,17 +160,22 @@ impl View {
     /// Everybody in the room sees a queued song. Of the others, the caller sees what they would in
     /// the library.
     pub fn song(&self, row: &Row, entry: Option<&Entry>) -> wire::Row {
-        let (library, track) = (self.state.library(), entry.map(|entry| entry.track));
+        let library = self.state.library();
+        let track = entry.map(|entry| entry.track);
         let of_track = track.into_iter().flat_map(|track| library.items_of(track));
         let mut items = row.item.and_then(|id| library.item(id)).into_iter().chain(of_track);
         let seen = items.find(|item| self.state.may_use(&self.viewer, item));
+
         let queued = || track.and_then(|id| Some(rows::track(id, self.state.track(&id)?)));
-        let mut song =
-            seen.map(|it| rows::song(&self.state, it)).or_else(queued).unwrap_or_else(|| {
-                wire::Row { length_ms: self.length_ms(row).unwrap_or(0), ..wire::Row::default() }
-            });
+        let anonymous =
+            || wire::Row { length_ms: self.length_ms(row).unwrap_or(0), ..wire::Row::default() };
+        let mut song = seen
+            .map(|item| rows::song(&self.state, item))
+            .or_else(queued)
+            .unwrap_or_else(anonymous);
         if let Some(entry) = entry {
-            (song.title, song.artist) = (entry.title.clone(), entry.artist.clone());
+            song.title = entry.title.clone();
+            song.artist = entry.artist.clone();
         }
         song
     }
@@ -165,6 +194,7 @@ impl View {
         let resumes = deferred.zip(entry).is_some_and(|(song, entry)| {
             song.row == row.id.to_string() && song.track == entry.track.to_wire()
         });
+
         OrderRow {
             row: row.id.to_string(),
             section: section.to_owned(),
@@ -185,7 +215,7 @@ impl View {
         }
     }
 
-    /// `None`: it is passed over for now.
+    /// Returns `None` for a song that is passed over for now.
     fn length_ms(&self, row: &Row) -> Option<u64> {
         if let Some(entry) = self.entry_of(row) {
             return Some(entry.length().as_nanos() as u64 / 1_000_000);

@@ -11,7 +11,7 @@ use jam_proto::shard::Shard;
 
 use crate::library::members::Members;
 
-/// Each takes 24 bytes a song.
+/// Each cached list takes 24 bytes a song.
 const ROOMS_MAX: usize = 8;
 
 /// The list that was used last comes first.
@@ -23,13 +23,21 @@ pub(super) struct Rest {
     pub whole: List,
     pub slots: Vec<Slot>,
     room: RoomCode,
-    /// What it was made from.
-    inputs: (Revision, Option<RowId>, List),
+    inputs: Inputs,
     members: Arc<[Slot]>,
 }
 
+/// What a [`Rest`] was made from, besides the list's members.
+#[derive(PartialEq)]
+struct Inputs {
+    room_revision: Revision,
+    current: Option<RowId>,
+    list: List,
+}
+
 impl Recent {
-    /// `None`: the room has no list.
+    /// Returns the rest of the room's list, from the cache if it is still valid, or `None` if the
+    /// room has no list.
     pub fn rest(
         &mut self,
         members: &Members,
@@ -37,15 +45,25 @@ impl Recent {
         room: &Room,
         order: &Order,
     ) -> Option<&Rest> {
-        let (list, code) = (order.list()?, room.code());
+        let list = order.list()?;
+        let code = room.code();
         let members = members.of(state, code, list, list.seed == 0);
-        let inputs = (room.revision(), order.current.as_ref().map(|row| row.id), list.clone());
-        let known = self.0.iter().position(|it| it.room == *code).and_then(|at| self.0.remove(at));
-        let known = known.filter(|it| Arc::ptr_eq(&it.members, &members) && it.inputs == inputs);
-        self.0.push_front(known.unwrap_or_else(|| {
+        let inputs = Inputs {
+            room_revision: room.revision(),
+            current: order.current.as_ref().map(|row| row.id),
+            list: list.clone(),
+        };
+
+        let position = self.0.iter().position(|rest| rest.room == *code);
+        let cached = position.and_then(|at| self.0.remove(at));
+        let cached =
+            cached.filter(|rest| Arc::ptr_eq(&rest.members, &members) && rest.inputs == inputs);
+        let rest = cached.unwrap_or_else(|| {
             let whole = state.orders().whole_list(state.view(), list, &members, false);
             Rest { slots: order.next_in(&whole), whole, room: code.clone(), inputs, members }
-        }));
+        });
+
+        self.0.push_front(rest);
         self.0.truncate(ROOMS_MAX);
         self.0.front()
     }

@@ -1,4 +1,4 @@
-//! What a person is told of their removed requests.
+//! Lists a person's requests that others have removed.
 
 use jam_proto::author::User;
 use jam_proto::ids::RoomCode;
@@ -22,6 +22,7 @@ pub fn requests_of(shard: &Shard, code: &RoomCode, user: &User) -> Vec<RemovedRe
 fn title(shard: &Shard, row: &Row) -> String {
     let item = row.item.and_then(|id| shard.library().item(id));
     let track = row.track.and_then(|id| shard.track(&id));
-    let title = item.map(|it| it.details().title).or_else(|| track.map(|it| it.title.clone()));
+    let title =
+        item.map(|item| item.details().title).or_else(|| track.map(|track| track.title.clone()));
     title.unwrap_or_default()
 }

@@ -21,7 +21,7 @@ use tokio::time::{Instant, timeout};
 use tonic::{Request, Response, Status};
 
 const KINDS: [&str; 6] = ["heart", "fire", "dance", "clap", "laugh", "hello"];
-/// A room shows so many at once, and then ten a second. No wall could show more.
+/// A room shows this many at once, and then ten a second. No wall could show more.
 const BURST: u32 = 30;
 const EVERY: Duration = Duration::from_millis(100);
 const KEPT_FOR: Duration = Duration::from_secs(5);
@@ -39,8 +39,13 @@ pub struct Reactions {
 /// The reactions of one room.
 struct Recent {
     budget: Bucket,
-    /// Oldest first, each with the time of its arrival.
-    reactions: VecDeque<(Instant, Reaction)>,
+    /// The oldest comes first.
+    reactions: VecDeque<Received>,
+}
+
+struct Received {
+    at: Instant,
+    reaction: Reaction,
 }
 
 impl Reactions {
@@ -73,7 +78,7 @@ impl Reactions {
     ) -> Result<ReactReply, ApiError> {
         let reply = match leader {
             Leader::Here => self.post(asked).await,
-            Leader::There(it) => ReactionRelayClient::new(it.channel).post(asked).await,
+            Leader::There(leader) => ReactionRelayClient::new(leader.channel).post(asked).await,
         };
         reply.map(Response::into_inner).map_err(|status| classify(&status))
     }
@@ -85,7 +90,7 @@ impl Reactions {
     ) -> Result<ReactionList, ApiError> {
         let reply = match leader {
             Leader::Here => self.read(asked).await,
-            Leader::There(it) => ReactionRelayClient::new(it.channel).read(asked).await,
+            Leader::There(leader) => ReactionRelayClient::new(leader.channel).read(asked).await,
         };
         reply.map(Response::into_inner).map_err(|status| classify(&status))
     }
@@ -101,9 +106,10 @@ impl Reactions {
 impl ReactionRelay for Reactions {
     async fn post(&self, request: Request<ReactRequest>) -> Result<Response<ReactReply>, Status> {
         let ReactRequest { room, kind, user } = request.into_inner();
-        // Shared time, so that a reader's last id still holds at the next leader.
+        // The id is the shared time, so that a reader's last id still holds at the next leader.
         let reaction = Reaction { id: self.clock.now().as_millis().max(1) as u64, kind, by: user };
-        let shown = self.room(&room)?.send_if_modified(|it| it.add(reaction, Instant::now()));
+        let shown =
+            self.room(&room)?.send_if_modified(|recent| recent.add(reaction, Instant::now()));
         Ok(Response::new(ReactReply { shown }))
     }
 
@@ -114,11 +120,13 @@ impl ReactionRelay for Reactions {
         let ReactionsRequest { room, after } = request.into_inner();
         let room = self.room(&room)?;
         let mut recent = room.subscribe();
+
         let is_empty = recent.borrow_and_update().after(after, Instant::now()).is_empty();
         if is_empty {
-            // Either way it is time to answer.
+            // After a new reaction as after a timeout, it is time to answer.
             let _ = timeout(HOLD, recent.changed()).await;
         }
+
         let reactions = recent.borrow().after(after, Instant::now());
         Ok(Response::new(ReactionList { reactions }))
     }
@@ -129,20 +137,25 @@ impl Recent {
         Self { budget: Bucket::new(BURST, EVERY, now), reactions: VecDeque::new() }
     }
 
-    /// False: the room has had too many.
+    /// Returns false, and drops the reaction, if the room has had too many.
     fn add(&mut self, reaction: Reaction, now: Instant) -> bool {
         if !self.budget.take(1, now) {
             return false;
         }
-        let id = self.reactions.back().map_or(0, |(_, last)| last.id + 1).max(reaction.id);
-        self.reactions.retain(|(at, _)| now < *at + KEPT_FOR);
-        self.reactions.push_back((now, Reaction { id, ..reaction }));
+
+        let id = self.reactions.back().map_or(0, |last| last.reaction.id + 1).max(reaction.id);
+        self.reactions.retain(|received| now < received.at + KEPT_FOR);
+        self.reactions.push_back(Received { at: now, reaction: Reaction { id, ..reaction } });
         true
     }
 
+    /// The reactions that are newer than `id` and have not expired.
     fn after(&self, id: u64, now: Instant) -> Vec<Reaction> {
-        let new = self.reactions.iter().filter(|(at, it)| it.id > id && now < *at + KEPT_FOR);
-        new.map(|(_, reaction)| reaction.clone()).collect()
+        let new = self
+            .reactions
+            .iter()
+            .filter(|received| received.reaction.id > id && now < received.at + KEPT_FOR);
+        new.map(|received| received.reaction.clone()).collect()
     }
 }
 
@@ -159,7 +172,8 @@ mod tests {
 
     #[test]
     fn a_crowd_gets_a_burst_of_reactions_and_then_the_rate() {
-        let (now, heart) = (Instant::now(), || Reaction { id: 100, ..Reaction::default() });
+        let now = Instant::now();
+        let heart = || Reaction { id: 100, ..Reaction::default() };
         let mut recent = Recent::new(now);
         assert_eq!((0..200).filter(|_| recent.add(heart(), now)).count(), 30);
         assert_eq!([0, 119, 129].map(|id| recent.after(id, now).len()), [30, 10, 0]);

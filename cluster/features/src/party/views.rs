@@ -24,6 +24,7 @@ pub(super) fn recap(
     let Some((recap, seen)) = state.evenings().recap_seen_by(state.view(), user, code)? else {
         return Ok(None);
     };
+
     let person = user.to_string();
     let show = |song: &SetListSong| RecapSong {
         song: Some(row(state, viewer, user, song)),
@@ -31,10 +32,13 @@ pub(super) fn recap(
         own: song.by == person,
         upvotes: song.upvotes,
     };
+
     let mut upvoted: Vec<_> = seen.iter().filter(|song| song.upvotes > 0).collect();
     upvoted.sort_by_key(|song| Reverse(song.upvotes));
+    // A song that was played several times is listed once, with its most upvotes.
     let mut listed = BTreeSet::new();
     upvoted.retain(|song| listed.insert(song.track.clone()));
+
     Ok(Some(Recap {
         name: recap.name.clone(),
         called_unix: recap.called_unix,
@@ -49,10 +53,15 @@ pub(super) fn recap(
 fn row(state: &Shard, viewer: &Viewer, user: &User, song: &SetListSong) -> Row {
     let item = state.item_for(viewer, ItemId(song.item)).ok();
     let upload = || {
-        let id = TrackId::from_wire(&song.track).ok().filter(|_| song.item == 0)?;
+        if song.item != 0 {
+            return None;
+        }
+        let id = TrackId::from_wire(&song.track).ok()?;
         let track = state.track(&id)?;
-        user.id().is_none_or(|person| state.may_hear(person, &id)).then(|| rows::track(id, track))
+        let may_hear = user.id().is_none_or(|person| state.may_hear(person, &id));
+        may_hear.then(|| rows::track(id, track))
     };
+
     Row {
         r#type: "song".to_owned(),
         title: song.title.clone(),
@@ -63,7 +72,7 @@ fn row(state: &Shard, viewer: &Viewer, user: &User, song: &SetListSong) -> Row {
     }
 }
 
-/// The most wanted come first.
+/// A host's wish list, with the most wanted first.
 pub(super) fn wishes(state: &Shard, host: &User) -> Vec<Wish> {
     let all = state.wishes().wish_list(host).iter().map(|wish| Wish {
         id: wish.id,
