@@ -33,7 +33,7 @@ use crate::changes::Changes;
 use crate::library::catalog::SmartLists;
 
 const WAIT_MS_DEFAULT: u32 = 2_000;
-/// Below the idle timeouts of common proxies.
+/// This is below the idle timeouts of common proxies.
 const WAIT_MS_MAX: u32 = 20_000;
 
 type Reply<T> = Result<Response<T>, Status>;
@@ -50,30 +50,38 @@ pub struct PlaylistService {
 }
 
 impl PlaylistService {
+    /// Answers a request with `look`, off the threads that serve clients. `user` counts only
+    /// without a login.
     async fn read<Asked: Send + 'static, T: Send + 'static>(
         &self,
         user: String,
         request: Request<Asked>,
         look: fn(&Reader, Asked) -> Result<T, ApiError>,
     ) -> Reply<T> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
-        let reader = Reader::new(self.changes.read().await, &self.smart, &who, &user);
-        Ok(Response::new(self.changes.compute(move || look(&reader, asked)).await??))
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let state = self.changes.read().await;
+        let reader = Reader::new(state, &self.smart, &who, &user);
+        let reply = self.changes.compute(move || look(&reader, asked)).await??;
+        Ok(Response::new(reply))
     }
 
-    /// Returns the answer, and the state with the change in it.
+    /// Commits a change after a dry run. Returns the answer, and the state with the change in it.
     async fn commit(
         &self,
         who: Requester,
         change: Box<dyn Change>,
     ) -> Result<(Answer, Reader), ApiError> {
         let (user, request) = change.sender();
-        let (caller, user) = (self.changes.caller(&who, user, request)?, user.to_owned());
-        let reader = Reader::new(self.changes.current().await?, &self.smart, &who, &user);
-        // A repeat gets its first answer, also if what it names is gone by now.
+        let caller = self.changes.caller(&who, user, request)?;
+        let user = user.to_owned();
+        let state = self.changes.current().await?;
+        let reader = Reader::new(state, &self.smart, &who, &user);
+        // A repeated request gets its first answer, even if what it names is gone by now.
         if let Some(first) = reader.state.answer_to(&caller) {
             return Ok((first, reader));
         }
+
         let changes = self.changes.clone();
         let prepare = move || {
             let (PlaylistId(playlist), kind): (_, Kind) =
@@ -87,18 +95,22 @@ impl PlaylistService {
             }));
             changes.try_out(reader.state, op.clone()).map(|_| op)
         };
-        let answer = self.changes.propose(self.changes.compute(prepare).await??).await?;
-        Ok((answer, Reader::new(self.changes.group.read(Shard::clone), &self.smart, &who, &user)))
+        let op = self.changes.compute(prepare).await??;
+        let answer = self.changes.propose(op).await?;
+
+        let state = self.changes.group.read(Shard::clone);
+        Ok((answer, Reader::new(state, &self.smart, &who, &user)))
     }
 
+    /// Commits a change of an existing playlist, and describes the playlist afterwards.
     async fn edit(
         &self,
         playlist: String,
         request: Request<impl Change>,
     ) -> Reply<wire::PlaylistEdit> {
-        let (answer, reader) = self
-            .commit(Requester::of(request.extensions()), Box::new(request.into_inner()))
-            .await?;
+        let who = Requester::of(request.extensions());
+        let (answer, reader) = self.commit(who, Box::new(request.into_inner())).await?;
+
         let Edited { count, first_entry, .. } = Edited::from_answer(answer);
         let playlist = self.describe_changed(reader, playlist).await?;
         Ok(Response::new(wire::PlaylistEdit {
@@ -110,7 +122,7 @@ impl PlaylistService {
         }))
     }
 
-    /// `None`: the caller no longer sees it.
+    /// Describes a playlist that was just changed. Returns `None` if the caller no longer sees it.
     async fn describe_changed(
         &self,
         reader: Reader,
@@ -120,7 +132,9 @@ impl PlaylistService {
         if list.rules.is_none() {
             return Ok(Some(reader.describe(&list)));
         }
-        // It was changed, so no error may say that it was not.
+
+        // A smart playlist has to be evaluated. It was changed, so no error may say that it was
+        // not.
         self.changes
             .compute(move || Some(reader.describe(&list)))
             .await
@@ -134,21 +148,24 @@ impl wire::playlists_server::Playlists for PlaylistService {
         &self,
         request: Request<wire::CreatePlaylistRequest>,
     ) -> Reply<wire::PlaylistEdit> {
-        let room = Some(request.get_ref()).filter(|it| !it.evening).map(|it| it.room.clone());
-        let (answer, reader) = self
-            .commit(Requester::of(request.extensions()), Box::new(request.into_inner()))
-            .await?;
-        let list = reader
-            .state
-            .playlists()
-            .playlist_for(reader.state.view(), &reader.user, answer.decode())
-            .ok();
+        let asked = request.get_ref();
+        let queue_room = if asked.evening { None } else { Some(asked.room.clone()) };
+        let who = Requester::of(request.extensions());
+        let (answer, reader) = self.commit(who, Box::new(request.into_inner())).await?;
+
+        // The playlist may have been deleted since, for example before a repeated request.
+        let state = &reader.state;
+        let list = state.playlists().playlist_for(state.view(), &reader.user, answer.decode()).ok();
         let count = list.map_or(0, |list| list.entries.len() as u32);
         let playlist = list.map(|list| reader.describe(list));
+
+        // A room's order may have more songs than one change can hold.
         let now = self.changes.clock.now();
-        let in_room = move || room.map_or(0, |room| room_songs::count(&reader, &room, now) as u32);
+        let count_in_room =
+            move || queue_room.map_or(0, |room| room_songs::count(&reader, &room, now) as u32);
         // It was created, so no error may say that it was not.
-        let in_room = self.changes.compute(in_room).await.map_err(|_| ApiError::Unknown)?;
+        let in_room = self.changes.compute(count_in_room).await.map_err(|_| ApiError::Unknown)?;
+
         Ok(Response::new(wire::PlaylistEdit {
             playlist,
             count,
@@ -221,14 +238,18 @@ impl wire::playlists_server::Playlists for PlaylistService {
         &self,
         request: Request<wire::WatchPlaylistsRequest>,
     ) -> Reply<wire::WatchPlaylistsReply> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
         let wait_ms =
             if asked.wait_ms == 0 { WAIT_MS_DEFAULT } else { asked.wait_ms.min(WAIT_MS_MAX) };
         let until = Instant::now() + Duration::from_millis(wait_ms.into());
-        let (mut applied, mut intake) = (self.applied.clone(), self.intake.clone());
+
+        let mut applied = self.applied.clone();
+        let mut intake = self.intake.clone();
         applied.mark_unchanged();
         // A node without a quorum refuses, so that the client moves to one that hears of changes.
         let mut state = self.changes.current().await?;
+
         loop {
             let revision =
                 Reader::new(state, &self.smart, &who, &asked.user).revision(&asked.playlist)?;
@@ -236,9 +257,10 @@ impl wire::playlists_server::Playlists for PlaylistService {
             if revision > asked.revision {
                 return Ok(reply);
             }
+
             tokio::select! {
                 biased;
-                farewell = drain::closed(&mut intake) => return Err(farewell.into()),
+                error = drain::closed(&mut intake) => return Err(error.into()),
                 () = sleep_until(until) => return Ok(reply),
                 Ok(()) = applied.changed() => state = self.changes.group.read(Shard::clone),
             }
@@ -249,9 +271,9 @@ impl wire::playlists_server::Playlists for PlaylistService {
         &self,
         request: Request<wire::IdentifyRequest>,
     ) -> Reply<wire::IdentifyReply> {
-        // The work holds the turn, since it goes on when the caller hangs up.
-        let turn = self.importing.clone().lock_owned().await;
-        let request = request.map(|asked| (asked, turn));
+        // The lock moves into the work, which goes on if the caller disconnects.
+        let index = self.importing.clone().lock_owned().await;
+        let request = request.map(|asked| (asked, index));
         self.read(String::new(), request, |reader, (asked, mut index)| {
             identify::identify(reader, &mut index, asked)
         })
@@ -262,8 +284,8 @@ impl wire::playlists_server::Playlists for PlaylistService {
         &self,
         request: Request<wire::IdentifyFilesRequest>,
     ) -> Reply<wire::IdentifyFilesReply> {
-        let turn = self.importing.clone().lock_owned().await;
-        let request = request.map(|asked| (asked, turn));
+        let index = self.importing.clone().lock_owned().await;
+        let request = request.map(|asked| (asked, index));
         self.read(String::new(), request, |reader, (asked, mut index)| {
             identify::identify_files(reader, &mut index, asked)
         })
@@ -271,9 +293,8 @@ impl wire::playlists_server::Playlists for PlaylistService {
     }
 
     async fn like(&self, request: Request<wire::LikeRequest>) -> Reply<wire::LikeReply> {
-        let (answer, _) = self
-            .commit(Requester::of(request.extensions()), Box::new(request.into_inner()))
-            .await?;
+        let who = Requester::of(request.extensions());
+        let (answer, _) = self.commit(who, Box::new(request.into_inner())).await?;
         Ok(Response::new(wire::LikeReply { changed: Edited::from_answer(answer).count }))
     }
 
@@ -289,7 +310,8 @@ impl wire::playlists_server::Playlists for PlaylistService {
 #[tonic::async_trait]
 impl wire::ratings_server::Ratings for PlaylistService {
     async fn rate(&self, request: Request<wire::RateRequest>) -> Reply<wire::RateReply> {
-        self.commit(Requester::of(request.extensions()), Box::new(request.into_inner())).await?;
+        let who = Requester::of(request.extensions());
+        self.commit(who, Box::new(request.into_inner())).await?;
         Ok(Response::new(wire::RateReply {}))
     }
 

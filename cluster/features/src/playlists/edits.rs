@@ -1,4 +1,4 @@
-//! Requests as changes for the log.
+//! Turns requests into changes for the log.
 
 use jam_engine::error::api_error::ApiError;
 use jam_proto::command::Rejection;
@@ -19,8 +19,11 @@ pub(super) type ForLog = Result<(PlaylistId, Kind), ApiError>;
 
 /// A request that changes something.
 pub(super) trait Change: Send + 'static {
-    /// Its `user` and its `request`.
+    /// The request's `user` and `request` fields: the name of a caller without a login, and the
+    /// request id.
     fn sender(&self) -> (&str, &str);
+
+    /// Resolves the request's ids and names as the caller sees them.
     fn for_log(self: Box<Self>, reader: &Reader, now: SharedTime) -> ForLog;
 }
 
@@ -39,10 +42,11 @@ impl Change for wire::CreatePlaylistRequest {
                 ));
             }
         };
+
         let settings = log::PlaylistSettings {
             name: Some(self.name.trim().to_owned()),
             description: Some(self.description.replace("\r\n", "\n")),
-            visibility: Some(self.visibility).filter(|it| !it.is_empty()),
+            visibility: if self.visibility.is_empty() { None } else { Some(self.visibility) },
             ..Default::default()
         };
         let create = log::CreatePlaylist { settings: Some(settings), songs: Some(songs) };
@@ -61,10 +65,12 @@ impl Change for wire::SaveSmartPlaylistRequest {
         if in_force < needed {
             return Err(ApiError::LevelNeeded { command: "a smart playlist", needed, in_force });
         }
+
         let Self { playlist, name, description, visibility, rules, .. } = *self;
         let rules =
             rules.ok_or_else(|| ApiError::Invalid("a smart playlist needs `rules`".to_owned()))?;
         check_rules(&rules)?;
+
         let is_new = playlist.is_empty();
         let id = if is_new { PlaylistId(rand::random()) } else { playlist_id(&playlist)? };
         let settings = log::PlaylistSettings {
@@ -85,24 +91,22 @@ impl Change for wire::ChangePlaylistRequest {
 
     fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
         let list = reader.playlist(&self.playlist)?;
-        // An editor without a login can be removed by name, also if an account has taken that name
+        // An editor without a login can be removed by name, even if an account has taken that name
         // since.
-        let person = |text: &String| {
+        let editor_id = |text: &String| {
             let is_meant =
                 |user: &&User| reader.state.name_of(user) == text || user.to_string() == *text;
             let editor = list.editors.iter().find(is_meant).cloned();
             editor.map_or_else(|| reader.person(text), Ok).map(|user| user.to_string())
         };
+        let person_id = |text: &String| reader.person(text).map(|user| user.to_string());
+
         let settings = log::PlaylistSettings {
             name: self.name.map(|name| name.trim().to_owned()),
             description: self.description.map(|text| text.replace("\r\n", "\n")),
             visibility: self.visibility,
-            add_editors: self
-                .add_editors
-                .iter()
-                .map(|it| reader.person(it).map(|it| it.to_string()))
-                .collect::<Result<_, _>>()?,
-            remove_editors: self.remove_editors.iter().map(person).collect::<Result<_, _>>()?,
+            add_editors: self.add_editors.iter().map(person_id).collect::<Result<_, _>>()?,
+            remove_editors: self.remove_editors.iter().map(editor_id).collect::<Result<_, _>>()?,
         };
         Ok((playlist_id(&self.playlist)?, Kind::Configure(settings)))
     }
@@ -165,12 +169,12 @@ pub(super) fn songs(reader: &Reader, ids: &[String]) -> Result<log::SongList, Ap
             }
             None | Some(Selection::Playlist(_)) => {
                 let list = reader.filled(&reader.playlist(id)?);
-                songs.items.extend(
-                    list.entries.iter().filter_map(|it| reader.usable(it.item)).map(|it| it.id.0),
-                );
+                let usable = list.entries.iter().filter_map(|entry| reader.usable(entry.item));
+                songs.items.extend(usable.map(|item| item.id.0));
             }
             Some(Selection::Song(item)) if item.0 != 0 => songs.items.push(item.0),
             Some(Selection::Track(track)) => {
+                // Item 0 stands for the next of `tracks`.
                 songs.items.push(0);
                 songs.tracks.push(track.to_wire());
             }
@@ -182,6 +186,7 @@ pub(super) fn songs(reader: &Reader, ids: &[String]) -> Result<log::SongList, Ap
                 songs.items.extend(members.iter().map(|member| member.item.id.0));
             }
         }
+
         if songs.items.len() > BATCH_MAX {
             return Err(Rejection::batch_too_large().into());
         }

@@ -25,9 +25,11 @@ const NAMESAKES_MAX: usize = 50;
 struct Best {
     fit: Fit,
     item: ItemId,
+    /// Whether another song fits equally well.
     is_tied: bool,
 }
 
+/// Finds the id of each listed song. It is empty for a song without a match.
 pub(super) fn identify(
     reader: &Reader,
     index: &mut KeyIndex,
@@ -35,6 +37,7 @@ pub(super) fn identify(
 ) -> Result<IdentifyReply, ApiError> {
     expect_one_page(asked.songs.len())?;
     index.follow(reader.state.library());
+
     let id = |song: &ListedSong| {
         exported_track(reader, &song.path)
             .or_else(|| best_item(reader, index, &Clues::new(song)).map(|id| id.to_string()))
@@ -51,6 +54,7 @@ fn best_item(reader: &Reader, index: &KeyIndex, clues: &Clues) -> Option<ItemId>
     if namesakes.len() <= NAMESAKES_MAX {
         candidates.extend(namesakes);
     }
+
     let mut best: Option<Best> = None;
     let items = candidates.into_iter().filter_map(|id| state.library().item(id));
     for item in items.filter(|item| state.may_use(viewer, item)) {
@@ -59,28 +63,37 @@ fn best_item(reader: &Reader, index: &KeyIndex, clues: &Clues) -> Option<ItemId>
         };
         let item = best_encoding(reader, item.id);
         match &mut best {
-            Some(best) if best.fit >= fit => best.is_tied |= best.fit == fit && best.item != item,
+            Some(best) if best.fit >= fit => {
+                if best.fit == fit && best.item != item {
+                    best.is_tied = true;
+                }
+            }
             worse => *worse = Some(Best { fit, item, is_tied: false }),
         }
     }
+
     best.filter(|best| !best.is_tied || best.fit.names_the_song()).map(|best| best.item)
 }
 
-/// Lists and searches show only that file of a song.
+/// The encoding of a song that lists and searches show.
 fn best_encoding(Reader { state, viewer, .. }: &Reader, id: ItemId) -> ItemId {
     let mut all = state.library().encodings_of(id).filter_map(|id| state.library().item(id));
-    all.find(|it| viewer.sees(it) && state.is_best_encoding(viewer, it)).map_or(id, |it| it.id)
+    all.find(|item| viewer.sees(item) && state.is_best_encoding(viewer, item))
+        .map_or(id, |item| item.id)
 }
 
 /// Jam's own exports name an upload by its address on a node. It gets the id that a playlist shows
 /// for it.
 fn exported_track(reader: &Reader, location: &str) -> Option<String> {
-    let id = format!("track-{}", location.split('?').next()?.rsplit_once("/audio/")?.1);
+    let (_, hash) = location.split('?').next()?.rsplit_once("/audio/")?;
+    let id = format!("track-{hash}");
     let Selection::Track(track) = Selection::parse(&id)? else { return None };
+
     let mut items = reader.state.library().items_of(track);
     if let Some(item) = items.find(|item| reader.state.may_use(&reader.viewer, item)) {
         return Some(item.id.to_string());
     }
+
     let may_hear = reader.user.id().is_none_or(|person| reader.state.may_hear(person, &track));
     (may_hear && reader.state.track(&track).is_some()).then_some(id)
 }

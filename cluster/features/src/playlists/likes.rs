@@ -17,7 +17,13 @@ use crate::library::catalog::group_row;
 
 /// A caller's marks by their current ids. Renames can make one album or artist out of several that
 /// were saved.
-type Marks<'a> = BTreeMap<Mark, Vec<(&'a Mark, &'a Marked)>>;
+type Marks<'a> = BTreeMap<Mark, Vec<StoredMark<'a>>>;
+
+/// A mark under the id that it had when it was set.
+struct StoredMark<'a> {
+    mark: &'a Mark,
+    marked: &'a Marked,
+}
 
 impl Change for wire::LikeRequest {
     fn sender(&self) -> (&str, &str) {
@@ -30,17 +36,21 @@ impl Change for wire::LikeRequest {
         };
         let (song_ids, others): (Vec<_>, Vec<_>) = self.ids.into_iter().partition(is_song);
         let own = if others.is_empty() { Marks::new() } else { marks(reader) };
+
         let mut named = songs(reader, &song_ids)?;
         if self.undo {
             add_liked_encodings(reader, &mut named);
         } else {
             prefer_liked_encodings(reader, &mut named);
         }
+
         let mut set = log::SetLikes { songs: Some(named), marks: Vec::new(), undo: self.undo };
         for id in &others {
             let mark = parse_mark(reader, id)?;
             match own.get(&mark) {
-                Some(stored) => set.marks.extend(stored.iter().map(|(mark, _)| mark.to_string())),
+                Some(stored) => {
+                    set.marks.extend(stored.iter().map(|stored| stored.mark.to_string()))
+                }
                 None => set.marks.push(mark.to_string()),
             }
         }
@@ -48,17 +58,20 @@ impl Change for wire::LikeRequest {
     }
 }
 
-/// A song stays liked for as long as one of its encodings is.
+/// Adds the other liked encodings of the songs to unlike, because a song stays liked for as long as
+/// one of its encodings is.
 fn add_liked_encodings(reader: &Reader, named: &mut log::SongList) {
     let tracks = named.tracks.iter().filter_map(|track| TrackId::from_wire(track).ok());
-    let copied = tracks.flat_map(|track| reader.state.library().items_of(track)).map(|it| it.id);
+    let copied =
+        tracks.flat_map(|track| reader.state.library().items_of(track)).map(|item| item.id);
     let ids = named.items.iter().copied().map(ItemId).chain(copied);
     let others: Vec<_> =
-        ids.flat_map(|id| reader.liked_encodings(id).filter(move |it| *it != id)).collect();
+        ids.flat_map(|id| reader.liked_encodings(id).filter(move |other| *other != id)).collect();
     named.items.extend(others.into_iter().map(|id| id.0));
 }
 
-/// Keeps a song from being listed twice, unless the liked file can't be played.
+/// Replaces each song to like by an encoding that is liked already, unless that can't be played.
+/// This keeps a song from being listed twice.
 fn prefer_liked_encodings(reader: &Reader, named: &mut log::SongList) {
     let is_playable = |id: &ItemId| {
         reader.usable(*id).is_some_and(|item| reader.state.state_of(item).is_playable())
@@ -70,23 +83,27 @@ fn prefer_liked_encodings(reader: &Reader, named: &mut log::SongList) {
     }
 }
 
+/// A page of the caller's likes of one type.
 pub(super) fn list(reader: &Reader, asked: wire::LikesRequest) -> Result<wire::Listing, ApiError> {
-    let (offset, limit) = (asked.offset as usize, page_size(asked.limit));
+    let offset = asked.offset as usize;
+    let limit = page_size(asked.limit);
+
     match asked.r#type.as_str() {
         "" | "song" => {
             let likes = reader.playlist(LIKES)?;
             let page = likes.entries.starting_at(offset).take(limit);
-            let rows =
-                page.map(|it| Row { added_unix: it.added_unix, ..reader.song(it.item) }).collect();
+            let rows = page
+                .map(|entry| Row { added_unix: entry.added_unix, ..reader.song(entry.item) })
+                .collect();
             Ok(wire::Listing { rows, total: likes.entries.len() as u32 })
         }
         kind @ ("album" | "artist" | "playlist" | "person") => {
             let all = marks(reader).into_iter().filter(|(mark, _)| mark.kind() == kind);
-            let mut all: Vec<_> = all.map(|(mark, stored)| (mark, stored[0].1)).collect();
+            let mut all: Vec<_> = all.map(|(mark, stored)| (mark, stored[0].marked)).collect();
             all.sort_by_key(|(_, marked)| Reverse(marked.revision));
             let page = all.iter().skip(offset).take(limit);
             let rows = page
-                .map(|(mark, at)| Row { added_unix: at.added_unix, ..row(reader, mark) })
+                .map(|(mark, marked)| Row { added_unix: marked.added_unix, ..row(reader, mark) })
                 .collect();
             Ok(wire::Listing { rows, total: all.len() as u32 })
         }
@@ -96,16 +113,19 @@ pub(super) fn list(reader: &Reader, asked: wire::LikesRequest) -> Result<wire::L
     }
 }
 
+/// Those of the request's ids that the caller likes.
 pub(super) fn among(
     reader: &Reader,
     mut asked: wire::LikedRequest,
 ) -> Result<wire::LikedReply, ApiError> {
     expect_one_page(asked.ids.len())?;
+
+    // The marks are collected only if an id needs them.
     let mut own = None;
     asked.ids.retain(|id| match Selection::parse(id) {
         Some(Selection::Song(item)) => reader.likes_song(item),
         Some(Selection::Track(track)) => {
-            reader.state.library().items_of(track).any(|it| reader.likes_song(it.id))
+            reader.state.library().items_of(track).any(|item| reader.likes_song(item.id))
         }
         _ => parse_mark(reader, id)
             .is_ok_and(|mark| own.get_or_insert_with(|| marks(reader)).contains_key(&mark)),
@@ -115,12 +135,13 @@ pub(super) fn among(
 
 fn marks(reader: &Reader) -> Marks<'_> {
     let mut all = Marks::new();
-    for stored in reader.state.playlists().marks_of(&reader.user) {
-        all.entry(current(reader, stored.0.clone())).or_default().push(stored);
+    for (mark, marked) in reader.state.playlists().marks_of(&reader.user) {
+        all.entry(current(reader, mark.clone())).or_default().push(StoredMark { mark, marked });
     }
     all
 }
 
+/// A mark under its current id, which follows renames of albums and artists.
 fn current(reader: &Reader, mark: Mark) -> Mark {
     if let Mark::Group(group) = mark {
         Mark::Group(reader.state.library().resolve(group))
@@ -139,7 +160,8 @@ fn parse_mark(reader: &Reader, id: &str) -> Result<Mark, ApiError> {
     }
 }
 
-/// What is gone or hidden stays in the list without its name, so that it can be removed.
+/// The row of a mark. Something that is gone or hidden stays in the list without its name, so that
+/// it can be removed.
 pub(super) fn row(reader: &Reader, mark: &Mark) -> Row {
     let bare = Row { r#type: mark.kind().to_owned(), id: mark.to_string(), ..Row::default() };
     let row = match mark {

@@ -49,9 +49,13 @@ pub(super) fn list(
     let all: Vec<Subject> = if asked.ids.is_empty() {
         ratings.subjects().into_iter().collect()
     } else {
+        // An id that is unknown or malformed has no rating.
         let named = asked.ids.iter().filter_map(|id| rated(reader, &ratings, id).ok());
-        named.filter(|it| ratings.rating(*it) != 0 || ratings.imported(*it).is_some()).collect()
+        named
+            .filter(|subject| ratings.rating(*subject) != 0 || ratings.imported(*subject).is_some())
+            .collect()
     };
+
     let page = all.iter().skip(asked.offset as usize).take(page_size(asked.limit));
     let rows = page.map(|subject| row(reader, &ratings, *subject)).collect();
     Ok(wire::RatingListing { rows, total: all.len() as u32 })
@@ -63,19 +67,19 @@ fn row(reader: &Reader, ratings: &Ratings, subject: Subject) -> wire::RatedRow {
         Subject::Group(group) => Some(likes::row(reader, &Mark::Group(group))),
         _ => None,
     };
-    let imported = ratings.imported(subject).map(|it| wire::ImportedRecord {
+    let imported = ratings.imported(subject).map(|record| wire::ImportedRecord {
         id: subject.to_string(),
-        starred: it.is_starred(),
+        starred: record.is_starred(),
         // The like has the date.
         starred_unix: 0,
-        rating: it.rating,
-        plays: it.plays,
-        played_unix: it.played_unix.into(),
+        rating: record.rating,
+        plays: record.plays,
+        played_unix: record.played_unix.into(),
     });
     wire::RatedRow { row, rating: ratings.rating(subject), imported }
 }
 
-/// What holds the rating of `id`.
+/// The subject that holds the rating of `id`. For a song, that may be another of its encodings.
 fn rated(reader: &Reader, ratings: &Ratings, id: &str) -> Result<Subject, ApiError> {
     Ok(match subject(reader, id)? {
         Subject::Song(id) => encodings::rated(&reader.state, &reader.viewer, ratings, id),
@@ -89,12 +93,14 @@ fn subject(reader: &Reader, id: &str) -> Result<Subject, ApiError> {
         let item = library.items_of(track).find(|item| reader.usable(item.id).is_some());
         return Ok(Subject::Song(item.ok_or_else(|| Rejection::item_unknown(&"such song"))?.id));
     }
-    let subject = Subject::parse(id).map(|it| it.current(library));
+
+    let subject = Subject::parse(id).map(|subject| subject.current(library));
     subject.ok_or_else(|| not_an_id(id, "a song, an album or an artist"))
 }
 
 fn expect_level(reader: &Reader, command: &'static str) -> Result<(), ApiError> {
-    let (needed, in_force) = (FeatureLevel::HOUSEHOLD, reader.state.level());
+    let needed = FeatureLevel::HOUSEHOLD;
+    let in_force = reader.state.level();
     if in_force < needed {
         return Err(ApiError::LevelNeeded { command, needed, in_force });
     }

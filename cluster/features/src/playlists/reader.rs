@@ -17,8 +17,10 @@ use crate::library::{encodings, rows};
 
 const PAGE_DEFAULT: usize = 50;
 pub(super) const PAGE_MAX: usize = 500;
+/// An error message quotes at most this much of a wrong id.
+const QUOTED_CHARS_MAX: usize = 80;
 
-/// A state and a caller.
+/// Reads one version of the state on behalf of one caller.
 pub(crate) struct Reader {
     pub state: Shard,
     pub user: User,
@@ -34,8 +36,8 @@ impl Reader {
         Self { state, user, viewer, smart: smart.clone() }
     }
 
-    /// With its songs, also if it is a smart playlist. This may look at every item, as do the
-    /// methods that describe a playlist.
+    /// A playlist with its songs, even if it is a smart playlist. This may look at every item, as
+    /// do the methods that describe a playlist.
     pub(super) fn filled(&self, list: &Arc<Playlist>) -> Arc<Playlist> {
         self.smart.filled(&self.state, &self.viewer, list)
     }
@@ -50,11 +52,9 @@ impl Reader {
             let empty = || Arc::new(Playlist::empty_likes(PlaylistId(0), self.user.clone(), 0));
             return Ok(self.state.playlists().likes_of(&self.user).cloned().unwrap_or_else(empty));
         }
-        Ok(self
-            .state
-            .playlists()
-            .playlist_for(self.state.view(), &self.user, playlist_id(id)?)?
-            .clone())
+        let id = playlist_id(id)?;
+        let list = self.state.playlists().playlist_for(self.state.view(), &self.user, id)?;
+        Ok(list.clone())
     }
 
     /// A person by id or by name. Only a caller without a login can name somebody without one,
@@ -71,6 +71,7 @@ impl Reader {
         }
     }
 
+    /// The revision of the caller's playlists, or that of the playlist `also` if it is newer.
     pub(super) fn revision(&self, also: &str) -> Result<u64, ApiError> {
         let also = if also.is_empty() { 0 } else { self.playlist(also)?.revision };
         Ok(self.state.playlists().revision_for(&self.user).max(also))
@@ -101,15 +102,17 @@ impl Reader {
         &self,
         asked: wire::ListPlaylistsRequest,
     ) -> Result<wire::PlaylistListing, ApiError> {
-        let mut lists = match asked.public {
-            true => self.state.playlists().playlists_listed_for(self.state.view(), &self.user),
-            false => self.state.playlists().playlists_shown_to(self.state.view(), &self.user),
+        let mut lists = if asked.public {
+            self.state.playlists().playlists_listed_for(self.state.view(), &self.user)
+        } else {
+            self.state.playlists().playlists_shown_to(self.state.view(), &self.user)
         };
         if !asked.owner.is_empty() {
             let owner = self.person(&asked.owner)?;
             lists.retain(|list| list.owner == owner);
         }
         lists.sort_by_cached_key(|list| (names::fold(&list.name), list.created_unix, list.id));
+
         let page = lists.iter().skip(asked.offset as usize).take(page_size(asked.limit));
         let listed = page.map(|list| self.smart.listed(&self.state, &self.viewer, list));
         Ok(wire::PlaylistListing {
@@ -125,11 +128,13 @@ impl Reader {
     pub(super) fn describe_filled(&self, list: &Playlist) -> wire::Playlist {
         let link =
             |user: &User| Link { id: user.to_string(), name: self.state.name_of(user).to_owned() };
+        let is_owner = list.owner == self.user;
         let role = match list.has_member(&self.user) {
-            true if list.owner == self.user => "owner",
+            true if is_owner => "owner",
             true => "editor",
             false => "",
         };
+
         wire::Playlist {
             row: Some(rows::playlist(&self.state, &self.viewer, list)),
             description: list.description.clone(),
@@ -142,8 +147,9 @@ impl Reader {
             revision: list.revision,
             changed_unix: list.changed_unix,
             smart: list.rules.is_some(),
-            // Rules can name restricted music, and tell the owner's ratings and plays of the rows.
-            rules: list.rules.as_deref().filter(|_| list.owner == self.user).cloned(),
+            // Rules can name restricted music, and reveal the owner's ratings and plays of the
+            // rows.
+            rules: if is_owner { list.rules.as_deref().cloned() } else { None },
             digest: if list.rules.is_some() { digest(list) } else { String::new() },
         }
     }
@@ -158,12 +164,13 @@ impl Reader {
             ..Row::default()
         };
         let missing = ItemState::Missing.as_str();
+
         match self.state.library().item(id) {
             Some(item) if self.state.may_use(&self.viewer, item) => rows::song(&self.state, item),
             Some(item) if self.state.may_use(&self.viewer.unlimited(), item) => {
                 placeholder("Not available in your region", "restricted")
             }
-            Some(item) if self.saw(item) => Row {
+            Some(item) if self.would_see(item) => Row {
                 state: missing.to_owned(),
                 cover: String::new(),
                 ..rows::song(&self.state, item)
@@ -174,13 +181,14 @@ impl Reader {
     }
 
     /// Whether the caller would see a song, had it not been removed or its source forgotten.
-    fn saw(&self, item: &Item) -> bool {
+    fn would_see(&self, item: &Item) -> bool {
         let Some(source) = self.state.library().source_of(item) else { return false };
-        let saw_source = match source.is_forgotten {
-            true => !self.is_guest() && self.viewer.passes(item.source.as_slice()),
-            false => self.viewer.sees_source(item.source),
+        let sees_source = if source.is_forgotten {
+            !self.is_guest() && self.viewer.passes(item.source.as_slice())
+        } else {
+            self.viewer.sees_source(item.source)
         };
-        saw_source && self.viewer.passes(item.restricted_by()) && self.viewer.is_in(&item.regions)
+        sees_source && self.viewer.passes(item.restricted_by()) && self.viewer.is_in(&item.regions)
     }
 
     pub(super) fn usable(&self, id: ItemId) -> Option<&Arc<Item>> {
@@ -201,7 +209,7 @@ impl Reader {
         self.user
             .id()
             .and_then(|id| self.state.people().get(id))
-            .is_some_and(|it| it.kind == Kind::Guest)
+            .is_some_and(|person| person.kind == Kind::Guest)
     }
 
     fn entry(&self, list: &Playlist, entry: &Entry) -> wire::PlaylistEntry {
@@ -220,6 +228,7 @@ impl Reader {
     }
 }
 
+/// A hash of a playlist's songs, in order.
 fn digest(list: &Playlist) -> String {
     let items: Vec<u8> = list.entries.iter().flat_map(|entry| entry.item.0.to_le_bytes()).collect();
     format!("{:016x}", hash(&[&items]))
@@ -235,7 +244,7 @@ pub(super) fn playlist_id(text: &str) -> Result<PlaylistId, ApiError> {
 }
 
 pub(super) fn not_an_id(text: &str, what: &str) -> ApiError {
-    let start: String = text.chars().take(80).collect();
+    let start: String = text.chars().take(QUOTED_CHARS_MAX).collect();
     ApiError::Invalid(format!("{start:?} is not the id of {what}; `jam search WORDS` shows ids"))
 }
 

@@ -18,14 +18,32 @@ use jam_proto::wire::log::v1::SongList;
 use super::reader::Reader;
 use crate::library::members::Members;
 
-/// So long a time between two plays ends an evening.
+/// A break of this length between two plays ends an evening.
 const BREAK_SECS: u32 = 6 * 3600;
-/// Leaves space for the playlist's name and description. An item takes up to 4 bytes, and a track
-/// 34.
+/// This leaves space for the playlist's name and description.
 const SONGS_BYTES_MAX: usize = OPERATION_BYTES_MAX - (4 << 10);
+/// The most that an item and a track take in an encoded operation.
+const ITEM_BYTES_MAX: usize = 4;
+const TRACK_BYTES_MAX: usize = 34;
 
-type Song = (Option<ItemId>, Option<TrackId>);
+/// A song of a room's order.
+#[derive(Clone, Copy)]
+struct Song {
+    item: Option<ItemId>,
+    /// Only a song with a queue entry has one.
+    track: Option<TrackId>,
+}
 
+/// A play in a room. Plays sort by time.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct RoomPlay<T> {
+    at_unix: u32,
+    entry: u64,
+    song: T,
+}
+
+/// The songs for a new playlist: those that a room has played this evening, or else those that it
+/// will play.
 pub(super) fn of(
     reader: &Reader,
     room: &str,
@@ -40,22 +58,15 @@ pub(super) fn of(
         .room_seen_by(reader.state.core(), reader.user.id(), &code)
         .ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
     let now = now.max(room.last_effective());
+
     let mut songs = SongList { room: code.to_string(), ..SongList::default() };
     if is_evening {
-        let sounding = room.at(now);
-        let begun = sounding.entry.filter(|_| sounding.playing || sounding.position > Flicks::ZERO);
+        let current = room.at(now);
+        let has_begun = current.playing || current.position > Flicks::ZERO;
+        let begun = if has_begun { current.entry } else { None };
         songs.entries = song_ids(room.history_at(now).into_iter().chain(begun));
-        let mut plays = reader.state.guest_access().plays_seen_by(
-            reader.state.core(),
-            reader.state.plays(),
-            reader.user.id(),
-            &code,
-        );
-        plays.retain(|play| play.entry != 0);
-        let older = fit_to_evening(
-            &mut songs.entries,
-            plays.iter().map(|it| (it.at_unix, it.entry, it.item)).collect(),
-        );
+
+        let older = fit_to_evening(&mut songs.entries, room_plays(reader, &code));
         songs.items =
             older.into_iter().filter_map(|id| reader.usable(id)).map(|item| item.id.0).collect();
     } else if let Some(rows) = ordered_rows(reader, &code, now) {
@@ -63,14 +74,27 @@ pub(super) fn of(
     } else {
         songs.entries = song_ids(room.queue_head_at(now, BATCH_MAX).into_iter());
     }
+
     if songs.entries.is_empty() && songs.items.is_empty() {
-        let message = match is_evening {
-            true => "this room has played nothing yet; save its queue instead",
-            false => "this room's queue is empty; --evening saves what it has played",
+        let message = if is_evening {
+            "this room has played nothing yet; save its queue instead"
+        } else {
+            "this room's queue is empty; --evening saves what it has played"
         };
         return Err(Rejection::other(ErrorCode::NoSongs, message).into());
     }
     Ok(songs)
+}
+
+/// The plays of a room's queue entries, as far as the caller is shown them.
+fn room_plays(reader: &Reader, code: &RoomCode) -> Vec<RoomPlay<ItemId>> {
+    let state = &reader.state;
+    let plays =
+        state.guest_access().plays_seen_by(state.core(), state.plays(), reader.user.id(), code);
+    let of_entries = plays.iter().filter(|play| play.entry != 0);
+    of_entries
+        .map(|play| RoomPlay { at_unix: play.at_unix, entry: play.entry, song: play.item })
+        .collect()
 }
 
 fn song_ids(entries: impl Iterator<Item = Entry>) -> Vec<u64> {
@@ -83,17 +107,18 @@ pub(super) fn count(reader: &Reader, room: &str, now: SharedTime) -> usize {
     rows.map_or(0, |rows| rows.len())
 }
 
-/// The item and the queued track of each song from the current one on. `None`: the room has only
-/// its queue.
+/// The songs of a room's order from the current one on, or `None` if the room has only its queue.
 fn ordered_rows(reader: &Reader, code: &RoomCode, now: SharedTime) -> Option<Vec<Song>> {
-    let (state, room) = (&reader.state, reader.state.room(code)?);
-    let order = state
-        .orders()
-        .stored_order(code)
-        .and_then(|_| state.orders().order_at(state.view(), code, now))?;
+    let state = &reader.state;
+    let room = state.room(code)?;
+    state.orders().stored_order(code)?;
+    let order = state.orders().order_at(state.view(), code, now)?;
+
     let queue = room.queue_at(now.max(room.last_effective()));
-    let tracks: BTreeMap<_, _> = queue.iter().map(|it| (order.row_of(it.id), it.track)).collect();
-    let song = |row: &Row| (row.item, tracks.get(&Some(row.id)).copied());
+    let tracks: BTreeMap<_, _> =
+        queue.iter().map(|entry| (order.row_of(entry.id), entry.track)).collect();
+    let song = |row: &Row| Song { item: row.item, track: tracks.get(&Some(row.id)).copied() };
+
     let first = order.current.iter().chain(&order.requests);
     let first = first.filter(|row| Kind::added_by(&row.by).allows(Ability::List));
     let mut songs: Vec<Song> = first.map(song).collect();
@@ -104,14 +129,15 @@ fn ordered_rows(reader: &Reader, code: &RoomCode, now: SharedTime) -> Option<Vec
     Some(songs)
 }
 
-/// As many as one operation holds, without those that the caller may neither see nor hear.
+/// Adds as many songs as one operation holds, without those that the caller may neither see nor
+/// hear.
 fn add_rows(reader: &Reader, rows: &[Song], songs: &mut SongList) {
-    for &(item, track) in rows {
-        if songs.items.len() >= BATCH_MAX
-            || 4 * songs.items.len() + 34 * songs.tracks.len() > SONGS_BYTES_MAX
-        {
+    for &Song { item, track } in rows {
+        let bytes = ITEM_BYTES_MAX * songs.items.len() + TRACK_BYTES_MAX * songs.tracks.len();
+        if songs.items.len() >= BATCH_MAX || bytes > SONGS_BYTES_MAX {
             return;
         }
+
         if let Some(item) = item.and_then(|id| reader.usable(id)) {
             songs.items.push(item.id.0);
         } else if let Some(track) = track {
@@ -121,26 +147,26 @@ fn add_rows(reader: &Reader, rows: &[Song], songs: &mut SongList) {
     }
 }
 
-/// A room's history has no times and a fixed length, so its plays (time, entry, song) say where the
-/// evening begins. Cuts earlier days from the history, and returns the evening's songs that have
-/// dropped out of it.
-fn fit_to_evening<T: Copy + Ord>(history: &mut Vec<u64>, mut plays: Vec<(u32, u64, T)>) -> Vec<T> {
+/// Cuts earlier days from a room's history, and returns the evening's songs that have dropped out
+/// of it. The history has no times and a fixed length, so the plays say where the evening begins.
+fn fit_to_evening<T: Copy + Ord>(history: &mut Vec<u64>, mut plays: Vec<RoomPlay<T>>) -> Vec<T> {
     plays.sort_unstable();
-    let start = plays
-        .windows(2)
-        .rposition(|pair| pair[1].0 - pair[0].0 >= BREAK_SECS)
-        .map_or(0, |at| at + 1);
-    let (before, evening) = plays.split_at(start);
-    if let Some(last) = history.iter().rposition(|entry| before.iter().any(|play| play.1 == *entry))
-    {
+    let last_break =
+        plays.windows(2).rposition(|pair| pair[1].at_unix - pair[0].at_unix >= BREAK_SECS);
+    let (before, evening) = plays.split_at(last_break.map_or(0, |at| at + 1));
+
+    // A history that reaches back before the break has the whole evening.
+    let is_before_break = |entry: &u64| before.iter().any(|play| play.entry == *entry);
+    if let Some(last) = history.iter().rposition(is_before_break) {
         history.drain(..=last);
         return Vec::new();
     }
-    let dropped = evening
-        .iter()
-        .take_while(|play| history.len() >= HISTORY_ENTRIES_MAX && !history.contains(&play.1));
-    let mut older: Vec<T> = dropped.map(|play| play.2).collect();
-    older.split_off((older.len() + history.len()).saturating_sub(BATCH_MAX))
+
+    let is_full = history.len() >= HISTORY_ENTRIES_MAX;
+    let dropped = evening.iter().take_while(|play| is_full && !history.contains(&play.entry));
+    let mut older: Vec<T> = dropped.map(|play| play.song).collect();
+    let excess = (older.len() + history.len()).saturating_sub(BATCH_MAX);
+    older.split_off(excess)
 }
 
 #[cfg(test)]
@@ -149,8 +175,12 @@ mod tests {
 
     /// A song every three minutes, and a day's break before entry 11.
     fn evening(history: std::ops::RangeInclusive<u64>) -> Vec<u64> {
-        let play = |entry: u64| (entry as u32 * 180 + u32::from(entry > 10) * 86_400, entry, entry);
-        let (plays, mut history) = ((1..=*history.end()).map(play).collect(), history.collect());
+        let play = |entry: u64| {
+            let break_secs = if entry > 10 { 86_400 } else { 0 };
+            RoomPlay { at_unix: entry as u32 * 180 + break_secs, entry, song: entry }
+        };
+        let plays = (1..=*history.end()).map(play).collect();
+        let mut history: Vec<u64> = history.collect();
         [fit_to_evening(&mut history, plays), history].concat()
     }
 

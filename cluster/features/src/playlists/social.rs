@@ -28,7 +28,7 @@ use super::edits::{Change, ForLog};
 use super::reader::Reader;
 use super::{PlaylistService, Reply};
 
-/// Queries that run at once. One may look at every song or play.
+/// How many queries may run at once. Each may look at every song or play.
 const QUERIES_MAX: usize = 2;
 
 pub struct SocialService {
@@ -41,24 +41,29 @@ impl SocialService {
         Self { playlists, queries: Arc::new(Semaphore::new(QUERIES_MAX)) }
     }
 
-    /// `answer` also gets the Unix time.
+    /// Answers a query of an account, off the threads that serve clients. `answer` also gets the
+    /// Unix time.
     async fn query<Asked: Send + 'static, T: Send + 'static>(
         &self,
         request: Request<Asked>,
         answer: fn(&Reader, Asked, i64) -> Result<T, ApiError>,
     ) -> Reply<T> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
         expect_account(&who)?;
         let changes = &self.playlists.changes;
-        let reader = Reader::new(changes.read().await, &self.playlists.smart, &who, "");
-        let turn = self.queries.clone().acquire_owned().await;
+        let state = changes.read().await;
+        let reader = Reader::new(state, &self.playlists.smart, &who, "");
+
+        let permit = self.queries.clone().acquire_owned().await;
         let now_unix = changes.world.clock.unix_secs();
         let work = move || {
-            // The work holds the turn, since it goes on when the caller hangs up.
-            let _turn = turn;
+            // The work holds the permit, since it goes on if the caller disconnects.
+            let _permit = permit;
             answer(&reader, asked, now_unix)
         };
-        Ok(Response::new(changes.compute(work).await??))
+        let reply = changes.compute(work).await??;
+        Ok(Response::new(reply))
     }
 
     async fn change(&self, request: Request<Kind>) -> Reply<wire::SocialReply> {
@@ -123,6 +128,7 @@ impl Change for Kind {
 
     fn for_log(self: Box<Self>, reader: &Reader, _: SharedTime) -> ForLog {
         expect_level(reader)?;
+
         let mut kind = *self;
         match &mut kind {
             Self::Invite(asked) => {
@@ -135,12 +141,13 @@ impl Change for Kind {
             }
             _ => {}
         }
+
         let change = log::SocialChange { kind: Some(kind) };
         Ok((PlaylistId(0), log::playlist_change::Kind::Social(change)))
     }
 }
 
-/// A room or a playlist, in the one spelling that invitations are compared by.
+/// Normalizes a room's code or a playlist's id, so that invitations can be compared.
 fn target(text: &str) -> Result<String, ApiError> {
     match (Selection::parse(text), RoomCode::parse(text)) {
         (Some(Selection::Playlist(id)), _) => Ok(id.to_string()),
@@ -149,7 +156,7 @@ fn target(text: &str) -> Result<String, ApiError> {
     }
 }
 
-/// A stored person, with their present name.
+/// A link to a stored person, with their current name.
 fn link(reader: &Reader, id: &str) -> wire::Link {
     let name = User::parse(id).map(|user| reader.state.name_of(&user).to_owned());
     wire::Link { id: id.to_owned(), name: name.unwrap_or_default() }
@@ -161,7 +168,8 @@ fn expect_account(who: &Requester) -> Result<(), ApiError> {
 }
 
 fn expect_level(reader: &Reader) -> Result<(), ApiError> {
-    let (needed, in_force) = (FeatureLevel::DAILY, reader.state.level());
+    let needed = FeatureLevel::DAILY;
+    let in_force = reader.state.level();
     if in_force < needed {
         return Err(ApiError::LevelNeeded { command: "inbox", needed, in_force });
     }

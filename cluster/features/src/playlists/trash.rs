@@ -62,7 +62,8 @@ impl wire::trash_server::Trash for PlaylistService {
     async fn list(&self, request: Request<wire::ListTrashRequest>) -> Reply<wire::TrashListing> {
         let who = Requester::of(request.extensions());
         let asked = request.into_inner();
-        let reader = Reader::new(self.changes.read().await, &self.smart, &who, &asked.user);
+        let state = self.changes.read().await;
+        let reader = Reader::new(state, &self.smart, &who, &asked.user);
         let people = self.changes.people.clone();
         let listing = self.changes.compute(move || list_deleted(&reader, &people, &asked)).await?;
         Ok(Response::new(listing))
@@ -110,10 +111,8 @@ fn show_deleted(
     reader: &Reader,
     asked: wire::ShowPlaylistRequest,
 ) -> Result<wire::PlaylistPage, ApiError> {
-    let list = reader
-        .state
-        .playlists()
-        .deleted_playlist_for(&reader.user, playlist_id(&asked.playlist)?)?;
+    let id = playlist_id(&asked.playlist)?;
+    let list = reader.state.playlists().deleted_playlist_for(&reader.user, id)?;
     Ok(reader.page(list, &asked))
 }
 

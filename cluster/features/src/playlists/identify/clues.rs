@@ -1,4 +1,4 @@
-//! What a list says of a song, and how well an item agrees with that.
+//! What an imported list says about a song, and how well an item agrees with that.
 
 use std::cmp::Reverse;
 
@@ -9,11 +9,13 @@ use super::names::{Artists, DASHES, artist_key, key, title_keys};
 
 /// Releases of one recording differ by their silence and fades. An edit differs by more.
 const LENGTH_TOLERANCE_MS: u64 = 7_000;
-/// For a match that rests on little else. Lists round to seconds.
+/// The tolerance for a match that has little other evidence. Lists round lengths to seconds.
 const SAME_LENGTH_MS: u64 = 2_000;
 const ISRC_LENGTH: usize = 12;
 /// Bounds the readings of a name with many dashes.
 const SPLITS_MAX: usize = 4;
+/// This many of the folders around a file may be named after its artist.
+const ARTIST_FOLDERS_MAX: usize = 3;
 
 /// A listed song, folded for comparison.
 pub(super) struct Clues {
@@ -21,7 +23,7 @@ pub(super) struct Clues {
     /// The file's stem, then its folders from the innermost.
     path: Vec<String>,
     location: String,
-    /// As it is written.
+    /// The title as it is written, not folded.
     title: String,
     artists: Artists,
     readings: Vec<Reading>,
@@ -29,18 +31,31 @@ pub(super) struct Clues {
     length_ms: u64,
 }
 
-/// One way to read a song's name.
+/// One way to split a song's name into artists and a title.
 struct Reading {
     artists: Artists,
     title: String,
     keys: [String; 2],
 }
 
+/// An item's path, and how it compares with that of a listed song.
+struct ItemPath {
+    location: String,
+    /// The file's stem, then its folders from the innermost.
+    components: Vec<String>,
+    /// How many components at the end of both paths agree.
+    shared: usize,
+    /// How many of those are not disc folders such as "CD1", which many albums have.
+    distinctive: usize,
+    /// Whether one path is the end of the other.
+    is_whole: bool,
+}
+
 /// Why an item is taken for a song, the weakest reason first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Evidence {
     Title,
-    /// So many components at the end agree.
+    /// This many components at the end agree.
     PathEnd(usize),
     ArtistAndTitle,
     /// One path is the end of the other.
@@ -80,8 +95,10 @@ impl Clues {
         let location = song.path.replace('\\', "/");
         let path = components(&location);
         let [album, _] = title_keys(&song.album);
-        let folders = || Artists::any_of(path.iter().skip(1).take(3).cloned());
+
+        let folders = || Artists::any_of(path.iter().skip(1).take(ARTIST_FOLDERS_MAX).cloned());
         let mut readings: Vec<Reading> = match (song.title.as_str(), song.artist.as_str()) {
+            // Without a title, the file's name has to serve.
             ("", _) => {
                 let names = [stem(&location), without_track_number(stem(&location))].into_iter();
                 names.flat_map(|name| splits(name).chain([Reading::new(folders(), name)])).collect()
@@ -92,6 +109,7 @@ impl Clues {
             (title, artist) => readings(title, Artists::of(artist)).collect(),
         };
         readings.retain(|reading| !reading.title.is_empty());
+
         Self {
             isrc: isrc(&song.isrc),
             path,
@@ -114,67 +132,57 @@ impl Clues {
         path_key(&self.path, 1)
     }
 
+    /// How well an item fits, or `None` if it is another song.
     pub fn fit(&self, item: &ItemDetails, is_playable: bool) -> Option<Fit> {
-        let off_ms = (self.length_ms != 0 && item.length_ms != 0)
-            .then(|| self.length_ms.abs_diff(item.length_ms.into()));
+        let knows_lengths = self.length_ms != 0 && item.length_ms != 0;
+        let off_ms = knows_lengths.then(|| self.length_ms.abs_diff(item.length_ms.into()));
         let has_length = off_ms.is_some_and(|off| off <= SAME_LENGTH_MS);
-        let (location, mut credited) = (location_of(item), Artists::of(&item.artist));
+        let has_other_length = off_ms.is_some_and(|off| off > LENGTH_TOLERANCE_MS);
+
+        let mut credited = Artists::of(&item.artist);
         credited.all.extend(item.artists.iter().map(|credit| artist_key(&credit.name)));
         let own: Vec<_> = readings(&item.title, credited.clone()).collect();
+        let whole_title = &own[0];
         let pairs =
             self.readings.iter().flat_map(|listed| own.iter().map(move |own| (listed, own)));
         let titled: Vec<_> = pairs.filter(|(listed, own)| listed.has_title_of(own)).collect();
-        let has_artist = titled.iter().any(|(listed, own)| {
-            listed.artists.agree_with(&own.artists)
-                || listed.artists.have_lead_of(&own.artists)
-                    && (has_length || listed.artists.whole.is_empty())
-        });
+        let has_artist = titled.iter().any(|(listed, own)| listed.has_artist_of(own, has_length));
+
         let [album, _] = title_keys(&item.album);
         let has_album =
             !album.is_empty() && (self.album == album || self.path.get(1) == Some(&album));
-        let path = components(&location);
-        let shared = self.path.iter().zip(&path).take_while(|(listed, own)| listed == own).count();
-        let is_whole = shared > 0 && shared == self.path.len().min(path.len());
-        let telling = path[..shared].iter().filter(|name| !is_disc_folder(name)).count();
-
-        // Files of different artists share names such as "Greatest Hits/01 Intro".
-        let is_same_file = is_whole && self.location == location
-            || path[..shared].iter().any(|it| is_named_after(it, &credited));
-        let is_by_other = !has_artist
-            && !is_same_file
-            && (self.names_other_than(&credited, &own[0])
-                || !(has_length && telling > 1) && self.is_filed_apart(&credited, &path, shared));
+        let path = self.compare_path(item);
+        let is_by_other =
+            !has_artist && self.is_by_other_artist(&credited, whole_title, &path, has_length);
 
         let evidence = if !self.isrc.is_empty() && self.isrc == isrc(&item.isrc) {
             Evidence::Isrc
         } else if is_by_other {
             return None;
-        } else if is_whole && (telling > 1 || self.location == location) {
-            Evidence::Path(shared)
-        } else if off_ms.is_some_and(|off| off > LENGTH_TOLERANCE_MS) && !is_whole {
+        } else if path.is_whole && (path.distinctive > 1 || self.location == path.location) {
+            Evidence::Path(path.shared)
+        } else if has_other_length && !path.is_whole {
             return None;
-        } else if off_ms.is_none_or(|off| off <= LENGTH_TOLERANCE_MS) && has_artist {
+        } else if !has_other_length && has_artist {
             Evidence::ArtistAndTitle
-        } else if is_whole || telling > 1 || shared > 0 && has_length {
-            Evidence::PathEnd(shared)
+        } else if path.is_whole || path.distinctive > 1 || path.shared > 0 && has_length {
+            Evidence::PathEnd(path.shared)
+        } else if self.has_bare_title(whole_title)
+            && (has_album || !self.hints_at_other_artist(&album, has_length))
+        {
+            Evidence::Title
         } else {
-            // Another album, or folders for an artist and an album, are all that hints at another
-            // artist.
-            let is_elsewhere =
-                !self.album.is_empty() && !album.is_empty() || self.path.len() > 2 && !has_length;
-            let is_bare = self
-                .readings
-                .iter()
-                .any(|it| it.artists.all.is_empty() && it.has_title_of(&own[0]));
-            (is_bare && (has_album || !is_elsewhere)).then_some(Evidence::Title)?
+            return None;
         };
+
         Some(Fit {
             evidence,
             has_title: !titled.is_empty(),
             is_playable,
             has_album,
-            has_exact_path: is_whole
-                && (self.location.ends_with(&location) || location.ends_with(&self.location)),
+            has_exact_path: path.is_whole
+                && (self.location.ends_with(&path.location)
+                    || path.location.ends_with(&self.location)),
             length_off_secs: Reverse(off_ms.unwrap_or(0) / 1000),
             has_exact_artist: titled
                 .iter()
@@ -184,30 +192,81 @@ impl Clues {
         })
     }
 
+    fn compare_path(&self, item: &ItemDetails) -> ItemPath {
+        let location = location_of(item);
+        let components = components(&location);
+        let shared =
+            self.path.iter().zip(&components).take_while(|(listed, own)| listed == own).count();
+        let is_whole = shared > 0 && shared == self.path.len().min(components.len());
+        let distinctive = components[..shared].iter().filter(|name| !is_disc_folder(name)).count();
+        ItemPath { location, components, shared, distinctive, is_whole }
+    }
+
+    /// Whether the list's names or folders show that an item is by another artist. Files of
+    /// different artists share names such as "Greatest Hits/01 Intro".
+    fn is_by_other_artist(
+        &self,
+        credited: &Artists,
+        own: &Reading,
+        path: &ItemPath,
+        has_length: bool,
+    ) -> bool {
+        let is_same_file = path.is_whole && self.location == path.location
+            || path.components[..path.shared].iter().any(|name| is_named_after(name, credited));
+        if is_same_file {
+            return false;
+        }
+
+        let outweighs_folder = has_length && path.distinctive > 1;
+        self.names_other_than(credited, own)
+            || !outweighs_folder && self.is_filed_apart(credited, path)
+    }
+
+    /// Whether the list has the item's title without any artist.
+    fn has_bare_title(&self, own: &Reading) -> bool {
+        self.readings.iter().any(|listed| listed.artists.all.is_empty() && listed.has_title_of(own))
+    }
+
+    /// For a bare title, the only hints at another artist are another album, or folders for an
+    /// artist and an album.
+    fn hints_at_other_artist(&self, item_album: &str, has_length: bool) -> bool {
+        !self.album.is_empty() && !item_album.is_empty() || self.path.len() > 2 && !has_length
+    }
+
     /// Whether the list names an artist, in a field or beside the item's title, and the item is by
     /// somebody else.
     fn names_other_than(&self, credited: &Artists, own: &Reading) -> bool {
-        let beside = self.readings.iter().filter(|it| it.has_title_of(own)).map(|it| &it.artists);
-        let is_whole_name =
-            self.readings.iter().any(|it| it.artists.whole.is_empty() && it.has_title_of(own));
-        let beside = beside.filter(|it| !is_whole_name && it.whole.contains(char::is_alphabetic));
-        let mut named = beside.chain([&self.artists]).filter(|it| !it.whole.is_empty()).peekable();
+        let with_title = || self.readings.iter().filter(|listed| listed.has_title_of(own));
+        // If the whole name is the item's title, no part of it is an artist.
+        let is_whole_name = with_title().any(|listed| listed.artists.whole.is_empty());
+        let beside = with_title()
+            .map(|listed| &listed.artists)
+            .filter(|artists| !is_whole_name && artists.whole.contains(char::is_alphabetic));
+
+        let mut named =
+            beside.chain([&self.artists]).filter(|artists| !artists.whole.is_empty()).peekable();
         !credited.whole.is_empty()
             && named.peek().is_some()
-            && !named.any(|it| it.agree_with(credited))
+            && !named.any(|artists| artists.agree_with(credited))
     }
 
-    /// Whether the paths part at the folder of the item's artist. The root of a disk or of a
-    /// collection is not an artist's folder.
-    fn is_filed_apart(&self, credited: &Artists, path: &[String], shared: usize) -> bool {
-        let is_root = self.location.starts_with('/') && self.path.len() == shared + 1;
-        let is_other = |it: &String| {
-            !is_root && it.len() > 1 && !it.contains("musi") && !is_named_after(it, credited)
+    /// Whether the paths diverge at the folder of the item's artist. The root of a disk or of a
+    /// collection, such as "Music" or "Musik", is not an artist's folder.
+    fn is_filed_apart(&self, credited: &Artists, path: &ItemPath) -> bool {
+        let is_root = self.location.starts_with('/') && self.path.len() == path.shared + 1;
+        let is_other_artist = |folder: &String| {
+            !is_root
+                && folder.len() > 1
+                && !folder.contains("musi")
+                && !is_named_after(folder, credited)
         };
-        shared > 0
+        path.shared > 0
             && !self.artists.agree_with(credited)
-            && path.get(shared).is_some_and(|folder| is_named_after(folder, credited))
-            && self.path.get(shared).is_some_and(is_other)
+            && path
+                .components
+                .get(path.shared)
+                .is_some_and(|folder| is_named_after(folder, credited))
+            && self.path.get(path.shared).is_some_and(is_other_artist)
     }
 }
 
@@ -219,14 +278,22 @@ impl Reading {
     fn has_title_of(&self, other: &Self) -> bool {
         self.keys.iter().zip(&other.keys).any(|(own, other)| own == other)
     }
+
+    /// The lead artist alone is enough if the lengths agree, or if this reading has no credit but
+    /// only folder names.
+    fn has_artist_of(&self, other: &Self, has_length: bool) -> bool {
+        self.artists.agree_with(&other.artists)
+            || self.artists.have_lead_of(&other.artists)
+                && (has_length || self.artists.whole.is_empty())
+    }
 }
 
 fn is_named_after(folder: &str, artists: &Artists) -> bool {
     artists.all.contains(folder)
-        || folder.strip_prefix("the").is_some_and(|it| artists.all.contains(it))
+        || folder.strip_prefix("the").is_some_and(|name| artists.all.contains(name))
 }
 
-/// What an item is looked up by.
+/// The keys under which an item is indexed.
 pub(super) fn keys_of(item: &ItemDetails) -> Vec<String> {
     let titles = halves(&item.title).map(|(_, title)| title).chain([item.title.as_str()]);
     let path = components(&location_of(item));
@@ -242,7 +309,7 @@ pub(super) fn location_key(location: &str) -> String {
     path_key(&components(location), 2)
 }
 
-/// Of so many components at the end of a path. Empty without a path.
+/// The key for the last `count` components of a path. It is empty without a path.
 fn path_key(path: &[String], count: usize) -> String {
     if path.is_empty() {
         String::new()
@@ -251,7 +318,8 @@ fn path_key(path: &[String], count: usize) -> String {
     }
 }
 
-/// Empty unless it has the form of one, since lists also say "N/A" and files "000000000000".
+/// Normalizes an ISRC. Returns an empty text for anything else, since lists also say "N/A" and
+/// files "000000000000".
 fn isrc(text: &str) -> String {
     let code: String = text.chars().filter(char::is_ascii_alphanumeric).collect();
     let is_valid = code.len() == ISRC_LENGTH && code.starts_with(char::is_alphabetic);
@@ -261,7 +329,8 @@ fn isrc(text: &str) -> String {
 /// The title as it is, and then without an artist that it includes.
 fn readings(title: &str, artists: Artists) -> impl Iterator<Item = Reading> {
     let whole = Reading::new(artists.clone(), title);
-    let fits = move |it: &Reading| artists.all.is_empty() || it.artists.agree_with(&artists);
+    let fits =
+        move |reading: &Reading| artists.all.is_empty() || reading.artists.agree_with(&artists);
     [whole].into_iter().chain(splits(title).filter(fits))
 }
 
@@ -273,7 +342,8 @@ fn splits(name: &str) -> impl Iterator<Item = Reading> {
 fn halves(name: &str) -> impl Iterator<Item = (&str, &str)> {
     let dashes = DASHES.into_iter().flat_map(move |dash| name.match_indices(dash));
     dashes.take(SPLITS_MAX).flat_map(move |(at, dash)| {
-        let (first, second) = (&name[..at], &name[at + dash.len()..]);
+        let first = &name[..at];
+        let second = &name[at + dash.len()..];
         [(first, second), (second, first)]
     })
 }
@@ -285,12 +355,13 @@ fn location_of(item: &ItemDetails) -> String {
         .unwrap_or_default()
 }
 
+/// The keys of a file's stem and of its folders, from the innermost.
 fn components(location: &str) -> Vec<String> {
     let folders = location.rsplit('/').skip(1).filter(|name| !matches!(*name, "." | ".."));
     [stem(location)].into_iter().chain(folders).filter(|name| !name.is_empty()).map(key).collect()
 }
 
-/// Without the extension, so that a list survives a change of format.
+/// A file's name without the extension, so that a list survives a change of format.
 fn stem(location: &str) -> &str {
     let name = location.rsplit('/').next().unwrap_or(location);
     name.rsplit_once('.')
@@ -299,10 +370,10 @@ fn stem(location: &str) -> &str {
 }
 
 fn without_track_number(stem: &str) -> &str {
-    stem.trim_start_matches(|it: char| it.is_ascii_digit() || it == '-')
+    stem.trim_start_matches(|letter: char| letter.is_ascii_digit() || letter == '-')
         .trim_start_matches([' ', '.', '-', '_'])
 }
 
 fn is_disc_folder(key: &str) -> bool {
-    matches!(key.trim_end_matches(|it: char| it.is_ascii_digit()), "cd" | "disc" | "disk")
+    matches!(key.trim_end_matches(|letter: char| letter.is_ascii_digit()), "cd" | "disc" | "disk")
 }

@@ -26,6 +26,7 @@ pub fn identify_files(
             files: vec![IdentifiedFile::default(); asked.files.len()],
         });
     }
+
     index.follow(reader.state.library());
     let files = asked.files.iter().map(|file| identify_file(reader, index, file));
     Ok(IdentifyFilesReply { files: files.collect() })
@@ -36,14 +37,16 @@ fn identify_file(reader: &Reader, index: &KeyIndex, local: &LocalFile) -> Identi
     let candidates: BTreeSet<ItemId> =
         locations.iter().flat_map(|location| index.items(&location_key(location))).collect();
     let part = [local.cue_start, local.cue_end];
+    let is_whole_file = part == [0, 0];
     let times_ns = [local.modified_ns, local.changed_ns];
-    // By their starts, so that a file which is in two sources counts once.
+
+    // Songs are keyed by their starts, so that a file which is in two sources counts once.
     let mut songs = BTreeMap::new();
     for item in candidates.into_iter().filter_map(|id| reader.usable(id)) {
         let details = item.details();
         let Some(file) = details.file else { continue };
         if has_size_and_times(&file, local.bytes, times_ns)
-            && (part == [0, 0] || part == [file.cue_start, file.cue_end])
+            && (is_whole_file || part == [file.cue_start, file.cue_end])
             && reader.state.state_of(item).is_playable()
         {
             let id = item.id.to_string();

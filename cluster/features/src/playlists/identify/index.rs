@@ -1,5 +1,5 @@
-//! The items by their keys. A large import takes hundreds of requests, which must not each read the
-//! whole catalog.
+//! An index of the items by their keys. A large import takes hundreds of requests, which must not
+//! each read the whole catalog.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hasher};
@@ -8,16 +8,17 @@ use jam_proto::library::{Item, ItemId, Library};
 
 use super::clues::keys_of;
 
-/// Empty until the first import.
+/// It is empty until the first import.
 #[derive(Default)]
 pub struct KeyIndex {
-    /// What is indexed.
+    /// The version of the library that is indexed.
     library: Library,
-    /// A collision only adds a candidate.
+    /// The hash of each key, with its item. A collision only adds a candidate.
     entries: BTreeSet<(u32, ItemId)>,
 }
 
 impl KeyIndex {
+    /// Brings the index up to date with `library`.
     pub(super) fn follow(&mut self, library: &Library) {
         let earlier = std::mem::replace(&mut self.library, library.clone());
         for (old, new) in library.changed_since(&earlier) {
@@ -30,7 +31,8 @@ impl KeyIndex {
 
     pub(super) fn items(&self, key: &str) -> Vec<ItemId> {
         let hash = hash(key);
-        self.entries.range((hash, ItemId(0))..=(hash, ItemId(u32::MAX))).map(|it| it.1).collect()
+        let entries = self.entries.range((hash, ItemId(0))..=(hash, ItemId(u32::MAX)));
+        entries.map(|(_, item)| *item).collect()
     }
 }
 

@@ -1,4 +1,5 @@
-//! When two titles name the same recording, and two credits the same artist.
+//! Decides whether two titles name the same recording, and whether two credits name the same
+//! artist.
 
 use std::collections::BTreeSet;
 
@@ -24,8 +25,8 @@ const NEUTRAL: &[&str] = &[
     "mono",
     "stereo",
 ];
-/// So does any addition that only says how the recording was published: one of these words, with
-/// any of [`GENERIC`].
+/// An addition also leaves the recording the same if it only says how it was published: it has one
+/// of these words, with any of [`GENERIC`].
 const PUBLICATION: &[&str] = &[
     "original",
     "official",
@@ -53,13 +54,15 @@ const VERSIONS: [&str; 6] = ["live", "remix", "edit", "acoustic", "instrumental"
 const FEATURING: [&str; 5] = [" feat. ", " feat ", " featuring ", " ft. ", " ft "];
 const JOINERS: [&str; 10] =
     [" / ", " vs. ", " vs ", " versus ", " x ", " × ", " + ", " with ", " meets ", " and the "];
-/// YouTube's, in base64url.
+/// The length of a YouTube id, which is in base64url.
 const VIDEO_ID_BYTES: usize = 11;
+/// A run of this many lowercase letters in an id looks like a word.
+const WORD_LETTERS_MIN: usize = 3;
 /// A slash beside fewer letters is part of a name, as in AC/DC.
 const NAME_LETTERS_MIN: usize = 3;
 pub(super) const DASHES: [&str; 3] = [" - ", " – ", " — "];
 
-/// Without case, accents, spaces and punctuation. A name of punctuation alone stays as it is.
+/// Folds away case, accents, spaces and punctuation. A name of punctuation alone stays as it is.
 pub(super) fn key(text: &str) -> String {
     fold(&text.replace('&', " and ")).replace(' ', "")
 }
@@ -69,7 +72,9 @@ pub(super) fn key(text: &str) -> String {
 pub(super) fn title_keys(title: &str) -> [String; 2] {
     let folded = fold(&without_additions(title).replace('&', " and "));
     let words: Vec<_> = folded.split(' ').collect();
+
     let value = |at: usize| match *words.get(at)? {
+        // "I" is a number only as the last of several words.
         "i" if at + 1 == words.len() && at > 0 => Some(1),
         word => number(word),
     };
@@ -87,23 +92,28 @@ pub(super) fn title_keys(title: &str) -> [String; 2] {
     [words.concat(), words.iter().enumerate().map(spelling).collect()]
 }
 
+/// Removes a video id, guests, and the additions that leave the recording the same.
 fn without_additions(title: &str) -> String {
-    let separators = DASHES.iter().chain(&[" / ", " | "]);
-    let marked =
-        separators.fold(without_video_id(title).to_lowercase(), |text, it| text.replace(it, "("));
-    let parts = marked.split(['(', ')', '[', ']', ';']).map(str::trim).filter(|it| !it.is_empty());
+    let mut marked = without_video_id(title).to_lowercase();
+    for separator in DASHES.iter().chain(&[" / ", " | "]) {
+        marked = marked.replace(separator, "(");
+    }
+
+    let parts =
+        marked.split(['(', ')', '[', ']', ';']).map(str::trim).filter(|part| !part.is_empty());
     let kept = parts.enumerate().filter(|(index, part)| *index == 0 || !is_neutral(part));
     let kept: Vec<_> = kept.map(|(_, part)| before_guests(part)).collect();
     if kept.is_empty() { title.to_owned() } else { kept.join(" ") }
 }
 
-/// Downloaders append the id in square brackets. Unlike words, it keeps changing between cases and
-/// digits.
+/// Removes the video id that downloaders append in square brackets. Unlike words, an id keeps
+/// changing between cases and digits.
 fn without_video_id(title: &str) -> &str {
-    let parts = title.trim_end().strip_suffix(']').and_then(|it| it.rsplit_once(" ["));
+    let parts = title.trim_end().strip_suffix(']').and_then(|rest| rest.rsplit_once(" ["));
     let Some((name, id)) = parts else { return title };
     let has_form = id.len() == VIDEO_ID_BYTES
-        && id.bytes().all(|it| it.is_ascii_alphanumeric() || matches!(it, b'-' | b'_'));
+        && id.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_'));
+
     let is_break = |at: &usize| {
         matches!(
             id.as_bytes()[*at..],
@@ -113,37 +123,47 @@ fn without_video_id(title: &str) -> &str {
                 | [b'A'..=b'Z', b'A'..=b'Z', b'a'..=b'z', ..]
         )
     };
-    let has_word = id.split(|it: char| !it.is_ascii_lowercase()).any(|run| run.len() >= 3);
-    let is_random = (0..id.len()).filter(is_break).count() >= 2 + usize::from(has_word);
+    let has_word = id
+        .split(|letter: char| !letter.is_ascii_lowercase())
+        .any(|run| run.len() >= WORD_LETTERS_MIN);
+    let breaks_min = if has_word { 3 } else { 2 };
+    let is_random = (0..id.len()).filter(is_break).count() >= breaks_min;
+
     let is_version = VERSIONS.iter().any(|word| id.to_ascii_lowercase().contains(word));
     if has_form && is_random && !is_version { name } else { title }
 }
 
+/// Whether an addition to a title leaves the recording the same.
 fn is_neutral(addition: &str) -> bool {
     let words = || addition.split([' ', '/', ',']).filter(|word| !word.is_empty());
-    let mut telling = words().filter(|word| !GENERIC.contains(word)).peekable();
+    if words().any(|word| VERSIONS.contains(&word)) {
+        return false;
+    }
+
+    let mut specific = words().filter(|word| !GENERIC.contains(word)).peekable();
     let is_publication =
-        telling.peek().is_some() && telling.all(|word| PUBLICATION.contains(&word));
-    (is_publication
+        specific.peek().is_some() && specific.all(|word| PUBLICATION.contains(&word));
+    is_publication
         || addition.contains("remaster")
-        || NEUTRAL.iter().any(|it| addition.starts_with(it)))
-        && !words().any(|word| VERSIONS.contains(&word))
+        || NEUTRAL.iter().any(|start| addition.starts_with(start))
 }
 
 fn before_guests(text: &str) -> &str {
-    FEATURING.iter().fold(text, |text, word| text.split_once(word).map_or(text, |it| it.0))
+    FEATURING
+        .iter()
+        .fold(text, |text, word| text.split_once(word).map_or(text, |(before, _)| before))
 }
 
-/// Who a song is by.
+/// The artists of a song, as keys.
 #[derive(Clone, Default)]
 pub(super) struct Artists {
     /// The credit without guests, as one name.
     pub whole: String,
-    /// The names in that, in order.
+    /// The names in `whole`, in order.
     main: Vec<String>,
     /// The first name, if a slash follows it that may or may not separate two artists.
     before_slash: Option<String>,
-    /// With guests, and with names that contain a comma or an ampersand.
+    /// All names, including guests and names that contain a comma or an ampersand.
     pub all: BTreeSet<String>,
 }
 
@@ -159,19 +179,25 @@ impl Artists {
                 .split(separators)
                 .flat_map(split_at_slashes)
                 .map(artist_key)
-                .filter(|it| !it.is_empty() && it != "the")
+                .filter(|name| !name.is_empty() && name != "the")
                 .collect()
         };
-        let (main, separators) = (before_guests(&credit), [';', ',', '&']);
+
+        let main = before_guests(&credit);
+        let separators = [';', ',', '&'];
         let whole = artist_key(main);
+        // A comma or an ampersand may be part of a name, so the credit is split with and without
+        // them.
         let all = (1..=separators.len()).flat_map(|count| names(&credit, &separators[..count]));
         let all = all.chain([whole.clone()]).filter(|name| !name.is_empty()).collect();
-        let before_slash =
-            main.split_once('/').filter(|_| may_be_list(main)).map(|it| artist_key(it.0));
+        let before_slash = match main.split_once('/') {
+            Some((first, _)) if may_be_list(main) => Some(artist_key(first)),
+            _ => None,
+        };
         Self { whole, main: names(main, &separators), before_slash, all }
     }
 
-    /// One of these keys may be the artist's.
+    /// An unknown artist, who may have any of these keys.
     pub fn any_of(keys: impl Iterator<Item = String>) -> Self {
         let with_short = |key: String| [key.strip_prefix("the").map(str::to_owned), Some(key)];
         Self { all: keys.flat_map(with_short).flatten().collect(), ..Self::default() }
@@ -183,11 +209,12 @@ impl Artists {
         let is_within = |one: &Self, other: &Self| {
             !one.main.is_empty()
                 && (other.all.contains(&one.whole)
-                    || one.main.iter().all(|it| other.all.contains(it)))
+                    || one.main.iter().all(|name| other.all.contains(name)))
         };
         is_within(self, other) || is_within(other, self)
     }
 
+    /// Whether both credits have the same first artist.
     pub fn have_lead_of(&self, other: &Self) -> bool {
         other.main.first().is_some_and(|lead| match self.main.first() {
             Some(own) => {
@@ -205,9 +232,10 @@ impl Artists {
 fn split_at_slashes(credit: &str) -> impl Iterator<Item = &str> {
     let is_list =
         may_be_list(credit) && credit.trim().contains(' ') && !credit.contains([',', '&']);
-    credit.split(move |it: char| is_list && it == '/')
+    credit.split(move |letter: char| is_list && letter == '/')
 }
 
+/// Whether every part between slashes is long enough to be a name.
 fn may_be_list(credit: &str) -> bool {
     let is_name = |part: &str| part.trim().chars().count() >= NAME_LETTERS_MIN;
     credit.split('/').all(is_name)
@@ -255,7 +283,8 @@ mod tests {
             ("Kit & AC/DC", "DC", false, false),
             ("Kit & AC/DC", "AC/DC", true, false),
         ] {
-            let (a, b) = (Artists::of(one), Artists::of(other));
+            let a = Artists::of(one);
+            let b = Artists::of(other);
             assert_eq!([a.agree_with(&b), b.agree_with(&a)], [agree; 2], "{one}, {other}");
             assert_eq!([a.have_lead_of(&b), b.have_lead_of(&a)], [have_lead; 2], "{one}, {other}");
         }

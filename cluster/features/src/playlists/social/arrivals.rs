@@ -25,34 +25,40 @@ pub(super) fn items(reader: &Reader, inbox: &StoredInbox, now_unix: i64) -> Vec<
     let mut days = BTreeMap::<i64, BTreeMap<ItemId, Arrival<'_>>>::new();
     for (mark, marked) in reader.state.playlists().marks_of(&reader.user) {
         if let Mark::Group(artist @ Group { kind: GroupKind::Artist, .. }) = mark {
-            for new in new_songs(reader, *artist, marked.added_unix.max(now_unix - INBOX_SECS)) {
+            let since_unix = marked.added_unix.max(now_unix - INBOX_SECS);
+            for new in new_songs(reader, *artist, since_unix) {
                 days.entry(new.item.added_unix / DAY_SECS).or_default().insert(new.item.id, new);
             }
         }
     }
+
     let items = days.into_iter().filter_map(|(day, songs)| {
         let id = format!("arrivals-{day}");
         let dismissed = inbox.dismissed_up_to(&id);
-        let left = songs.into_values().rev().filter(|it| u64::from(it.item.id.0) > dismissed);
+        let left = songs.into_values().rev().filter(|song| u64::from(song.item.id.0) > dismissed);
         let item = summary(reader, &left.collect::<Vec<_>>())?;
         Some(InboxItem { id, unread: item.serial > u64::from(inbox.read_item), ..item })
     });
     items.collect()
 }
 
-/// A rescan or a move keeps an item's date. A second file of a known song is a new item, so songs
-/// are also compared by their tags.
+/// The songs of an artist that were added after a time. A rescan or a move keeps an item's date. A
+/// second file of a known song is a new item, so songs are also compared by their tags.
 fn new_songs(reader: &Reader, artist: Group, after_unix: i64) -> Vec<Arrival<'_>> {
-    let (library, mut found) = (reader.state.library(), Vec::new());
+    let library = reader.state.library();
     let artist = library.resolve(artist);
     let is_recent =
         |item: &Item| item.added_unix > after_unix && reader.viewer.sees(item) && is_listed(item);
     if !library.items_in(artist).any(|item| is_recent(item)) {
-        return found;
+        return Vec::new();
     }
+
+    let mut found = Vec::new();
     let mut known = BTreeSet::new();
     for item in library.items_in(artist) {
-        if !reader.viewer.sees(item) && !library.source_of(item).is_some_and(|it| it.is_forgotten) {
+        if !reader.viewer.sees(item)
+            && !library.source_of(item).is_some_and(|source| source.is_forgotten)
+        {
             continue;
         }
         let details = item.details();
@@ -65,28 +71,39 @@ fn new_songs(reader: &Reader, artist: Group, after_unix: i64) -> Vec<Arrival<'_>
     found
 }
 
+/// A link to an artist, with the name that a song credits.
 fn credited(details: &ItemDetails, artist: Group) -> Link {
-    let credit =
-        details.artists.iter().chain(&details.album_artists).find(|it| it.key == artist.key);
-    Link { id: artist.to_string(), name: credit.map(|it| it.name.clone()).unwrap_or_default() }
+    let credit = details
+        .artists
+        .iter()
+        .chain(&details.album_artists)
+        .find(|credit| credit.key == artist.key);
+    Link {
+        id: artist.to_string(),
+        name: credit.map(|credit| credit.name.clone()).unwrap_or_default(),
+    }
 }
 
-/// `songs` has the newest first.
+/// The inbox item for one day's songs, if there are any. `songs` has the newest first.
 fn summary(reader: &Reader, songs: &[Arrival<'_>]) -> Option<InboxItem> {
     let newest = songs.first()?.item;
-    let (mut albums, mut artists) = (BTreeSet::new(), BTreeSet::new());
+
+    // Each album and each artist is shown once.
+    let mut albums = BTreeSet::new();
+    let mut artists = BTreeSet::new();
     let releases: Vec<_> =
-        songs.iter().filter(|it| it.album.is_none_or(|album| albums.insert(album))).collect();
-    let from: Vec<_> = songs.iter().filter(|it| artists.insert(it.artist.id.clone())).collect();
-    let shown = releases.iter().take(ROWS_MAX).filter_map(|it| match it.album {
+        songs.iter().filter(|song| song.album.is_none_or(|album| albums.insert(album))).collect();
+    let from: Vec<_> = songs.iter().filter(|song| artists.insert(song.artist.id.clone())).collect();
+    let shown = releases.iter().take(ROWS_MAX).filter_map(|song| match song.album {
         Some(album) => group_row(&reader.state, &reader.viewer, album),
-        None => Some(rows::song(&reader.state, it.item)),
+        None => Some(rows::song(&reader.state, song.item)),
     });
+
     Some(InboxItem {
         kind: "arrivals".to_owned(),
         serial: newest.id.0.into(),
         at_unix: newest.added_unix,
-        from: from.iter().take(ARTISTS_MAX).map(|it| it.artist.clone()).collect(),
+        from: from.iter().take(ARTISTS_MAX).map(|song| song.artist.clone()).collect(),
         from_total: from.len() as u32,
         rows: shown.collect(),
         rows_total: releases.len() as u32,

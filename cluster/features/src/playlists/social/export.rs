@@ -10,17 +10,24 @@ use super::link;
 use crate::library::catalog::SmartLists;
 use crate::playlists::reader::Reader;
 
-/// All that is stored, also what the inbox no longer shows. `name` counts only without a login.
+/// Exports all that is stored, including what the inbox no longer shows. `name` counts only without
+/// a login.
 pub fn export(state: Shard, smart: &SmartLists, who: &Requester, name: &str) -> Value {
     let reader = &Reader::new(state, smart, who, name);
-    let (lists, caller) = (reader.state.playlists(), reader.user.to_string());
+    let lists = reader.state.playlists();
+    let caller = reader.user.to_string();
     let own = lists.inbox(&reader.user);
-    let (mut invitations, mut edits) = (Vec::new(), Vec::new());
+
+    let mut invitations = Vec::new();
     for inbox in lists.inboxes() {
-        let all =
-            inbox.invitations.iter().filter(|it| inbox.person == caller || it.sender == caller);
-        invitations.extend(all.map(|it| invitation(reader, it, &inbox.person)));
+        let all = inbox
+            .invitations
+            .iter()
+            .filter(|stored| inbox.person == caller || stored.sender == caller);
+        invitations.extend(all.map(|stored| invitation(reader, stored, &inbox.person)));
     }
+
+    let mut edits = Vec::new();
     for list in lists.iter() {
         for run in lists.edit_runs(list.id).iter().filter(|run| run.person == caller) {
             edits.push(json!({
@@ -29,22 +36,25 @@ pub fn export(state: Shard, smart: &SmartLists, who: &Requester, name: &str) -> 
             }));
         }
     }
+
     let followers = lists.followers(Mark::Person(reader.user.clone()));
     let followers: Vec<_> = followers.map(|user| link(reader, &user.to_string())).collect();
     let blocked: Vec<_> = own.blocked.iter().map(|id| link(reader, id)).collect();
     let dismissed: Vec<_> =
-        own.dismissed.iter().map(|it| json!({"id": it.id, "serial": it.serial})).collect();
+        own.dismissed.iter().map(|item| json!({"id": item.id, "serial": item.serial})).collect();
     json!({
         "followers": followers, "blocked": blocked, "invitations": invitations, "edits": edits,
         "dismissed": dismissed, "read": {"revision": own.read_revision, "item": own.read_item},
     })
 }
 
-fn invitation(reader: &Reader, it: &StoredInvitation, to: &str) -> Value {
-    // A code or an id may be enough to get in, so a withdrawn one is for its sender only.
-    let target = Some(&it.target).filter(|_| !it.withdrawn || it.sender == reader.user.to_string());
+fn invitation(reader: &Reader, stored: &StoredInvitation, to: &str) -> Value {
+    // A code or an id may be enough to get in, so only the sender sees a withdrawn one.
+    let shows_target = !stored.withdrawn || stored.sender == reader.user.to_string();
+    let target = shows_target.then_some(&stored.target);
     json!({
-        "id": it.id(), "from": link(reader, &it.sender), "to": link(reader, to), "target": target,
-        "role": it.role, "sent_unix": it.sent_unix, "withdrawn": it.withdrawn,
+        "id": stored.id(), "from": link(reader, &stored.sender), "to": link(reader, to),
+        "target": target, "role": stored.role, "sent_unix": stored.sent_unix,
+        "withdrawn": stored.withdrawn,
     })
 }

@@ -12,6 +12,15 @@ use crate::playlists::reader::{PAGE_MAX, Reader, page_size};
 
 const WORDS_BYTES_MAX: usize = 200;
 
+/// A person who matches a search. The fields are in the order of sorting, so followed people come
+/// first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Found {
+    is_unfollowed: bool,
+    folded_name: String,
+    user: User,
+}
+
 pub(super) fn find(
     reader: &Reader,
     asked: wire::FindPeopleRequest,
@@ -21,22 +30,28 @@ pub(super) fn find(
         let message = format!("a search for people may have {WORDS_BYTES_MAX} bytes; shorten it");
         return Err(ApiError::Invalid(message));
     }
-    let (state, words) = (&reader.state, names::fold(&asked.words));
-    let target = (!asked.target.is_empty()).then(|| super::target(&asked.target)).transpose()?;
-    let mut found: Vec<_> = listed(reader, &asked)?
-        .into_iter()
-        .map(|user| {
-            (!follows(reader, &reader.user, &user), names::fold(state.name_of(&user)), user)
-        })
-        .filter(|(_, name, _)| name.contains(&words))
-        .collect();
+    let state = &reader.state;
+    let words = names::fold(&asked.words);
+    let target = if asked.target.is_empty() { None } else { Some(super::target(&asked.target)?) };
+
+    let mut found = Vec::new();
+    for user in listed(reader, &asked)? {
+        let folded_name = names::fold(state.name_of(&user));
+        if folded_name.contains(&words) {
+            let is_unfollowed = !follows(reader, &reader.user, &user);
+            found.push(Found { is_unfollowed, folded_name, user });
+        }
+    }
     found.sort();
+
     let caller = reader.user.to_string();
     let page = found.iter().skip(asked.offset as usize).take(page_size(asked.limit));
-    let people = page.map(|(_, _, user)| {
-        let invited = state.playlists().inbox(user).invitations.iter().any(|it| {
-            (&it.sender, Some(&it.target), it.granted) == (&caller, target.as_ref(), false)
-                && state.playlists().is_invitation_open(state.view(), user, it, now_unix)
+    let people = page.map(|Found { user, .. }| {
+        let invited = state.playlists().inbox(user).invitations.iter().any(|invitation| {
+            invitation.sender == caller
+                && Some(&invitation.target) == target.as_ref()
+                && !invitation.granted
+                && state.playlists().is_invitation_open(state.view(), user, invitation, now_unix)
         });
         wire::PersonCard { invited, ..card(reader, user) }
     });
@@ -44,11 +59,14 @@ pub(super) fn find(
 }
 
 pub(super) fn profile(reader: &Reader, person: &str) -> Result<wire::PersonProfile, ApiError> {
-    let (state, user) = (&reader.state, account(reader, person)?);
+    let state = &reader.state;
+    let user = account(reader, person)?;
+
     let mut lists = state.playlists().of(&user);
     lists.retain(|list| list.owner == user && list.visibility == Visibility::Public);
     lists.sort_by_key(|list| Reverse(list.revision));
     let shown = lists.iter().take(PAGE_MAX).map(|list| reader.playlist_row(list));
+
     Ok(wire::PersonProfile {
         person: Some(card(reader, &user)),
         followers: state.playlists().followers(Mark::Person(user.clone())).count() as u32,
@@ -58,12 +76,18 @@ pub(super) fn profile(reader: &Reader, person: &str) -> Result<wire::PersonProfi
     })
 }
 
+/// The people among whom a request searches.
 fn listed(reader: &Reader, asked: &wire::FindPeopleRequest) -> Result<Vec<User>, ApiError> {
-    let (lists, person) = (reader.state.playlists(), account(reader, &asked.person)?);
+    let lists = reader.state.playlists();
+    let person = account(reader, &asked.person)?;
     match asked.list.as_str() {
         "" => {
-            let accounts = reader.state.people().iter().filter(|it| it.kind != Kind::Guest);
-            Ok(accounts.map(|it| User::Person(it.id)).filter(|it| *it != reader.user).collect())
+            let accounts =
+                reader.state.people().iter().filter(|account| account.kind != Kind::Guest);
+            Ok(accounts
+                .map(|account| User::Person(account.id))
+                .filter(|user| *user != reader.user)
+                .collect())
         }
         "followers" => Ok(lists.followers(Mark::Person(person)).cloned().collect()),
         "following" => Ok(following(reader, &person)),
@@ -74,18 +98,21 @@ fn listed(reader: &Reader, asked: &wire::FindPeopleRequest) -> Result<Vec<User>,
     }
 }
 
+/// The account with this id or name, or the caller's if `text` is empty.
 fn account(reader: &Reader, text: &str) -> Result<User, ApiError> {
     let user = if text.is_empty() { reader.user.clone() } else { reader.person(text)? };
     let person = user.id().and_then(|id| reader.state.people().get(id));
-    person.filter(|it| it.kind != Kind::Guest).ok_or(Denial::PersonUnknown)?;
+    person.filter(|person| person.kind != Kind::Guest).ok_or(Denial::PersonUnknown)?;
     Ok(user)
 }
 
 fn following(reader: &Reader, user: &User) -> Vec<User> {
     let marks = reader.state.playlists().marks_of(user);
-    marks
-        .filter_map(|(mark, _)| if let Mark::Person(it) = mark { Some(it.clone()) } else { None })
-        .collect()
+    let people = marks.filter_map(|(mark, _)| match mark {
+        Mark::Person(followed) => Some(followed.clone()),
+        _ => None,
+    });
+    people.collect()
 }
 
 fn follows(reader: &Reader, follower: &User, other: &User) -> bool {

@@ -14,7 +14,7 @@ use crate::library::rows;
 use crate::playlists::reader::{Reader, page_size};
 
 const PERIOD_SECS: i64 = 30 * 24 * 3600;
-/// Albums are ranked by so many top songs, since each song's tags must be decoded.
+/// Albums are ranked by only this many top songs, since each song's tags must be decoded.
 const SONGS_FOR_ALBUMS: usize = 2_000;
 
 #[derive(Default)]
@@ -24,9 +24,11 @@ struct Tally {
 }
 
 pub(super) fn rank(reader: &Reader, limit: u32, now_unix: i64) -> wire::PopularMusic {
-    let (state, limit) = (&reader.state, page_size(limit));
+    let state = &reader.state;
+    let limit = page_size(limit);
     let songs = ranked(count_songs(reader, now_unix - PERIOD_SECS));
     let songs = songs.iter().filter_map(|(id, tally)| Some((state.library().item(*id)?, tally)));
+
     let mut albums = BTreeMap::<Group, Tally>::new();
     for (item, tally) in songs.clone().take(SONGS_FOR_ALBUMS) {
         if let Some(album) = item.details().album_group() {
@@ -36,6 +38,7 @@ pub(super) fn rank(reader: &Reader, limit: u32, now_unix: i64) -> wire::PopularM
         }
     }
     let albums = ranked(albums).into_iter().take(limit);
+
     let caller = reader.user.id().and_then(|id| state.people().get(id));
     wire::PopularMusic {
         songs: songs.take(limit).map(|(item, _)| rows::song(state, item)).collect(),
@@ -49,10 +52,14 @@ fn shares(reader: &Reader, person: &Person) -> bool {
     privacy.history && privacy.listening_now
 }
 
-/// The encodings of a song count as one.
+/// Tallies the shared plays since a time. The encodings of a song count as one.
 fn count_songs(reader: &Reader, from_unix: i64) -> BTreeMap<ItemId, Tally> {
-    let (state, library) = (&reader.state, reader.state.library());
-    let (mut songs, mut shown) = (BTreeMap::<ItemId, Tally>::new(), BTreeMap::new());
+    let state = &reader.state;
+    let library = state.library();
+    let mut songs = BTreeMap::<ItemId, Tally>::new();
+    // The encoding that stands for each song.
+    let mut shown = BTreeMap::new();
+
     for person in state.people().iter().filter(|person| shares(reader, person)) {
         let rooms = state.plays().of(&person.author);
         let plays = rooms.into_iter().flat_map(|(_, history)| history.iter());
@@ -69,7 +76,8 @@ fn count_songs(reader: &Reader, from_unix: i64) -> BTreeMap<ItemId, Tally> {
     songs
 }
 
-/// Listeners come first, so one person's song on repeat does not pass what two people heard.
+/// Sorts by listeners first, so that one person's song on repeat does not outrank one that two
+/// people heard.
 fn ranked<Key>(tallies: BTreeMap<Key, Tally>) -> Vec<(Key, Tally)> {
     let mut all = Vec::from_iter(tallies);
     all.sort_by_key(|(_, tally)| Reverse((tally.listeners.len(), tally.plays)));
