@@ -29,8 +29,12 @@ const PAGE_SONGS: usize = 500;
 const TEXT_BYTES_MAX: usize = 64;
 
 type Reply<T> = Result<Response<T>, Status>;
-/// A title and its songs.
-type Contents<'a> = (String, Vec<&'a Arc<Item>>);
+
+/// What a download holds.
+struct Contents<'a> {
+    title: String,
+    items: Vec<&'a Arc<Item>>,
+}
 
 pub struct OfflineService {
     pub changes: Changes,
@@ -40,17 +44,21 @@ pub struct OfflineService {
 #[tonic::async_trait]
 impl Offline for OfflineService {
     async fn list(&self, request: Request<wire::DownloadRequest>) -> Reply<wire::DownloadPage> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
         // A device deletes what the answer lacks, so it never comes from a node that is behind.
         let state = self.changes.current().await?;
         expect_member(&who)?;
-        let (user, viewer) = (User::of(&author(&who, &asked.user)?), viewer(&state, &who, "")?);
+
+        let user = User::of(&author(&who, &asked.user)?);
+        let viewer = viewer(&state, &who, "")?;
         let smart = self.smart.clone();
-        let page = move || match Selection::parse(&asked.id) {
+        let make_page = move || match Selection::parse(&asked.id) {
             Some(Selection::Track(id)) => Ok(track_page(&state, &viewer, &who, id, asked.offset)?),
             _ => page(&smart, &state, &viewer, &user, &asked),
         };
-        Ok(Response::new(self.changes.compute(page).await??))
+        let page = self.changes.compute(make_page).await??;
+        Ok(Response::new(page))
     }
 
     async fn record(&self, request: Request<wire::PlayBatch>) -> Reply<wire::PlayBatchReply> {
@@ -61,7 +69,9 @@ impl Offline for OfflineService {
         if number == 0 {
             return Err(ApiError::Invalid("number the batches from 1".into()).into());
         }
-        let (person, caller) = (author(&who, &user)?, self.changes.caller(&who, &user, "")?);
+
+        let person = author(&who, &user)?;
+        let caller = self.changes.caller(&who, &user, "")?;
         let report =
             ReportPlays { sender: short_hash(sender.as_bytes()), number, plays, now_unix: 0 };
         let recorded = commit(&self.changes, caller, &person, report).await?;
@@ -74,6 +84,7 @@ impl Offline for OfflineService {
             let caller = self.changes.caller(&who, "", "")?;
             self.changes.commit(operation(Some(caller), Kind::SetLease(secs))).await?;
         }
+
         let lease_secs = self.changes.current().await?.plays().lease_secs();
         expect_member(&who)?;
         Ok(Response::new(wire::LeaseReply { lease_secs }))
@@ -95,19 +106,23 @@ pub async fn scrobble(
     Ok(())
 }
 
+/// Commits a report unless the person has turned their history off. Returns how many plays were
+/// recorded.
 async fn commit(
     changes: &Changes,
     caller: Caller,
     person: &Author,
     mut report: ReportPlays,
 ) -> Result<u32, ApiError> {
-    // With the history off, not even the log may hold it.
+    // With the history off, not even the log may hold the plays.
     if !changes.current().await?.plays().privacy(person).history {
         return Ok(0);
     }
+
     report.plays.retain(|play| play.id.len() <= TEXT_BYTES_MAX);
     report.now_unix = changes.people.now_unix();
-    Ok(changes.commit(operation(Some(caller), Kind::Report(report))).await?.decode::<Count>().0)
+    let answer = changes.commit(operation(Some(caller), Kind::Report(report))).await?;
+    Ok(answer.decode::<Count>().0)
 }
 
 /// Refuses a guest, and a device that was logged out.
@@ -123,7 +138,8 @@ fn page(
     asked: &wire::DownloadRequest,
 ) -> Result<wire::DownloadPage, ApiError> {
     check_text("an id", TEXT_BYTES_MAX, &asked.id)?;
-    let (title, items) = contents(smart, state, viewer, user, &asked.id)?;
+    let Contents { title, items } = contents(smart, state, viewer, user, &asked.id)?;
+
     let ids: Vec<u8> = items.iter().flat_map(|item| item.id.0.to_le_bytes()).collect();
     let songs = items.iter().skip(asked.offset as usize).take(PAGE_SONGS).map(|item| {
         wire::DownloadSong { song: Some(rows::song(state, item)), version: version(item) }
@@ -132,7 +148,8 @@ fn page(
     Ok(wire::DownloadPage { title, songs: songs.collect(), total: items.len() as u32, revision })
 }
 
-/// A song by the hash of its file, as a search names an upload that is not in the library.
+/// The page of one song that is named by the hash of its file, as a search names an upload that is
+/// not in the library.
 fn track_page(
     state: &Shard,
     viewer: &Viewer,
@@ -143,18 +160,28 @@ fn track_page(
     let items = || state.library().items_of(id);
     // Hearing a restricted song of the library in a room gives no right to download it.
     let is_upload = items().all(|item| item.is_hidden && item.source.is_none());
-    let upload = state.track(&id).filter(|_| is_upload && who.may_hear(id));
+    let upload = match state.track(&id) {
+        Some(track) if is_upload && who.may_hear(id) => Some(track),
+        _ => None,
+    };
     let (song, version) = match (items().find(|item| state.may_use(viewer, item)), upload) {
         (Some(item), _) => (rows::song(state, item), version(item)),
         (None, Some(track)) => (rows::track(id, track), id.to_string()),
         (None, None) => return Err(Rejection::item_unknown(&"such song")),
     };
-    let (title, revision) = (song.title.clone(), song.id.clone());
-    let songs =
-        Vec::from_iter((offset == 0).then_some(wire::DownloadSong { song: Some(song), version }));
+
+    let title = song.title.clone();
+    let revision = song.id.clone();
+    let songs = if offset == 0 {
+        vec![wire::DownloadSong { song: Some(song), version }]
+    } else {
+        Vec::new()
+    };
     Ok(wire::DownloadPage { title, songs, total: 1, revision })
 }
 
+/// Resolves the id of a download: the caller's likes, a playlist, a song, an album, an artist or a
+/// genre.
 fn contents<'a>(
     smart: &SmartLists,
     state: &'a Shard,
@@ -165,30 +192,17 @@ fn contents<'a>(
     match Selection::parse(id) {
         None if id == LIKES => Ok(match state.playlists().likes_of(user) {
             Some(list) => listed(state, viewer, list),
-            None => ("Liked songs".to_owned(), Vec::new()),
+            None => Contents { title: "Liked songs".to_owned(), items: Vec::new() },
         }),
         Some(Selection::Playlist(id)) => {
-            let list = smart.filled(
-                state,
-                viewer,
-                state.playlists().playlist_for(state.view(), user, id)?,
-            );
-            Ok(listed(state, viewer, &list))
+            let list = state.playlists().playlist_for(state.view(), user, id)?;
+            Ok(listed(state, viewer, &smart.filled(state, viewer, list)))
         }
         Some(Selection::Song(id)) => {
-            state.item_for(viewer, id).map(|item| (item.details().title, vec![item]))
+            let item = state.item_for(viewer, id)?;
+            Ok(Contents { title: item.details().title, items: vec![item] })
         }
-        Some(Selection::Group(group)) => {
-            let present = state.members_to_play(viewer, Selection::Group(group), false);
-            let mut items: Vec<_> = present.into_iter().map(|member| member.item).collect();
-            let seen = state.library().items_in(group).filter(|item| viewer.sees(item));
-            items.extend(seen.filter(|item| state.state_of(item) == ItemState::Missing));
-            let first = items.first().ok_or_else(|| {
-                let reason = state.restriction_in(viewer, Selection::Group(group));
-                reason.unwrap_or_else(|| Rejection::item_unknown(&id))
-            })?;
-            Ok((title_of(state.library().resolve(group), first.details()), items))
-        }
+        Some(Selection::Group(group)) => group_contents(state, viewer, group, id),
         Some(Selection::Mix(_)) => Err(Rejection::other(
             ErrorCode::ItemUnknown,
             format!(
@@ -199,11 +213,34 @@ fn contents<'a>(
     }
 }
 
-fn listed<'a>(state: &'a Shard, viewer: &Viewer, list: &Playlist) -> Contents<'a> {
-    let items = list.entries.iter().filter_map(|entry| state.item_for(viewer, entry.item).ok());
-    (list.name.clone(), items.collect())
+/// The songs of an album, an artist or a genre, followed by those whose files are missing. `id` is
+/// the group's id as the caller gave it.
+fn group_contents<'a>(
+    state: &'a Shard,
+    viewer: &Viewer,
+    group: Group,
+    id: &str,
+) -> Result<Contents<'a>, Rejection> {
+    let present = state.members_to_play(viewer, Selection::Group(group), false);
+    let mut items: Vec<_> = present.into_iter().map(|member| member.item).collect();
+    let seen = state.library().items_in(group).filter(|item| viewer.sees(item));
+    items.extend(seen.filter(|item| state.state_of(item) == ItemState::Missing));
+
+    let first = items.first().ok_or_else(|| {
+        let reason = state.restriction_in(viewer, Selection::Group(group));
+        reason.unwrap_or_else(|| Rejection::item_unknown(&id))
+    })?;
+    let title = title_of(state.library().resolve(group), first.details());
+    Ok(Contents { title, items })
 }
 
+/// The songs of a playlist, without those that the viewer may not use.
+fn listed<'a>(state: &'a Shard, viewer: &Viewer, list: &Playlist) -> Contents<'a> {
+    let items = list.entries.iter().filter_map(|entry| state.item_for(viewer, entry.item).ok());
+    Contents { title: list.name.clone(), items: items.collect() }
+}
+
+/// The name of a group, as one of its songs has it.
 fn title_of(group: Group, song: ItemDetails) -> String {
     let credits = match group.kind {
         GroupKind::Album => return song.album,
@@ -214,6 +251,7 @@ fn title_of(group: Group, song: ItemDetails) -> String {
     credit.map(|credit| credit.name).unwrap_or_default()
 }
 
+/// A text that changes when the song's sound does.
 fn version(item: &Item) -> String {
     match item.details().file {
         Some(file) => {

@@ -30,7 +30,7 @@ use reader::Reader;
 use uploads::UploadTags;
 
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(3);
-/// Queries that run at once. One may look at every play.
+/// How many queries may run at once. Each may look at every play.
 const QUERIES_MAX: usize = 2;
 
 type Reply<T> = Result<Response<T>, Status>;
@@ -46,28 +46,35 @@ impl PlaysService {
         Self { changes, queries: Semaphore::new(QUERIES_MAX), uploads: UploadTags::new(blobs) }
     }
 
+    /// Answers a query as its caller. `user` picks the name of a caller without a login from the
+    /// request.
     async fn query<Asked: Send + 'static, T: Send + 'static>(
         &self,
         request: Request<Asked>,
         user: fn(&Asked) -> &str,
         answer: impl FnOnce(&Reader, &Asked) -> Result<T, ApiError> + Send + 'static,
     ) -> Reply<T> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
-        let (user, state) = (author(&who, user(&asked))?, self.changes.read().await);
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let user = author(&who, user(&asked))?;
+        let state = self.changes.read().await;
         let operates = who.operates(&state);
         let reader =
             Reader { viewer: state.viewer(user.id(), operates, None), state, user, operates };
-        let _turn = self.queries.acquire().await;
-        Ok(Response::new(self.changes.compute(move || answer(&reader, &asked)).await??))
+
+        let _permit = self.queries.acquire().await;
+        let reply = self.changes.compute(move || answer(&reader, &asked)).await??;
+        Ok(Response::new(reply))
     }
 
-    /// A batch costs the leader one operation of a group commit, and no read.
+    /// Records a batch of plays. It costs the leader one operation of a group commit, and no read.
     async fn commit(
         &self,
         who: Requester,
         asked: wire::RecordPlaysRequest,
     ) -> Result<(), ApiError> {
-        let (changes, wire::RecordPlaysRequest { room, mut spans, user }) = (&self.changes, asked);
+        let changes = &self.changes;
+        let wire::RecordPlaysRequest { room, mut spans, user } = asked;
         let mut person = author(&who, &user)?;
         let mut caller = changes.caller(&who, &user, "")?;
         let code = who.room(&room)?;
@@ -78,14 +85,18 @@ impl PlaysService {
             }
             None => who.expect_enter(&code).await?,
         }
+
         let is_kept = |state: &Shard| {
             state.level() >= FeatureLevel::LIBRARY && state.plays().privacy(&person).history
         };
-        // With the history off, not even the log may hold it.
+        // With the history off, not even the log may hold the plays. This node may be behind, so it
+        // catches up before it drops them.
         if !changes.group.read(is_kept) && !is_kept(&changes.current().await?) {
             return Ok(());
         }
+
         for span in &spans {
+            // Text that is not hex becomes an empty id, which is refused.
             let track = TrackId::from_wire(&hex::decode(&span.track).unwrap_or_default())?;
             let commit = |tags| self.propose(operation(None, Kind::Describe(tags)));
             if who.may_hear(track)
@@ -94,6 +105,7 @@ impl PlaysService {
                 tracing::debug!(%error, "could not store the tags of an upload");
             }
         }
+
         let room = code.to_string();
         let record = Kind::Record(RecordPlays { room, spans, now_unix: changes.people.now_unix() });
         self.propose(operation(Some(caller), record)).await
@@ -131,14 +143,17 @@ impl Plays for PlaysService {
         &self,
         request: Request<wire::PrivacyRequest>,
     ) -> Reply<wire::PrivacySettings> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
         let person = author(&who, &asked.user)?;
         if asked.history.or(asked.listening_now).is_some() {
             let caller = self.changes.caller(&who, &asked.user, "")?;
             let change = Kind::Privacy(wire::PrivacyRequest { user: String::new(), ..asked });
             self.changes.commit(operation(Some(caller), change)).await?;
         }
-        Ok(Response::new(self.changes.read().await.plays().privacy(&person)))
+
+        let state = self.changes.read().await;
+        Ok(Response::new(state.plays().privacy(&person)))
     }
 
     async fn listening_now(

@@ -43,28 +43,40 @@ pub struct ResumeEntries(pub Changes);
 #[tonic::async_trait]
 impl Podcasts for PodcastsService {
     async fn list(&self, request: Request<wire::ListEpisodesRequest>) -> Reply<wire::EpisodeList> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+
         // Every player asks this for every song, and the answer for music must cost no round trip.
         if let Some(Selection::Track(track)) = Selection::parse(&asked.id) {
             let is_music = |state: &Shard| {
                 state.track(&track).is_some()
-                    && !state.library().items_of(track).any(|it| state.library().is_spoken(it.id))
+                    && !state
+                        .library()
+                        .items_of(track)
+                        .any(|item| state.library().is_spoken(item.id))
             };
             if self.changes.group.read(is_music) || who.expect_hear(track).await.is_err() {
                 return Ok(Response::new(wire::EpisodeList::default()));
             }
         }
-        let reader = reader(self.changes.read().await, &who, &asked.user)?;
-        Ok(Response::new(self.changes.compute(move || reader.list(&asked)).await??))
+
+        let state = self.changes.read().await;
+        let reader = reader(state, &who, &asked.user)?;
+        let list = self.changes.compute(move || reader.list(&asked)).await??;
+        Ok(Response::new(list))
     }
 
     async fn set_position(
         &self,
         request: Request<wire::SetPositionRequest>,
     ) -> Reply<wire::SetPositionReply> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
-        let (changes, person) = (&self.changes, author(&who, &asked.user)?);
-        let (caller, state) = (changes.caller(&who, &asked.user, "")?, changes.current().await?);
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+        let changes = &self.changes;
+        let person = author(&who, &asked.user)?;
+        let caller = changes.caller(&who, &asked.user, "")?;
+        let state = changes.current().await?;
+
         let item = match Selection::parse(&asked.id) {
             Some(Selection::Song(id)) => Some(id),
             Some(Selection::Track(track)) if who.may_hear(track) => {
@@ -72,8 +84,10 @@ impl Podcasts for PodcastsService {
             }
             _ => None,
         };
+        let item = item.ok_or_else(|| ApiError::from(Rejection::item_unknown(&"such episode")))?;
+
         let set = log::SetPosition {
-            item: item.ok_or_else(|| ApiError::from(Rejection::item_unknown(&"such episode")))?.0,
+            item: item.0,
             position_ms: asked.position_ms,
             comment: None,
             clear: asked.clear,
@@ -87,7 +101,9 @@ impl Podcasts for PodcastsService {
         &self,
         request: Request<wire::ChangeEpisodesRequest>,
     ) -> Reply<wire::ChangeEpisodesReply> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
+
         let mut reply = wire::ChangeEpisodesReply::default();
         match asked.keep {
             Some(new) if asked.remove.is_empty() => {
@@ -105,20 +121,26 @@ impl Podcasts for PodcastsService {
 }
 
 impl PodcastsService {
+    /// Makes an uploaded track one of the caller's episodes.
     async fn keep(
         &self,
         who: &Requester,
         user: &str,
         mut new: wire::NewEpisode,
     ) -> Result<wire::Episode, ApiError> {
-        let (changes, owner) = (&self.changes, author(who, user)?);
+        let changes = &self.changes;
+        let owner = author(who, user)?;
+        // Text that is not hex becomes an empty id, which is refused.
         let id = TrackId::from_wire(&hex::decode(&new.track).unwrap_or_default())?;
-        let (caller, state) = (changes.caller(who, user, "")?, changes.current().await?);
+        let caller = changes.caller(who, user, "")?;
+        let state = changes.current().await?;
         who.expect_hear(id).await?;
+
         // Older nodes would drop the field, and their state would differ.
         if state.level() < jam_proto::level::FeatureLevel::HOUSEHOLD {
             new.subscribed_on.clear();
         }
+
         let track = state.track(&id).cloned().ok_or(Denial::TrackGone)?;
         let absent = || {
             ApiError::Unavailable("this node does not have the episode yet; try again".to_owned())
@@ -128,18 +150,28 @@ impl PodcastsService {
         let invalid =
             || ApiError::Invalid("each key must be 16 hex digits, not all zero".to_owned());
         let details = spoken::of_episode(new, &owner, tags).ok_or_else(invalid)?;
-        let details = Some(Box::pin(books::adopt(changes, &owner, id, details)).await?);
-        let keep =
-            log::KeepUpload { track: id.to_wire(), details, now_unix: changes.people.now_unix() };
+        let details = Box::pin(books::adopt(changes, &owner, id, details)).await?;
+
+        let keep = log::KeepUpload {
+            track: id.to_wire(),
+            details: Some(details),
+            now_unix: changes.people.now_unix(),
+        };
         let answer = changes.commit(operation(Some(caller), Kind::KeepEpisode(keep))).await?;
+
         let reader = reader(changes.group.read(Shard::clone), who, user)?;
         let item = reader.state.library().item(answer.decode());
         Ok(reader.episode(item.ok_or(ApiError::Unknown)?))
     }
 
+    /// Removes the caller's own episodes among those that `ids` name, singly or by their shows.
+    /// Returns how many.
     async fn remove(&self, who: &Requester, user: &str, ids: &[String]) -> Result<u32, ApiError> {
-        let (changes, owner) = (&self.changes, author(who, user)?);
-        let (caller, state) = (changes.caller(who, user, "")?, changes.current().await?);
+        let changes = &self.changes;
+        let owner = author(who, user)?;
+        let caller = changes.caller(who, user, "")?;
+        let state = changes.current().await?;
+
         let mut items = BTreeSet::new();
         for id in ids.iter().collect::<BTreeSet<_>>() {
             let named: Vec<_> = match parse_id(id)? {
@@ -147,10 +179,14 @@ impl PodcastsService {
                 Selection::Group(show) => state.library().items_in(show).collect(),
                 _ => return Err(Rejection::item_unknown(&"such episode").into()),
             };
-            items.extend(named.iter().filter(|it| it.is_episode_of(&owner)).map(|it| it.id.0));
+            items.extend(
+                named.iter().filter(|item| item.is_episode_of(&owner)).map(|item| item.id.0),
+            );
         }
+
         let remove = Kind::RemoveEpisodes(log::RemoveItems { items: items.into_iter().collect() });
-        Ok(changes.commit(operation(Some(caller), remove)).await?.decode::<Count>().0)
+        let answer = changes.commit(operation(Some(caller), remove)).await?;
+        Ok(answer.decode::<Count>().0)
     }
 }
 

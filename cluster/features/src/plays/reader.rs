@@ -17,15 +17,20 @@ use jam_proto::wire::v1::{self as wire, Row};
 
 use crate::library::rows;
 
+const RECENT_LIMIT_DEFAULT: u32 = 50;
 const LIMIT_MAX: u32 = 500;
 /// No time zone is further from UTC.
 const OFFSET_SECS_MAX: i64 = 14 * 3600;
-/// February, less a change of the clocks.
+/// No month is shorter, not even a February with a change of the clocks.
 const MONTH_SECS_MIN: i64 = 27 * 24 * 3600;
 
 /// A play and its room.
-pub(super) type Heard<'a> = (&'a RoomCode, Play);
+pub(super) struct Heard<'a> {
+    pub room: &'a RoomCode,
+    pub play: Play,
+}
 
+/// Reads one version of the state on behalf of one caller.
 pub(super) struct Reader {
     pub state: Shard,
     pub user: Author,
@@ -35,7 +40,7 @@ pub(super) struct Reader {
 
 impl Reader {
     pub fn recent(&self, asked: &wire::RecentPlaysRequest) -> Result<wire::PlayList, ApiError> {
-        let code = (!asked.room.is_empty()).then(|| RoomCode::parse(&asked.room)).transpose()?;
+        let code = if asked.room.is_empty() { None } else { Some(RoomCode::parse(&asked.room)?) };
         let mut heard: Vec<Heard<'_>> = match &code {
             Some(code) => {
                 self.state.may_enter(self.user.id(), code)?;
@@ -44,16 +49,18 @@ impl Reader {
             }
             None => self.own().collect(),
         };
-        heard.retain(|(_, play)| play.counts() && play.month().is_none());
-        heard.sort_by_key(|(_, play)| Reverse((play.at_unix, play.entry)));
-        let page = heard.iter().skip(asked.offset as usize).take(limit(asked.limit, 50));
-        let plays = page.map(|(code, play)| wire::PlayedSong {
+        heard.retain(|heard| heard.play.counts() && heard.play.month().is_none());
+        heard.sort_by_key(|heard| Reverse((heard.play.at_unix, heard.play.entry)));
+
+        let page =
+            heard.iter().skip(asked.offset as usize).take(limit(asked.limit, RECENT_LIMIT_DEFAULT));
+        let plays = page.map(|Heard { room, play }| wire::PlayedSong {
             song: Some(self.song(play.item)),
             played_unix: play.at_unix.into(),
             seconds: u64::from(play.longest_ms) / 1000,
             listeners: play.listeners,
-            room: room_id(code),
-            room_name: self.room_name(code),
+            room: room_id(room),
+            room_name: self.room_name(room),
             entry: play.entry,
         });
         Ok(wire::PlayList { plays: plays.collect(), total: heard.len() as u32 })
@@ -66,10 +73,10 @@ impl Reader {
         wire::ListeningNowReply { people }
     }
 
-    /// The caller's own plays, also those that do not count.
+    /// The caller's own plays, including those that do not count.
     pub fn own(&self) -> impl Iterator<Item = Heard<'_>> {
         let rooms = self.state.plays().of(&self.user).into_iter();
-        rooms.flat_map(|(code, history)| history.iter().map(move |play| (code, play)))
+        rooms.flat_map(|(room, history)| history.iter().map(move |play| Heard { room, play }))
     }
 
     /// The plays of a room, summed over its listeners.
@@ -78,46 +85,54 @@ impl Reader {
             .guest_access()
             .plays_seen_by(self.state.core(), self.state.plays(), self.user.id(), code)
             .into_iter()
-            .map(move |play| (code, play))
+            .map(move |play| Heard { room: code, play })
     }
 
     pub fn room_name(&self, code: &RoomCode) -> String {
         self.state.plays().room(code).map(|room| room.name.clone()).unwrap_or_default()
     }
 
-    /// Of a song that the caller may not use, it tells only what the room's queue told, and its
-    /// genres.
+    /// The row of a song. If the caller may not use the song, the row has only what the room's
+    /// queue showed, and its genres.
     pub fn song(&self, id: ItemId) -> Row {
         let state = ItemState::Missing.as_str().to_owned();
         let bare = Row { r#type: "song".into(), id: id.to_string(), state, ..Row::default() };
         let Some(item) = self.state.library().item(id) else {
             return Row { title: "(deleted song)".into(), ..bare };
         };
+
         let mut row = rows::song(&self.state, item);
         if !self.viewer.sees(item) {
-            row.genres.iter_mut().for_each(|genre| genre.id.clear());
+            for genre in &mut row.genres {
+                genre.id.clear();
+            }
         }
         if self.state.may_use(&self.viewer, item) {
             return row;
         }
+
         let Row { title, artist, album, length_ms, genres, .. } = row;
         Row { title, artist, album, length_ms, genres, ..bare }
     }
 
-    /// A song of a source that the caller does not see stays secret.
+    /// What a person is listening to, if they share that. A song of a source that the caller does
+    /// not see stays secret.
     fn listening(&self, id: PersonId, now: SharedTime) -> Option<wire::ListeningPerson> {
         let state = &self.state;
-        let person =
-            state.people().get(id).filter(|it| state.plays().privacy(&it.author).listening_now)?;
+        let person = state
+            .people()
+            .get(id)
+            .filter(|person| state.plays().privacy(&person.author).listening_now)?;
         let code = RoomCode::parse(&state.speakers().speaker_list(state.core(), id).room).ok()?;
         state.may_enter(Some(id), &code).ok()?;
         let playing = Playing::at(state.room(&code)?, now);
         if !playing.is_playing {
             return None;
         }
+
         let entry = playing.entry_for(Ability::List)?;
-        let song = match state.library().items_of(entry.track).max_by_key(|it| self.viewer.sees(it))
-        {
+        let item = state.library().items_of(entry.track).max_by_key(|item| self.viewer.sees(item));
+        let song = match item {
             Some(item)
                 if self.viewer.sees_source(item.source)
                     && self.viewer.passes(item.restricted_by()) =>
@@ -134,12 +149,13 @@ impl Reader {
                 ..Row::default()
             },
         };
+
         let name = person.author.name().to_owned();
         Some(wire::ListeningPerson { person: hex::encode(id.0), name, song: Some(song) })
     }
 }
 
-/// Empty for a play outside any room.
+/// A room's code as text. It is empty for a play outside any room.
 pub(super) fn room_id(code: &RoomCode) -> String {
     if *code == RoomCode::OUTSIDE { String::new() } else { code.to_string() }
 }
@@ -148,14 +164,19 @@ pub(super) fn limit(asked: u32, default: u32) -> usize {
     (if asked == 0 { default } else { asked.min(LIMIT_MAX) }) as usize
 }
 
+/// The period of a request, in which an end of 0 means no end.
 pub(super) fn period(from_unix: i64, to_unix: i64) -> Result<Range<i64>, ApiError> {
-    let period = from_unix..if to_unix == 0 { i64::MAX } else { to_unix };
-    let wrong = || ApiError::Invalid("the period ends before it begins; swap its two ends".into());
-    Some(period).filter(|period| !period.is_empty()).ok_or_else(wrong)
+    let end = if to_unix == 0 { i64::MAX } else { to_unix };
+    if end <= from_unix {
+        return Err(ApiError::Invalid(
+            "the period ends before it begins; swap its two ends".into(),
+        ));
+    }
+    Ok(from_unix..end)
 }
 
-/// Monthly counts are by UTC, so a local month or year touches a neighboring month for some hours.
-/// That one is left out.
+/// Whether a play is in a period. Monthly counts are by UTC, so a local month or year overlaps a
+/// neighboring month by some hours. That month is left out.
 pub(super) fn is_in(period: &Range<i64>, play: &Play) -> bool {
     if play.month().is_none() || period.end.saturating_sub(period.start) < MONTH_SECS_MIN {
         return play.is_within(period);
@@ -165,6 +186,6 @@ pub(super) fn is_in(period: &Range<i64>, play: &Play) -> bool {
 
 /// The months that are there only as counts.
 pub(super) fn months(heard: &[Heard<'_>]) -> Vec<String> {
-    let months: BTreeSet<Month> = heard.iter().filter_map(|(_, play)| play.month()).collect();
+    let months: BTreeSet<Month> = heard.iter().filter_map(|heard| heard.play.month()).collect();
     months.iter().map(Month::to_string).collect()
 }

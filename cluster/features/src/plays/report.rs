@@ -20,11 +20,12 @@ const EXPORT_PAGE: usize = 10_000;
 
 impl Reader {
     pub fn report(&self, asked: &wire::PlayReportRequest) -> Result<PlayReport, ApiError> {
-        let (period, codes) =
-            (period(asked.from_unix, asked.to_unix)?, self.reported(&asked.room)?);
+        let period = period(asked.from_unix, asked.to_unix)?;
+        let codes = self.reported(&asked.room)?;
         let all = codes.iter().flat_map(|code| self.in_room(code));
-        let mut heard: Vec<_> = all.filter(|(_, play)| is_in(&period, play)).collect();
-        heard.retain(|(_, play)| !self.is_private_episode(play.item));
+        let mut heard: Vec<_> = all.filter(|heard| is_in(&period, &heard.play)).collect();
+        heard.retain(|heard| !self.is_private_episode(heard.play.item));
+
         let mut report = PlayReport { months: months(&heard), ..PlayReport::default() };
         if let Some(rules) = &asked.counting {
             report.counted = Some(self.count_songs(&heard, rules));
@@ -36,7 +37,7 @@ impl Reader {
             );
             return Err(ApiError::Invalid(why));
         } else {
-            heard.sort_by_key(|(_, play)| play.at_unix);
+            heard.sort_by_key(|heard| heard.play.at_unix);
             report.lines = heard.into_iter().map(|heard| self.line(heard)).collect();
         }
         Ok(report)
@@ -44,7 +45,7 @@ impl Reader {
 
     pub fn export(&self, offset: u32) -> PlayReport {
         let mut heard: Vec<_> = self.own().collect();
-        heard.sort_by_key(|(_, play)| play.at_unix);
+        heard.sort_by_key(|heard| heard.play.at_unix);
         let page = heard.into_iter().skip(offset as usize).take(EXPORT_PAGE);
         PlayReport { lines: page.map(|heard| self.line(heard)).collect(), ..PlayReport::default() }
     }
@@ -59,6 +60,7 @@ impl Reader {
             may(&code)?;
             return Ok(vec![code]);
         }
+
         let played = self.state.plays().rooms().map(|(code, _)| code);
         let codes: Vec<_> = played.filter(|code| may(code).is_ok()).cloned().collect();
         if codes.is_empty()
@@ -70,47 +72,59 @@ impl Reader {
         Ok(codes)
     }
 
-    /// Also one that its owner has removed since. Spoken items of the shared library have no key.
+    /// Whether an item is somebody's private episode, even one that its owner has removed since.
+    /// Spoken items of the shared library have no key.
     fn is_private_episode(&self, id: ItemId) -> bool {
         let library = self.state.library();
-        let Some(item) = library.item(id).filter(|it| it.is_hidden && it.source.is_none()) else {
+        let Some(item) = library.item(id).filter(|item| item.is_hidden && item.source.is_none())
+        else {
             return false;
         };
+
         let is_episode = |item: &Item| {
-            library.is_spoken(item.id) && item.details().spoken.is_some_and(|it| it.key != 0)
+            library.is_spoken(item.id)
+                && item.details().spoken.is_some_and(|spoken| spoken.key != 0)
         };
         // A file that was heard before it became an episode has a second item, which gets the
         // plays.
         is_episode(item)
-            || item.track.is_some_and(|track| library.items_of(track).any(|it| is_episode(it)))
+            || item
+                .track
+                .is_some_and(|track| library.items_of(track).any(|other| is_episode(other)))
     }
 
+    /// Splits a pool among the rights holders in proportion to their plays.
     fn shares(&self, heard: &[Heard<'_>], cents: u64) -> Vec<PoolShare> {
-        let (mut by_item, mut by_holder) = (BTreeMap::<ItemId, u64>::new(), BTreeMap::new());
-        for (_, play) in heard {
+        let mut by_item = BTreeMap::<ItemId, u64>::new();
+        for Heard { play, .. } in heard {
             *by_item.entry(play.item).or_default() += u64::from(play.listeners);
         }
+
+        let mut by_holder = BTreeMap::new();
         for (item, plays) in by_item {
             let holder = holder(&self.details(item));
             let share = by_holder.entry(holder.to_lowercase());
             share.or_insert(PoolShare { holder, plays: 0, cents: 0 }).plays += plays;
         }
+
         let mut shares: Vec<_> = by_holder.into_values().collect();
         shares.sort_by_key(|share| Reverse(share.plays));
         let plays: Vec<u64> = shares.iter().map(|share| share.plays).collect();
-        shares.iter_mut().zip(split(cents, &plays)).for_each(|(share, cents)| share.cents = cents);
+        for (share, cents) in shares.iter_mut().zip(split(cents, &plays)) {
+            share.cents = cents;
+        }
         shares
     }
 
-    fn line(&self, (code, play): Heard<'_>) -> wire::PlayLine {
+    fn line(&self, Heard { room, play }: Heard<'_>) -> wire::PlayLine {
         let ItemDetails { title, artist, album, isrc, label, .. } = self.details(play.item);
         wire::PlayLine {
             played_unix: play.at_unix.into(),
             month: play.month().map(|month| month.to_string()).unwrap_or_default(),
-            room: room_id(code),
-            room_name: self.room_name(code),
+            room: room_id(room),
+            room_name: self.room_name(room),
             entry: play.entry,
-            id: self.state.library().item(play.item).map_or(play.item, |it| it.id).to_string(),
+            id: self.state.library().item(play.item).map_or(play.item, |item| item.id).to_string(),
             title,
             artist,
             album,

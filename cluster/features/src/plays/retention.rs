@@ -1,8 +1,8 @@
 //! The leader turns old plays into monthly counts.
 //!
-//! Folding can't be undone, and the date may be wrong. So the calendar must call plays old
-//! throughout [`CONFIRMATION`], which is measured in shared time. The wait is kept in a file, since
-//! a node at home may never run that long at a stretch.
+//! Folding can't be undone, and the date may be wrong. So plays must be old by the calendar
+//! throughout [`CONFIRMATION`], which is measured in shared time. The start of the wait is kept in
+//! a file, since a node at home may never run that long at a stretch.
 
 use std::io;
 use std::path::Path;
@@ -46,8 +46,9 @@ impl FoldOldPlays {
 
     async fn fold(&mut self, leader: &Leader) -> Result<(), ApiError> {
         let people = &self.changes.people;
-        let (plays, aged) = leader.group.read(|it| (it.plays().clone(), people.now(it)));
+        let (plays, aged) = leader.group.read(|state| (state.plays().clone(), people.now(state)));
         let now = Noticed { unix: people.now_unix(), aged: aged.0 };
+
         // Without the file, the wait begins again.
         let before = people.in_folder(load).await.ok();
         let (due, noticed) = self.changes.compute(move || plan(&plays, before, now)).await?;
@@ -56,6 +57,7 @@ impl FoldOldPlays {
         {
             tracing::warn!(%error, "could not write {FILE}; old plays stay for now");
         }
+
         self.is_idle = due.is_empty();
         for fold in due {
             leader.group.propose(operation(None, Kind::Fold(fold)), COMMIT_TIMEOUT).await?;
@@ -64,13 +66,17 @@ impl FoldOldPlays {
     }
 }
 
-/// The folds to propose, and the wait that goes on.
+/// Returns the folds to propose, and the start of the wait if one goes on.
 fn plan(plays: &Plays, before: Option<Noticed>, now: Noticed) -> (Vec<FoldPlays>, Option<Noticed>) {
-    let before = before.filter(|it| Month::of(it.unix) <= Month::of(now.unix));
-    let noticed = before.into_iter().chain([now]).find(|it| plays.has_old(it.unix));
-    let confirmed = noticed.filter(|it| SharedTime(it.aged) + CONFIRMATION <= SharedTime(now.aged));
-    // In 1970 no play is old, so only the caps apply.
-    (plays.due(confirmed.map_or(0, |it| it.unix), Caps::default()), noticed)
+    // The wait starts again if the date has gone back to an earlier month.
+    let before = before.filter(|before| Month::of(before.unix) <= Month::of(now.unix));
+    let noticed = before.into_iter().chain([now]).find(|time| plays.has_old(time.unix));
+    let confirmed =
+        noticed.filter(|noticed| SharedTime(noticed.aged) + CONFIRMATION <= SharedTime(now.aged));
+
+    // In 1970 no play is old, so without a confirmed date only the caps apply.
+    let date_unix = confirmed.map_or(0, |confirmed| confirmed.unix);
+    (plays.due(date_unix, Caps::default()), noticed)
 }
 
 fn load(disk: &dyn Disk, data: &Path) -> io::Result<Noticed> {

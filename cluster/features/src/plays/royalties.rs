@@ -12,7 +12,8 @@ use jam_proto::wire::v1::{CountedSong, CountedSongs, PlayCounting};
 use super::reader::{Heard, Reader};
 use super::tally::{Listens, Tally};
 
-/// A line of a report: an entry of a room, or a room's monthly count of a song.
+/// Identifies a line of a report by its room and entry. A monthly count also needs its time and
+/// song.
 type LineKey<'a> = (&'a RoomCode, u64, Option<(u32, ItemId)>);
 
 /// A song's index, and that of the first song of its recording.
@@ -26,7 +27,8 @@ impl Reader {
     /// Counts exactly the plays of `lines`, which have passed the report's checks.
     pub fn count_songs(&self, lines: &[Heard<'_>], rules: &PlayCounting) -> CountedSongs {
         let current = |id: ItemId| self.state.library().item(id).map_or(id, |item| item.id);
-        let items: BTreeSet<ItemId> = lines.iter().map(|(_, play)| current(play.item)).collect();
+        let items: BTreeSet<ItemId> = lines.iter().map(|line| current(line.play.item)).collect();
+
         let mut songs = Vec::new();
         let mut by_isrc = BTreeMap::new();
         let mut by_item = BTreeMap::new();
@@ -42,22 +44,27 @@ impl Reader {
         }
         let by_line: BTreeMap<LineKey<'_>, Indexes> = lines
             .iter()
-            .map(|(code, play)| (line_key(code, play), by_item[&current(play.item)]))
+            .map(|line| (line_key(line.room, &line.play), by_item[&current(line.play.item)]))
             .collect();
 
         let mut tally = Tally::new(rules, songs.len());
         for listener in BTreeSet::from_iter(self.state.plays().listeners()) {
             let mut heard = Vec::new();
             for (code, history) in self.state.plays().of(listener) {
-                heard.extend(history.iter().filter(Play::counts).filter_map(|play| {
-                    Some(listens(&play, *by_line.get(&line_key(code, &play))?))
-                }));
+                for play in history.iter().filter(Play::counts) {
+                    if let Some(indexes) = by_line.get(&line_key(code, &play)) {
+                        heard.push(listens(&play, *indexes));
+                    }
+                }
             }
-            match *listener == Author::default() {
-                true => tally.add_forgotten(heard),
-                false => tally.add_listener(&heard),
+            // The default author holds the plays of deleted people.
+            if *listener == Author::default() {
+                tally.add_forgotten(heard);
+            } else {
+                tally.add_listener(&heard);
             }
         }
+
         for (song, total) in songs.iter_mut().zip(tally.totals) {
             song.plays = total.plays;
             song.left_out = total.left_out;
@@ -73,14 +80,15 @@ impl Reader {
     }
 }
 
-/// A song's label, or else its artist.
+/// The rights holder of a song: its label, or else its artist.
 pub(super) fn holder(song: &ItemDetails) -> String {
     let named = [song.label.trim(), song.artist.trim()].into_iter().find(|name| !name.is_empty());
     named.unwrap_or("(unknown)").to_owned()
 }
 
 fn line_key<'a>(code: &'a RoomCode, play: &Play) -> LineKey<'a> {
-    (code, play.entry, play.month().map(|_| (play.at_unix, play.item)))
+    let monthly = play.month().is_some().then_some((play.at_unix, play.item));
+    (code, play.entry, monthly)
 }
 
 fn listens(play: &Play, Indexes { song, recording }: Indexes) -> Listens {

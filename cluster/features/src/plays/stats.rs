@@ -7,27 +7,40 @@ use jam_engine::error::api_error::ApiError;
 use jam_proto::library::ItemId;
 use jam_proto::wire::v1::{self as wire, Link, Row, TopRow};
 
-use super::reader::{Reader, is_in, limit, months, period};
+use super::reader::{Heard, Reader, is_in, limit, months, period};
+
+const TOP_LIMIT_DEFAULT: u32 = 10;
+
+#[derive(Default)]
+struct Sum {
+    plays: u64,
+    heard_ms: u64,
+}
 
 impl Reader {
     pub fn stats(&self, asked: &wire::PlayStatsRequest) -> Result<wire::PlayStats, ApiError> {
         let period = period(asked.from_unix, asked.to_unix)?;
         let heard: Vec<_> =
-            self.own().filter(|(_, it)| it.counts() && is_in(&period, it)).collect();
-        let mut sums = BTreeMap::<ItemId, (u64, u64)>::new();
+            self.own().filter(|heard| heard.play.counts() && is_in(&period, &heard.play)).collect();
+
+        let mut sums = BTreeMap::<ItemId, Sum>::new();
         let mut shown = BTreeMap::<u32, ItemId>::new();
-        for (_, play) in &heard {
+        for Heard { play, .. } in &heard {
             // Items that were merged since count as one, and so do the encodings of a song.
             let id = self.state.library().item(play.item).map_or(play.item, |item| item.id);
             let id = *shown.entry(self.state.library().song_key(id)).or_insert(id);
-            let (plays, ms) = sums.entry(id).or_default();
-            *plays += u64::from(play.listeners);
-            *ms += play.heard_ms;
+            let sum = sums.entry(id).or_default();
+            sum.plays += u64::from(play.listeners);
+            sum.heard_ms += play.heard_ms;
         }
-        let row =
-            |(id, (plays, ms))| TopRow { row: Some(self.song(id)), plays, seconds: ms / 1000 };
-        let songs: Vec<TopRow> = sums.into_iter().map(row).collect();
-        let limit = limit(asked.limit, 10);
+
+        let songs = sums.into_iter().map(|(id, sum)| TopRow {
+            row: Some(self.song(id)),
+            plays: sum.plays,
+            seconds: sum.heard_ms / 1000,
+        });
+        let songs: Vec<TopRow> = songs.collect();
+        let limit = limit(asked.limit, TOP_LIMIT_DEFAULT);
         Ok(wire::PlayStats {
             plays: songs.iter().map(|song| song.plays).sum(),
             seconds: songs.iter().map(|song| song.seconds).sum(),
@@ -41,23 +54,28 @@ impl Reader {
 
 /// A song outside the library has its artist as text only.
 fn artists(song: &Row) -> Vec<Link> {
-    match song.artists.is_empty() && !song.artist.is_empty() {
-        true => vec![Link { id: String::new(), name: song.artist.clone() }],
-        false => song.artists.clone(),
+    if song.artists.is_empty() && !song.artist.is_empty() {
+        return vec![Link { id: String::new(), name: song.artist.clone() }];
     }
+    song.artists.clone()
 }
 
-/// Sums by id. A name without an id joins the group of that name.
+/// Sums the songs by the id of each artist or genre. A name without an id joins the group of that
+/// name.
 fn grouped(songs: &[TopRow], kind: &str, links: fn(&Row) -> Vec<Link>) -> Vec<TopRow> {
-    let linked =
-        || songs.iter().flat_map(|song| song.row.iter().flat_map(links).map(move |it| (it, song)));
+    let linked = || {
+        songs.iter().flat_map(|song| song.row.iter().flat_map(links).map(move |link| (link, song)))
+    };
     let known = linked().filter(|(link, _)| !link.id.is_empty());
     let ids: BTreeMap<_, _> = known.map(|(link, _)| (link.name.to_lowercase(), link.id)).collect();
+
     let mut groups = BTreeMap::new();
     for (Link { id, name }, song) in linked() {
         let folded = name.to_lowercase();
-        let id = Some(id).filter(|id| !id.is_empty()).or_else(|| ids.get(&folded).cloned());
-        let group = groups.entry(id.clone().ok_or(folded)).or_insert_with(|| {
+        let id = if id.is_empty() { ids.get(&folded).cloned() } else { Some(id) };
+        // A group's key is its id, or else its name.
+        let key = id.clone().ok_or(folded);
+        let group = groups.entry(key).or_insert_with(|| {
             let row = Row {
                 r#type: kind.into(),
                 id: id.unwrap_or_default(),

@@ -8,18 +8,20 @@ use std::collections::BTreeMap;
 use jam_proto::plays::split;
 use jam_proto::wire::v1::PlayCounting;
 
-/// A round number, so that a percentage of a play has no remainder.
+/// The weight of one play. It is round, so that a percentage of a play has no remainder.
 const PLAY_WEIGHT: u64 = 100_000_000;
-/// Rounding to this is far below a cent, and the weights of 18 million listeners still fit.
+/// The weight that one listener splits among their plays. Rounding to this is far below a cent, and
+/// the weights of 18 million listeners still fit.
 const LISTENER_WEIGHT: u64 = 1_000_000_000_000;
 const DAY_SECS: i64 = 24 * 3600;
 
 /// Plays of one song on one day, or in one month.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Listens {
-    /// Its index in the tally.
+    /// The song's index in the tally.
     pub song: usize,
-    /// The same for all songs that are one recording, such as those of an album and a compilation.
+    /// It is the same for all songs that are one recording, such as those of an album and a
+    /// compilation.
     pub recording: usize,
     pub at_unix: i64,
     /// The length of the month of a monthly count.
@@ -40,12 +42,12 @@ pub(super) struct Total {
 
 pub(super) struct Tally<'a> {
     rules: &'a PlayCounting,
-    /// By song.
+    /// The total of each song, by its index.
     pub totals: Vec<Total>,
 }
 
 impl Listens {
-    /// As if they were heard when they reached the cluster.
+    /// The same plays, as if they were heard when they reached the cluster.
     fn as_reported(&self) -> Self {
         self.reported_unix.map_or(*self, |at_unix| Self { at_unix, month_secs: None, ..*self })
     }
@@ -66,6 +68,7 @@ impl<'a> Tally<'a> {
         let mut by_song = BTreeMap::<usize, u64>::new();
         let mut on_time_first = Vec::from_iter(heard);
         on_time_first.sort_by_key(|listens| listens.reported_unix.is_some());
+
         for listens in on_time_first {
             let reported = listens.as_reported();
             let of_date = unused_by_date.entry(self.key(listens)).or_insert(self.cap(listens));
@@ -73,16 +76,19 @@ impl<'a> Tally<'a> {
                 unused_by_report.entry(self.key(&reported)).or_insert(self.cap(&reported));
             let within_date = listens.count.min(*of_date);
             let counted = within_date.min(*of_report);
+
             *of_date -= counted;
             *of_report -= counted;
             *by_song.entry(listens.song).or_default() += counted;
             self.totals[listens.song].left_out += listens.count - counted;
             self.totals[listens.song].left_out_late += within_date - counted;
         }
+
         let plays: Vec<u64> = by_song.values().copied().collect();
-        let weights = match self.rules.per_listener {
-            true => split(LISTENER_WEIGHT, &plays),
-            false => plays.iter().map(|plays| plays.saturating_mul(PLAY_WEIGHT)).collect(),
+        let weights = if self.rules.per_listener {
+            split(LISTENER_WEIGHT, &plays)
+        } else {
+            plays.iter().map(|plays| plays.saturating_mul(PLAY_WEIGHT)).collect()
         };
         for ((song, plays), weight) in by_song.into_iter().zip(weights) {
             let total = &mut self.totals[song];
@@ -101,12 +107,12 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// The same for plays that share a cap.
+    /// Plays with the same key share a cap.
     fn key(&self, listens: &Listens) -> (usize, i64, Option<i64>) {
         (listens.recording, self.day(listens.at_unix), listens.month_secs)
     }
 
-    /// A monthly count has no days, so it may have the cap of each.
+    /// How many plays may count. A monthly count has no days, so it gets the caps of all its days.
     fn cap(&self, listens: &Listens) -> u64 {
         let days = listens.month_secs.map_or(1, |secs| (secs / DAY_SECS).unsigned_abs());
         match self.rules.daily_cap {
@@ -115,6 +121,7 @@ impl<'a> Tally<'a> {
         }
     }
 
+    /// The number of the local day, by the UTC offset in force at that time.
     fn day(&self, unix: i64) -> i64 {
         let offsets = &self.rules.utc_offsets;
         let begun = &offsets[..offsets.partition_point(|offset| offset.from_unix <= unix)];

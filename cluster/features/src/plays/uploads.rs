@@ -7,7 +7,7 @@ use std::sync::Arc;
 use jam_engine::error::api_error::ApiError;
 use jam_proto::ids::TrackId;
 use jam_proto::shard::Shard;
-use jam_proto::wire::log::v1::DescribeUpload;
+use jam_proto::wire::log::v1::{DescribeUpload, ItemDetails};
 use jam_proto::wire::v1::Track;
 use jam_songs::blobs::Blobs;
 use tokio::sync::Mutex;
@@ -19,7 +19,7 @@ const REMEMBERED_MAX: usize = 10_000;
 
 pub(super) struct UploadTags {
     blobs: Arc<Blobs>,
-    /// Tracks that this node has read, so that a room's listeners cause one read together.
+    /// The tracks that this node has read, so that all listeners of a room cause only one read.
     read: Mutex<BTreeSet<TrackId>>,
 }
 
@@ -28,7 +28,8 @@ impl UploadTags {
         Self { blobs, read: Mutex::default() }
     }
 
-    /// Has `commit` log the tags of a track, if it has some that the catalog lacks.
+    /// Reads the tags of a track, and passes them to `commit` if it has some that the catalog
+    /// lacks.
     pub async fn describe<F: Future<Output = Result<(), ApiError>>>(
         &self,
         changes: &Changes,
@@ -40,13 +41,15 @@ impl UploadTags {
         if read.contains(&id) {
             return Ok(());
         }
+
         let Some(file) = self.blobs.file(&id.into()).await else { return Ok(()) };
         let tags = changes.compute(move || details::of_upload(file, &track, "")).await?;
-        let (isrc, label, genres) = (tags.isrc, tags.label, tags.genres);
+        let ItemDetails { isrc, label, genres, .. } = tags;
         if !(isrc.is_empty() && label.is_empty() && genres.is_empty()) {
             let now_unix = changes.people.now_unix();
             commit(DescribeUpload { track: id.to_wire(), isrc, label, genres, now_unix }).await?;
         }
+
         if read.len() >= REMEMBERED_MAX {
             read.clear();
         }
@@ -55,7 +58,8 @@ impl UploadTags {
     }
 }
 
+/// The track, if it is a plain upload: one without an item in the library.
 fn undescribed(state: &Shard, id: TrackId) -> Option<Track> {
     let is_plain = state.library().items_of(id).all(|item| item.is_hidden && item.source.is_none());
-    state.track(&id).filter(|_| is_plain).cloned()
+    if is_plain { state.track(&id).cloned() } else { None }
 }

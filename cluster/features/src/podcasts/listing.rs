@@ -30,31 +30,8 @@ pub(super) struct Reader {
 impl Reader {
     /// For a `track-` id, the caller has checked that the person may hear the track.
     pub fn list(&self, asked: &ListEpisodesRequest) -> Result<EpisodeList, ApiError> {
-        let (state, library) = (&self.state, self.state.library());
-        let items = match asked.id.as_str() {
-            "" => self.listed(library.spoken().collect()),
-            "started" => {
-                let mut items =
-                    self.listed(library.spoken().filter(|it| self.is_started(it)).collect());
-                items.sort_by_cached_key(|item| Reverse(self.position(item).map(|it| it.changed)));
-                items
-            }
-            "positions" => {
-                let own = library.positions().of(&self.person);
-                own.filter_map(|position| library.item(ItemId(position.item))).collect()
-            }
-            id => match parse_id(id)? {
-                Selection::Track(track) => {
-                    Vec::from_iter(state.spoken_item_of(&self.person, track))
-                }
-                Selection::Song(id) => {
-                    let item = state.item_for(&self.viewer, id)?;
-                    Vec::from_iter(library.is_spoken(item.id).then_some(item))
-                }
-                Selection::Group(show) => self.listed(library.items_in(show).collect()),
-                _ => return Err(Rejection::item_unknown(&"such show").into()),
-            },
-        };
+        let items = self.items(&asked.id)?;
+
         let has_shows =
             asked.id.is_empty() || matches!(Selection::parse(&asked.id), Some(Selection::Group(_)));
         let limit = if asked.limit == 0 { EPISODES_DEFAULT } else { asked.limit.min(EPISODES_MAX) };
@@ -63,6 +40,41 @@ impl Reader {
             shows: if has_shows && asked.offset == 0 { self.shows(&items) } else { Vec::new() },
             episodes: page.map(|item| self.episode(item)).collect(),
             total: items.len() as u32,
+        })
+    }
+
+    /// The items that a request's id names: all, the started ones, those with a position, one
+    /// episode, or a show.
+    fn items(&self, id: &str) -> Result<Vec<&Arc<Item>>, ApiError> {
+        let state = &self.state;
+        let library = state.library();
+
+        Ok(match id {
+            "" => self.listed(library.spoken().collect()),
+            "started" => {
+                let mut items =
+                    self.listed(library.spoken().filter(|item| self.is_started(item)).collect());
+                items.sort_by_cached_key(|item| {
+                    Reverse(self.position(item).map(|position| position.changed))
+                });
+                items
+            }
+            "positions" => {
+                let own = library.positions().of(&self.person);
+                own.filter_map(|position| library.item(ItemId(position.item))).collect()
+            }
+            // Any other text is the id of an episode or a show.
+            id => match parse_id(id)? {
+                Selection::Track(track) => {
+                    Vec::from_iter(state.spoken_item_of(&self.person, track))
+                }
+                Selection::Song(id) => {
+                    let item = state.item_for(&self.viewer, id)?;
+                    if library.is_spoken(item.id) { vec![item] } else { Vec::new() }
+                }
+                Selection::Group(show) => self.listed(library.items_in(show).collect()),
+                _ => return Err(Rejection::item_unknown(&"such show").into()),
+            },
         })
     }
 
@@ -76,6 +88,7 @@ impl Reader {
             let Row { r#type, id, title, artist, album, length_ms, .. } = song;
             song = Row { r#type, id, title, artist, album, length_ms, ..Row::default() };
         }
+
         let is_own = item.is_episode_of(&self.person);
         Episode {
             song: Some(song),
@@ -91,6 +104,8 @@ impl Reader {
         }
     }
 
+    /// Keeps the spoken items that the person sees. Episodes come first, from the newest, and then
+    /// the parts of books in order.
     fn listed<'a>(&self, mut items: Vec<&'a Arc<Item>>) -> Vec<&'a Arc<Item>> {
         items.retain(|item| {
             self.state.library().is_spoken(item.id)
@@ -117,14 +132,17 @@ impl Reader {
         shows
     }
 
-    /// `items` is not empty. A book goes on from the part that was heard last.
+    /// Describes the show or book of `items`, which is not empty. A book goes on from the part that
+    /// was heard last.
     fn show(&self, items: &[&Item]) -> PodcastShow {
-        let (row, spoken) =
-            (rows::song(&self.state, items[0]), items[0].details().spoken.unwrap_or_default());
+        let row = rows::song(&self.state, items[0]);
+        let spoken = items[0].details().spoken.unwrap_or_default();
+
         let is_open = |item: &Item| self.position(item).is_none_or(|position| !position.finished);
         let heard = (0..items.len()).filter(|at| spoken.book || self.is_started(items[*at]));
         let last = heard.filter_map(|at| Some((self.position(items[at])?.changed, at))).max();
         let next = items[last.map_or(0, |(_, at)| at)..].iter().find(|item| is_open(item));
+
         PodcastShow {
             id: row.album_id,
             key: key_text(spoken.show_key),

@@ -50,8 +50,9 @@ fn back_dated_plays_share_the_cap_of_the_day_of_their_report() {
         count: 31,
         ..late(2, 0, 500)
     }]);
+
     assert_eq!(counts(&tally), [[1, 29], [29, 0], [1, 30]]);
-    assert_eq!(Vec::from_iter(tally.totals.iter().map(|it| it.left_out_late)), [29, 0, 30]);
+    assert_eq!(Vec::from_iter(tally.totals.iter().map(|total| total.left_out_late)), [29, 0, 30]);
 
     let rules = capped(0);
     let mut uncapped = Tally::new(&rules, 1);
@@ -68,7 +69,7 @@ fn copies_of_one_recording_share_a_cap() {
 }
 
 #[test]
-fn a_day_is_that_of_the_reports_zone() {
+fn days_follow_the_time_zone_of_the_report() {
     let winter = UtcOffset { from_unix: 0, secs: -8 * 3600 };
     let summer = UtcOffset { from_unix: 70 * DAY_SECS, secs: -7 * 3600 };
     let rules = PlayCounting { utc_offsets: vec![winter, summer], ..capped(1) };
@@ -87,7 +88,7 @@ fn a_monthly_count_has_the_cap_of_each_of_its_days() {
 }
 
 #[test]
-fn deleting_an_account_lifts_no_cap_and_a_party_of_deleted_guests_counts_whole() {
+fn deleting_an_account_lifts_no_cap_and_a_party_of_deleted_guests_counts_in_full() {
     let rules = capped(1);
     let mut tally = Tally::new(&rules, 2);
     tally.add_forgotten([looped(0, 0), vec![Listens { count: 30, ..play(1, 0) }]].concat());
@@ -106,12 +107,14 @@ proptest! {
         let mut tally = Tally::new(&rules, 4);
         let sum = |tally: &Tally<'_>, of: fn(&Total) -> u64| tally.totals.iter().map(of).sum::<u64>();
         for (before, heard) in listeners.iter().enumerate() {
-            tally.add_listener(&Vec::from_iter(heard.iter().map(|it| play(it.0, it.1))));
-            prop_assert_eq!(sum(&tally, |it| it.weight), (before as u64 + 1) * LISTENER_WEIGHT);
+            tally.add_listener(&Vec::from_iter(heard.iter().map(|&(song, at)| play(song, at))));
+            let weight = sum(&tally, |total| total.weight);
+            prop_assert_eq!(weight, (before as u64 + 1) * LISTENER_WEIGHT);
         }
+
         let all = listeners.iter().map(Vec::len).sum::<usize>() as u64;
-        prop_assert_eq!(sum(&tally, |it| it.plays + it.left_out), all);
+        prop_assert_eq!(sum(&tally, |total| total.plays + total.left_out), all);
         let most = u64::from(daily_cap) * 3 * listeners.len() as u64;
-        prop_assert!(daily_cap == 0 || tally.totals.iter().all(|it| it.plays <= most));
+        prop_assert!(daily_cap == 0 || tally.totals.iter().all(|total| total.plays <= most));
     }
 }
