@@ -43,8 +43,11 @@ impl Recommender {
         &self,
         work: impl FnOnce(&Model, &Shard) -> T + Send + 'static,
     ) -> Result<T, ApiError> {
-        let (mut slot, changes) = (self.cache.clone().lock_owned().await, &self.queueing.changes);
-        let (state, now) = (changes.group.read(Shard::clone), Instant::now());
+        let mut slot = self.cache.clone().lock_owned().await;
+        let changes = &self.queueing.changes;
+        let state = changes.group.read(Shard::clone);
+        let now = Instant::now();
+
         let compute = move || {
             let cache = Cache::updated(slot.take(), &state, now);
             work(&slot.insert(cache).model, &state)

@@ -34,7 +34,7 @@ pub struct ScheduleService {
     pub music: ScheduledMusic,
 }
 
-/// Who changes which schedule.
+/// The caller of a change, and the room whose schedule it changes.
 struct Edit {
     caller: Caller,
     by: Author,
@@ -49,7 +49,9 @@ impl Schedule for ScheduleService {
         let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
         let state = self.queueing.changes.read().await;
         expect_level(&state)?;
-        Ok(Response::new(self.view(&state, &code, &author(&who, &asked.user)?).await?))
+        let reader = author(&who, &asked.user)?;
+        let schedule = self.view(&state, &code, &reader).await?;
+        Ok(Response::new(schedule))
     }
 
     async fn save_time(
@@ -60,7 +62,8 @@ impl Schedule for ScheduleService {
         let asked = request.into_inner();
         let edit = self.begin(&who, &asked.room, &asked.user, asked.request).await?;
         let mut time = asked.time.unwrap_or_default();
-        // The library may have changed since the first attempt, whose answer a repeat must get.
+        // The library may have changed since the first attempt, whose answer a repeated request
+        // must get.
         if self.queueing.changes.group.read(|state| state.answer_to(&edit.caller)).is_none() {
             self.resolve(&edit, &mut time).await?;
         }
@@ -114,6 +117,7 @@ impl Schedule for ScheduleService {
 }
 
 impl ScheduleService {
+    /// Identifies the caller of a change, and checks that the cluster knows schedules.
     async fn begin(
         &self,
         who: &Requester,
@@ -121,10 +125,11 @@ impl ScheduleService {
         user: &str,
         mut request: String,
     ) -> Result<Edit, ApiError> {
-        // This node may itself repeat the proposal.
+        // The change needs a request id, because this node may itself repeat the proposal.
         if request.is_empty() {
             request = hex::encode(rand::random::<[u8; 16]>());
         }
+
         let caller = self.queueing.changes.caller(who, user, &request)?;
         expect_level(&self.queueing.changes.current().await?)?;
         Ok(Edit { caller, by: author(who, user)?, code: RoomCode::parse(room)? })
@@ -135,6 +140,7 @@ impl ScheduleService {
         let state = self.queueing.changes.group.read(Shard::clone);
         state.schedules().may_schedule(state.core(), &edit.code, &edit.by)?;
         time.zone = calendar::zone_name(&time.zone)?;
+
         if time.id != 0 && time.list.is_empty() && !time.list_title.is_empty() {
             time.list = former_owners_music(&state, &edit.code, time.id)?;
         }
@@ -143,7 +149,8 @@ impl ScheduleService {
             let likes = likes.ok_or_else(|| Rejection::item_unknown(&"liked songs"))?;
             time.list = likes.id.to_string();
         }
-        // A time can be turned off also after its list is gone.
+
+        // A time can be turned off even after its list is gone.
         let has_title = time.off && !time.list_title.is_empty();
         if !time.list.is_empty() && !has_title {
             self.music.resolve(&edit.code, &edit.by, time).await?;
@@ -159,7 +166,10 @@ impl ScheduleService {
             kind: Some(kind),
         };
         let op = operation(Some(edit.caller), library_change::Kind::ChangeSchedule(change));
-        let Id(id) = changes.commit(op).await?.decode();
+        let answer = changes.commit(op).await?;
+        let Id(id) = answer.decode();
+
+        // The change was made, so the reply is a success even if the schedule can't be shown.
         let state = changes.group.read(Shard::clone);
         let schedule = self.view(&state, &edit.code, &edit.by).await.ok();
         Ok(Response::new(wire::ScheduleReply { id, schedule }))
@@ -173,8 +183,8 @@ fn former_owners_music(state: &Shard, code: &RoomCode, id: u64) -> Result<String
     let list = time.map(|time| time.list.as_str()).unwrap_or_default();
 
     // The id of a playlist is also its link, and each person numbers their own stations.
-    let is_of_library =
-        Selection::parse(list).is_some_and(|it| !matches!(it, Selection::Playlist(_)));
+    let is_of_library = Selection::parse(list)
+        .is_some_and(|selection| !matches!(selection, Selection::Playlist(_)));
     if is_of_library || list == wire::WeeklyTime::DAILY_MIX {
         return Ok(list.to_owned());
     }

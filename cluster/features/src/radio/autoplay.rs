@@ -25,12 +25,12 @@ use super::{Recommender, tastes};
 use crate::library::catalog::SmartLists;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// After a round that found no song.
+/// The pause after a round that found no song.
 const BACKOFF: Duration = Duration::from_secs(1);
-/// A room that nobody hears gets so many picks, and then none until somebody comes. It would
+/// A room that nobody hears gets this many picks, and then none until somebody comes. It would
 /// otherwise copy the whole library.
 const UNHEARD_PICKS_MAX: u64 = 200;
-/// Without any taste, autoplay continues from so many of the room's last songs.
+/// Without any taste, autoplay continues from this many of the room's last songs.
 const ROOM_SEEDS: usize = 10;
 
 /// Picks for each room in a task of its own, so that a slow source holds up no other room.
@@ -38,7 +38,7 @@ pub struct PickSongs {
     picker: Picker,
     tasks: JoinSet<()>,
     running: BTreeMap<RoomCode, AbortHandle>,
-    /// For rooms without listeners: their number of picks when that began.
+    /// For each room without listeners, how many picks it had when the last one left.
     unheard_from: BTreeMap<RoomCode, u64>,
 }
 
@@ -50,8 +50,12 @@ struct Picker {
 
 impl PickSongs {
     pub fn new(recommender: Recommender, presence: Arc<Presence>) -> Self {
-        let (tasks, running, unheard_from) = Default::default();
-        Self { picker: Picker { recommender, presence }, tasks, running, unheard_from }
+        Self {
+            picker: Picker { recommender, presence },
+            tasks: JoinSet::new(),
+            running: BTreeMap::new(),
+            unheard_from: BTreeMap::new(),
+        }
     }
 }
 
@@ -68,14 +72,16 @@ impl Job for PickSongs {
     }
 
     async fn run(&mut self, leader: &Leader) {
-        let (state, now) = (leader.group.read(Shard::clone), leader.clock.now());
+        let state = leader.group.read(Shard::clone);
+        let now = leader.clock.now();
         let earlier = std::mem::take(&mut self.unheard_from);
-        let rooms = state
-            .library()
-            .radio()
-            .rooms()
-            .filter(|(code, _)| !state.evenings().are_requests_closed(code));
-        for (code, radio) in rooms.filter(|(_, it)| it.autoplay || it.station.is_some()) {
+
+        for (code, radio) in state.library().radio().rooms() {
+            let is_on = radio.autoplay || radio.station.is_some();
+            if !is_on || state.evenings().are_requests_closed(code) {
+                continue;
+            }
+
             if self.picker.presence.count(code) == 0 {
                 let from = earlier.get(code).copied().unwrap_or(radio.picks);
                 self.unheard_from.insert(code.clone(), from);
@@ -83,6 +89,7 @@ impl Job for PickSongs {
                     continue;
                 }
             }
+
             if state.room(code).is_some_and(|room| radio.needs_pick(room, now)) {
                 self.running
                     .entry(code.clone())
@@ -105,26 +112,30 @@ impl Picker {
     /// Returns whether a song was queued.
     async fn pick(&self, code: RoomCode) -> Result<bool, ApiError> {
         let changes = &self.recommender.queueing.changes;
-        let (state, now) = (changes.group.read(Shard::clone), changes.clock.now());
+        let state = changes.group.read(Shard::clone);
+        let now = changes.clock.now();
         let Some(room) = state.room(&code).cloned() else { return Ok(false) };
         // A new leader waits for the listeners' reports, unless the music is about to end.
         if self.presence.people(&code, Instant::now()).is_none() && room.queue_len_at(now) > 1 {
             return Ok(false);
         }
+
         let present = self.present(&state, &room, now);
         let smart = self.recommender.smart.clone();
-        match changes.compute(move || criteria(&smart, &state, &room, &present, now)).await? {
-            Some(criteria) => Ok(self.recommender.queue_pick(None, criteria).await?.is_some()),
-            None => Ok(false),
-        }
+        let wanted =
+            changes.compute(move || criteria(&smart, &state, &room, &present, now)).await?;
+        let Some(criteria) = wanted else { return Ok(false) };
+        let queued = self.recommender.queue_pick(None, criteria).await?;
+        Ok(queued.is_some())
     }
 
     /// The listeners, and the connected guests who have added songs: at a party, most phones stay
     /// silent.
     fn present(&self, state: &Shard, room: &Room, now: SharedTime) -> BTreeSet<Author> {
         let adders = recent_entries(room, now).into_iter().map(|entry| entry.added_by);
-        let connected = adders
-            .filter(|it| it.id().is_some_and(|id| !self.presence.is_idle(id, Instant::now())));
+        let connected = adders.filter(|adder| {
+            adder.id().is_some_and(|id| !self.presence.is_idle(id, Instant::now()))
+        });
         let named = |person: Author| {
             let known = person.id().and_then(|id| state.people().get(id));
             known.map_or(person, |known| known.author.clone())
@@ -133,7 +144,7 @@ impl Picker {
     }
 }
 
-/// `None`: the room gets no pick now.
+/// The criteria for a room's next pick, or `None` if it gets no pick now.
 fn criteria(
     smart: &SmartLists,
     state: &Shard,
@@ -142,24 +153,24 @@ fn criteria(
     now: SharedTime,
 ) -> Option<Criteria> {
     let code = room.code();
-    let (radio, viewer) = (
-        state.library().radio().room(code)?,
-        state.library().radio().radio_viewer(state.view(), code)?,
-    );
+    let radio = state.library().radio().room(code)?;
+    let viewer = state.library().radio().radio_viewer(state.view(), code)?;
     if radio.station.is_none() && state.orders().has_unqueued_songs(state.view(), code, now) {
         return None;
     }
+
     let seed = radio.station.as_ref().and_then(|station| Selection::parse(&station.seed));
     let seed = seed.filter(|seed| *seed != Selection::Library);
     // A radio whose seed was deleted continues like autoplay.
-    let taste = match seed.and_then(|seed| seeds(smart, state, &viewer, seed).ok()) {
+    let (taste, basis) = match seed.and_then(|seed| seeds(smart, state, &viewer, seed).ok()) {
         Some(items) => (Taste::of(items.iter().map(|item| item.id.0)), Basis::Seed),
         None => taste_in_turn(state, &recent_entries(room, now), present, radio.picks),
     };
-    Some(Criteria::new(state, room, now, viewer, taste))
+    Some(Criteria::new(state, room, now, viewer, taste, basis))
 }
 
-/// The turn follows from the replicated number of picks, so a new leader continues the round.
+/// The taste of the person whose turn it is, or else that of the room's last songs. The turn
+/// follows from the replicated number of picks, so a new leader continues the round.
 fn taste_in_turn(
     state: &Shard,
     recent: &[Entry],
@@ -167,16 +178,21 @@ fn taste_in_turn(
     picks: u64,
 ) -> (Taste, Basis) {
     let has_added = |person: &Author| recent.iter().any(|entry| entry.added_by == *person);
-    let known: Vec<&Author> =
-        present.iter().filter(|it| has_added(it) || tastes::is_known(state, it)).collect();
+    let known: Vec<&Author> = present
+        .iter()
+        .filter(|person| has_added(person) || tastes::is_known(state, person))
+        .collect();
     if let Some(&person) = known.get(picks as usize % known.len().max(1)) {
         let mut taste = tastes::of_person(state, person);
         let added = recent.iter().filter(|entry| entry.added_by == *person);
-        tastes::songs_of(state, added).into_iter().for_each(|song| taste.list(song));
+        for song in tastes::songs_of(state, added) {
+            taste.list(song);
+        }
         if !taste.is_empty() {
             return (taste, Basis::People);
         }
     }
+
     let chosen = recent.iter().rev().filter(|entry| entry.added_by.name() != AUTOPLAY);
     (Taste::of(tastes::songs_of(state, chosen.take(ROOM_SEEDS))), Basis::Room)
 }

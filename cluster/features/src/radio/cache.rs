@@ -30,7 +30,8 @@ pub(super) struct Cache {
 impl Cache {
     /// Rebuilds the parts whose inputs have changed.
     pub fn updated(old: Option<Self>, state: &Shard, now: Instant) -> Self {
-        let (library, playlists_revision) = (state.library(), state.playlists().revision());
+        let library = state.library();
+        let playlists_revision = state.playlists().revision();
         let catalog = match old {
             Some(old) if now < old.valid_until => return old,
             Some(old) if has_same_songs(&old.library, library) => {
@@ -44,6 +45,7 @@ impl Cache {
                 Arc::new(Catalog::new(music.map(|item| song(library, item)).collect()))
             }
         };
+
         let further = library.item_count().saturating_sub(ALWAYS_CURRENT_ITEMS);
         Self {
             model: Model::new(catalog.clone(), &tastes::of_everybody(state)),
@@ -56,7 +58,8 @@ impl Cache {
     }
 }
 
-/// Copying and queueing change an item, but not what the model knows of it.
+/// Whether the model would see the same songs in both libraries. Copying and queueing change an
+/// item, but not what the model knows of it.
 fn has_same_songs(old: &Library, new: &Library) -> bool {
     old.radio().analyzed_count() == new.radio().analyzed_count()
         && new
@@ -65,7 +68,8 @@ fn has_same_songs(old: &Library, new: &Library) -> bool {
 }
 
 fn song(library: &Library, item: &Item) -> Song {
-    let (details, features) = (item.details(), library.radio().features(item.id));
+    let details = item.details();
+    let features = library.radio().features(item.id);
     Song {
         id: item.id.0,
         artists: details.artists.iter().map(|credit| credit.key).collect(),

@@ -23,9 +23,9 @@ use jam_world::{Cursor, File};
 
 use crate::changes::{Changes, operation};
 
-/// Between two songs.
+/// The pause between two songs.
 const SONG_INTERVAL: Duration = Duration::from_secs(1);
-/// Between two searches for songs.
+/// The pause between two searches for songs.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(10);
 const CHUNK_FRAMES: usize = 8192;
 
@@ -60,12 +60,16 @@ impl AnalyzeSongs {
             let ahead = queued_ahead(&state, now);
             songs.into_iter().partition(|song| ahead.contains(song))
         };
-        (self.postponed, self.pending) = self.changes.compute(search).await.unwrap_or_default();
+        // If the search fails, the next change of the library starts another.
+        let (postponed, pending) = self.changes.compute(search).await.unwrap_or_default();
+        self.postponed = postponed;
+        self.pending = pending;
     }
 
     async fn analyze(&self, id: TrackId, track: Track) -> anyhow::Result<()> {
         let Some(file) = self.blobs.file(&id.into()).await else { return Ok(()) };
         let sound = self.changes.world.heavy(move || measure(file, &track)).await??;
+
         let features = sound.map(|sound| u64::from_le_bytes(sound.to_bytes()));
         let set = Kind::SetFeatures(SetFeatures { track: id.to_wire(), features });
         self.changes.propose(operation(None, set)).await?;
@@ -124,14 +128,16 @@ fn queued_ahead(state: &Shard, now: SharedTime) -> BTreeSet<TrackId> {
     &ahead - &current
 }
 
-/// Blocks.
+/// Decodes a song until the analyzer has enough of it. This blocks.
 fn measure(file: Arc<dyn File>, track: &Track) -> Result<Option<Sound>, Refusal> {
     let source = jam_media::source(Cursor::new(file), track.bytes);
     let mut decoder = Decoder::open(source, track.frames, track.sample_rate)?;
     // An intro is rarely typical of its song.
     decoder.seek(track.frames / 10);
-    let (mut analyzer, mut chunk) =
-        (Analyzer::new(track.sample_rate, 2), vec![0.0; 2 * CHUNK_FRAMES]);
+
+    // The decoder yields stereo frames.
+    let mut analyzer = Analyzer::new(track.sample_rate, 2);
+    let mut chunk = vec![0.0; 2 * CHUNK_FRAMES];
     while !analyzer.is_full() {
         match decoder.read(&mut chunk) {
             0 => break,

@@ -29,13 +29,13 @@ const FIRST_MONDAY_UNIX: i64 = 4 * DAY_SECS;
 const NEW_SECS: i64 = 30 * DAY_SECS;
 /// A node whose clock is behind by less than this accepts the mixes of the next period.
 const SKEW_SECS: i64 = DAY_SECS;
-/// How long a mix lasts that is made while a scan adds songs.
+/// The lifetime of a mix that is made while a scan adds songs.
 const PROVISIONAL_SECS: i64 = 60;
 /// A scan counts as adding songs if the library has one of at most this age.
 const GROWING_SECS: i64 = 600;
 
-/// The mixes of one person, kind and period.
-struct Order {
+/// Specifies the mixes of one person, kind and period.
+struct MixSpec {
     person: Author,
     viewer: Viewer,
     kind: &'static str,
@@ -43,6 +43,8 @@ struct Order {
 }
 
 impl Recommender {
+    /// Lists a person's mixes, after making and storing those whose period has ended. An export
+    /// makes none.
     pub(super) async fn mixes_for(
         &self,
         who: &Requester,
@@ -56,9 +58,15 @@ impl Recommender {
         if who.person().is_none() {
             check_user_name(&asked.user)?;
         }
-        let (changes, person) = (&self.queueing.changes, Author::new(who.person(), &asked.user));
-        let (state, user) = (changes.read().await, User::of(&person));
-        let (viewer, now_unix) = (viewer(&state, who, "")?, changes.people.now_unix());
+
+        let changes = &self.queueing.changes;
+        let person = Author::new(who.person(), &asked.user);
+        let state = changes.read().await;
+        let user = User::of(&person);
+        let viewer = viewer(&state, who, "")?;
+        let now_unix = changes.people.now_unix();
+
+        // This is looked up at most once, and only if a mix has to be made.
         let mut is_growing = None;
         for &kind in &kinds {
             let stored = state.library().radio().mixes(&user, kind);
@@ -66,15 +74,17 @@ impl Recommender {
             if is_valid || asked.export {
                 continue;
             }
+
             let until_unix = period_end(kind, now_unix);
-            let order = Order { person: person.clone(), viewer: viewer.clone(), kind, until_unix };
+            let spec = MixSpec { person: person.clone(), viewer: viewer.clone(), kind, until_unix };
             if is_growing.is_none() {
                 is_growing = Some(self.is_library_growing(&state, now_unix).await);
             }
-            let mut set = self.with_model(move |model, state| order.make(model, state)).await?;
+            let mut set = self.with_model(move |model, state| spec.make(model, state)).await?;
             if is_growing == Some(true) {
                 set.until_unix = set.until_unix.min(now_unix + PROVISIONAL_SECS);
             }
+
             // Having no mix is not worth a log entry, unless that ends an old one.
             if !set.mixes.is_empty() || stored.is_some_and(|old| !old.mixes.is_empty()) {
                 let replaces_unix = stored.map_or(0, |old| old.until_unix);
@@ -83,11 +93,12 @@ impl Recommender {
                 changes.commit(operation(Some(caller), store)).await?;
             }
         }
+
         Ok(list(&changes.group.read(Shard::clone), &viewer, &user, &kinds, asked.export))
     }
 
-    /// The first of a person's daily mixes. One that they have not asked for today is made, but not
-    /// stored.
+    /// The first of a person's daily mixes. If they have not asked for one today, it is made but
+    /// not stored.
     pub(crate) async fn daily_mix(&self, person: &Author) -> Result<Option<StoredMix>, ApiError> {
         let changes = &self.queueing.changes;
         let state = changes.group.read(Shard::clone);
@@ -97,14 +108,15 @@ impl Recommender {
         if let Some(set) = stored.filter(|set| is_current(kind, set.until_unix, now_unix)) {
             return Ok(set.mixes.first().cloned());
         }
+
         let viewer = state.viewer(person.id(), false, None);
         let until_unix = period_end(kind, now_unix);
-        let order = Order { person: person.clone(), viewer, kind, until_unix };
-        let set = self.with_model(move |model, state| order.make(model, state)).await?;
+        let spec = MixSpec { person: person.clone(), viewer, kind, until_unix };
+        let set = self.with_model(move |model, state| spec.make(model, state)).await?;
         Ok(set.mixes.into_iter().next())
     }
 
-    /// A routine scan that finds nothing does not count.
+    /// Whether a scan is adding songs. A routine scan that finds nothing does not count.
     async fn is_library_growing(&self, state: &Shard, now_unix: i64) -> bool {
         let newest = state.library().items().next_back().map(|item| item.added_unix);
         newest.is_none_or(|added| now_unix - added <= GROWING_SECS)
@@ -112,14 +124,17 @@ impl Recommender {
     }
 }
 
-impl Order {
+impl MixSpec {
     fn make(&self, model: &Model, state: &Shard) -> MixSet {
-        let (user, taste) = (User::of(&self.person), tastes::of_person(state, &self.person));
+        let user = User::of(&self.person);
+        let taste = tastes::of_person(state, &self.person);
         let key = |number: i64| {
             hash(&[user.to_string().as_bytes(), self.kind.as_bytes(), &number.to_le_bytes()])
         };
-        let (random, allowed) = (key(self.until_unix), |id| is_candidate(state, &self.viewer, id));
+        let random = key(self.until_unix);
+        let allowed = |id| is_candidate(state, &self.viewer, id);
         let ids = |picks: &[Pick]| picks.iter().map(|pick| pick.song).collect::<Vec<u32>>();
+
         let mut mixes = Vec::new();
         let mut add = |title: String, items: Vec<u32>| {
             if !items.is_empty() {
@@ -140,6 +155,7 @@ impl Order {
             }
             _ => add("New arrivals".to_owned(), self.arrivals(state, &user)),
         }
+
         let until_unix = if mixes.is_empty() { 0 } else { self.until_unix };
         MixSet { kind: self.kind.to_owned(), until_unix, mixes }
     }
@@ -155,6 +171,7 @@ impl Order {
                 found.extend(items.map(|item| (self.until_unix - item.added_unix, item.id.0)));
             }
         }
+
         let recent = found.into_iter().take_while(|(age, _)| *age <= NEW_SECS).map(|(_, id)| id);
         recent.filter(|id| is_candidate(state, &self.viewer, *id)).take(MIX_SONGS_MAX).collect()
     }
@@ -166,10 +183,13 @@ fn genre_name(state: &Shard, mix: &jam_recommend::Mix) -> Option<String> {
     genres.find(|genre| Some(genre.key) == mix.genre).map(|genre| genre.name)
 }
 
-/// What is stored, without the songs that the person may no longer see.
+/// The stored mixes, without the songs that the person may no longer see. An export also has their
+/// skipped songs.
 fn list(state: &Shard, viewer: &Viewer, user: &User, kinds: &[&str], is_export: bool) -> MixList {
-    let (radio, mut list) = (state.library().radio(), MixList::default());
+    let radio = state.library().radio();
     let row = |id: ItemId| state.item_for(viewer, id).ok().map(|item| rows::song(state, item));
+
+    let mut list = MixList::default();
     for set in kinds.iter().filter_map(|kind| radio.mixes(user, kind)) {
         list.mixes.extend(set.mixes.iter().map(|mix| Mix {
             id: Selection::Mix(mix.id).to_string(),
@@ -180,7 +200,8 @@ fn list(state: &Shard, viewer: &Viewer, user: &User, kinds: &[&str], is_export: 
         }));
     }
     list.mixes.retain(|mix| !mix.songs.is_empty());
-    if let Some(profile) = radio.profile(user).filter(|_| is_export) {
+
+    if is_export && let Some(profile) = radio.profile(user) {
         let bare = |id: ItemId| Row { id: id.to_string(), ..Row::default() };
         list.skipped =
             profile.skipped.iter().map(|id| row(*id).unwrap_or_else(|| bare(*id))).collect();
@@ -188,13 +209,14 @@ fn list(state: &Shard, viewer: &Viewer, user: &User, kinds: &[&str], is_export: 
     list
 }
 
-/// The next midnight in UTC; for the weekly mix, the one that begins a Monday.
+/// The next midnight in UTC. For the weekly mix, it is the next one that begins a Monday.
 fn period_end(kind: &str, now_unix: i64) -> i64 {
     let length = if kind == "weekly" { 7 * DAY_SECS } else { DAY_SECS };
     now_unix - (now_unix - FIRST_MONDAY_UNIX).rem_euclid(length) + length
 }
 
-/// Mixes from a clock that was far ahead are replaced, like those of a past period.
+/// Whether stored mixes are still valid. Those from a clock that was far ahead are replaced, like
+/// those of a past period.
 fn is_current(kind: &str, until_unix: i64, now_unix: i64) -> bool {
     now_unix < until_unix && until_unix <= period_end(kind, now_unix + SKEW_SECS)
 }

@@ -19,9 +19,9 @@ use crate::changes::operation;
 use crate::library::details::hash;
 use crate::library::queueing::{is_temporary, not_queued};
 
-/// Songs that are tried for one pick. The last attempt takes one that has a copy.
+/// How many songs are tried for one pick. The last attempt takes one that has a copy.
 const ATTEMPTS_MAX: usize = 8;
-/// Queue entries that count as recent, besides the room's history.
+/// How many queue entries count as recent, besides the room's history.
 const QUEUED_MAX: usize = 100;
 
 /// What one pick is chosen by.
@@ -34,7 +34,7 @@ pub(super) struct Criteria {
     viewer: Viewer,
     taste: Taste,
     basis: Basis,
-    /// Oldest first.
+    /// The songs that the room has lately skipped, played or queued, oldest first.
     recent: Vec<u32>,
     /// Whether a song waits behind the current one.
     has_next: bool,
@@ -52,21 +52,23 @@ impl Criteria {
         room: &Room,
         now: SharedTime,
         viewer: Viewer,
-        (mut taste, basis): (Taste, Basis),
+        mut taste: Taste,
+        basis: Basis,
     ) -> Self {
         let radio = state.library().radio().room(room.code()).cloned().unwrap_or_default();
         tastes::add_skips(state, &mut taste, &radio.skipped);
+
         let played = tastes::songs_of(state, recent_entries(room, now).iter());
         // A removed pick is not in the history, and must not come right back.
         let removed = radio.skipped.iter().map(|id| id.0).filter(|id| !played.contains(id));
         let recent = removed.chain(played.iter().copied()).collect();
         let has_next = room.queue_len_at(now.max(room.last_effective())) > 1;
-        let (room, picks) = (room.code().to_string(), radio.picks);
+
         Self {
             openers: Vec::new(),
             start: None,
-            room,
-            picks,
+            room: room.code().to_string(),
+            picks: radio.picks,
             viewer,
             taste,
             basis,
@@ -75,6 +77,7 @@ impl Criteria {
         }
     }
 
+    /// Chooses a song that has not `failed`. With `needs_copy`, it must have a copy already.
     fn choose(
         &self,
         model: &Model,
@@ -88,13 +91,16 @@ impl Criteria {
                 && !failed.contains(&id)
                 && (!needs_copy || item(id).is_some_and(|item| state.copy_of(item).is_some()))
         };
+
         // A retry chooses the same song, and so finds the copy that the first attempt began.
         let random = hash(&[self.room.as_bytes(), &self.picks.to_le_bytes()]);
         let openers: Vec<u32> = self.openers.iter().copied().filter(|id| allowed(*id)).collect();
         let (item, reason) = if openers.is_empty() {
             let pick = model.pick(&self.taste, &self.recent, random, &allowed)?;
-            // New songs may be back in seconds, as when another node takes over their folder.
-            let has_outage = needs_copy || state.library().sources().any(|(_, it)| !it.is_online);
+            // During an outage, a repeat is postponed while another song waits. New songs may be
+            // back in seconds, as when another node takes over their folder.
+            let has_outage =
+                needs_copy || state.library().sources().any(|(_, source)| !source.is_online);
             if has_outage
                 && self.has_next
                 && self.start.is_none()
@@ -106,29 +112,42 @@ impl Criteria {
         } else {
             (openers[random as usize % openers.len()], "The radio starts here".to_owned())
         };
-        let (room, start) = (self.room.clone(), self.start.clone());
-        Some(PickSong { room, picks: self.picks, item, reason, start })
+
+        Some(PickSong {
+            room: self.room.clone(),
+            picks: self.picks,
+            item,
+            reason,
+            start: self.start.clone(),
+        })
     }
 }
 
 impl Recommender {
-    /// `None`: the room may play no song of the library, or the pick is postponed.
+    /// Picks a song and queues it. Returns `None` if the room may play no song of the library, or
+    /// the pick is postponed.
     pub(super) async fn queue_pick(
         &self,
         caller: Option<Caller>,
         criteria: Criteria,
     ) -> Result<Option<(Answer, ItemId)>, ApiError> {
-        let (changes, criteria) = (&self.queueing.changes, Arc::new(criteria));
-        let (mut failed, mut failure) = (Vec::new(), None);
+        let changes = &self.queueing.changes;
+        let criteria = Arc::new(criteria);
+        let mut failed = Vec::new();
+        let mut failure = None;
+
         for attempt in 1..=ATTEMPTS_MAX {
             let needs_copy = attempt == ATTEMPTS_MAX || failure.as_ref().is_some_and(is_temporary);
-            let (criteria, without) = (criteria.clone(), failed.clone());
+            let criteria = criteria.clone();
+            let without = failed.clone();
             let choosing = self.with_model(move |model, state| {
                 criteria.choose(model, state, &without, needs_copy)
             });
             let Some(pick) = choosing.await? else { break };
-            let (item, op) = (ItemId(pick.item), operation(caller.clone(), Kind::PickSong(pick)));
-            // The trial comes first, so that somebody who may not start a radio causes no copy.
+            let item = ItemId(pick.item);
+            let op = operation(caller.clone(), Kind::PickSong(pick));
+
+            // The dry run comes first, so that somebody who may not start a radio causes no copy.
             let copied = match changes.try_out(changes.group.read(Shard::clone), op.clone()) {
                 Ok(_) => Ok(()),
                 Err(error) => match error.code() {
@@ -138,11 +157,18 @@ impl Recommender {
                 },
             };
             match copied {
-                Ok(()) => return Ok(Some((self.queueing.propose(op, item).await?, item))),
+                Ok(()) => {
+                    let answer = self.queueing.propose(op, item).await?;
+                    return Ok(Some((answer, item)));
+                }
                 Err(error) => failure = Some(error),
             }
             failed.push(item.0);
         }
-        failure.map_or(Ok(None), |error| Err(not_queued(error)))
+
+        match failure {
+            Some(error) => Err(not_queued(error)),
+            None => Ok(None),
+        }
     }
 }

@@ -21,8 +21,10 @@ pub(super) enum Basis {
 pub(super) fn in_words(item: &Item, reason: Reason, basis: Basis) -> String {
     let details = item.details();
     let name = |credits: &[Credit], key: u64| {
-        credits.iter().find(|it| it.key == key).map_or("this".to_owned(), |it| it.name.clone())
+        let credit = credits.iter().find(|credit| credit.key == key);
+        credit.map_or("this".to_owned(), |credit| credit.name.clone())
     };
+
     let what = match reason {
         Reason::Artist(key) => format!("More by {}", name(&details.artists, key)),
         Reason::Genre(key) => format!("More {}", name(&details.genres, key)),
@@ -33,6 +35,7 @@ pub(super) fn in_words(item: &Item, reason: Reason, basis: Basis) -> String {
         Reason::Popular => return "Popular in this library".to_owned(),
         Reason::Variety => return "Something different from the library".to_owned(),
     };
+
     let whom = match basis {
         Basis::Seed => "",
         Basis::People => ", for the people here",

@@ -36,21 +36,25 @@ impl Radio for Recommender {
         &self,
         request: Request<SimilarRequest>,
     ) -> Result<Response<SimilarReply>, Status> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
+        let who = Requester::of(request.extensions());
+        let asked = request.into_inner();
         let state = self.queueing.changes.read().await;
         let viewer = browsing_viewer(&state, &who, &asked.room)?;
         let seed = parse_seed(&state, &User::new(who.person(), &asked.user), &asked.id)?;
         let count = if asked.limit == 0 { ROWS_DEFAULT } else { asked.limit.min(ROWS_MAX) };
         let found = Recommender::similar(self, viewer.clone(), seed, count as usize).await?;
-        let reply = self.queueing.changes.compute(move || {
+
+        let describe_found = move || {
             let songs = found.songs.into_iter().map(|(item, reason)| SimilarSong {
                 song: Some(rows::song(&state, &item)),
                 reason,
             });
-            let artists = found.artists.into_iter().filter_map(|it| group_row(&state, &viewer, it));
+            let artists =
+                found.artists.into_iter().filter_map(|artist| group_row(&state, &viewer, artist));
             SimilarReply { songs: songs.collect(), artists: artists.collect() }
-        });
-        Ok(Response::new(reply.await?))
+        };
+        let reply = self.queueing.changes.compute(describe_found).await?;
+        Ok(Response::new(reply))
     }
 
     async fn start(
@@ -58,12 +62,14 @@ impl Radio for Recommender {
         request: Request<StartRadioRequest>,
     ) -> Result<Response<QueueReply>, Status> {
         let who = Requester::of(request.extensions());
-        Ok(Response::new(self.start_radio(&who, request.into_inner()).await?))
+        let reply = self.start_radio(&who, request.into_inner()).await?;
+        Ok(Response::new(reply))
     }
 
     async fn mixes(&self, request: Request<MixesRequest>) -> Result<Response<MixList>, Status> {
         let who = Requester::of(request.extensions());
-        Ok(Response::new(self.mixes_for(&who, request.into_inner()).await?))
+        let mixes = self.mixes_for(&who, request.into_inner()).await?;
+        Ok(Response::new(mixes))
     }
 }
 
@@ -73,24 +79,32 @@ impl Recommender {
         who: &Requester,
         mut asked: StartRadioRequest,
     ) -> Result<QueueReply, ApiError> {
-        // This node may itself repeat the proposal.
+        // The change needs a request id, because this node may itself repeat the proposal.
         if asked.request.is_empty() {
             asked.request = hex::encode(rand::random::<[u8; 16]>());
         }
-        let (changes, code) = (&self.queueing.changes, RoomCode::parse(&asked.room)?);
+        let changes = &self.queueing.changes;
+        let code = RoomCode::parse(&asked.room)?;
         let caller = changes.caller(who, &asked.user, &asked.request)?;
         let state = changes.current().await?;
         let viewer = viewer(&state, who, &asked.room)?;
-        let replaced = playing_from(&state, &code, changes.clock.now())
-            .filter(|_| state.answer_to(&caller).is_none());
-        let (answer, item) = match state.answer_to(&caller) {
+
+        let first_answer = state.answer_to(&caller);
+        let replaced = if first_answer.is_none() {
+            playing_from(&state, &code, changes.clock.now())
+        } else {
+            None
+        };
+        let (answer, item) = match first_answer {
             Some(first) => (first, None),
             None => {
-                let (person, now) = (Author::new(who.person(), &asked.user), changes.clock.now());
+                let person = Author::new(who.person(), &asked.user);
+                let now = changes.clock.now();
                 let smart = self.smart.clone();
                 let first =
                     changes.compute(move || first_pick(&smart, &state, &person, &asked, now));
                 let criteria = first.await??;
+
                 let message =
                     "this room can play no song of the library now; see `jam library status`";
                 let queued = self.queue_pick(Some(caller), criteria).await?;
@@ -99,6 +113,7 @@ impl Recommender {
                 (answer, Some(item))
             }
         };
+
         let entry: EntryId = answer.decode();
         let reply = changes.group.read(|state| describe(state, &viewer, &code, entry, item));
         Ok(QueueReply {
@@ -110,7 +125,8 @@ impl Recommender {
     }
 }
 
-/// A radio opens with a song of its seed, unless it continues from the song that the room is at.
+/// The criteria for a radio's first song. A radio opens with a song of its seed, unless it
+/// continues from the room's current song.
 fn first_pick(
     smart: &SmartLists,
     state: &Shard,
@@ -124,17 +140,21 @@ fn first_pick(
         .guest_access()
         .room_seen_by(state.core(), person.id(), &code)
         .ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
-    let (viewer, at) =
-        (state.viewer(person.id(), false, Some(&code)), now.max(room.last_effective()));
+    let viewer = state.viewer(person.id(), false, Some(&code));
+    let at = now.max(room.last_effective());
+
+    // Without an id, the seed is the room's current or last song if that is in the library, or else
+    // the whole library.
     let mut heard = room.at(at).entry.map(|entry| entry.track);
     let seed = if asked.id.is_empty() {
         heard = heard.or_else(|| room.history_at(at).pop().map(|entry| entry.track));
         let song =
-            heard.map(Selection::Track).filter(|it| seeds(smart, state, &viewer, *it).is_ok());
+            heard.map(Selection::Track).filter(|song| seeds(smart, state, &viewer, *song).is_ok());
         song.unwrap_or(Selection::Library)
     } else {
         parse_seed(state, &User::of(person), &asked.id)?
     };
+
     let mut items = seeds(smart, state, &viewer, seed)?;
     let (seed, title) = match seed {
         // The copy of a song may be evicted while its radio runs.
@@ -143,18 +163,15 @@ fn first_pick(
         }
         _ => (seed, title(state, &viewer, seed, &items[0])),
     };
-    let taste = match seed {
+    let (taste, basis) = match seed {
         Selection::Library => (tastes::of_person(state, person), Basis::People),
         _ => (Taste::of(items.iter().map(|item| item.id.0)), Basis::Seed),
     };
+
+    // The openers are the seed's songs, except the one that the room has just heard.
     items.retain(|item| seed != Selection::Library && (heard.is_none() || item.track != heard));
-    let mut criteria = Criteria::new(
-        state,
-        room,
-        now,
-        state.guest_access().automatic_viewer(state.view(), person.id(), &code),
-        taste,
-    );
+    let automatic = state.guest_access().automatic_viewer(state.view(), person.id(), &code);
+    let mut criteria = Criteria::new(state, room, now, automatic, taste, basis);
     criteria.openers = items.iter().map(|item| item.id.0).collect();
     criteria.start = Some(StartStation { seed: seed.to_string(), title, now: asked.now });
     Ok(criteria)

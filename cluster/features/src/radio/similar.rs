@@ -17,15 +17,15 @@ use crate::library::catalog::SmartLists;
 /// A larger selection is represented by an even sample.
 const SEEDS_MAX: usize = 1_000;
 
-/// The best first.
+/// Similar songs and artists, the best first.
 pub struct Similar {
-    /// Each with the reason.
+    /// Each song comes with the reason why it was chosen.
     pub songs: Vec<(Arc<Item>, String)>,
     pub artists: Vec<Group>,
 }
 
 impl Recommender {
-    /// At most `count` of each, among what the viewer sees.
+    /// Finds at most `count` songs and `count` artists, among those that the viewer sees.
     pub async fn similar(
         &self,
         viewer: Viewer,
@@ -38,7 +38,7 @@ impl Recommender {
     }
 }
 
-/// The songs that an id stands for; at least one.
+/// The songs that an id stands for. There is at least one.
 pub(super) fn seeds(
     smart: &SmartLists,
     state: &Shard,
@@ -56,6 +56,7 @@ pub(super) fn seeds(
             .map(|member| member.item)
             .collect(),
     };
+
     if items.is_empty() {
         let unknown = || match seed {
             Selection::Track(_) => Rejection::other(
@@ -66,11 +67,13 @@ pub(super) fn seeds(
         };
         return Err(state.restriction_in(viewer, seed).unwrap_or_else(unknown).into());
     }
+
     items.retain(|item| !state.library().is_spoken(item.id));
     if items.is_empty() {
         let message = "episodes and audiobooks have no recommendations; choose some music";
         return Err(ApiError::Invalid(message.to_owned()));
     }
+
     let step = items.len().div_ceil(SEEDS_MAX);
     Ok(items.into_iter().step_by(step).cloned().collect())
 }
@@ -85,12 +88,17 @@ fn find(
 ) -> Result<Similar, ApiError> {
     let seeds = seeds(smart, state, viewer, seed)?;
     let allowed = |id| is_candidate(state, viewer, id);
+
     let mut songs = Vec::new();
-    for pick in model.similar_songs(&Taste::of(seeds.iter().map(|it| it.id.0)), count, &allowed) {
+    let taste = Taste::of(seeds.iter().map(|item| item.id.0));
+    for pick in model.similar_songs(&taste, count, &allowed) {
         let Some(item) = state.library().item(ItemId(pick.song)) else { continue };
         songs.push((item.clone(), in_words(item, pick.reason, Basis::Seed)));
     }
-    let artists_of = |item: &Arc<Item>| item.details().artists.into_iter().map(|it| it.key);
+
+    // The seed's own artists are left out. If it has only one, the model finds artists like that
+    // one. Otherwise the artists are those of the similar songs.
+    let artists_of = |item: &Arc<Item>| item.details().artists.into_iter().map(|credit| credit.key);
     let mut known: BTreeSet<u64> = match seed {
         Selection::Group(group) if group.kind == GroupKind::Artist => {
             [state.library().resolve(group).key].into()

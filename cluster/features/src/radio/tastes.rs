@@ -8,7 +8,7 @@ use jam_proto::plays::{History, Play};
 use jam_proto::shard::Shard;
 use jam_recommend::Taste;
 
-/// A followed artist or a saved album counts as so many of its songs.
+/// A followed artist or a saved album counts as this many of its songs.
 const SONGS_PER_MARK: usize = 5;
 
 /// The sets of songs that go together: what one person has played in one room, each list of likes,
@@ -28,7 +28,8 @@ pub(super) fn of_everybody(state: &Shard) -> Vec<Taste> {
     tastes
 }
 
-/// Whether a person has played, liked, listed or followed anything. Much cheaper than their taste.
+/// Whether a person has played, liked, listed or followed anything. This is much cheaper than
+/// computing their taste.
 pub(super) fn is_known(state: &Shard, person: &Author) -> bool {
     let has_plays = |history: &History| history.iter().any(|play| play.counts());
     state.playlists().revision_for(&User::of(person)) > 0
@@ -36,7 +37,10 @@ pub(super) fn is_known(state: &Shard, person: &Author) -> bool {
 }
 
 pub(super) fn of_person(state: &Shard, person: &Author) -> Taste {
-    let (mut taste, user, playlists) = (Taste::default(), User::of(person), state.playlists());
+    let user = User::of(person);
+    let playlists = state.playlists();
+    let mut taste = Taste::default();
+
     for (_, history) in state.plays().of(person) {
         add_plays(state, &mut taste, history);
     }
@@ -45,8 +49,9 @@ pub(super) fn of_person(state: &Shard, person: &Author) -> Taste {
     }
     for (mark, _) in playlists.marks_of(&user) {
         if let Mark::Group(group) = mark {
-            let items = state.library().items_in(*group).take(SONGS_PER_MARK);
-            items.for_each(|item| taste.list(item.id.0));
+            for item in state.library().items_in(*group).take(SONGS_PER_MARK) {
+                taste.list(item.id.0);
+            }
         }
     }
     if let Some(profile) = state.library().radio().profile(&user) {
@@ -56,7 +61,9 @@ pub(super) fn of_person(state: &Shard, person: &Author) -> Taste {
 }
 
 pub(super) fn add_skips(state: &Shard, taste: &mut Taste, skipped: &[ItemId]) {
-    skipped.iter().for_each(|item| taste.skip(current_id(state, *item), 1));
+    for item in skipped {
+        taste.skip(current_id(state, *item), 1);
+    }
 }
 
 /// The songs of queue entries. Identical files share a track, so an entry may stand for several.
@@ -76,7 +83,7 @@ fn add_list(state: &Shard, taste: &mut Taste, list: &Playlist) {
     }
 }
 
-/// An item may have been merged into another.
+/// The current id of an item, which may have been merged into another.
 fn current_id(state: &Shard, id: ItemId) -> u32 {
     state.library().item(id).map_or(id.0, |item| item.id.0)
 }

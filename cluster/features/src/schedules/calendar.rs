@@ -15,7 +15,7 @@ const DAYS_AHEAD: i64 = 7;
 /// A weekly time on one date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Occurrence {
-    /// In the time's zone, as YYYYMMDD.
+    /// The date in the time's zone, as YYYYMMDD.
     pub date: i32,
     pub due_unix: i64,
 }
@@ -32,7 +32,7 @@ pub(super) fn zone_name(name: &str) -> Result<String, ApiError> {
 pub(super) fn pending(stored: &StoredTime, now_unix: i64) -> Vec<Occurrence> {
     let all = stored.time.as_ref().and_then(|time| around(time, now_unix));
     let mut all = all.unwrap_or_default();
-    all.retain(|it| stored.is_pending(it.date, it.due_unix));
+    all.retain(|occurrence| stored.is_pending(occurrence.date, occurrence.due_unix));
     all
 }
 
@@ -46,6 +46,7 @@ pub(super) fn earliest(
     firsts.min_by_key(|(_, due)| due.due_unix)
 }
 
+/// All occurrences from a week ago to a week ahead, or `None` if the zone is unknown.
 fn around(time: &WeeklyTime, now_unix: i64) -> Option<Vec<Occurrence>> {
     let zone = zone(&time.zone)?;
     let today = zone.to_datetime(Timestamp::from_second(now_unix).ok()?).date();
@@ -54,15 +55,17 @@ fn around(time: &WeeklyTime, now_unix: i64) -> Option<Vec<Occurrence>> {
     Some(dates.filter_map(|date| on(date, time, &zone)).collect())
 }
 
+/// The occurrence on a date, if that is one of the time's weekdays.
 fn on(date: Date, time: &WeeklyTime, zone: &TimeZone) -> Option<Occurrence> {
     let weekday = u32::from(date.weekday().to_monday_one_offset().unsigned_abs());
     if !time.days.contains(&weekday) {
         return None;
     }
+
     let hour = i8::try_from(time.minute / 60).ok()?;
     let clock = Time::new(hour, (time.minute % 60) as i8, 0, 0).ok()?;
-    // As in RFC 5545: a skipped time moves on by the length of the gap, and of a repeated one the
-    // first counts.
+    // As in RFC 5545, a time that a clock change skips moves on by the length of the gap, and a
+    // time that occurs twice counts the first time.
     let due = zone.to_timestamp(date.to_datetime(clock)).ok()?;
     let date =
         i32::from(date.year()) * 10_000 + i32::from(date.month()) * 100 + i32::from(date.day());
@@ -84,7 +87,7 @@ mod tests {
     fn weekly(zone: &str, day: u32, minute: u32, now: &str) -> Vec<i64> {
         let time = WeeklyTime { days: vec![day], minute, zone: zone.into(), ..Default::default() };
         let stored = StoredTime { time: Some(time), ..Default::default() };
-        pending(&stored, unix(now)).iter().map(|it| it.due_unix).collect()
+        pending(&stored, unix(now)).iter().map(|occurrence| occurrence.due_unix).collect()
     }
 
     #[test]
@@ -102,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn days_are_those_of_the_zone() {
+    fn weekdays_are_those_of_the_time_zone() {
         let due = weekly("Asia/Tokyo", 1, 7 * 60, "2027-06-02T12:00:00Z");
         assert_eq!(due, ["2027-05-30T22:00:00Z", "2027-06-06T22:00:00Z"].map(unix));
     }

@@ -1,11 +1,12 @@
-//! The leader tells the log who hears a start, since only it knows the listeners.
+//! The leader commits whether a scheduled start has listeners, since only it knows them.
 
 use jam_engine::time::presence::Presence;
 use jam_proto::ids::RoomCode;
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::FollowStart;
 
-/// What the leader sees of each room whose open start would be changed by that.
+/// The leader's observations of rooms with an open start. Only those that would change something
+/// are returned.
 pub(super) fn open_start_steps(
     state: &Shard,
     presence: &Presence,

@@ -15,7 +15,7 @@ use super::music::ScheduledMusic;
 use crate::library::queueing::{Start, parse_id};
 
 impl ScheduledMusic {
-    /// What the list of a time is called. Fails if `by` could not start it now.
+    /// The title of a time's list. Fails if `by` could not start it now.
     pub(super) async fn list_title(
         &self,
         code: &RoomCode,
@@ -28,7 +28,7 @@ impl ScheduledMusic {
     }
 
     /// Copies the first song, and commits the operation that `op` makes of the list's start. `seed`
-    /// decides a shuffle. A `mix` takes the place of the time's list.
+    /// decides a shuffle. A `mix` replaces the time's list.
     pub(super) async fn start_list(
         &self,
         code: &RoomCode,
@@ -47,6 +47,7 @@ impl ScheduledMusic {
         self.queueing.begin(wrapped, start, wait).await.map(drop)
     }
 
+    /// Plans the start as a request of `by` to play the list now.
     async fn plan_list(
         &self,
         code: &RoomCode,
@@ -65,6 +66,7 @@ impl ScheduledMusic {
             user: by.name().to_owned(),
             ..QueueRequest::default()
         };
+
         if let Some(mix) = mix {
             let visible = mix.items.into_iter().map(ItemId);
             let visible = visible.filter(|id| state.item_for(&viewer, *id).is_ok());
@@ -84,6 +86,7 @@ impl ScheduledMusic {
                 _ => request.id.clone_from(&time.list),
             }
         }
+
         let members = self.queueing.members.clone();
         let now_unix = self.queueing.changes.people.now_unix();
         self.queueing

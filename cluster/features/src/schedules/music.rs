@@ -52,6 +52,7 @@ impl ScheduledMusic {
             let advice = "this mix expires; schedule `daily mix` instead, which is new each day";
             return Err(ApiError::Invalid(advice.to_owned()));
         }
+
         if let Some(station) = state.schedules().scheduled_station(state.stations(), time, by)? {
             time.list_title.clone_from(&station.name);
             time.shuffle = false;
@@ -69,12 +70,13 @@ impl ScheduledMusic {
         let station = state.schedules().scheduled_station(state.stations(), time, by).ok()??;
         let url = address::parse(&station.url).ok()?;
 
+        // A lookup that is slow or fails for a temporary reason is no refusal.
         let error = timeout(LOOKUP_TIMEOUT, self.fetcher.check(&url)).await.ok()?.err()?;
         (!error.is_temporary()).then(|| error.to_string())
     }
 
-    /// Commits the operation that `op` makes of the start of a list, or of none for a station.
-    /// `seed` decides a shuffle.
+    /// Starts a time's music. `op` makes the operation to commit from the start of a list, or from
+    /// `None` for a station. `seed` decides a shuffle.
     pub(super) async fn start(
         &self,
         code: &RoomCode,
@@ -86,8 +88,8 @@ impl ScheduledMusic {
         let changes = &self.queueing.changes;
         let state = changes.group.read(Shard::clone);
         if let Some(station) = state.schedules().scheduled_station(state.stations(), time, by)? {
-            // Once the time has fired, a station that is down would be no miss, and nobody would
-            // try it again.
+            // The station is tried first. Once the time has fired, a station that is down would not
+            // count as a miss, and nobody would try it again.
             let url = address::parse(&station.url).map_err(refusal)?;
             probe::name(&self.fetcher, &url).await.map_err(|why| ApiError::Relayed {
                 grpc: Code::FailedPrecondition,
@@ -96,6 +98,7 @@ impl ScheduledMusic {
             })?;
             return changes.commit(op(None)).await.map(drop);
         }
+
         let mut mix = None;
         if time.list == WeeklyTime::DAILY_MIX {
             let made = self.recommender.daily_mix(by).await?;

@@ -28,14 +28,15 @@ use crate::changes::{Changes, operation};
 use crate::library::queueing::{Queueing, is_temporary};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// After a failure that may pass.
+/// The pause after a failure that may be temporary.
 const BACKOFF: Duration = Duration::from_secs(5);
 const MARK_TIMEOUT: Duration = Duration::from_secs(2);
 /// A time that is found later than this was due while the cluster had no leader.
 const PUNCTUAL_SECS: i64 = 5;
-/// By then the speakers are back, and those that did not outlast the outage have left their lists.
+/// This long after an outage, the speakers are back, and those that did not outlast it have left
+/// their lists.
 const SPEAKERS_RETURN_SECS: i64 = 20;
-/// The same for a borrowed speaker, which stays listed for 30 s without a heartbeat.
+/// The same wait for a borrowed speaker, which stays listed for 30 s without a heartbeat.
 const BORROWED_RETURN_SECS: i64 = 36;
 
 /// Each room fires in a task of its own, one time after the other, so that a slow source holds up
@@ -45,10 +46,23 @@ pub struct RunSchedules {
     presence: Arc<Presence>,
     tasks: JoinSet<()>,
     running: BTreeMap<RoomCode, AbortHandle>,
-    /// The term and the minute of the last look at the times. They become due only at full minutes.
-    checked: Option<(u64, i64)>,
-    /// The last term in which this node has led, and when it began to.
-    leading: Option<(u64, Instant)>,
+    /// When the times were last checked. They become due only at full minutes.
+    checked: Option<Checked>,
+    /// The last term in which this node has led.
+    leadership: Option<Leadership>,
+}
+
+#[derive(Clone, Copy, PartialEq)]
+struct Checked {
+    term: u64,
+    /// Minutes since 1970.
+    minute: i64,
+}
+
+struct Leadership {
+    term: u64,
+    /// When this node began to lead in this term.
+    since: Instant,
 }
 
 impl RunSchedules {
@@ -59,8 +73,14 @@ impl RunSchedules {
             tasks: JoinSet::new(),
             running: BTreeMap::new(),
             checked: None,
-            leading: None,
+            leadership: None,
         }
+    }
+
+    /// Returns since when this node leads in `term`. The first call in a term records that time.
+    fn note_leadership(&mut self, term: u64) -> Instant {
+        self.leadership.take_if(|last| last.term != term);
+        self.leadership.get_or_insert_with(|| Leadership { term, since: Instant::now() }).since
     }
 }
 
@@ -81,21 +101,23 @@ impl Job for RunSchedules {
 
     async fn run(&mut self, leader: &Leader) {
         let term = leader.group.status().term;
-        self.leading.take_if(|(known, _)| *known != term);
-        let (_, leading_since) = *self.leading.get_or_insert_with(|| (term, Instant::now()));
+        let leading_since = self.note_leadership(term);
         let state = leader.group.read(Shard::clone);
         if state.schedules().iter().next().is_none() {
             return;
         }
+
         let changes = self.music.queueing.changes.clone();
         let clips = state.schedules().due_clips(state.core(), state.evenings(), leader.clock.now());
         let now_unix = changes.people.now_unix();
         let steps = open_start_steps(&state, &self.presence, now_unix);
-        let checked = Some((term, now_unix.div_euclid(60)));
+
+        let checked = Some(Checked { term, minute: now_unix.div_euclid(60) });
         if self.checked != checked {
             let music = self.music.clone();
             let presence = self.presence.clone();
             let finding = changes.compute(move || Firing::all(&music, &presence, &state, now_unix));
+            // If this fails, the next round checks again.
             let Ok(due) = finding.await else { return };
             self.checked = checked;
             for firing in due {
@@ -106,16 +128,19 @@ impl Job for RunSchedules {
                 });
             }
         }
+
         for (room, seen) in steps {
             let op = change(&changes, &room, Kind::FollowStart(seen));
             if let Err(error) = changes.propose(op).await {
-                return tracing::debug!(%error, "could not follow a scheduled start");
+                tracing::debug!(%error, "could not follow a scheduled start");
+                return;
             }
         }
         for (room, id) in clips {
             let op = change(&changes, &room, Kind::PlayDueClip(id));
             if let Err(error) = changes.propose(op).await {
-                return tracing::debug!(%error, "could not queue an announcement");
+                tracing::debug!(%error, "could not queue an announcement");
+                return;
             }
         }
     }
@@ -134,7 +159,7 @@ struct Firing {
 }
 
 impl Firing {
-    /// The earliest of each room.
+    /// The earliest due occurrence of each room.
     fn all(
         music: &ScheduledMusic,
         presence: &Arc<Presence>,
@@ -155,7 +180,11 @@ impl Firing {
         now_unix: i64,
     ) -> Option<Self> {
         let (stored, due) = calendar::earliest(state.schedules().schedule(room)?, now_unix)?;
-        (due.due_unix <= now_unix).then(|| Self {
+        if due.due_unix > now_unix {
+            return None;
+        }
+
+        Some(Self {
             queueing: music.queueing.clone(),
             music: music.clone(),
             presence: presence.clone(),
@@ -166,8 +195,8 @@ impl Firing {
         })
     }
 
-    /// Goes on with the room's later times at once, because after an outage the room plays until
-    /// its closing time is reached.
+    /// Fires this occurrence, and then at once the room's later ones that are due. After an outage,
+    /// the room would otherwise play on until its closing time is handled.
     async fn run_backlog(mut self, leader: Leader, leading_since: Instant) {
         loop {
             self.clone().run(leader.clone(), leading_since).await;
@@ -180,11 +209,14 @@ impl Firing {
         }
     }
 
+    /// Tries to fire until it succeeds, fails for good, or is too late. A failure is recorded as a
+    /// miss.
     async fn run(self, leader: Leader, leading_since: Instant) {
         if !self.follows_starts() {
             self.wait_for_speakers(leading_since).await;
         }
-        // Empty, it has the log say that the time was too late.
+
+        // While this is empty, the log gives "too late" as the reason of the miss.
         let mut failure = String::new();
         while self.late_secs() <= FireTime::LATE_SECS_MAX {
             if !has_majority(&leader).await {
@@ -194,6 +226,7 @@ impl Firing {
             if error.code() == ErrorCode::Stale {
                 return;
             }
+
             // A music folder that is offline may come back, and so may a station.
             let may_return = matches!(error.code(), ErrorCode::NotCopied | ErrorCode::FetchFailed);
             if error.code() == ErrorCode::ItemUnknown && !self.time.has_station_or_mix() {
@@ -221,13 +254,15 @@ impl Firing {
     async fn wait_for_speakers(&self, leading_since: Instant) {
         let speakers = &self.time.speakers;
         let group = &self.queueing.changes.group;
-        let is_lent = group
-            .read(|state| speakers.iter().any(|it| state.speakers().is_lent(state.core(), &it.id)));
+        let is_lent = group.read(|state| {
+            speakers.iter().any(|speaker| state.speakers().is_lent(state.core(), &speaker.id))
+        });
         let wait_secs = if is_lent { BORROWED_RETURN_SECS } else { SPEAKERS_RETURN_SECS };
         let late_secs = self.late_secs();
         if speakers.is_empty() || late_secs >= FireTime::LATE_SECS_MAX - 2 * wait_secs {
             return;
         }
+
         let outage_end = if late_secs < PUNCTUAL_SECS { leading_since } else { Instant::now() };
         sleep_until(outage_end + Duration::from_secs(wait_secs.unsigned_abs())).await;
     }
@@ -240,6 +275,7 @@ impl Firing {
         if self.time.list.is_empty() {
             return changes.commit(self.op(None, String::new())).await.map(drop);
         }
+
         // Each attempt shuffles alike, and so finds the copy that an earlier one began.
         let seed = format!("{} {} {}", self.room, self.time.id, self.due.date);
         let op = |list| self.op(list, String::new());
@@ -249,12 +285,14 @@ impl Firing {
     async fn give_up(&self, failure: String) {
         let outcome = self.queueing.changes.commit(self.op(None, failure)).await;
         let room = ShortHash::of_room(self.room.as_str());
+
         // A late pause or last song takes effect, and is no miss.
         let is_missed = self.queueing.changes.group.read(|state| {
             let miss =
                 state.schedules().schedule(&self.room).and_then(|schedule| schedule.misses.last());
-            miss.is_some_and(|it| it.time == self.time.id && it.due_unix == self.due.due_unix)
+            miss.is_some_and(|miss| miss.time == self.time.id && miss.due_unix == self.due.due_unix)
         });
+
         match outcome {
             Ok(_) if !is_missed => {}
             Ok(_) => tracing::warn!(%room, time = self.time.id, "a scheduled time did not fire"),
@@ -282,8 +320,8 @@ impl Firing {
     }
 }
 
-/// A lease outlasts the majority by a moment. An entry that is proposed then would wait in the log,
-/// and fire after the outage.
+/// Checks that a majority still answers, by committing a time mark. A lease outlasts the majority
+/// by a moment. An entry that is proposed then would wait in the log, and fire after the outage.
 async fn has_majority(leader: &Leader) -> bool {
     leader.has(RunSchedules::NEEDS)
         && leader.group.propose(Op::TimeMark(TimeMark {}), MARK_TIMEOUT).await.is_ok()

@@ -23,7 +23,7 @@ impl ScheduleService {
         let mut view = wire::RoomSchedule { keeps_times, ..Default::default() };
         let Some(schedule) = state.schedules().schedule(code) else { return Ok(view) };
 
-        view.announcements = schedule.clips.iter().map(|it| shown_clip(state, it)).collect();
+        view.announcements = schedule.clips.iter().map(|clip| shown_clip(state, clip)).collect();
         view.misses.clone_from(&schedule.misses);
         view.wall_text.clone_from(&schedule.wall_text);
 
@@ -54,7 +54,7 @@ impl ScheduleService {
         Ok(view)
     }
 
-    /// Gives a time the present title of its music, or warns that this cannot be played.
+    /// Gives a time the current title of its music, or warns that the music can't be played.
     async fn check_music(
         &self,
         code: &RoomCode,
@@ -93,8 +93,8 @@ impl ScheduleService {
 
 fn shown_time(stored: &StoredTime, reader: &str, now_unix: i64) -> wire::WeeklyTime {
     let mut time = stored.time.clone().unwrap_or_default();
-    let next = calendar::pending(stored, now_unix).into_iter().find(|it| it.due_unix > now_unix);
-    time.next_unix = next.map_or(0, |it| it.due_unix);
+    let next = calendar::pending(stored, now_unix).into_iter().find(|due| due.due_unix > now_unix);
+    time.next_unix = next.map_or(0, |due| due.due_unix);
     // The id of a playlist is also its link, which does not pass to the room's next owner.
     if stored.by != reader {
         time.list.clear();
@@ -110,7 +110,8 @@ fn shown_clip(state: &Shard, clip: &StoredClip) -> wire::Announcement {
         track: hex::encode(&clip.track),
         title: clip.title.clone(),
         every_minutes: clip.every_minutes,
-        length_ms: track.map_or(0, |it| it.frames * 1000 / u64::from(it.sample_rate.max(1))),
+        length_ms: track
+            .map_or(0, |track| track.frames * 1000 / u64::from(track.sample_rate.max(1))),
         lost: id.is_some_and(|id| state.is_lost(&id)),
     }
 }
