@@ -37,7 +37,7 @@ pub use self::sender::SendListens;
 use crate::changes::operation;
 use crate::fetching::{expect_may_fetch, refusal};
 
-/// Below the default deadline of `jam`, so that a person learns which server is silent.
+/// This is below the default deadline of `jam`, so that a person learns which server is silent.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(8);
 const URL_BYTES_MAX: usize = 512;
 const TOKEN_BYTES_MAX: usize = 256;
@@ -59,9 +59,11 @@ impl wire::scrobbling_server::Scrobbling for ScrobblingService {
         &self,
         request: Request<wire::AuthorizeLastFmRequest>,
     ) -> Reply<wire::LastFmAuthorization> {
-        let state = self.admit(&Requester::of(request.extensions())).await?;
-        let authorized = async { self.client.lastfm(&state).await?.authorize().await };
-        Ok(Response::new(checked(authorized).await?))
+        let who = Requester::of(request.extensions());
+        let state = self.admit(&who).await?;
+        let authorize = async { self.client.lastfm(&state).await?.authorize().await };
+        let authorization = checked(authorize).await?;
+        Ok(Response::new(authorization))
     }
 
     async fn add(
@@ -72,7 +74,8 @@ impl wire::scrobbling_server::Scrobbling for ScrobblingService {
         let asked = request.into_inner();
         let state = self.admit(&who).await?;
         let caller = self.client.changes.caller(&who, "", &asked.request)?;
-        // Last.fm takes its token only once, so a retry must not ask there again.
+
+        // Last.fm accepts its token only once, so a retry must not ask there again.
         let id = match state.answer_to(&caller) {
             Some(first) => first.decode::<Id>().0,
             None => match self.check_token(&state, &asked).await? {
@@ -80,9 +83,10 @@ impl wire::scrobbling_server::Scrobbling for ScrobblingService {
                 None => return Ok(Response::new(wire::AddScrobblerReply { added: None })),
             },
         };
+
         let own = self.list_of(who.account()?).await.scrobblers;
         let gone = "this connection has been removed or replaced since; look at `jam scrobble`";
-        let added = own.into_iter().find(|it| it.id == id);
+        let added = own.into_iter().find(|scrobbler| scrobbler.id == id);
         let added = added.ok_or_else(|| ApiError::Invalid(gone.to_owned()))?;
         Ok(Response::new(wire::AddScrobblerReply { added: Some(added) }))
     }
@@ -101,10 +105,12 @@ impl wire::scrobbling_server::Scrobbling for ScrobblingService {
         let state = self.admit(&who).await?;
         let changes = &self.client.changes;
         let caller = changes.caller(&who, "", "")?;
+
+        // A dry run of the key's removal checks the caller's right, before anything is fetched.
         let mut key = LastFmKey::default();
-        // The state checks the right, before anything is fetched.
         let removal = change(Kind::SetLastfmKey(key.clone()));
         changes.try_out(state, operation(Some(caller.clone()), removal))?;
+
         if !asked.api_key.is_empty() {
             key = self.check_key(&asked).await?;
         }
@@ -120,6 +126,7 @@ impl ScrobblingService {
         let changes = &self.client.changes;
         expect_may_fetch(who)?;
         changes.people.limits.account.take(Some(who.account()?))?;
+
         let state = changes.current().await?;
         let needed = FeatureLevel::COLLECTION;
         let in_force = state.level();
@@ -138,7 +145,8 @@ impl ScrobblingService {
         }
     }
 
-    /// `None`: the person has not allowed it at Last.fm yet.
+    /// Checks a token with its service, and makes a connection of it. Returns `None` if the person
+    /// has not allowed access at Last.fm yet.
     async fn check_token(
         &self,
         state: &Shard,
@@ -162,11 +170,13 @@ impl ScrobblingService {
             }
             _ => return Err(ApiError::Invalid("choose listenbrainz or lastfm".to_owned())),
         }
+
         new.token = Some(self.client.passwords.keys.seal(&token, &new.url).await?);
         new.now_unix = self.client.changes.people.now_unix();
         Ok(Some(new))
     }
 
+    /// Checks an operator's key with Last.fm, and encrypts its secret.
     async fn check_key(&self, asked: &wire::SetLastFmKeyRequest) -> Result<LastFmKey, ApiError> {
         let lastfm = LastFm {
             fetcher: self.client.fetcher.clone(),
@@ -190,7 +200,8 @@ impl ScrobblingService {
     }
 }
 
-/// Asks a service while a person waits.
+/// Awaits a call to a service with a timeout, and turns its failure into an error for the person
+/// who waits.
 async fn checked<T>(call: impl Future<Output = Result<T, Failure>>) -> Result<T, ApiError> {
     let silent = "the service does not answer; check its address, or try again later";
     match timeout(CHECK_TIMEOUT, call).await {
@@ -201,7 +212,8 @@ async fn checked<T>(call: impl Future<Output = Result<T, Failure>>) -> Result<T,
     }
 }
 
-/// The address is stored readably, so it may hold no secret.
+/// Parses a service's address, or `default` for an empty one. It is stored unencrypted, so it may
+/// hold no secret.
 fn parse_url(text: &str, default: &str) -> Result<String, ApiError> {
     let url =
         address::parse(if text.trim().is_empty() { default } else { text }).map_err(refusal)?;

@@ -50,22 +50,24 @@ impl Asker {
         Ok(Self { person: who.account()?, device })
     }
 
+    /// The account whose list a speaker belongs in.
     fn holder(&self, state: &Shard, speaker: &str) -> PersonId {
         state.speakers().speaker_holder(state.core(), self.person, &self.device, speaker)
     }
 
-    /// In whose list a run is, if it is in one.
-    fn listed_by(&self, state: &Shard, run: &str) -> Option<PersonId> {
-        let holder = self.holder(state, run);
-        state.speakers().of(holder)?.get(run).map(|_| holder)
+    /// The account that lists a speaker, if it is listed.
+    fn listed_by(&self, state: &Shard, speaker: &str) -> Option<PersonId> {
+        let holder = self.holder(state, speaker);
+        state.speakers().of(holder)?.get(speaker).map(|_| holder)
     }
 
-    fn list(&self, state: &Shard, run: &str) -> SpeakerList {
-        state.speakers().speaker_list_for(state.core(), self.person, &self.device, run)
+    fn list(&self, state: &Shard, speaker: &str) -> SpeakerList {
+        state.speakers().speaker_list_for(state.core(), self.person, &self.device, speaker)
     }
 }
 
 impl SpeakersService {
+    /// Commits the change that `kind` makes of a request, and returns the caller's speakers.
     async fn change<T>(
         &self,
         request: Request<T>,
@@ -74,6 +76,7 @@ impl SpeakersService {
         let who = Requester::of(request.extensions());
         let asker = Asker::of(&who)?;
         let kind = kind(request.into_inner());
+
         let (speaker, id) = match &kind {
             Kind::Send(send) => (send.speaker.clone(), send.request.as_str()),
             Kind::Adjust(adjust) => (adjust.speaker.clone(), adjust.request.as_str()),
@@ -84,10 +87,14 @@ impl SpeakersService {
             _ => (String::new(), ""),
         };
         let caller = self.changes.caller(&who, "", id)?;
+
         let group = &self.changes.group;
         let is_listed = group.read(|state| asker.listed_by(state, &speaker).is_some());
-        // A hand-off has no time for a trial, which takes another round trip.
+        // A hand-off has no time for a dry run, which takes another round trip.
         let is_urgent = is_listed && matches!(kind, Kind::Take(_));
+
+        // If the change may silence the personal room's speaker, the log must know whether a bridge
+        // still plays that room.
         let may_silence = match &kind {
             Kind::Detach(_) => true,
             Kind::Adjust(adjust) => adjust.stop,
@@ -101,11 +108,13 @@ impl SpeakersService {
         };
         let holder = group.read(|state| asker.holder(state, &speaker));
         let is_bridged = may_silence && self.bridges.plays_personal_room(holder).await;
+
         let op = operation(Some(caller), kind, is_bridged);
-        match is_urgent {
-            true => self.changes.propose(op).await?,
-            false => self.changes.commit(op).await?,
-        };
+        if is_urgent {
+            self.changes.propose(op).await?;
+        } else {
+            self.changes.commit(op).await?;
+        }
         Ok(Response::new(group.read(|state| asker.list(state, &speaker))))
     }
 }
@@ -121,10 +130,12 @@ impl Speakers for SpeakersService {
             let open = |_| Kind::OpenRoom(RoomCode::from_random(rand::random()).to_string());
             self.change(request, open).await?;
         }
+
         let state = self.changes.group.read(Shard::clone);
         let room = state.personal_room(person).ok_or(ApiError::from(Denial::RoomClosed))?;
-        let (room, name) = (room.code().to_string(), room.name().to_owned());
-        Ok(Response::new(wire::PersonalRoomReply { room, name }))
+        let reply =
+            wire::PersonalRoomReply { room: room.code().to_string(), name: room.name().to_owned() };
+        Ok(Response::new(reply))
     }
 
     async fn list(&self, request: Request<wire::ListSpeakersRequest>) -> Reply<SpeakerList> {
@@ -135,25 +146,33 @@ impl Speakers for SpeakersService {
 
     async fn watch(&self, request: Request<wire::WatchSpeakersRequest>) -> Reply<SpeakerList> {
         let asker = Asker::of(&Requester::of(request.extensions()))?;
-        let (asked, group) = (request.into_inner(), &self.changes.group);
+        let asked = request.into_inner();
+        let group = &self.changes.group;
         if !group.contact().is_live() {
             return Err(ApiError::NoLeader.into());
         }
+
+        // The call is the speaker's heartbeat.
         if let Some(holder) = group.read(|state| asker.listed_by(state, &asked.speaker)) {
             self.liveness.note(holder, asked.speaker.clone());
         }
-        let (mut revision, mut stopping) = (self.revision.clone(), self.stopping.clone());
+
+        let mut revision = self.revision.clone();
+        let mut stopping = self.stopping.clone();
         let is_newer =
             |state: &Shard| match state.speakers().of(asker.holder(state, &asked.speaker)) {
                 Some(account) => account.revision > asked.revision,
                 None => !asked.speaker.is_empty() && state.speakers().revision() > asked.revision,
             };
         let changed = async { while !group.read(is_newer) && revision.changed().await.is_ok() {} };
+
         tokio::select! {
             biased;
+            // An error means that the sender is gone, so the node is stopping then too.
             _ = stopping.wait_for(|is_stopping| *is_stopping) => {
                 Err(ApiError::Unavailable("this node is stopping; try another one".into()).into())
             }
+            // After a change as after a timeout, the answer is the current list.
             _ = timeout_at(Instant::now() + HOLD, changed) => {
                 Ok(Response::new(group.read(|state| asker.list(state, &asked.speaker))))
             }
@@ -192,6 +211,7 @@ impl Speakers for SpeakersService {
             let needed = FeatureLevel::HOUSE;
             return Err(ApiError::LevelNeeded { command: "share", needed, in_force }.into());
         }
+
         let person = match request.get_ref().account.as_str() {
             "" => Vec::new(),
             name => {
@@ -201,6 +221,7 @@ impl Speakers for SpeakersService {
         };
         let invite = hex::decode(&request.get_ref().invite)
             .map_err(|_| ApiError::Invalid("an invite's id has 32 hex digits".into()))?;
+
         let share = |asked: wire::ShareSpeakerRequest| {
             let wire::ShareSpeakerRequest { speaker, withdraw, .. } = asked;
             Kind::Share(ShareSpeaker { speaker, person, invite, withdraw })

@@ -8,14 +8,24 @@ use serde_json::Value;
 const BODY_BYTES_MAX: usize = 64 << 10;
 const MESSAGE_CHARS_MAX: usize = 200;
 
-/// Only [`Self::Rejected`] gives up a listen.
+/// The HTTP statuses that services use.
+pub(super) mod status {
+    pub const BAD_REQUEST: u16 = 400;
+    pub const UNAUTHORIZED: u16 = 401;
+    pub const CONFLICT: u16 = 409;
+    pub const UNPROCESSABLE_CONTENT: u16 = 422;
+    pub const TOO_MANY_REQUESTS: u16 = 429;
+    pub const INTERNAL_SERVER_ERROR: u16 = 500;
+}
+
+/// Why a call has failed. Only [`Self::Rejected`] gives up a listen.
 #[derive(Debug, PartialEq, thiserror::Error)]
 pub(super) enum Failure {
     #[error(transparent)]
     Fetch(#[from] jam_fetch::Error),
     #[error("{0}")]
     Unavailable(String),
-    /// With the wait that the service asks for, or zero.
+    /// It holds the wait that the service asks for, or zero.
     #[error("the service's rate limit is reached; it will take more later")]
     Limited(Duration),
     /// An outage, or a listen that the service cannot process.
@@ -32,22 +42,24 @@ pub(super) enum Failure {
 #[derive(Default)]
 pub(super) struct Answer {
     pub status: u16,
-    /// From the headers of a rate limit, or zero.
+    /// The wait that the headers of a rate limit ask for, or zero.
     pub wait: Duration,
-    /// Null unless it is JSON.
+    /// It is null unless the body is JSON.
     pub body: Value,
     /// The service's own explanation, fit to be stored and shown.
     pub message: String,
 }
 
 impl Answer {
-    /// `token` is what the request contains, and what the service may quote.
+    /// Sends a request. `token` is the secret in it, which is removed from the message if the
+    /// service quotes it.
     pub async fn fetch(fetcher: &Fetcher, request: Request, token: &str) -> Result<Self, Failure> {
         let response = fetcher.send(request).await?;
         let status = response.status();
         let wait = requested_wait(&response).unwrap_or_default();
         let bytes = response.bytes(BODY_BYTES_MAX).await?;
         let body: Value = serde_json::from_slice(&bytes).unwrap_or_default();
+
         let message = body["message"].as_str().or(body["error"].as_str());
         let message = quote(message.unwrap_or("no reason was given"), token);
         // It is shown within a sentence.
@@ -55,12 +67,12 @@ impl Answer {
         Ok(Self { status, wait, body, message })
     }
 
-    /// For an answer that the API does not explain, such as that of a proxy.
+    /// The failure for an answer that the API does not explain, such as that of a proxy.
     pub fn failure(&self) -> Failure {
         match self.status {
-            429 => Failure::Limited(self.wait),
-            500 => Failure::Internal,
-            status @ 501.. => {
+            status::TOO_MANY_REQUESTS => Failure::Limited(self.wait),
+            status::INTERNAL_SERVER_ERROR => Failure::Internal,
+            status if status > status::INTERNAL_SERVER_ERROR => {
                 Failure::Unavailable(format!("the service is unavailable (HTTP status {status})"))
             }
             status => Failure::Unavailable(format!(
@@ -73,7 +85,7 @@ impl Answer {
 /// A service's text without the token and without control characters.
 pub(super) fn quote(text: &str, token: &str) -> String {
     let text = if token.is_empty() { text.to_owned() } else { text.replace(token, "…") };
-    text.trim().chars().filter(|it| !it.is_control()).take(MESSAGE_CHARS_MAX).collect()
+    text.trim().chars().filter(|letter| !letter.is_control()).take(MESSAGE_CHARS_MAX).collect()
 }
 
 fn requested_wait(response: &Response) -> Option<Duration> {

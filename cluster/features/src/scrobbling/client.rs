@@ -20,7 +20,7 @@ use crate::changes::Changes;
 #[derive(Clone)]
 pub struct ScrobbleClient {
     pub changes: Changes,
-    /// They have the keys.
+    /// The keys of app passwords also encrypt the tokens of services.
     pub passwords: Arc<AppPasswords>,
     pub fetcher: Fetcher,
 }
@@ -37,6 +37,7 @@ impl ScrobbleClient {
         if !scrobbler.is_lastfm {
             return listenbrainz::submit(&self.fetcher, &scrobbler.url, &token, listen).await;
         }
+
         let state = self.changes.group.read(Shard::clone);
         let lastfm = self.lastfm(&state).await?;
         // A session key goes only to the server that has issued it.
@@ -46,6 +47,7 @@ impl ScrobbleClient {
         lastfm.submit(&token, listen).await
     }
 
+    /// The Last.fm server with the operator's key, decrypted.
     pub(super) async fn lastfm(&self, state: &Shard) -> Result<LastFm, Failure> {
         let missing = || {
             let why = "this server has no key for Last.fm; an operator can set one with `jam scrobble lastfm-key`";

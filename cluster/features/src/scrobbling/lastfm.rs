@@ -20,7 +20,32 @@ const APPROVAL_URL: &str = "https://www.last.fm/api/auth/";
 /// The API does not say when its daily limit ends.
 const DAILY_LIMIT_WAIT: Duration = Duration::from_secs(3600);
 
-/// Sorted by name, as the signature needs them.
+/// The codes in an answer's `error`.
+mod error {
+    pub const INVALID_TOKEN: u64 = 4;
+    pub const INVALID_PARAMETERS: u64 = 6;
+    pub const INVALID_RESOURCE: u64 = 7;
+    pub const OPERATION_FAILED: u64 = 8;
+    pub const INVALID_SESSION_KEY: u64 = 9;
+    pub const INVALID_API_KEY: u64 = 10;
+    pub const INVALID_SIGNATURE: u64 = 13;
+    pub const TOKEN_NOT_AUTHORIZED: u64 = 14;
+    pub const TOKEN_EXPIRED: u64 = 15;
+    pub const API_KEY_SUSPENDED: u64 = 26;
+    pub const RATE_LIMIT_EXCEEDED: u64 = 29;
+}
+
+/// The codes in a scrobble's `ignoredMessage`.
+mod ignored {
+    pub const NONE: u64 = 0;
+    pub const ARTIST: u64 = 1;
+    pub const TRACK: u64 = 2;
+    pub const TOO_OLD: u64 = 3;
+    pub const TOO_NEW: u64 = 4;
+    pub const DAILY_LIMIT: u64 = 5;
+}
+
+/// The parameters of a call, sorted by name as the signature needs them.
 type Parameters = BTreeMap<&'static str, String>;
 
 /// A server, with the operator's key for it.
@@ -37,6 +62,7 @@ pub(super) struct Session {
 }
 
 impl LastFm {
+    /// Gets a request token, and the address of the page where the person approves it.
     pub async fn authorize(&self) -> Result<LastFmAuthorization, Failure> {
         let answer = self.call("auth.getToken", Parameters::new()).await?;
         let token = answer.body["token"].as_str().ok_or_else(|| failure(&answer))?.to_owned();
@@ -47,7 +73,8 @@ impl LastFm {
         Ok(LastFmAuthorization { url: url.into(), token })
     }
 
-    /// `None`: the person has not allowed it yet.
+    /// Exchanges a request token for a session. Returns `None` if the person has not approved it
+    /// yet.
     pub async fn session(&self, token: &str) -> Result<Option<Session>, Failure> {
         let parameters = Parameters::from([("token", token.to_owned())]);
         let answer = self.call("auth.getSession", parameters).await?;
@@ -56,9 +83,10 @@ impl LastFm {
             let user = quote(session["name"].as_str().unwrap_or_default(), key);
             return Ok(Some(Session { user, key: key.to_owned() }));
         }
+
         match number(&answer.body["error"]) {
-            Some(14) => Ok(None),
-            Some(4 | 15) => Err(Failure::Unavailable(
+            Some(error::TOKEN_NOT_AUTHORIZED) => Ok(None),
+            Some(error::INVALID_TOKEN | error::TOKEN_EXPIRED) => Err(Failure::Unavailable(
                 "the request to Last.fm has expired or was used; connect again".to_owned(),
             )),
             _ => Err(failure(&answer)),
@@ -70,7 +98,8 @@ impl LastFm {
         let method = if listen.at_unix == 0 { "track.updateNowPlaying" } else { "track.scrobble" };
         let mut parameters = parameters_of(listen);
         parameters.insert("sk", session_key.to_owned());
-        outcome(&self.call(method, parameters).await?)
+        let answer = self.call(method, parameters).await?;
+        outcome(&answer)
     }
 
     async fn call(&self, method: &str, mut parameters: Parameters) -> Result<Answer, Failure> {
@@ -78,6 +107,7 @@ impl LastFm {
         parameters.insert("api_key", self.api_key.clone());
         let session_key = parameters.get("sk").cloned().unwrap_or_default();
         let body = signed_form(parameters, &self.secret);
+
         let url = address::parse(&self.url)?;
         let request = Request::post(url, "application/x-www-form-urlencoded", body);
         Answer::fetch(&self.fetcher, request, &session_key).await
@@ -102,49 +132,54 @@ fn parameters_of(listen: &Listen) -> Parameters {
     parameters
 }
 
-/// The signature covers all but `format`.
+/// Encodes the parameters as a form with their signature, which covers all but `format`.
 fn signed_form(mut parameters: Parameters, secret: &str) -> String {
     let parts = parameters.iter().flat_map(|(name, value)| [*name, value.as_str()]);
     let signed: String = parts.chain([secret]).collect();
     parameters.insert("api_sig", hex::encode(&Md5::digest(signed.as_bytes())[..]));
     parameters.insert("format", "json".to_owned());
+
     let pairs = parameters
         .iter()
         .map(|(name, value)| format!("{name}={}", utf8_percent_encode(value, NON_ALPHANUMERIC)));
     Vec::from_iter(pairs).join("&")
 }
 
-/// The status says nothing here: errors can come with 200, and so do listens that were ignored.
+/// Whether a listen was accepted. The status says nothing here: errors can come with 200, and so do
+/// listens that were ignored.
 fn outcome(answer: &Answer) -> Result<(), Failure> {
     let scrobbles = &answer.body["scrobbles"];
     if !(scrobbles.is_object() || answer.body["nowplaying"].is_object()) {
         return Err(failure(answer));
     }
+
     let why = match number(&scrobbles["scrobble"]["ignoredMessage"]["code"]) {
-        None | Some(0) => return Ok(()),
-        Some(1) => "the service ignores this artist",
-        Some(2) => "the service ignores this title",
-        Some(3) => "it is too old for the service",
-        Some(4) => "its time is in the future; check the server's clock",
-        Some(5) => return Err(Failure::Limited(DAILY_LIMIT_WAIT)),
+        None | Some(ignored::NONE) => return Ok(()),
+        Some(ignored::ARTIST) => "the service ignores this artist",
+        Some(ignored::TRACK) => "the service ignores this title",
+        Some(ignored::TOO_OLD) => "it is too old for the service",
+        Some(ignored::TOO_NEW) => "its time is in the future; check the server's clock",
+        Some(ignored::DAILY_LIMIT) => return Err(Failure::Limited(DAILY_LIMIT_WAIT)),
         Some(_) => "the service has ignored it",
     };
     Err(Failure::Rejected(why.to_owned()))
 }
 
-/// Last.fm advises to retry only 11 and 16. But most other errors are not the listen's fault
-/// either, so it is kept.
+/// Classifies an error. Last.fm advises to retry only 11 (offline) and 16 (temporarily
+/// unavailable). But most other errors are not the listen's fault either, so it is kept.
 fn failure(answer: &Answer) -> Failure {
     let message = answer.message.clone();
     match number(&answer.body["error"]) {
         None => answer.failure(),
-        Some(6 | 7) => Failure::Rejected(message),
-        Some(8) => Failure::Internal,
-        Some(9) => Failure::Refused(message),
-        Some(10 | 13 | 26) => Failure::Unavailable(format!(
-            "the service has refused this server's key or secret ({message}); an operator must run `jam scrobble lastfm-key`"
-        )),
-        Some(29) => Failure::Limited(answer.wait),
+        Some(error::INVALID_PARAMETERS | error::INVALID_RESOURCE) => Failure::Rejected(message),
+        Some(error::OPERATION_FAILED) => Failure::Internal,
+        Some(error::INVALID_SESSION_KEY) => Failure::Refused(message),
+        Some(error::INVALID_API_KEY | error::INVALID_SIGNATURE | error::API_KEY_SUSPENDED) => {
+            Failure::Unavailable(format!(
+                "the service has refused this server's key or secret ({message}); an operator must run `jam scrobble lastfm-key`"
+            ))
+        }
+        Some(error::RATE_LIMIT_EXCEEDED) => Failure::Limited(answer.wait),
         Some(_) => Failure::Unavailable(format!("the service is unavailable ({message})")),
     }
 }
@@ -176,13 +211,14 @@ mod tests {
     }
 
     #[test]
-    fn only_a_fault_of_the_listen_gives_it_up() {
+    fn a_listen_is_given_up_only_for_errors_that_it_causes() {
         for code in 1..30 {
             let outcome = outcome_of(json!({"error": code}));
             assert!(outcome.is_err());
             assert_eq!(matches!(outcome, Err(Failure::Rejected(_))), [6, 7].contains(&code));
             assert_eq!(matches!(outcome, Err(Failure::Refused(_))), code == 9);
         }
+
         let ignored = |code: &str| {
             outcome_of(json!({"scrobbles": {"scrobble": {"ignoredMessage": {"code": code}}}}))
         };

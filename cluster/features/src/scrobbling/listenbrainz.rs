@@ -5,13 +5,14 @@ use jam_proto::plays::scrobbling::LISTENBRAINZ_URL;
 use jam_proto::wire::log::v1::Listen;
 use serde_json::{Value, json};
 
-use super::answer::{Answer, Failure, quote};
+use super::answer::{Answer, Failure, quote, status};
 
 /// The root of the API, from any of the forms in which servers document their address.
 pub(super) fn root(url: &str) -> String {
     let url = url.trim_end_matches('/').trim_end_matches("/submit-listens");
     let url = url.strip_suffix("/1").unwrap_or(url);
-    match url.split('/').nth(2) {
+    let host = url.split('/').nth(2);
+    match host {
         Some("listenbrainz.org" | "api.listenbrainz.org") => LISTENBRAINZ_URL.to_owned(),
         _ => url.to_owned(),
     }
@@ -23,7 +24,7 @@ pub(super) async fn user_of(fetcher: &Fetcher, root: &str, token: &str) -> Resul
     let answer = call(fetcher, request, token).await?;
     match answer.body["valid"].as_bool() {
         Some(true) => Ok(quote(answer.body["user_name"].as_str().unwrap_or_default(), token)),
-        None if answer.status != 401 => Err(answer.failure()),
+        None if answer.status != status::UNAUTHORIZED => Err(answer.failure()),
         _ => Err(Failure::Refused(answer.message)),
     }
 }
@@ -37,7 +38,8 @@ pub(super) async fn submit(
 ) -> Result<(), Failure> {
     let url = address::parse(&format!("{root}/1/submit-listens"))?;
     let request = Request::post(url, "application/json", submission(listen).to_string());
-    outcome(call(fetcher, request, token).await?)
+    let answer = call(fetcher, request, token).await?;
+    outcome(answer)
 }
 
 async fn call(fetcher: &Fetcher, request: Request, token: &str) -> Result<Answer, Failure> {
@@ -62,11 +64,13 @@ fn submission(listen: &Listen) -> Value {
     if listen.length_ms > 0 {
         more["duration"] = json!(listen.length_ms.div_ceil(1000));
     }
+
     let mut song =
         json!({"artist_name": listen.artist, "track_name": listen.title, "additional_info": more});
     if !listen.album.is_empty() {
         song["release_name"] = json!(listen.album);
     }
+
     match listen.at_unix {
         0 => json!({"listen_type": "playing_now", "payload": [{"track_metadata": song}]}),
         at_unix => {
@@ -77,12 +81,18 @@ fn submission(listen: &Listen) -> Value {
 
 /// Only the API's own JSON settles a listen, since a proxy or a captive portal can send any status.
 fn outcome(answer: Answer) -> Result<(), Failure> {
+    let is_success = (200..=299).contains(&answer.status);
     let has_error = !answer.body["error"].is_null();
+    if is_success && answer.body.is_object() && !has_error {
+        return Ok(());
+    }
+
     match answer.status {
-        200..=299 if answer.body.is_object() && !has_error => Ok(()),
-        // Maloja answers 409 if it has another song at the same second.
-        400 | 409 | 422 if has_error => Err(Failure::Rejected(answer.message)),
-        401 => Err(Failure::Refused(answer.message)),
+        // Maloja reports a conflict if it has another song at the same second.
+        status::BAD_REQUEST | status::CONFLICT | status::UNPROCESSABLE_CONTENT if has_error => {
+            Err(Failure::Rejected(answer.message))
+        }
+        status::UNAUTHORIZED => Err(Failure::Refused(answer.message)),
         _ => Err(answer.failure()),
     }
 }
@@ -116,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn the_page_of_a_proxy_settles_no_listen() {
+    fn an_answer_from_a_proxy_neither_accepts_nor_rejects_a_listen() {
         for status in [200, 302, 400, 403, 404, 502] {
             let failure = outcome(Answer { status, ..Answer::default() });
             assert!(matches!(failure, Err(Failure::Unavailable(_))), "{status}");

@@ -1,4 +1,5 @@
-//! Tells services which song a person has begun. As they advise, that is never stored or retried.
+//! Sends "now playing" to services when a person begins a song. As the services advise, that is
+//! never stored or retried.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,21 +19,26 @@ use tokio::task::JoinSet;
 use super::client::{ScrobbleClient, keeps_history};
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// All listeners of a room begin a song at once.
+/// The queue is long, because all listeners of a room begin a song at once.
 const WAITING_MAX: usize = 1_000;
 const PEOPLE_AT_ONCE: usize = 16;
 
-/// Takes announcements without waiting. Cheap to clone.
+/// Queues announcements without waiting. Cheap to clone.
 #[derive(Clone)]
-pub struct NowPlaying(mpsc::Sender<(PersonId, Listen)>);
+pub struct NowPlaying(mpsc::Sender<Announcement>);
+
+struct Announcement {
+    person: PersonId,
+    listen: Listen,
+}
 
 impl NowPlaying {
-    /// Starts the task that sends them.
+    /// Starts the task that sends the announcements.
     pub fn start(client: ScrobbleClient, tasks: &mut JoinSet<()>) -> Self {
         let (sender, mut waiting) = mpsc::channel(WAITING_MAX);
         tasks.spawn(async move {
             let mut sending = JoinSet::new();
-            while let Some((person, listen)) = waiting.recv().await {
+            while let Some(Announcement { person, listen }) = waiting.recv().await {
                 if sending.len() >= PEOPLE_AT_ONCE {
                     sending.join_next().await;
                 }
@@ -44,30 +50,40 @@ impl NowPlaying {
 
     pub fn announce(&self, state: &Shard, person: PersonId, listen: Listen) {
         let is_wanted = !state.scrobbling().of(person).is_empty() && keeps_history(state, person);
-        if is_wanted && self.0.try_send((person, listen)).is_err() {
+        if is_wanted && self.0.try_send(Announcement { person, listen }).is_err() {
             tracing::debug!("too many songs wait to be announced; this one is left out");
         }
     }
 }
 
-/// A service that is down or rate limited is left alone until it has taken a listen again.
+/// Announces a song to a person's services. One that is down or rate limited is left alone until it
+/// has accepted a listen again.
 async fn send(client: ScrobbleClient, person: PersonId, listen: Listen) {
     let mut own = client.changes.group.read(|state| state.scrobbling().of(person).to_vec());
-    own.retain(|it| it.stored.problem.is_empty() && it.takes(&listen));
+    own.retain(|scrobbler| scrobbler.stored.problem.is_empty() && scrobbler.takes(&listen));
+
     let mut requests = Vec::new();
     for scrobbler in &own {
         requests.push(client.submit(&scrobbler.stored, &listen));
     }
-    if join_all(requests).await.iter().any(Result::is_err) {
+    let results = join_all(requests).await;
+    if results.iter().any(Result::is_err) {
         tracing::debug!("could not announce a song to a scrobbling service");
     }
 }
 
-/// The leader announces the songs of Jam's own players, since it knows where each account's
-/// speakers sound.
+/// The leader announces the songs of Jam's own players, since it knows which room each account's
+/// speakers play.
 pub struct AnnounceSongs {
     now_playing: NowPlaying,
-    announced: BTreeMap<PersonId, (RoomCode, EntryId)>,
+    /// What each person was hearing in the last round.
+    announced: BTreeMap<PersonId, RoomEntry>,
+}
+
+#[derive(PartialEq)]
+struct RoomEntry {
+    room: RoomCode,
+    entry: EntryId,
 }
 
 impl AnnounceSongs {
@@ -87,9 +103,10 @@ impl Job for AnnounceSongs {
         let state = leader.group.read(Shard::clone);
         let now = leader.clock.now();
         let before = std::mem::take(&mut self.announced);
+
         for person in state.scrobbling().people() {
             let Some((code, entry)) = heard_by(&state, person, now) else { continue };
-            let current = (code, entry.id);
+            let current = RoomEntry { room: code, entry: entry.id };
             if before.get(&person) != Some(&current)
                 && let Some(listen) = listen_of_entry(&state, &entry)
             {
@@ -100,10 +117,15 @@ impl Job for AnnounceSongs {
     }
 }
 
+/// The room and the entry that a person hears on an audible speaker, if it may be scrobbled.
 fn heard_by(state: &Shard, person: PersonId, now: SharedTime) -> Option<(RoomCode, Entry)> {
     let list = state.speakers().speaker_list(state.core(), person);
-    let mut sounding = list.speakers.iter().filter(|it| it.sounds && it.room == list.room);
-    sounding.find(|it| !it.muted && it.volume > 0)?;
+    let mut active =
+        list.speakers.iter().filter(|speaker| speaker.sounds && speaker.room == list.room);
+    if !active.any(|speaker| !speaker.muted && speaker.volume > 0) {
+        return None;
+    }
+
     let code = RoomCode::parse(&list.room).ok()?;
     state.may_enter(Some(person), &code).ok()?;
     let playing = Playing::at(state.room(&code)?, now).with_library(state.library());
@@ -115,7 +137,8 @@ fn listen_of_entry(state: &Shard, entry: &Entry) -> Option<Listen> {
     if let Some(item) = state.library().items_of(entry.track).min_by_key(|item| item.is_hidden) {
         return state.scrobbling().listen_of(state.core(), item.id);
     }
-    // An upload gets its item with its first play.
+
+    // An upload has no item before its first play.
     let track = state.track(&entry.track)?;
     let length = Flicks::from_frames(track.frames, track.sample_rate);
     listen_of(&ItemDetails {

@@ -1,4 +1,4 @@
-//! When a connection's next listen is sent, and which one. A new leader starts afresh.
+//! Decides when a connection's next listen is sent, and which one. A new leader starts afresh.
 //!
 //! Some servers answer a listen that they cannot process as they answer during an outage. Such a
 //! listen goes behind the others, and is given up only if it keeps failing while they get through.
@@ -12,7 +12,7 @@ use super::answer::Failure;
 
 const FIRST_WAIT: Duration = Duration::from_secs(2);
 const WAIT_MAX: Duration = Duration::from_secs(600);
-/// Limits what a service can ask for.
+/// The longest wait that a service can ask for.
 const REQUESTED_WAIT_MAX: Duration = Duration::from_secs(24 * 3600);
 /// Even if a server fails every second request at random, a good listen reaches this once in a
 /// thousand times.
@@ -21,12 +21,13 @@ const STRIKES_MAX: u32 = 10;
 #[derive(Default)]
 pub(super) struct Pace {
     pub is_sending: bool,
-    /// `None`: nothing was sent yet.
+    /// When the next listen may be sent, or `None` if nothing was sent yet.
     pub due: Option<Instant>,
-    /// Since the last answer that settled a listen.
+    /// The failures since the last answer that accepted or rejected a listen.
     failures: u32,
+    /// Whether the last attempt succeeded.
     has_just_sent: bool,
-    /// By the listen's id.
+    /// The suspects by the ids of their listens.
     suspects: BTreeMap<u64, Suspect>,
 }
 
@@ -58,9 +59,11 @@ impl Pace {
         self.has_just_sent && strikes + 1 >= STRIKES_MAX
     }
 
+    /// Records the result of an attempt, and sets when the next one is due.
     pub fn record(&mut self, listen: u64, result: &Result<(), Failure>, now: Instant) {
         let mut wait = FIRST_WAIT.saturating_mul(2_u32.saturating_pow(self.failures)).min(WAIT_MAX);
         self.failures = self.failures.saturating_add(1);
+
         match result {
             Ok(()) | Err(Failure::Rejected(_)) => {
                 self.suspects.remove(&listen);
@@ -68,13 +71,17 @@ impl Pace {
                 wait = Duration::ZERO;
             }
             Err(Failure::Internal) => {
-                let before = self.suspects.get(&listen).map_or(0, |suspect| suspect.strikes);
-                let strikes = before + u32::from(self.has_just_sent);
+                let mut strikes = self.suspects.get(&listen).map_or(0, |suspect| suspect.strikes);
+                if self.has_just_sent {
+                    strikes += 1;
+                }
                 self.suspects.insert(listen, Suspect { failed_at: now, strikes });
             }
             Err(Failure::Limited(asked)) => wait = (*asked).clamp(wait, REQUESTED_WAIT_MAX),
+            // Other failures only double the wait.
             Err(_) => {}
         }
+
         self.has_just_sent = result.is_ok();
         self.is_sending = false;
         self.due = Some(now + wait);
@@ -98,6 +105,7 @@ mod tests {
             pace.record(1, &result, now);
             (pace.due.expect("a time") - now).as_secs()
         };
+
         let waits = Vec::from_iter((0..50).map(|_| wait_after(Err(Failure::Internal))));
         assert_eq!([waits[0], waits[1], waits[2], waits[49]], [2, 4, 8, 600]);
         assert_eq!(wait_after(Ok(())), 0);

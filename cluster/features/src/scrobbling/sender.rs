@@ -26,15 +26,16 @@ const REQUESTS_MAX: usize = 32;
 
 pub struct SendListens {
     client: ScrobbleClient,
-    /// By the id of the connection.
+    /// The pace of each connection, by its id.
     paces: BTreeMap<u64, Pace>,
-    /// They outlast a round, so that a slow server delays no other.
+    /// Attempts outlast a round, so that a slow server delays no other.
     attempts: JoinSet<(Attempt, Result<(), Failure>)>,
 }
 
 struct Attempt {
     scrobbler: StoredScrobbler,
     listen: Arc<Listen>,
+    /// Whether an internal error of the service gives the listen up this time.
     is_last: bool,
 }
 
@@ -43,6 +44,7 @@ impl SendListens {
         Self { client, paces: BTreeMap::new(), attempts: JoinSet::new() }
     }
 
+    /// Starts to send a connection's next listen.
     fn start(&mut self, scrobbler: &Scrobbler) {
         let pace = self.paces.entry(scrobbler.stored.id).or_default();
         let waiting = &scrobbler.waiting;
@@ -51,6 +53,7 @@ impl SendListens {
         else {
             return;
         };
+
         pace.is_sending = true;
         let attempt = Attempt {
             scrobbler: scrobbler.stored.clone(),
@@ -84,22 +87,27 @@ impl Job for SendListens {
         let all = leader.group.read(|state| state.scrobbling().clone());
         let now = Instant::now();
         let mut before = std::mem::take(&mut self.paces);
+
         let mut due = Vec::new();
-        for scrobbler in all.all().filter(|it| it.stored.token.is_some()) {
+        for scrobbler in all.all().filter(|scrobbler| scrobbler.stored.token.is_some()) {
             let pace = before.remove(&scrobbler.stored.id).unwrap_or_default();
             if pace.is_due(now) && !scrobbler.waiting.is_empty() {
                 due.push((pace.due, scrobbler));
             }
             self.paces.insert(scrobbler.stored.id, pace);
         }
+
         // The longest wait comes first, so that no backlog starves the others.
         due.sort_by_key(|(since, _)| *since);
         due.truncate(REQUESTS_MAX.saturating_sub(self.attempts.len()));
-        due.into_iter().for_each(|(_, scrobbler)| self.start(scrobbler));
+        for (_, scrobbler) in due {
+            self.start(scrobbler);
+        }
     }
 }
 
 impl Attempt {
+    /// Submits the listen, and commits the outcome.
     async fn make(&self, client: &ScrobbleClient) -> Result<(), Failure> {
         let result = match client.submit(&self.scrobbler, &self.listen).await {
             Err(Failure::Internal) if self.is_last => {
@@ -107,16 +115,18 @@ impl Attempt {
             }
             other => other,
         };
+
         let outcome = match &result {
             Ok(()) => Outcome::SentUnix(client.changes.people.now_unix()),
             Err(Failure::Rejected(why)) => Outcome::Rejected(why.clone()),
-            Err(it @ (Failure::Refused(_) | Failure::TokenLost)) => {
-                Outcome::Refused(it.to_string())
+            Err(failure @ (Failure::Refused(_) | Failure::TokenLost)) => {
+                Outcome::Refused(failure.to_string())
             }
-            // A long outage writes to the log once.
-            Err(it) if it.to_string() == self.scrobbler.problem => return result,
-            Err(it) => Outcome::Delayed(it.to_string()),
+            // A long outage writes to the log only once.
+            Err(failure) if failure.to_string() == self.scrobbler.problem => return result,
+            Err(failure) => Outcome::Delayed(failure.to_string()),
         };
+
         let settle = Kind::Settle(ScrobbleOutcome {
             person: self.scrobbler.person.clone(),
             scrobbler: self.scrobbler.id,

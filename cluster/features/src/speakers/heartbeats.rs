@@ -1,5 +1,5 @@
-//! Which speakers are alive. Each node collects heartbeats and relays them in one call a second;
-//! the leader removes the silent.
+//! Tracks which speakers are alive. Each node collects heartbeats and relays them in one call a
+//! second. The leader removes the speakers that send none.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -25,24 +25,26 @@ use tonic::{Request, Response, Status};
 use crate::bridges::BridgesService;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Rounds of the leader without a heartbeat after which a speaker is dead. A leader that stalls
-/// counts none, and blames nobody.
+/// A speaker is dead after this many rounds of the leader without a heartbeat. A leader that stalls
+/// counts no rounds, so it removes nobody by mistake.
 const SILENT_ROUNDS_MAX: u32 = 5;
-/// A borrowed speaker loses its room with its place in the list, so it gets the time to reconnect.
+/// A borrowed speaker loses its room when it is removed from the list, so it gets time to
+/// reconnect.
 const BORROWED_SILENT_ROUNDS_MAX: u32 = 30;
-/// A heartbeat is up to so old when the leader counts it.
+/// A heartbeat is at most this old when the leader counts it.
 const RELAY_MS: i64 = 2_000;
 /// How long a personal room plays on for a speaker that may only have lost its connection.
 const BOOKMARK_AFTER_MS: i64 = 60_000;
 
+/// An account, and the id of one of its speakers.
 type Key = (PersonId, String);
 
 /// The heartbeats that this node has not passed on yet.
 #[derive(Default)]
 pub struct Liveness {
-    /// Of its own clients.
+    /// Those of this node's own clients.
     local: Mutex<BTreeSet<Key>>,
-    /// What has reached it as the leader.
+    /// Those that have reached this node as the leader.
     relayed: Mutex<BTreeSet<Key>>,
 }
 
@@ -51,10 +53,11 @@ impl Liveness {
         self.local.lock().unwrap_or_else(PoisonError::into_inner).insert((person, speaker));
     }
 
-    /// Runs for as long as the node does.
+    /// Sends the local heartbeats to the leader every second, for as long as the node runs.
     pub async fn relay_to_leader(self: Arc<Self>, forwarder: Forwarder) {
         loop {
             poll::pause(INTERVAL).await;
+
             let beat = |(person, speaker): Key| SpeakerHeartbeat {
                 person: person.to_wire().into(),
                 speaker,
@@ -64,6 +67,7 @@ impl Liveness {
             if beats.speakers.is_empty() {
                 continue;
             }
+
             let attempt = |leader| self.send(leader, forwarder.links().request(beats.clone()));
             let sent = forwarder.at_leader(RequestKind::Read, Instant::now() + INTERVAL, attempt);
             if let Err(error) = timeout(INTERVAL, sent).await.unwrap_or(Err(ApiError::Unknown)) {
@@ -79,7 +83,9 @@ impl Liveness {
     ) -> Result<(), ApiError> {
         let sent = match leader {
             forward::Leader::Here => self.relay(beats).await,
-            forward::Leader::There(it) => HeartbeatsClient::new(it.channel).relay(beats).await,
+            forward::Leader::There(leader) => {
+                HeartbeatsClient::new(leader.channel).relay(beats).await
+            }
         };
         sent.map(drop).map_err(|status| classify(&status))
     }
@@ -91,7 +97,9 @@ impl Heartbeats for Liveness {
         &self,
         request: Request<HeartbeatsRequest>,
     ) -> Result<Response<HeartbeatsReply>, Status> {
-        let key = |it: SpeakerHeartbeat| Some((PersonId::from_wire(&it.person).ok()?, it.speaker));
+        // A heartbeat with a malformed person id belongs to no speaker.
+        let key =
+            |beat: SpeakerHeartbeat| Some((PersonId::from_wire(&beat.person).ok()?, beat.speaker));
         let keys = request.into_inner().speakers.into_iter().filter_map(key);
         self.relayed.lock().unwrap_or_else(PoisonError::into_inner).extend(keys);
         Ok(Response::new(HeartbeatsReply {}))
@@ -102,14 +110,63 @@ impl Heartbeats for Liveness {
 pub struct DropDeadSpeakers {
     liveness: Arc<Liveness>,
     bridges: Arc<BridgesService>,
-    /// For each speaker: the rounds without a heartbeat, and the shared time in ms before them.
-    silent: BTreeMap<Key, (u32, i64)>,
+    silent: BTreeMap<Key, Silence>,
+    /// The term in which `silent` was counted.
     term: Option<u64>,
+}
+
+/// How long a speaker has sent no heartbeat.
+struct Silence {
+    rounds: u32,
+    /// The shared time before those rounds.
+    seen_ms: i64,
 }
 
 impl DropDeadSpeakers {
     pub fn new(liveness: Arc<Liveness>, bridges: Arc<BridgesService>) -> Self {
         Self { liveness, bridges, silent: BTreeMap::new(), term: None }
+    }
+
+    /// Counts one round for each speaker, and returns the changes that are due, each with its
+    /// account.
+    fn count_round(&mut self, state: &Shard, now_ms: i64) -> Vec<(PersonId, Kind)> {
+        let term = state.epoch().term;
+        let mut before = std::mem::take(&mut self.silent);
+        if self.term.replace(term) != Some(term) {
+            before.clear();
+        }
+
+        let mut due = Vec::new();
+        for (person, account) in state.speakers().accounts() {
+            for speaker in &account.speakers {
+                let key = (person, speaker.id.clone());
+                let is_lent =
+                    speaker.is_borrowed && state.speakers().is_lent(state.core(), &speaker.house);
+                let rounds_max =
+                    if is_lent { BORROWED_SILENT_ROUNDS_MAX } else { SILENT_ROUNDS_MAX };
+
+                let fresh = Silence { rounds: 0, seen_ms: now_ms - RELAY_MS };
+                let Silence { rounds, seen_ms } = before.remove(&key).unwrap_or(fresh);
+                if rounds < rounds_max {
+                    self.silent.insert(key, Silence { rounds: rounds + 1, seen_ms });
+                } else {
+                    let dead = DropSpeaker {
+                        person: person.to_wire(),
+                        speaker: speaker.id.clone(),
+                        seen_ms,
+                    };
+                    due.push((person, Kind::Drop(dead)));
+                }
+            }
+
+            if account
+                .bookmark
+                .is_some_and(|bookmark| bookmark.seen_ms <= now_ms - BOOKMARK_AFTER_MS)
+            {
+                due.push((person, Kind::Rewind(person.to_wire())));
+            }
+        }
+        due
     }
 }
 
@@ -128,41 +185,16 @@ impl Job for DropDeadSpeakers {
 
     async fn run(&mut self, leader: &Leader) {
         let state = leader.group.read(Shard::clone);
-        let term = state.epoch().term;
-        let (mut before, now_ms) =
-            (std::mem::take(&mut self.silent), leader.clock.now().as_millis());
-        if self.term.replace(term) != Some(term) {
-            before.clear();
-        }
-        let mut due = Vec::new();
-        for (person, account) in state.speakers().accounts() {
-            for speaker in &account.speakers {
-                let key = (person, speaker.id.clone());
-                let is_lent =
-                    speaker.is_borrowed && state.speakers().is_lent(state.core(), &speaker.house);
-                let rounds_max =
-                    if is_lent { BORROWED_SILENT_ROUNDS_MAX } else { SILENT_ROUNDS_MAX };
-                let (rounds, seen_ms) = before.remove(&key).unwrap_or((0, now_ms - RELAY_MS));
-                if rounds < rounds_max {
-                    self.silent.insert(key, (rounds + 1, seen_ms));
-                } else {
-                    let dead = DropSpeaker { person: person.to_wire(), speaker: key.1, seen_ms };
-                    due.push((person, Kind::Drop(dead)));
-                }
-            }
-            if account.bookmark.is_some_and(|it| it.seen_ms <= now_ms - BOOKMARK_AFTER_MS) {
-                due.push((person, Kind::Rewind(person.to_wire())));
-            }
-        }
+        let due = self.count_round(&state, leader.clock.now().as_millis());
         drop(state);
+
         let bridges = &*self.bridges;
         let propose = move |(person, kind): (PersonId, Kind)| async move {
             let is_bridged = bridges.plays_personal_room(person).await;
             leader.group.propose(operation(None, kind, is_bridged), INTERVAL).await
         };
-        if let Some(error) =
-            join_all(due.into_iter().map(propose)).await.into_iter().find_map(Result::err)
-        {
+        let results = join_all(due.into_iter().map(propose)).await;
+        if let Some(error) = results.into_iter().find_map(Result::err) {
             tracing::debug!(%error, "could not remove a dead speaker");
         }
     }

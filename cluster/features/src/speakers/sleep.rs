@@ -13,8 +13,8 @@ use tokio::time::sleep;
 use super::heartbeats::operation;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// More than an interval and the lead together, or the end of a song could pass unseen. A second
-/// proposal changes nothing.
+/// This is more than an interval and the lead together, or the end of a song could pass unseen. A
+/// second proposal changes nothing.
 const LOOK_AHEAD: Flicks = Flicks::from_secs(2);
 /// The pause has to reach the players before the next song does.
 const LEAD: Flicks = Flicks::from_millis(500);
@@ -38,11 +38,11 @@ impl Job for EndSleepTimers {
     async fn run(&mut self, leader: &Leader) {
         let state = leader.group.read(Shard::clone);
         let now = leader.clock.now();
-        for (person, _) in state.speakers().accounts().filter(|(_, it)| it.sleep.is_some()) {
-            if let Some(at) = state
-                .speakers()
-                .sleep_ends_at(state.core(), person, now)
-                .filter(|at| *at <= now + LOOK_AHEAD)
+        for (person, _) in
+            state.speakers().accounts().filter(|(_, account)| account.sleep.is_some())
+        {
+            if let Some(at) = state.speakers().sleep_ends_at(state.core(), person, now)
+                && at <= now + LOOK_AHEAD
             {
                 self.tasks.spawn(end(leader.clone(), person, at));
             }
@@ -50,11 +50,13 @@ impl Job for EndSleepTimers {
     }
 }
 
+/// Waits until shortly before `at`, and ends a person's timer unless it is gone by then.
 async fn end(leader: Leader, person: PersonId, at: SharedTime) {
     let wait_ns = (at - LEAD).since(leader.clock.now()).as_nanos();
     sleep(Duration::from_nanos(wait_ns.max(0).unsigned_abs())).await;
+
     let has_timer =
-        |state: &Shard| state.speakers().of(person).is_some_and(|it| it.sleep.is_some());
+        |state: &Shard| state.speakers().of(person).is_some_and(|account| account.sleep.is_some());
     if !leader.group.read(has_timer) {
         return;
     }
