@@ -26,7 +26,7 @@ pub struct Call {
     pub cost: u32,
     pub legacy: Legacy,
     pub is_refused_when_drained: bool,
-    /// An outdated edge still answers it.
+    /// Whether an outdated edge still answers it.
     pub is_diagnostic: bool,
 }
 
@@ -49,6 +49,7 @@ pub enum Legacy {
     Refused,
 }
 
+/// A gRPC service, as the build script declares it.
 struct Service {
     name: &'static str,
     calls: &'static [GrpcCall],
@@ -56,6 +57,7 @@ struct Service {
 
 struct GrpcCall {
     method: &'static str,
+    /// The route that serves the method as JSON, if there is one.
     json_path: Option<&'static str>,
     call: Call,
 }
@@ -63,8 +65,9 @@ struct GrpcCall {
 /// All gRPC services, sorted by name.
 static SERVICES: &[Service] = include!(concat!(env!("OUT_DIR"), "/services.rs"));
 
+/// Replaces the path of an undeclared call, which may contain a secret.
 const UNKNOWN_PATH: &str = "(no path of this node)";
-/// The package of the services for other nodes.
+/// The prefix of the paths of the services for other nodes.
 const PEER_PATHS: &str = "/jam.peer.";
 
 impl Call {
@@ -75,6 +78,7 @@ impl Call {
             Some(_) => Self::of_json(path),
             None => Self::of_grpc(path),
         };
+
         declared.or_else(|| paths::find(path)).unwrap_or_else(|| {
             // A newer node learns that this one lacks a service only once it has been admitted as a
             // node.
@@ -83,12 +87,13 @@ impl Call {
         })
     }
 
-    /// Every declared call, with each JSON route on its own.
+    /// Every declared call. A method that is also served as JSON appears once more, with that path.
     pub fn all() -> impl Iterator<Item = Self> {
-        let grpc = || SERVICES.iter().flat_map(|service| service.calls);
-        let json = grpc().filter_map(GrpcCall::as_json);
-        let http = paths::ALL.iter().map(|route| route.0);
-        grpc().map(|it| it.call).chain(json).chain(http)
+        let methods = || SERVICES.iter().flat_map(|service| service.calls);
+        let grpc = methods().map(|method| method.call);
+        let json = methods().filter_map(GrpcCall::as_json);
+        let http = paths::ALL.iter().map(|route| route.call());
+        grpc.chain(json).chain(http)
     }
 
     /// The name for logs. It ends before the first parameter, which may be a secret.
@@ -96,7 +101,7 @@ impl Call {
         self.path.split_once("/{").map_or(self.path, |(fixed, _)| fixed)
     }
 
-    /// What a client must be allowed to do.
+    /// The permission that a client needs for this call.
     pub fn need(&self) -> Need {
         match self.rights {
             Rights::Operator => Need::Operate,
@@ -125,20 +130,22 @@ impl Call {
 
     fn of_grpc(path: &str) -> Option<Self> {
         let (service, method) = path.strip_prefix('/')?.split_once('/')?;
-        let calls = SERVICES[SERVICES.binary_search_by_key(&service, |it| it.name).ok()?].calls;
-        if let Some(known) = calls.iter().find(|it| it.method == method) {
-            return Some(known.call);
+        let index = SERVICES.binary_search_by_key(&service, |known| known.name).ok()?;
+        let calls = SERVICES[index].calls;
+        if let Some(declared) = calls.iter().find(|declared| declared.method == method) {
+            return Some(declared.call);
         }
+
         // A method of a later release is admitted like the most restricted one of its service, and
         // is then answered as unimplemented.
-        let calls = calls.iter().map(|it| it.call);
+        let calls = calls.iter().map(|declared| declared.call);
         let strictest = calls.max_by_key(|call| (call.rights, call.needs_quorum, call.legacy))?;
         Some(Self { path: UNKNOWN_PATH, ..strictest })
     }
 
     fn of_json(path: &str) -> Option<Self> {
         let mut calls = SERVICES.iter().flat_map(|service| service.calls);
-        calls.find(|it| it.json_path == Some(path))?.as_json()
+        calls.find(|declared| declared.json_path == Some(path))?.as_json()
     }
 }
 

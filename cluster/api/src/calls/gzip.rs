@@ -11,13 +11,14 @@ use http::{HeaderMap, HeaderValue, header};
 const BYTES_MIN: usize = 1 << 10;
 /// A longer body would hold up the other tasks of its thread.
 const BYTES_MAX: usize = 256 << 10;
+/// The level for a body that is sent only once.
 const QUICK: Compression = Compression::new(2);
 
 /// Whether a request's `Accept-Encoding` allows gzip.
 pub fn is_accepted(request: &HeaderMap) -> bool {
-    let lines = request.get_all(header::ACCEPT_ENCODING).into_iter();
-    let mut codings = lines.filter_map(|line| line.to_str().ok()).flat_map(|line| line.split(','));
-    codings.any(|coding| {
+    let headers = request.get_all(header::ACCEPT_ENCODING).into_iter();
+    let lists = headers.filter_map(|value| value.to_str().ok());
+    lists.flat_map(|list| list.split(',')).any(|coding| {
         let (name, weight) = coding.split_once(';').unwrap_or((coding, ""));
         let is_refused = weight.trim().trim_start_matches("q=").parse() == Ok(0.0);
         name.trim().eq_ignore_ascii_case("gzip") && !is_refused
@@ -32,7 +33,7 @@ pub fn compress(body: &[u8]) -> Bytes {
 /// Compresses the body of one response if the request allows it and its length makes it worthwhile.
 /// Returns the headers that describe the result, and the result.
 ///
-/// The body must hold no secret, because its compressed length tells about its content.
+/// The body must hold no secret, because its compressed length reveals something about its content.
 pub(crate) fn negotiate(request: &HeaderMap, body: Bytes) -> (HeaderMap, Bytes) {
     let mut headers = HeaderMap::new();
     headers.insert(header::VARY, HeaderValue::from_static("accept-encoding"));
@@ -78,6 +79,7 @@ mod tests {
         let (headers, compressed) = negotiate(&accepting("gzip"), body.clone());
         let mut decoded = Vec::new();
         GzDecoder::new(&*compressed).read_to_end(&mut decoded).expect("gzip");
+
         assert_eq!(headers[header::CONTENT_ENCODING], "gzip");
         assert_eq!(decoded, body);
 

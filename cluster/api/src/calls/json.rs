@@ -1,4 +1,4 @@
-//! The JSON of the web API, and the way from an HTTP request to a gRPC service.
+//! The JSON encoding of the web API, and the conversion of an HTTP request into a gRPC request.
 
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tonic::metadata::MetadataMap;
 
-/// The version of the web API. Additions keep it.
+/// The version of the web API. It does not change when something is only added.
 pub const VERSION: u32 = 1;
 
 pub fn parse<T: DeserializeOwned>(json: &[u8]) -> Result<T, ApiError> {
@@ -23,7 +23,7 @@ pub fn encode(message: &impl Serialize) -> Bytes {
     serde_json::to_vec(message).expect("messages have no keys but texts").into()
 }
 
-/// An answer over HTTP.
+/// Makes an HTTP response that holds a message as JSON.
 pub fn respond(message: &impl Serialize) -> Response {
     respond_encoded(encode(message))
 }
@@ -33,7 +33,7 @@ pub(super) fn respond_encoded(body: Bytes) -> Response {
     (headers, body).into_response()
 }
 
-/// A call of a gRPC service by whoever made the request that has these extensions.
+/// Makes a gRPC request on behalf of the sender of the HTTP request that has these extensions.
 pub fn call<T>(extensions: &Extensions, message: T) -> tonic::Request<T> {
     tonic::Request::from_parts(MetadataMap::new(), extensions.clone(), message)
 }

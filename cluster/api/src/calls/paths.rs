@@ -22,7 +22,8 @@ routes! {
     READYZ = public("/readyz").on_any_port().diagnostic();
     METRICS = monitor("/metrics").diagnostic();
 
-    // Songs for players. All of these begin alike, so they must have the same rights.
+    // Songs for players. These share a prefix, by which `find` matches, so they must have the same
+    // rights.
     AUDIO_ORIGINAL = read("/audio/{track}").refused_when_drained();
     AUDIO_COVER = read("/audio/{track}/cover").refused_when_drained();
     AUDIO_WAVEFORM = read("/audio/{track}/waveform").refused_when_drained();
@@ -49,7 +50,8 @@ routes! {
     SESSION_OIDC = public("/web/session/oidc").not_in_legacy_mode();
     ROOM_SOCKET = public("/web/room");
     TIME_SOCKET = public("/web/time");
-    // A socket without a WebSocket. Its secret id stands for the token that opened it.
+    // Polling, for pages that can't open a WebSocket. The socket's secret id replaces the token
+    // that opened it.
     POLL = public("/web/poll");
 
     // What the web app reads.
@@ -94,33 +96,35 @@ pub(super) fn find(path: &str) -> Option<Call> {
         Some((prefix, _)) => path.starts_with(prefix),
         None => path == call.path,
     };
-    ALL.iter().map(|route| route.0).find(matches).or_else(|| {
-        let section = path.split('/').nth(1)?;
-        APP_SECTIONS.contains(&section).then_some(Call { path: "(a view)", ..HOME.0 })
-    })
+    if let Some(call) = ALL.iter().map(|route| route.call()).find(matches) {
+        return Some(call);
+    }
+
+    let section = path.split('/').nth(1)?;
+    APP_SECTIONS.contains(&section).then_some(Call { path: "(a view)", ..HOME.call() })
 }
 
-/// Needs no credentials.
+/// A route that needs no credentials.
 const fn public(path: &'static str) -> Route {
     Route(Call::new(path, Rights::Anybody))
 }
 
-/// Is for clients, and works without a quorum.
+/// A route for clients that works without a quorum.
 const fn read(path: &'static str) -> Route {
     Route(Call::new(path, Rights::Client))
 }
 
-/// Is for clients, and needs a quorum.
+/// A route for clients that needs a quorum.
 const fn write(path: &'static str) -> Route {
     Route(Call { needs_quorum: true, ..Call::new(path, Rights::Client) })
 }
 
-/// Is for operators, and works without a quorum.
+/// A route for operators that works without a quorum.
 const fn monitor(path: &'static str) -> Route {
     Route(Call::new(path, Rights::Monitor))
 }
 
-/// Is for operators, needs a quorum, and is audited.
+/// A route for operators that needs a quorum and is audited.
 const fn operate(path: &'static str) -> Route {
     Route(Call { needs_quorum: true, ..Call::new(path, Rights::Operator) })
 }

@@ -1,4 +1,4 @@
-//! The routers of a node. They take only declared calls.
+//! The routers of a node. They accept only declared calls.
 
 use std::sync::Arc;
 
@@ -23,7 +23,8 @@ use super::json::{call, encode, parse, respond_encoded};
 use super::paths::Route;
 use super::views::APP_SECTIONS;
 
-/// The lists on the web app's Home. Their replies are long, and hold no secret.
+/// The calls whose replies are compressed: the lists on the web app's Home. These are long, and
+/// hold no secret.
 const COMPRESSED: [&str; 4] = [
     "/web/api/Catalog/List",
     "/web/api/Plays/Recent",
@@ -31,11 +32,11 @@ const COMPRESSED: [&str; 4] = [
     "/web/api/Social/Popular",
 ];
 
-/// All that a node serves. For each service with JSON calls, the build script generates a method
-/// such as `add_party`.
+/// All routes of a node. For each service with JSON calls, the build script generates a method such
+/// as `add_party`.
 #[derive(Default)]
 pub struct Routes {
-    /// For the services that have no JSON calls.
+    /// The services that have no JSON calls are added here directly.
     pub grpc: RoutesBuilder,
     http: Router,
 }
@@ -44,8 +45,8 @@ pub struct Routes {
 pub struct HttpRoutes<S>(Router<S>);
 
 /// A unary method of a service's generated trait.
-type Method<S, Asked, Reply> =
-    for<'a> fn(&'a S, Request<Asked>) -> BoxFuture<'a, Result<tonic::Response<Reply>, Status>>;
+type Method<S, Input, Reply> =
+    for<'a> fn(&'a S, Request<Input>) -> BoxFuture<'a, Result<tonic::Response<Reply>, Status>>;
 /// A method without its types, so that the router's code is compiled once for all methods.
 type Handler =
     Arc<dyn Fn(Extensions, Bytes) -> BoxFuture<'static, Result<Bytes, HttpError>> + Send + Sync>;
@@ -57,21 +58,20 @@ impl Routes {
         self.http = std::mem::take(&mut self.http).merge(routes.0);
     }
 
-    /// The router of the gRPC services, and that of everything else.
+    /// Returns the router of the gRPC services, and that of all other routes.
     pub fn into_routers(self) -> (Router, Router) {
         (self.grpc.routes().into_axum_router(), self.http)
     }
 
-    /// Serves a method as JSON. It takes and answers the same messages as over gRPC, through the
-    /// same code.
-    fn add_json<S, Asked, Reply>(
+    /// Serves a method as JSON, with the same messages and the same code as over gRPC.
+    fn add_json<S, Input, Reply>(
         &mut self,
         path: &str,
         service: &Arc<S>,
-        method: Method<S, Asked, Reply>,
+        method: Method<S, Input, Reply>,
     ) where
         S: Send + Sync + 'static,
-        Asked: DeserializeOwned + Send + 'static,
+        Input: DeserializeOwned + Send + 'static,
         Reply: Serialize + 'static,
     {
         let service = service.clone();
@@ -80,7 +80,8 @@ impl Routes {
             async move {
                 let mut request = call(&extensions, parse(&body)?);
                 request.extensions_mut().insert(JsonCall);
-                Ok(encode(method(&service, request).await?.get_ref()))
+                let reply = method(&service, request).await?;
+                Ok(encode(reply.get_ref()))
             }
             .boxed()
         });
@@ -89,17 +90,19 @@ impl Routes {
 
     fn add_handler(&mut self, path: &str, handler: Handler) {
         let is_compressed = COMPRESSED.contains(&path);
-        let answer =
-            post(move |extensions: Extensions, asked: HeaderMap, body: Bytes| async move {
+        let route =
+            post(move |extensions: Extensions, headers: HeaderMap, body: Bytes| async move {
                 let reply = handler(extensions, body).await?;
                 if !is_compressed {
                     return Ok::<_, HttpError>(respond_encoded(reply));
                 }
-                let (encoding, reply) = gzip::negotiate(&asked, reply);
+
+                let (encoding, reply) = gzip::negotiate(&headers, reply);
                 Ok((encoding, respond_encoded(reply)).into_response())
             });
-        let answer = answer.layer(DefaultBodyLimit::max(REQUEST_BYTES_MAX));
-        self.http = std::mem::take(&mut self.http).route(path, answer);
+
+        let route = route.layer(DefaultBodyLimit::max(REQUEST_BYTES_MAX));
+        self.http = std::mem::take(&mut self.http).route(path, route);
     }
 }
 
@@ -120,6 +123,7 @@ impl<S: Clone + Send + Sync + 'static> HttpRoutes<S> {
         for section in APP_SECTIONS {
             for rest in ["", "/", "/{code}", "/{code}/", "/{code}/{*rest}"] {
                 let path = format!("/{section}{rest}");
+                // A room's link is declared as a route of its own.
                 if path != super::paths::ROOM_LINK.path() {
                     router = router.route(&path, document.clone());
                 }

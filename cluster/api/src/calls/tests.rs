@@ -1,22 +1,25 @@
 use super::*;
 
-/// A path that a call's pattern matches.
-fn example(call: &Call) -> String {
-    let segments = call.path.split('/').map(|it| if it.starts_with('{') { "SECRET" } else { it });
+/// Returns a path that matches a call's pattern.
+fn example_path(call: &Call) -> String {
+    let segments = call
+        .path
+        .split('/')
+        .map(|segment| if segment.starts_with('{') { "SECRET" } else { segment });
     Vec::from_iter(segments).join("/")
 }
 
 #[test]
 fn each_path_finds_its_own_declaration() {
     for call in Call::all() {
-        let found = Call::of(&example(&call));
+        let found = Call::of(&example_path(&call));
         assert_eq!(Call { path: call.path, ..found }, call);
         assert_eq!(found.name(), call.name());
     }
 }
 
 #[test]
-fn a_log_has_the_name_of_each_call_and_nothing_that_may_be_private() {
+fn the_logged_name_of_a_call_contains_nothing_private() {
     for (path, wanted) in [
         ("/jam.v1.Rooms/Submit", "/jam.v1.Rooms/Submit"),
         ("/jam.v1.Party/AddWish", "/jam.v1.Party/AddWish"),
