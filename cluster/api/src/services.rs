@@ -1,4 +1,4 @@
-//! The node's doors: one file for each gRPC service, and what they share.
+//! The node's gRPC services and HTTP routes, and the code that they share.
 
 pub mod access_log;
 pub mod accounts;
@@ -15,6 +15,7 @@ pub mod enrollment;
 pub mod export;
 pub mod failover;
 pub mod forward;
+mod grpc_timeout;
 pub mod http;
 mod inspect;
 pub mod large;
@@ -28,7 +29,6 @@ mod lyrics;
 mod members;
 mod named_person;
 pub mod origin;
-mod patience;
 mod possession;
 mod promote;
 pub(crate) mod reading;
@@ -50,16 +50,21 @@ pub(crate) mod watching;
 
 use std::time::Duration;
 
-/// A client that names no deadline.
+/// The deadline of a request that names none.
 const DEADLINE_DEFAULT: Duration = Duration::from_secs(5);
-/// Whoever asks for more gets this.
+/// A longer deadline is shortened to this.
 const DEADLINE_MAX: Duration = Duration::from_secs(30);
 
-/// Between nodes, a room's status holds its whole queue: 10,000 entries with all their tags. And
-/// who listens.
+/// The limit on a message between nodes. A room's status holds its listeners and its whole queue:
+/// 10,000 entries with all their tags.
 pub(crate) const MESSAGE_BYTES_MAX: usize = jam_proto::limits::ROOM_MESSAGE_BYTES_MAX + (4 << 20);
 
-/// The deadline of an edit, from a request's `deadline_ms`.
+/// The value of a reply's `leader` field while no leader is known.
+const NO_LEADER: u64 = 0;
+/// The revision of a room that has just been created.
+const FIRST_REVISION: u64 = 1;
+
+/// The deadline of an edit, from a request's `deadline_ms`, which is 0 if the client names none.
 fn deadline(deadline_ms: u32) -> Duration {
     match deadline_ms {
         0 => DEADLINE_DEFAULT,

@@ -59,7 +59,7 @@ pub fn routes(local: &Local, served: &Served, admission: Admission) -> Handler {
     let outdated =
         Router::new().fallback(async |request: Request| refuse(&request, edge::refusal()));
     let (main, intake) = (served.main.clone(), served.intake.subscribe());
-    admission.knowing(served.people.clone()).guard(move |request, call| {
+    admission.with_directory(served.people.clone()).guard(move |request, call| {
         let is_client = || request.extensions().get() != Some(&Who::Node);
         let is_outdated = || main.get().is_some_and(|it| it.pages.group.is_outdated());
         let is_drained = || *intake.borrow() == Intake::Drained;

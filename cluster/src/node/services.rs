@@ -77,14 +77,14 @@ impl Parts {
         };
         let rooms = self.rooms(joined);
         let forward = ForwardService::new(forwarder.clone(), rooms.clone());
-        let commands = CommandsService(Arc::new(rooms.clone()));
+        let commands = CommandsService { rooms: Arc::new(rooms.clone()) };
         let clocks = ClocksService { group: (*group).clone(), clock: self.clock.clone() };
         let reporter = Arc::new(self.reporter(joined));
         let cluster = ClusterService {
             group: (*group).clone(),
             forwarder: forwarder.clone(),
             blobs: blobs.clone(),
-            moves: self.moves.clone(),
+            leader_changes: self.moves.clone(),
             reporter: reporter.clone(),
             cluster_id: cluster_id.clone(),
         };
@@ -93,7 +93,7 @@ impl Parts {
         let enrollment = EnrollmentServer::new(machines.clone());
         let accounts =
             AccountsService { directory: people.clone(), encoder: rooms.encoder.clone() };
-        let auth = AuthServer::new(AuthService(people.clone()));
+        let auth = AuthServer::new(AuthService { directory: people.clone() });
         let limit = REQUEST_BYTES_MAX;
         let time = self.time(joined, receipts);
         let (origins, needs_login) = (self.web_origins.clone(), self.needs_login);
@@ -160,8 +160,9 @@ impl Parts {
         cluster: &ClusterService,
         tasks: &mut JoinSet<()>,
     ) -> FailoverServer<FailoverService> {
-        let (votes, own) = (cluster.rebalancer(), watch::Sender::new(self.machine.clone()));
-        let service = self.failover.get_or_init(|| FailoverService { votes, own });
+        let rebalancer = cluster.rebalancer();
+        let own_record = watch::Sender::new(self.machine.clone());
+        let service = self.failover.get_or_init(|| FailoverService { rebalancer, own_record });
         if self.machine.is_some() {
             tasks.spawn(service.clone().run());
         }
@@ -194,7 +195,7 @@ impl Parts {
             blobs: joined.blobs.clone(),
             certificates: self.certificates.clone(),
             metrics: self.metrics.clone(),
-            looking: Arc::default(),
+            disk_check: Arc::default(),
             is_legacy: self.is_legacy,
         }
     }
@@ -203,7 +204,7 @@ impl Parts {
         RoomsService {
             lines: self.lines.clone(),
             encoder: AnswerEncoder::new(&self.world),
-            questions: Arc::default(),
+            queries: Arc::default(),
             group: joined.group.clone(),
             forwarder: joined.forwarder.clone(),
             hub: self.hub.clone(),

@@ -74,7 +74,7 @@ pub async fn wait(
     body: Bytes,
 ) -> Result<Response, HttpError> {
     let (Waiting { attempt, offer, is_wall }, directory) = (parse(&body)?, &web.accounts.directory);
-    let (token, from) = (first_token(attempt), origin::line(&call(&extensions, ())));
+    let (token, from) = (first_token(attempt), origin::address_prefix(&call(&extensions, ())));
     let polled = directory.poll_approval(token, device_name(&headers), is_wall, offer, from);
     let Some(pending) = polled.await? else {
         return start_login(&web, &extensions, &headers, attempt).await;

@@ -155,7 +155,7 @@ impl Ask {
             command: Some(wire::Command { kind: Some(command.into()) }),
             deadline_ms: DEADLINE_MS,
         };
-        let reply = rooms.apply(&visitor.entered.who, request, false).await?;
+        let reply = rooms.apply(&visitor.admitted.who, request, false).await?;
         if let Some(wire::Rejection { code, message, .. }) = reply.rejection {
             return Err(HttpError { code: ErrorCode::from(code.as_str()), message, wait_ms: None });
         }

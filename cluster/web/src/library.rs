@@ -118,8 +118,10 @@ pub async fn upload(
     let name = headers
         .get("jam-file-name")
         .map(|name| percent_decode(name.as_bytes()).decode_utf8_lossy());
-    let (file, from) =
-        ((bytes, name.unwrap_or_default().into_owned()), origin::line(&call(&extensions, ())));
+    let (file, from) = (
+        (bytes, name.unwrap_or_default().into_owned()),
+        origin::address_prefix(&call(&extensions, ())),
+    );
     let added = web.blobs.upload_unnamed(file, from, body.into_data_stream()).await;
     let track = added.map_err(Status::from)?.track;
     let id = TrackId::from_wire(&track.id).map_err(ApiError::from)?;

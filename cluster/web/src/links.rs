@@ -40,7 +40,7 @@ pub async fn preview(
     if !invite.is_empty() {
         let id = InviteSecret::from_wire(&invite).map_err(ApiError::from)?.id();
         if !directory.is_invite_open(id) {
-            directory.limits.address.take(origin::line(&call(&extensions, ())))?;
+            directory.limits.address.take(origin::address_prefix(&call(&extensions, ())))?;
             // Another node may have made it a moment ago.
             directory.catch_up().await?;
         }

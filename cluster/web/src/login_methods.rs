@@ -67,7 +67,8 @@ pub async fn methods(
             directory.change(Actor::Device(caller.device), Kind::SetPassword(hashed)).await?;
         }
         Action::BeginLink { secret, password } => {
-            let (name, from) = (&caller.person.name.folded, origin::line(&call(&extensions, ())));
+            let (name, from) =
+                (&caller.person.name.folded, origin::address_prefix(&call(&extensions, ())));
             if asks_password
                 && directory.check_password(name, &password, from).await?.id != caller.person.id
             {

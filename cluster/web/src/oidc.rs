@@ -49,7 +49,7 @@ pub async fn log_in(
     body: Bytes,
 ) -> Result<Response, HttpError> {
     let (directory, oidc) = (&web.accounts.directory, configured(&web)?);
-    directory.limits.address.take(origin::line(&call(&extensions, ())))?;
+    directory.limits.address.take(origin::address_prefix(&call(&extensions, ())))?;
     let (secret, state, code, attempt) = match parse(&body)? {
         Action::Begin { secret } => return Ok(begin(&web, &headers, secret).await?),
         Action::Finish { secret, state, code, attempt } => (secret, state, code, attempt),

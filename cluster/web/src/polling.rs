@@ -14,7 +14,7 @@ use bytes::Bytes;
 use http::{Extensions, header};
 use jam_api::calls::json::{encode, parse};
 use jam_api::server::{RemoteAddress, Tasks};
-use jam_api::services::admission::Entrance;
+use jam_api::services::admission::PendingAdmission;
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
 use jam_engine::net::send_budget::Line;
@@ -79,12 +79,12 @@ pub async fn open<C: Conversation>(
 ) -> Result<Response, HttpError> {
     let missing = || ApiError::Internal("admission did not expect a hello here".to_owned());
     let tasks = extensions.remove::<Tasks>().ok_or_else(missing)?;
-    let entrance = extensions.remove::<Entrance>().ok_or_else(missing)?;
+    let admission = extensions.remove::<PendingAdmission>().ok_or_else(missing)?;
     let line = web.rooms.lines.of(RemoteAddress::of(&extensions));
-    let visitor = Visitor::admit(&web, entrance, extensions, hello).await?;
+    let visitor = Visitor::admit(&web, admission, extensions, hello).await?;
 
     let mailbox = Arc::new(Mailbox::default());
-    let entry = Entry { person: visitor.entered.who.person(), mailbox: mailbox.clone() };
+    let entry = Entry { person: visitor.admitted.who.person(), mailbox: mailbox.clone() };
     let registration = web.mailboxes.register(entry, web.rooms.watchers_max)?;
     let id = registration.id;
     let mut socket = Socket::polled(mailbox.clone(), line.clone());

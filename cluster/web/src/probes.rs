@@ -73,7 +73,7 @@ pub struct Probes;
 impl Conversation for Probes {
     async fn hold(web: &Web, socket: &mut Socket, visitor: Visitor) -> Result<(), End> {
         let origin = origin::of_stream(&call(&visitor.extensions, ()), &web.rooms.cluster_id);
-        let mut exchange = Exchange::new(web.time.clone(), visitor.entered.who.clone(), origin);
+        let mut exchange = Exchange::new(web.time.clone(), visitor.admitted.who.clone(), origin);
         cpu_share::expect_first_probe();
         let page = web.relay.add_page();
         loop {
@@ -81,19 +81,21 @@ impl Conversation for Probes {
             let received_ns = web.time.clock.raw_ns();
             match parse(&message)? {
                 Sent::Probe { seq, immediate } => {
-                    exchange.take(immediate, received_ns)?;
+                    exchange.admit_message(immediate, received_ns)?;
                     cpu_share::wait_between_stamps().await;
-                    socket.send(encode(&Reply::from(exchange.stamped(seq, received_ns)))).await?;
+                    socket
+                        .send(encode(&Reply::from(exchange.stamped_reply(seq, received_ns))))
+                        .await?;
                 }
                 Sent::Report(report) => {
-                    exchange.take(false, received_ns)?;
+                    exchange.admit_message(false, received_ns)?;
                     // A page chooses this name itself, unlike that of a sound card.
                     if report.device.contains(char::is_control) {
                         let why = "a device name cannot contain control characters";
                         return Err(ApiError::Invalid(why.to_owned()).into());
                     }
                     let mut report = report.of(&visitor);
-                    if exchange.check(&mut report)?.is_some() {
+                    if exchange.check_report(&mut report)?.is_some() {
                         page.report(report, exchange.measured);
                     }
                 }

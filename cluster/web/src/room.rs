@@ -70,7 +70,7 @@ impl Conversation for Told {
                 }
                 () = &mut over_budget => {}
                 _ = alive.tick() => {
-                    visitor.entered.who.expect_logged_in()?;
+                    visitor.admitted.who.expect_logged_in()?;
                     let stale_ms = web.rooms.group.contact().stale_ms();
                     let mut message = json!({"type": "alive", "stale_ms": stale_ms});
                     if members.borrow_and_update().has_changed() && origins != web.node_urls() {
@@ -81,7 +81,7 @@ impl Conversation for Told {
                 }
                 message = socket.receive(), if answering.is_terminated() => {
                     let ask: Ask = parse(&message?)?;
-                    visitor.entered.may_write.clone()?;
+                    visitor.admitted.may_write.clone()?;
                     answering = ask.answer(&web.rooms, &visitor).boxed().fuse();
                 }
                 answer = &mut answering => socket.send(encode(&answer)).await?,
@@ -100,7 +100,7 @@ impl Told {
         visitor: &Visitor,
         feed: Feed,
     ) -> Result<usize, End> {
-        visitor.entered.who.expect_enter(&visitor.room).await?;
+        visitor.admitted.who.expect_enter(&visitor.room).await?;
         let author = visitor.author()?;
         let you = web.rooms.group.read(|shard| {
             let unknown = || ApiError::RoomUnknown(visitor.room.clone());

@@ -80,7 +80,7 @@ pub async fn session(
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, HttpError> {
-    let auth = AuthService(web.accounts.directory.clone());
+    let auth = AuthService { directory: web.accounts.directory.clone() };
     let credentials = |name, token: RefreshToken| Credentials {
         name,
         device: device_name(&headers),
@@ -156,7 +156,8 @@ pub(super) async fn start_login(
     headers: &HeaderMap,
     attempt: [u8; 32],
 ) -> Result<Response, HttpError> {
-    let (auth, first) = (AuthService(web.accounts.directory.clone()), first_token(attempt));
+    let (auth, first) =
+        (AuthService { directory: web.accounts.directory.clone() }, first_token(attempt));
     let token = first.successor(blake3::keyed_hash(&attempt, &first.0).into());
     let request = RefreshRequest {
         refresh_token: first.0.to_vec(),

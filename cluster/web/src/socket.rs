@@ -18,7 +18,7 @@ use bytes::Bytes;
 use http::{Extensions, StatusCode};
 use jam_api::calls::json::{VERSION, encode, parse};
 use jam_api::server::{RemoteAddress, Tasks};
-use jam_api::services::admission::{Entered, Entrance};
+use jam_api::services::admission::{Admitted, PendingAdmission};
 use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
 use jam_engine::group::drain;
@@ -41,7 +41,7 @@ const SLOW_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Who is at a socket, and for which room.
 pub struct Visitor {
-    pub entered: Entered,
+    pub admitted: Admitted,
     /// Those of the request, with who has come in.
     pub extensions: Extensions,
     pub room: RoomCode,
@@ -57,7 +57,7 @@ impl Visitor {
     /// Checks a page's `hello`.
     pub async fn admit(
         web: &Web,
-        entrance: Entrance,
+        admission: PendingAdmission,
         mut extensions: Extensions,
         hello: Bytes,
     ) -> Result<Self, ApiError> {
@@ -67,20 +67,20 @@ impl Visitor {
                 format!("this node speaks version {VERSION} of the web API; load the page again");
             return Err(ApiError::Invalid(other));
         }
-        let entered = entrance.enter(&token)?;
+        let admitted = admission.authenticate(&token)?;
         let room = RoomCode::parse(&room)?;
-        if entered.who.person().is_none() {
+        if admitted.who.person().is_none() {
             check_user_name(&user)?;
         }
-        entered.who.expect_enter(&room).await?;
-        extensions.insert(entered.who.clone());
+        admitted.who.expect_enter(&room).await?;
+        extensions.insert(admitted.who.clone());
         let origins = web.node_urls();
-        Ok(Self { entered, extensions, room, user, takes_changes: changes, origins })
+        Ok(Self { admitted, extensions, room, user, takes_changes: changes, origins })
     }
 
     /// What the room calls them now.
     pub fn author(&self) -> Result<Author, ApiError> {
-        Ok(self.entered.who.author()?.unwrap_or_else(|| self.user.as_str().into()))
+        Ok(self.admitted.who.author()?.unwrap_or_else(|| self.user.as_str().into()))
     }
 }
 
@@ -114,8 +114,8 @@ pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response 
     let response = create_response_with_body(&request, Body::empty);
     let upgrading = hyper::upgrade::on(&mut request);
     let mut extensions = request.into_parts().0.extensions;
-    let (Ok(response), Some(tasks), Some(entrance)) =
-        (response, extensions.remove::<Tasks>(), extensions.remove::<Entrance>())
+    let (Ok(response), Some(tasks), Some(admission)) =
+        (response, extensions.remove::<Tasks>(), extensions.remove::<PendingAdmission>())
     else {
         // A page makes this request before it moves to a node, and must not move to one that would
         // send it away.
@@ -133,7 +133,7 @@ pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response 
         let mut socket = Socket { transport, line };
         let talk = async {
             let hello = socket.receive().await?;
-            let visitor = Visitor::admit(&web, entrance, extensions, hello).await?;
+            let visitor = Visitor::admit(&web, admission, extensions, hello).await?;
             socket.serve::<C>(&web, visitor).await
         };
         let ended = talk.await;
@@ -163,7 +163,7 @@ impl Socket {
     pub async fn serve<C: Conversation>(&mut self, web: &Web, visitor: Visitor) -> Result<(), End> {
         // Also at a drained node: the welcome names the other nodes.
         self.send(welcome(web, &visitor)).await?;
-        let _connected = visitor.entered.who.guest().map(|it| web.rooms.presence.connect(it));
+        let _connected = visitor.admitted.who.guest().map(|it| web.rooms.presence.connect(it));
         let mut intake = web.rooms.intake.clone();
         tokio::select! {
             biased;

@@ -104,7 +104,7 @@ pub async fn piece(
         bytes,
         offset,
         file_name: percent_decode(file_name).decode_utf8_lossy().into_owned(),
-        origin: origin::line(&call(&extensions, ())),
+        origin: origin::address_prefix(&call(&extensions, ())),
     };
     let has_flag = |flag: &str| uri.query().is_some_and(|all| all.split('&').any(|it| it == flag));
     let song_bytes = if has_flag("cover") { bytes.saturating_sub(offset) } else { u64::MAX };

@@ -1,5 +1,5 @@
-//! Accounts, devices and invites, for those who were let in. The replicated state judges who may
-//! change what.
+//! Accounts, devices and invites, for admitted clients. The replicated state checks who may change
+//! what.
 
 mod export;
 
@@ -26,75 +26,87 @@ type Reply<T> = Result<Response<T>, Status>;
 
 /// The `Accounts` service.
 pub struct AccountsService {
-    /// The people.
+    /// The accounts, with their rate limits and passwords.
     pub directory: Arc<Directory>,
-    /// Who looks through all rooms.
+    /// Prepares the replies that need a scan of all rooms or all people.
     pub encoder: AnswerEncoder,
 }
 
 #[tonic::async_trait]
 impl Accounts for AccountsService {
     async fn me(&self, request: Request<wire::MeRequest>) -> Reply<wire::MeReply> {
-        let (who, request) = self.take(request)?;
+        let (who, request) = self.rate_limit(request)?;
         if request.with_rooms {
-            self.take_walk(&who)?;
+            self.rate_limit_room_scan(&who)?;
         }
-        let (directory, state) = (self.directory.clone(), self.current().await?);
-        let made =
-            self.encoder.prepare(move || export::of(&directory, &state, who.actor(), &request));
-        Ok(Response::new(made.await.map_err(|error| ApiError::Unavailable(error.to_string()))??))
+
+        let directory = self.directory.clone();
+        let state = self.current().await?;
+        let export = move || export::of(&directory, &state, who.actor(), &request);
+        let prepared = self.encoder.prepare(export).await;
+        let reply = prepared.map_err(|error| ApiError::Unavailable(error.to_string()))??;
+        Ok(Response::new(reply))
     }
 
     async fn rename(&self, request: Request<wire::RenameRequest>) -> Reply<Done> {
-        let (who, request) = self.take(request)?;
+        let (who, request) = self.rate_limit(request)?;
         self.change_rooms(&who, Kind::Rename(names::parse(&request.name)?)).await
     }
 
     async fn set_password(&self, request: Request<wire::SetPasswordRequest>) -> Reply<Done> {
-        let from = origin::line(&request);
-        let (who, request) = self.take(request)?;
-        self.directory
-            .try_out(who.actor(), &Kind::SetPassword("not hashed yet".to_owned()))
-            .await?;
-        let own = |shard: &Shard| shard.people().get(who.person()?).cloned();
-        let person = self.directory.group.read(own).ok_or(ApiError::from(Denial::LoggedOut))?;
+        let from = origin::address_prefix(&request);
+        let (who, request) = self.rate_limit(request)?;
+
+        // Hashing is expensive, so first check that the log would accept the change.
+        let trial = Kind::SetPassword("not hashed yet".to_owned());
+        self.directory.try_out(who.actor(), &trial).await?;
+
+        let own_account = |shard: &Shard| shard.people().get(who.person()?).cloned();
+        let person =
+            self.directory.group.read(own_account).ok_or(ApiError::from(Denial::LoggedOut))?;
         if person.password.is_empty() {
-            let none = "this account has no password yet; set one on the web app's account page";
-            return Err(ErrorCode::WrongPassword.status(none));
+            let message = "this account has no password yet; set one on the web app's account page";
+            return Err(ErrorCode::WrongPassword.status(message));
         }
+
         match self.directory.check_password(&person.name.folded, &request.old, from).await {
-            // The same request again finds the new password.
+            // A repeated request finds that its new password is already set.
             Err(ApiError::Denied(Denial::WrongPassword))
                 if self.directory.passwords.verify(&request.password, person.password).await? => {}
-            // The name may have changed hands meanwhile.
+            Err(error) => return Err(error.into()),
+            // The name may have passed to another account in the meantime.
             Ok(named) if named.id != person.id => {
                 return Err(ApiError::from(Denial::WrongPassword).into());
             }
-            checked => drop(checked?),
+            Ok(_) => {}
         }
+
         let hashed = self.directory.passwords.hash(&request.password).await?;
         self.change(&who, Kind::SetPassword(hashed)).await
     }
 
     async fn log_out(&self, request: Request<wire::LogOutRequest>) -> Reply<Done> {
-        // What ends the caller's own device has no limit, which a thief could use up.
         let who = Requester::of(request.extensions());
-        let Actor::Device(own) = who.actor() else {
+        let Actor::Device(own_device) = who.actor() else {
             return Err(ApiError::from(Denial::NeedsLogin).into());
         };
-        let change = match request.into_inner() {
-            request if request.everywhere => Kind::EndAllDevices(Done {}),
-            request if request.device.is_empty() => Kind::EndDevice(own.to_wire()),
-            request => {
-                self.directory.limits.device.take(own)?;
-                Kind::EndDevice(request.device)
-            }
+
+        // A logout that includes the caller's own device has no rate limit, because a thief could
+        // use that up.
+        let request = request.into_inner();
+        let change = if request.everywhere {
+            Kind::EndAllDevices(Done {})
+        } else if request.device.is_empty() {
+            Kind::EndDevice(own_device.to_wire())
+        } else {
+            self.directory.limits.device.take(own_device)?;
+            Kind::EndDevice(request.device)
         };
         self.change(&who, change).await
     }
 
     async fn forget(&self, request: Request<wire::ForgetRequest>) -> Reply<Done> {
-        let (who, request) = self.take(request)?;
+        let (who, request) = self.rate_limit(request)?;
         let change = match request.who {
             Some(Who::Person(person)) => Kind::Forget(person),
             Some(Who::Unverified(name)) => Kind::ForgetUnverified(name),
@@ -107,31 +119,39 @@ impl Accounts for AccountsService {
         &self,
         request: Request<wire::ListPeopleRequest>,
     ) -> Reply<wire::ListPeopleReply> {
-        let (who, request) = self.take(request)?;
-        let (state, folded) = (self.current().await?, names::fold(&request.name));
+        let (who, request) = self.rate_limit(request)?;
+        let state = self.current().await?;
+        let folded_name = names::fold(&request.name);
         if !state.people().is_operator(who.actor()) {
             return Err(ApiError::from(Denial::NeedsOperator).into());
         }
-        let list = self.encoder.prepare(move || {
+
+        let list = move || {
             let people = state
                 .people()
                 .iter()
-                .filter(|person| folded.is_empty() || person.name.folded == folded);
-            let locked = state.people().locked_accounts().map(|it| it.id.to_wire()).collect();
+                .filter(|person| folded_name.is_empty() || person.name.folded == folded_name);
+            let locked =
+                state.people().locked_accounts().map(|account| account.id.to_wire()).collect();
             wire::ListPeopleReply { people: people.map(Person::summary).collect(), locked }
-        });
-        Ok(Response::new(list.await.map_err(|error| ApiError::Unavailable(error.to_string()))?))
+        };
+        let prepared = self.encoder.prepare(list).await;
+        let reply = prepared.map_err(|error| ApiError::Unavailable(error.to_string()))?;
+        Ok(Response::new(reply))
     }
 
     async fn invite(&self, request: Request<wire::InviteRequest>) -> Reply<wire::InviteReply> {
-        let (who, wire::InviteRequest { secret, purpose, lifetime_secs, uses }) =
-            self.take(request)?;
+        let (who, request) = self.rate_limit(request)?;
+        let wire::InviteRequest { secret, purpose, lifetime_secs, uses } = request;
+
         let (id, secret) = match Purpose::from_wire(purpose.as_ref()) {
+            // A guest invite without a secret asks for the room's shared link, whose secret is
+            // returned.
             Ok(Purpose::Room(room, Role::Guest)) if secret.is_empty() => {
-                let drawn = InviteSecret(rand::random());
-                let asked =
-                    self.directory.shared_link(who.actor(), &room, drawn, lifetime_secs, uses);
-                let shared = Box::pin(asked).await?;
+                let new_secret = InviteSecret(rand::random());
+                let lookup =
+                    self.directory.shared_link(who.actor(), &room, new_secret, lifetime_secs, uses);
+                let shared = Box::pin(lookup).await?;
                 (shared.id(), shared.0.to_vec())
             }
             _ => {
@@ -141,6 +161,7 @@ impl Accounts for AccountsService {
                 (id, Vec::new())
             }
         };
+
         let state = self.directory.group.read(Shard::clone);
         let invite = state.people().invite(id).map(|invite| self.describe(&state, id, invite));
         let public_url = self.directory.settings.public_url.clone().unwrap_or_default();
@@ -151,8 +172,9 @@ impl Accounts for AccountsService {
         &self,
         request: Request<wire::ListInvitesRequest>,
     ) -> Reply<wire::ListInvitesReply> {
-        let (who, _) = self.take(request)?;
+        let (who, _) = self.rate_limit(request)?;
         let state = self.current().await?;
+
         // The setup code is refused once there is an operator.
         let is_claimed = state.people().has_operator();
         let open = state
@@ -165,12 +187,12 @@ impl Accounts for AccountsService {
     }
 
     async fn withdraw(&self, request: Request<wire::WithdrawRequest>) -> Reply<Done> {
-        let (who, request) = self.take(request)?;
+        let (who, request) = self.rate_limit(request)?;
         self.change(&who, Kind::Withdraw(request.invite)).await
     }
 
     async fn accept(&self, request: Request<wire::AcceptRequest>) -> Reply<Done> {
-        let (who, request) = self.take(request)?;
+        let (who, request) = self.rate_limit(request)?;
         let invite = InviteSecret::from_wire(&request.invite).map_err(ApiError::from)?;
         self.change(&who, Kind::Accept(invite.id().to_wire())).await
     }
@@ -179,23 +201,26 @@ impl Accounts for AccountsService {
         &self,
         request: Request<wire::SignTrackRequest>,
     ) -> Reply<wire::SignTrackReply> {
-        let (who, request) = self.take(request)?;
+        let (who, request) = self.rate_limit(request)?;
         let track = TrackId::from_wire(&request.track).map_err(ApiError::from)?;
         if self.directory.settings.cdn_url.is_none() {
-            let none = "this node has no --cdn-url; fetch the song from it, with your token";
-            return Err(ApiError::Forbidden(none.to_owned()).into());
+            let message = "this node has no --cdn-url; fetch the song from it, with your token";
+            return Err(ApiError::Forbidden(message.to_owned()).into());
         }
         who.expect_hear(track).await?;
+
+        // This publishes the node's signing key if necessary, which `signed_url` does not wait for.
         self.directory.signer().await.map(drop)?;
-        let replaced = || ApiError::Unavailable("this node can't sign; ask another one".to_owned());
-        let (url, expires_unix) = self.directory.signed_url(track).ok_or_else(replaced)?;
+        let cannot_sign =
+            || ApiError::Unavailable("this node can't sign; ask another one".to_owned());
+        let (url, expires_unix) = self.directory.signed_url(track).ok_or_else(cannot_sign)?;
         Ok(Response::new(wire::SignTrackReply { url, expires_unix }))
     }
 }
 
 impl AccountsService {
-    /// Who asks for what, if they may ask now.
-    fn take<T>(&self, request: Request<T>) -> Result<(Requester, T), ApiError> {
+    /// Counts a request against its account's rate limit, and returns its sender and its message.
+    fn rate_limit<T>(&self, request: Request<T>) -> Result<(Requester, T), ApiError> {
         let who = Requester::of(request.extensions());
         if who.actor() != Actor::Admin {
             self.directory.limits.account.take(who.person())?;
@@ -203,18 +228,21 @@ impl AccountsService {
         Ok((who, request.into_inner()))
     }
 
-    /// Nobody can use up these limits for an operator.
-    fn take_walk(&self, who: &Requester) -> Result<(), ApiError> {
+    /// Counts a scan of all rooms against its rate limits. Operators are exempt, so that nobody can
+    /// lock them out by using up the limits.
+    fn rate_limit_room_scan(&self, who: &Requester) -> Result<(), ApiError> {
         let is_operator =
             self.directory.group.read(|shard| shard.people().is_operator(who.actor()));
         if is_operator {
             return Ok(());
         }
+
         self.directory.limits.own_walks.take(who.person())?;
         // A guest has few rooms.
         if who.is_guest()? { Ok(()) } else { self.directory.limits.walks.take(()) }
     }
 
+    /// Returns a state that includes all acknowledged changes.
     async fn current(&self) -> Result<Shard, ApiError> {
         self.directory.catch_up().await?;
         Ok(self.directory.group.read(Shard::clone))
@@ -225,10 +253,10 @@ impl AccountsService {
         Ok(Response::new(Done {}))
     }
 
-    /// A change for which every node looks through its rooms.
+    /// Commits a change for which every node has to scan its rooms.
     async fn change_rooms(&self, who: &Requester, change: Kind) -> Reply<Done> {
         self.directory.try_out(who.actor(), &change).await?;
-        self.take_walk(who)?;
+        self.rate_limit_room_scan(who)?;
         self.change(who, change).await
     }
 

@@ -1,10 +1,11 @@
-//! Who may come in. One layer in front of all that a node serves, and pure functions that judge.
+//! Admission: one layer in front of everything that a node serves. It checks the origin and the
+//! credentials of each request, and applies the rate limit of its connection.
 
 mod base_path;
 mod client;
 mod download;
-mod entrance;
 mod exposure;
+mod pending;
 mod rules;
 pub(super) mod token;
 
@@ -29,29 +30,30 @@ use jam_proto::shard::VACANT;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
 
-use self::client::Pass;
+use self::client::Credential;
 pub use self::download::download_cookie;
-pub use self::entrance::{Entered, Entrance};
 use self::exposure::legacy_mode_allows;
 pub use self::exposure::{Proxied, has_forwarding_header};
+pub use self::pending::{Admitted, PendingAdmission};
 pub use self::rules::Serves;
-use self::rules::{Arrival, PeerRule, PeerToken, authorize};
+use self::rules::{PeerRule, PeerToken, RequestFacts, authorize};
 use self::token::Token;
 use super::access_log;
-use super::patience;
+use super::grpc_timeout;
 use crate::calls::{Call, Rights};
 use crate::config::origins::{self, HostNames, WebOrigins, has_grpc_content};
 use crate::config::{Access, Exceptions, legacy};
 use crate::server::{Answer, Caller, Full, Handler, RemoteAddress, Who};
 
-/// The layer: what a node asks of requests.
+/// The requirements that one port places on requests.
 pub struct Admission {
     serves: Serves,
+    /// The client token.
     token: Token,
-    /// Without a token of the cluster, only those who have logged in may come in.
+    /// Whether clients that lack the cluster's token must log in.
     requires_login: bool,
     exceptions: Exceptions,
-    /// There once the node belongs to a cluster.
+    /// This is set once the node belongs to a cluster.
     people: Arc<OnceLock<Arc<Directory>>>,
     metrics_token: Option<Token>,
     rule: PeerRule,
@@ -65,37 +67,11 @@ pub struct Admission {
 }
 
 impl Admission {
-    /// As the flags say. Logs what is open for the time being.
+    /// Sets up the admission of a port from the flags. Warns of settings that leave the node open.
     pub fn new(access: &Access, serves: Serves, exceptions: Exceptions) -> Self {
-        let allows_plaintext = access.tls.nodes.as_ref().map(|tls| tls.allows_plaintext);
-        if allows_plaintext == Some(true) && serves == Serves::NODES {
-            tracing::warn!(
-                "--peer-tls optional: nodes are accepted without TLS as well; restart without it once all nodes have certificates"
-            );
-        }
-        let rule = match (&access.peer_tokens, access.peer_token_optional) {
-            _ if allows_plaintext == Some(false) => PeerRule::Certificate,
-            (None, _) if access.requires_login && access.token.is_none() => PeerRule::Closed,
-            (None, _) if exceptions.is_legacy() => PeerRule::ClientToken,
-            (None, _) => PeerRule::Loopback,
-            (Some(_), true) => PeerRule::TokenOrNone,
-            (Some(_), false) => PeerRule::Token,
-        };
-        match rule {
-            PeerRule::Certificate | PeerRule::Token | PeerRule::Closed => {}
-            _ if !serves.nodes => {}
-            PeerRule::TokenOrNone => tracing::warn!(
-                "--peer-token-optional: any client can impersonate a node; restart without it once all nodes have a \
-                 --peer-token-file"
-            ),
-            PeerRule::ClientToken => tracing::warn!("{}", legacy::ADVICE),
-            PeerRule::Loopback if access.requires_login => tracing::warn!(
-                "--public-url is public and there is no --peer-token-file: anyone with the client token can act as a node"
-            ),
-            PeerRule::Loopback => tracing::warn!(
-                "there is no --peer-token-file: every program on this machine can impersonate a node of this cluster"
-            ),
-        }
+        let rule = peer_rule(access, exceptions);
+        warn_if_open(access, serves, rule);
+
         let peer_tokens = access.peer_tokens.as_ref().map_or(&[][..], PeerTokens::all);
         Self {
             serves,
@@ -114,99 +90,110 @@ impl Admission {
         }
     }
 
-    /// The same, which also lets people in by their logins.
-    pub fn knowing(self, people: Arc<OnceLock<Arc<Directory>>>) -> Self {
+    /// Also admits people by their logins, once the directory is set.
+    pub fn with_directory(self, people: Arc<OnceLock<Arc<Directory>>>) -> Self {
         Self { people, ..self }
     }
 
-    /// Has `serve` answer the requests that may come in.
+    /// Returns a handler that passes the admitted requests to `serve`, and refuses all others.
     pub fn guard<F>(self, serve: impl Fn(Request, Call) -> F + Send + Sync + 'static) -> Handler
     where
         F: Future<Output = Result<Response, Infallible>> + Send + 'static,
     {
-        let guarded = Arc::new((Arc::new(self), serve));
+        let shared = Arc::new((Arc::new(self), serve));
         Arc::new(move |request, caller| {
-            let guarded = guarded.clone();
+            let shared = shared.clone();
             Box::pin(async move {
-                let next = |request, call| guarded.1(request, call).map(|Ok(response)| response);
-                check_origin(&guarded.0, request, caller, next).await
+                let (admission, serve) = &*shared;
+                let next = |request, call| serve(request, call).map(|Ok(response)| response);
+                check_origin(admission, request, caller, next).await
             })
         })
     }
 
+    /// Checks the credentials of a request. Returns the class of its sender, and what they have
+    /// presented.
     fn authorize(
         &self,
         request: &Request,
         call: &Call,
         caller: &Caller,
-    ) -> Result<(Who, Pass), ApiError> {
+    ) -> Result<(Who, Credential), ApiError> {
+        let headers = request.headers();
         let from_loopback = RemoteAddress(caller.from).is_loopback();
-        let is_forwarded = request.headers().contains_key(FORWARDED_KEY);
-        let path = request.uri().path();
         let is_proxied = request.extensions().get::<Proxied>().is_some();
-        let is_shut = (self.requires_login || is_proxied) && !self.token.is_set();
-        let has_token = !is_shut && self.token.admits(request.headers());
-        let is_local = from_loopback || self.serves == Serves::OPERATORS;
-        let pass = match has_token && self.token.is_set() {
-            true => Pass::Shared,
-            false => match Pass::of(self.people.get(), request, &caller.visit.last_token, is_local)
-            {
-                Err(_) if call.rights == Rights::Anybody => Pass::Shared,
-                pass => pass?,
-            },
+        let accepts_only_logins = (self.requires_login || is_proxied) && !self.token.is_set();
+        let has_token = !accepts_only_logins && self.token.admits(headers);
+
+        let credential = if has_token && self.token.is_set() {
+            Credential::Shared
+        } else {
+            let is_local = from_loopback || self.serves == Serves::OPERATORS;
+            match Credential::of(self.people.get(), request, &caller.visit.last_token, is_local) {
+                // A public call needs no credential, so an invalid one is ignored.
+                Err(_) if call.rights == Rights::Anybody => Credential::Shared,
+                credential => credential?,
+            }
         };
-        let verdict = authorize(
-            self.serves,
-            if is_shut && self.rule == PeerRule::Loopback { PeerRule::Closed } else { self.rule },
-            Arrival {
-                call: *call,
-                is_forwarded,
-                from_loopback,
-                has_token,
-                has_login: pass != Pass::Shared,
-                has_metrics_token: self
-                    .metrics_token
-                    .as_ref()
-                    .is_some_and(|token| token.admits(request.headers())),
-                peer_token: self.peer_token(request.headers()),
-                has_certificate: caller.node.is_some(),
-            },
-        );
+
+        let rule = match self.rule {
+            PeerRule::Loopback if accepts_only_logins => PeerRule::Closed,
+            rule => rule,
+        };
+        let facts = RequestFacts {
+            call: *call,
+            is_forwarded: headers.contains_key(FORWARDED_KEY),
+            from_loopback,
+            has_token,
+            has_login: credential != Credential::Shared,
+            has_metrics_token: self
+                .metrics_token
+                .as_ref()
+                .is_some_and(|token| token.admits(headers)),
+            peer_token: self.peer_token(headers),
+            has_certificate: caller.node.is_some(),
+        };
+        let verdict = authorize(self.serves, rule, facts);
         if let Err(ApiError::PeerToken(reason)) = verdict
             && self.log_limit.allows(Instant::now())
         {
             let path = call.name();
             tracing::warn!(path, reason, "refused a call that claimed to be from another node");
         }
+
         match verdict {
-            Err(ApiError::Unauthenticated) if is_shut => Err(Denial::NeedsLogin.into()),
-            Err(ApiError::Unauthenticated) if Token::is_given(request.headers()) => {
-                Err(ApiError::WrongToken)
-            }
+            Err(ApiError::Unauthenticated) if accepts_only_logins => Err(Denial::NeedsLogin.into()),
+            Err(ApiError::Unauthenticated) if Token::is_given(headers) => Err(ApiError::WrongToken),
+            Err(refusal) => Err(refusal),
             Ok(Who::Client | Who::Stranger)
-                if self.exceptions.is_legacy() && !legacy_mode_allows(call, pass) =>
+                if self.exceptions.is_legacy() && !legacy_mode_allows(call, credential) =>
             {
                 Err(ApiError::Forbidden(legacy::ADVICE.to_owned()))
             }
-            Ok(Who::Node) if self.is_removed(caller, path) => Err(ApiError::Unavailable(
-                "the calling node was removed from the cluster".to_owned(),
-            )),
-            verdict => {
-                let who = verdict?;
-                self.people.get().into_iter().for_each(|people| pass.charge(people, &caller.tasks));
-                Ok((who, pass))
+            Ok(Who::Node) if self.is_removed(caller, request.uri().path()) => Err(
+                ApiError::Unavailable("the calling node was removed from the cluster".to_owned()),
+            ),
+            Ok(who) => {
+                if let Some(people) = self.people.get() {
+                    credential.charge(people, &caller.tasks);
+                }
+                Ok((who, credential))
             }
         }
     }
 
-    /// Raft's own messages pass: they are checked against the membership, and tell a node of its
-    /// removal.
+    /// Whether a call must be refused because its node was removed from the cluster.
     fn is_removed(&self, caller: &Caller, path: &str) -> bool {
-        let (Some(people), Some(node)) = (self.people.get(), &caller.node) else { return false };
+        let Some(people) = self.people.get() else { return false };
+        let Some(node) = &caller.node else { return false };
+
+        // Raft's own messages are exempt: they are checked against the membership, and inform a
+        // node of its removal.
+        let is_raft_message = path.starts_with(access_log::RAFT_PATHS)
+            && !path.ends_with("/Join")
+            && !path.ends_with("/Readdress");
         self.exceptions.refuses_removed
-            && (!path.starts_with(access_log::RAFT_PATHS)
-                || path.ends_with("/Join")
-                || path.ends_with("/Readdress"))
+            && !is_raft_message
             && people.group.read(|shard| shard.replacement(node.place)) == Some(VACANT)
     }
 
@@ -224,6 +211,7 @@ impl Admission {
         }
     }
 
+    /// Counts a refusal for the metrics, and turns it into a response.
     fn refuse(&self, refusal: ApiError, is_grpc: bool) -> Response {
         if let Some(people) = self.people.get() {
             people.count(&refusal);
@@ -234,7 +222,7 @@ impl Admission {
         }
     }
 
-    /// The origins of all nodes.
+    /// The web origins of all nodes.
     fn origins(&self) -> Vec<String> {
         let members = self.people.get().map(|people| people.group.status().members);
         self.web_origins.of(&members.unwrap_or_default())
@@ -249,7 +237,53 @@ impl Admission {
     }
 }
 
-/// Lets a page of this cluster read the answer, also if another node has served that page.
+/// Derives from the flags what other nodes must present.
+fn peer_rule(access: &Access, exceptions: Exceptions) -> PeerRule {
+    let requires_tls = access.tls.nodes.as_ref().is_some_and(|tls| !tls.allows_plaintext);
+    if requires_tls {
+        return PeerRule::Certificate;
+    }
+
+    match &access.peer_tokens {
+        Some(_) if access.peer_token_optional => PeerRule::TokenOrNone,
+        Some(_) => PeerRule::Token,
+        None if access.requires_login && access.token.is_none() => PeerRule::Closed,
+        None if exceptions.is_legacy() => PeerRule::ClientToken,
+        None => PeerRule::Loopback,
+    }
+}
+
+/// Warns of each setting with which a caller could pass for a node at this port.
+fn warn_if_open(access: &Access, serves: Serves, rule: PeerRule) {
+    let is_tls_optional = access.tls.nodes.as_ref().is_some_and(|tls| tls.allows_plaintext);
+    if is_tls_optional && serves == Serves::NODES {
+        tracing::warn!(
+            "--peer-tls optional: nodes are accepted without TLS as well; restart without it once all nodes have certificates"
+        );
+    }
+    if !serves.nodes {
+        return;
+    }
+
+    match rule {
+        PeerRule::Certificate | PeerRule::Token | PeerRule::Closed => {}
+        PeerRule::TokenOrNone => tracing::warn!(
+            "--peer-token-optional: any client can impersonate a node; restart without it once all nodes have a \
+             --peer-token-file"
+        ),
+        PeerRule::ClientToken => tracing::warn!("{}", legacy::ADVICE),
+        PeerRule::Loopback if access.requires_login => tracing::warn!(
+            "--public-url is public and there is no --peer-token-file: anyone with the client token can act as a node"
+        ),
+        PeerRule::Loopback => tracing::warn!(
+            "there is no --peer-token-file: every program on this machine can impersonate a node of this cluster"
+        ),
+    }
+}
+
+/// Normalizes a request, checks its web origin, and passes it to [`admit_and_serve`]. Then adds the
+/// CORS headers, so that a page of this cluster can read the response even if another node has
+/// served that page.
 async fn check_origin<F: Future<Output = Response>>(
     admission: &Arc<Admission>,
     mut request: Request,
@@ -259,102 +293,126 @@ async fn check_origin<F: Future<Output = Response>>(
     let redirect = base_path::strip(&mut request, &admission.web_origins);
     admission.mark_if_proxied(&mut request);
     download::present_token(&mut request);
-    let verdict = origins::check(&request, &admission.host_names, || admission.origins());
-    let origin = request.headers().get(header::ORIGIN).filter(|_| verdict.is_ok()).cloned();
+
+    let origin_check = origins::check(&request, &admission.host_names, || admission.origins());
+    let allowed_origin = match origin_check {
+        Ok(()) => request.headers().get(header::ORIGIN).cloned(),
+        Err(_) => None,
+    };
     let is_web = origins::is_for_pages(request.uri().path());
     let is_app = origins::is_for_apps(request.uri().path());
-    let mut response = check(admission, verdict, request, caller, next).await;
+
+    let mut response = admit_and_serve(admission, origin_check, request, caller, next).await;
     if let Some(redirect) = redirect
         && response.status().is_success()
     {
         return redirect;
     }
+
     if is_web {
-        origins::share(response.headers_mut(), origin);
+        origins::share(response.headers_mut(), allowed_origin);
     } else if is_app {
         origins::share_with_all(response.headers_mut());
     }
     response
 }
 
-/// Turns away what a foreign page may have sent, as `verdict` says, and who has not the token for
-/// what it asks. Each request waits here for its turn among those of its connection.
-async fn check<F: Future<Output = Response>>(
+/// Refuses a request that has failed `origin_check`, and so may come from a foreign page, or that
+/// lacks the credentials for its call. Passes any other to `next`. Each request waits here for its
+/// turn among those of its connection.
+async fn admit_and_serve<F: Future<Output = Response>>(
     admission: &Arc<Admission>,
-    verdict: Result<(), (StatusCode, String)>,
+    origin_check: Result<(), (StatusCode, String)>,
     mut request: Request,
     caller: Caller,
     next: impl FnOnce(Request, Call) -> F,
 ) -> Response {
     let authenticates_later = request.headers().contains_key(header::UPGRADE)
-        || entrance::SOCKET_PATHS.contains(&request.uri().path())
+        || pending::SOCKET_PATHS.contains(&request.uri().path())
         || origins::is_for_apps(request.uri().path());
     let is_grpc = has_grpc_content(request.headers());
     let call = Call::of(request.uri().path());
-    // Nobody else may say what a certificate said.
-    request.headers_mut().remove(CERTIFIED_PLACE_KEY);
-    if let Some(node) = &caller.node {
-        request.headers_mut().insert(CERTIFIED_PLACE_KEY, node.place.into());
-    }
-    let (who, pass) = match verdict {
-        Err((status, sentence)) => (Who::Stranger, Err(plain(status, &sentence))),
-        // A browser asks without its token whether it may send one.
+    set_certified_node_id(request.headers_mut(), &caller);
+
+    let (who, admitted) = match origin_check {
+        Err((status, message)) => (Who::Stranger, Err(text_response(status, &message))),
+        // A browser sends a preflight request without its token, to ask whether it may send one.
         Ok(()) if request.method() == Method::OPTIONS => (Who::Stranger, Err(origins::preflight())),
         Ok(()) => match admission.authorize(&request, &call, &caller) {
-            Ok((who, pass)) => (who, Ok(pass)),
+            Ok((who, credential)) => (who, Ok(credential)),
             Err(refusal) => (Who::Stranger, Err(admission.refuse(refusal, is_grpc))),
         },
     };
-    let (open, wait) = match caller.visit.enter(who, call.cost) {
+
+    let (in_progress, delay) = match caller.visit.enter(who, call.cost) {
         Ok(entered) => entered,
-        Err(Full) => return admission.refuse(full(), is_grpc),
+        Err(Full) => return admission.refuse(connection_limit_error(), is_grpc),
     };
-    if !wait.is_zero() {
-        sleep(wait).await;
+    if !delay.is_zero() {
+        sleep(delay).await;
     }
-    // A table of headers tells a right guess from a wrong one (RFC 7541, 7.1). Nobody can guess an
-    // access token, but people choose the token of a cluster.
-    let may_index = is_grpc
+
+    // HPACK's table of headers reveals whether a guess at an entry is right (RFC 7541, 7.1). Nobody
+    // can guess an access token, so the client may index it. The token of a cluster is chosen by
+    // people, and must stay out of the table.
+    let may_index_token = is_grpc
         && request.headers().contains_key(header::AUTHORIZATION)
-        && matches!(pass, Ok(Pass::Own(Principal::Person(_))));
-    let mut response = match pass {
+        && matches!(admitted, Ok(Credential::Own(Principal::Person(_))));
+
+    let mut response = match admitted {
         Err(refusal) => refusal,
-        Ok(pass) => {
+        Ok(credential) => {
             let extensions = request.extensions_mut();
             extensions.insert(who);
             extensions.insert(RemoteAddress(caller.from));
             if authenticates_later {
                 extensions.insert(caller.tasks.clone());
                 let proxied = extensions.get().copied();
-                extensions.insert(Entrance { admission: admission.clone(), caller, proxied });
+                extensions.insert(PendingAdmission {
+                    admission: admission.clone(),
+                    caller,
+                    proxied,
+                });
             }
-            let next = |request: Request| async move {
+
+            let serve = |request: Request| async move {
                 let needs_check = who == Who::Client && call.rights != Rights::Anybody;
-                let people = admission.people.get().filter(|_| needs_check);
-                let served = pass.serve(people, call, request, |request| next(request, call)).await;
+                let people = if needs_check { admission.people.get() } else { None };
+                let served =
+                    credential.serve(people, call, request, |request| next(request, call)).await;
                 served.unwrap_or_else(|refusal| admission.refuse(refusal, is_grpc))
             };
-            let patience = patience::of(request.headers());
-            patience::keep(
-                patience,
-                access_log::serve(&admission.requests, who, call.name(), request, next),
+            let timeout = grpc_timeout::parse(request.headers());
+            grpc_timeout::enforce(
+                timeout,
+                access_log::serve(&admission.requests, who, call.name(), request, serve),
             )
             .await
         }
     };
-    if may_index {
+
+    if may_index_token {
         response.headers_mut().insert(TOKEN_TAKEN_HEADER, HeaderValue::from_static("1"));
     }
-    response.map(|body| Answer::holding(body, open))
+    response.map(|body| Answer::holding(body, in_progress))
 }
 
-fn full() -> ApiError {
-    let full = "this node has reached its connection limit (--max-connections); try another one";
-    ApiError::Unavailable(full.to_owned())
+/// Puts the node id from the caller's certificate into the headers. A value that the caller has
+/// sent itself is removed, because services trust this header.
+fn set_certified_node_id(headers: &mut HeaderMap, caller: &Caller) {
+    headers.remove(CERTIFIED_PLACE_KEY);
+    if let Some(node) = &caller.node {
+        headers.insert(CERTIFIED_PLACE_KEY, node.place.into());
+    }
 }
 
-fn plain(status: StatusCode, sentence: &str) -> Response {
-    let mut response = Response::new(Body::from(format!("{sentence}\n")));
+fn connection_limit_error() -> ApiError {
+    let message = "this node has reached its connection limit (--max-connections); try another one";
+    ApiError::Unavailable(message.to_owned())
+}
+
+fn text_response(status: StatusCode, message: &str) -> Response {
+    let mut response = Response::new(Body::from(format!("{message}\n")));
     *response.status_mut() = status;
     if status == StatusCode::METHOD_NOT_ALLOWED {
         // Only the services refuse a method here.

@@ -1,4 +1,4 @@
-//! The way of an operator's change to the leader, which decides it.
+//! Routes an operator's change to the leader, which decides on it.
 
 use std::time::Duration;
 
@@ -17,34 +17,42 @@ const OLDER_LEADER: &str =
     "the leader runs an older build, which does not know this command; upgrade all nodes first";
 
 impl ClusterService {
-    /// Serves a request `here` if this node leads or another node has passed it on, and asks the
-    /// leader `there` otherwise. It may be served more than once.
-    pub(super) async fn at_leader<Asked: Clone, Reply, Here, There>(
+    /// Calls `here` if this node leads or another node has forwarded the request. Otherwise calls
+    /// `there` with a client of the leader. The request may be served more than once.
+    pub(super) async fn at_leader<Input: Clone, Reply, Here, There>(
         &self,
-        request: Request<Asked>,
-        here: impl Fn(Asked) -> Here,
-        there: impl Fn(ClusterClient<Channel>, Request<Asked>) -> There,
+        request: Request<Input>,
+        here: impl Fn(Input) -> Here,
+        there: impl Fn(ClusterClient<Channel>, Request<Input>) -> There,
     ) -> Result<Response<Reply>, Status>
     where
         Here: Future<Output = Result<Reply, ApiError>>,
         There: Future<Output = Result<Response<Reply>, Status>>,
     {
         if is_forwarded(&request) {
-            return Ok(Response::new(here(request.into_inner()).await?));
+            let reply = here(request.into_inner()).await?;
+            return Ok(Response::new(reply));
         }
-        let (asked, here, there) = (&request.into_inner(), &here, &there);
+
+        // Each attempt captures only references, so that there can be several.
+        let message = &request.into_inner();
+        let here = &here;
+        let there = &there;
         let attempt = |leader| async move {
             let Leader::There(LeaderEndpoint { channel, .. }) = leader else {
-                return here(asked.clone()).await;
+                return here(message.clone()).await;
             };
-            let request = self.forwarder.links().request(asked.clone());
+
+            let request = self.forwarder.links().request(message.clone());
             let reply = there(ClusterClient::new(channel), request).await;
             reply.map(Response::into_inner).map_err(|status| match status.code() {
                 Code::Unimplemented => ApiError::Invalid(OLDER_LEADER.to_owned()),
                 _ => classify(&status),
             })
         };
+
         let deadline = Instant::now() + TIMEOUT;
-        Ok(Response::new(self.forwarder.at_leader(RequestKind::Edit, deadline, attempt).await?))
+        let reply = self.forwarder.at_leader(RequestKind::Edit, deadline, attempt).await?;
+        Ok(Response::new(reply))
     }
 }

@@ -1,4 +1,5 @@
-//! How a device gets an access token. Strangers call this.
+//! The `Auth` service, from which a device gets an access token. Its callers are not authenticated
+//! yet.
 
 use std::sync::Arc;
 
@@ -19,37 +20,43 @@ use tonic::{Request, Response, Status};
 
 use super::origin;
 
-/// Bytes of a request: a password, two names and two secrets.
+/// The size limit of a request, which holds a password, two names and two secrets.
 pub const REQUEST_BYTES_MAX: usize = 4 << 10;
 
 /// The `Auth` service.
-pub struct AuthService(pub Arc<Directory>);
+pub struct AuthService {
+    pub directory: Arc<Directory>,
+}
 
-/// How a new device comes in.
+/// How a new device gets its login.
 #[derive(Clone, Copy)]
-enum Way {
+enum LoginMethod {
+    /// It creates an account.
     Register,
+    /// It shows the password of an account, or a login ticket.
     LogIn,
+    /// It joins as a guest, by an invite.
     Enter,
+    /// It sets a new password for an account, by an invite.
     Recover,
 }
 
 #[tonic::async_trait]
 impl Auth for AuthService {
     async fn register(&self, request: Request<Credentials>) -> Result<Response<Login>, Status> {
-        self.answer(self.admit(Way::Register, request).await)
+        self.answer(self.admit(LoginMethod::Register, request).await)
     }
 
     async fn log_in(&self, request: Request<Credentials>) -> Result<Response<Login>, Status> {
-        self.answer(self.admit(Way::LogIn, request).await)
+        self.answer(self.admit(LoginMethod::LogIn, request).await)
     }
 
     async fn enter(&self, request: Request<Credentials>) -> Result<Response<Login>, Status> {
-        self.answer(self.admit(Way::Enter, request).await)
+        self.answer(self.admit(LoginMethod::Enter, request).await)
     }
 
     async fn recover(&self, request: Request<Credentials>) -> Result<Response<Login>, Status> {
-        self.answer(self.admit(Way::Recover, request).await)
+        self.answer(self.admit(LoginMethod::Recover, request).await)
     }
 
     async fn refresh(&self, request: Request<RefreshRequest>) -> Result<Response<Login>, Status> {
@@ -58,44 +65,72 @@ impl Auth for AuthService {
 }
 
 impl AuthService {
+    /// Turns a result into a response, and counts a refusal for the metrics.
     fn answer(&self, login: Result<Login, ApiError>) -> Result<Response<Login>, Status> {
-        Ok(Response::new(login.inspect_err(|refusal| self.0.count(refusal))?))
+        Ok(Response::new(login.inspect_err(|refusal| self.directory.count(refusal))?))
     }
 
-    async fn admit(&self, way: Way, request: Request<Credentials>) -> Result<Login, ApiError> {
-        let from = origin::line(&request);
-        let link = InviteSecret::from_wire(&request.get_ref().invite).ok().map(|it| it.id());
-        let link = link.filter(|id| matches!(way, Way::Enter) && self.0.is_invite_open(*id));
-        self.0.limits.take_login(link, from)?;
+    /// Logs a new device in.
+    async fn admit(
+        &self,
+        method: LoginMethod,
+        request: Request<Credentials>,
+    ) -> Result<Login, ApiError> {
+        // The guests of a party share one address, so a guest with a valid invite counts against
+        // the rate limit of that invite. A malformed invite is reported further down.
+        let from = origin::address_prefix(&request);
+        let invite_id =
+            InviteSecret::from_wire(&request.get_ref().invite).ok().map(|secret| secret.id());
+        let guest_invite = match method {
+            LoginMethod::Enter => invite_id.filter(|id| self.directory.is_invite_open(*id)),
+            LoginMethod::Register | LoginMethod::LogIn | LoginMethod::Recover => None,
+        };
+        self.directory.limits.take_login(guest_invite, from)?;
+
         let Credentials { name, password, invite, device, refresh_token } = request.into_inner();
         let token = RefreshToken::from_wire(&refresh_token)?;
-        link.into_iter().for_each(|link| cpu_share::admit_guest(token.device(), link));
-        let invite = (!invite.is_empty()).then(|| InviteSecret::from_wire(&invite)).transpose()?;
+        if let Some(id) = guest_invite {
+            cpu_share::admit_guest(token.device(), id);
+        }
+        let invite = if invite.is_empty() { None } else { Some(InviteSecret::from_wire(&invite)?) };
+
         // A guest who registers keeps their id, and the audit log must name that one.
-        let known = self.0.group.read(|shard| Some(shard.people().of_device(token.device())?.id));
-        let known = known.filter(|_| matches!(way, Way::Register));
+        let known_id =
+            self.directory.group.read(|shard| Some(shard.people().of_device(token.device())?.id));
+        let person_id = match (method, known_id) {
+            (LoginMethod::Register, Some(id)) => id,
+            _ => PersonId(rand::random()),
+        };
         let admit = Admit {
-            person: known.unwrap_or_else(|| PersonId(rand::random())).to_wire(),
+            person: person_id.to_wire(),
             invite: invite.map(|invite| invite.id().to_wire()).unwrap_or_default(),
             device: token.device().to_wire(),
             device_name: device,
             refresh: token.hash().to_wire(),
             ..Admit::default()
         };
-        let change = match way {
-            Way::Register if invite.is_none() && !self.0.settings.open_registration => {
+
+        let change = match method {
+            LoginMethod::Register
+                if invite.is_none() && !self.directory.settings.open_registration =>
+            {
                 return Err(Denial::NeedsInvite.into());
             }
-            Way::Register => {
+            LoginMethod::Register => {
                 let admit = Admit { name: Some(names::parse(&name)?), ..admit };
                 self.with_password(Kind::Register, admit, &password).await?
             }
-            Way::Recover => self.with_password(Kind::Recover, admit, &password).await?,
-            Way::Enter => Kind::Enter(Admit { name: Some(names::parse(&name)?), ..admit }),
-            Way::LogIn => {
-                let person = match invite.filter(|_| name.is_empty()) {
-                    Some(secret) => ticket::redeem(&self.0, secret, token.device()).await?,
-                    None => self.0.check_password(&names::fold(&name), &password, from).await?,
+            LoginMethod::Recover => self.with_password(Kind::Recover, admit, &password).await?,
+            LoginMethod::Enter => Kind::Enter(Admit { name: Some(names::parse(&name)?), ..admit }),
+            // A request with an invite and no name redeems a login ticket.
+            LoginMethod::LogIn => {
+                let person = match invite {
+                    Some(secret) if name.is_empty() => {
+                        ticket::redeem(&self.directory, secret, token.device()).await?
+                    }
+                    _ => {
+                        self.directory.check_password(&names::fold(&name), &password, from).await?
+                    }
                 };
                 Kind::LogIn(Admit {
                     person: person.id.to_wire(),
@@ -107,7 +142,8 @@ impl AuthService {
         self.grant(change, token).await
     }
 
-    /// The password is hashed only for a change that would be taken.
+    /// Builds a change that sets a password. Hashing is expensive, so the password is hashed only
+    /// if the log would accept the change.
     async fn with_password(
         &self,
         kind: fn(Admit) -> Kind,
@@ -115,49 +151,58 @@ impl AuthService {
         password: &str,
     ) -> Result<Kind, ApiError> {
         let trial = kind(Admit { password: "not hashed yet".to_owned(), ..admit.clone() });
-        self.0.try_out(Actor::Anonymous, &trial).await?;
-        let device = DeviceId::from_wire(&admit.device)?;
+        self.directory.try_out(Actor::Anonymous, &trial).await?;
+
         // A repeated request sets no password, so it must have the one that was set.
-        let set = self.0.group.read(|shard| {
-            let account =
-                shard.people().of_device(device).filter(|it| it.kind != people::Kind::Guest);
-            Some(account?.password.clone())
+        let device = DeviceId::from_wire(&admit.device)?;
+        let stored_hash = self.directory.group.read(|shard| {
+            let account = shard
+                .people()
+                .of_device(device)
+                .filter(|person| person.kind != people::Kind::Guest)?;
+            Some(account.password.clone())
         });
-        if let Some(set) = set
-            && !self.0.passwords.verify(password, set).await?
+        if let Some(stored_hash) = stored_hash
+            && !self.directory.passwords.verify(password, stored_hash).await?
         {
-            let earlier = "an earlier attempt was applied, with another password; run `jam login` with that one";
-            return Err(ApiError::Invalid(earlier.to_owned()));
+            let message = "an earlier attempt was applied, with another password; run `jam login` with that one";
+            return Err(ApiError::Invalid(message.to_owned()));
         }
-        Ok(kind(Admit { password: self.0.passwords.hash(password).await?, ..admit }))
+
+        let hashed = self.directory.passwords.hash(password).await?;
+        Ok(kind(Admit { password: hashed, ..admit }))
     }
 
+    /// Replaces a device's refresh token with the next one. A request that has an access token only
+    /// extends that.
     async fn rotate(&self, request: Request<RefreshRequest>) -> Result<Login, ApiError> {
         let old = RefreshToken::from_wire(&request.get_ref().refresh_token)?;
         let access_token = &request.get_ref().access_token;
         if !access_token.is_empty() {
-            return self.0.extend(old, access_token).await;
+            return self.directory.extend(old, access_token).await;
         }
+
         let next = RefreshToken::from_wire(&request.get_ref().next)?;
         let device = old.device();
-        // Were they the same, a thief could use a token without anybody noticing.
+        // If both were the same, a thief could use a token without anybody noticing.
         if next.device() != device || next == old {
             return Err(ApiError::Invalid(
                 "the next refresh token must have the first 16 bytes of the old one, and 32 new ones"
                     .to_owned(),
             ));
         }
+
         let change = Change::Refresh { device, old: old.hash(), next: next.hash() };
-        match self
-            .0
-            .group
-            .read(Shard::clone)
-            .try_out(people::Request { actor: Actor::Anonymous, change })
-        {
-            Ok(()) => self.0.limits.device.take(device)?,
-            // Not by the device's limit: a thief could use that up, and would never be found out.
-            Err(_) => self.0.limits.address.take(origin::line(&request))?,
+        let trial = people::Request { actor: Actor::Anonymous, change };
+        let is_valid = self.directory.group.read(Shard::clone).try_out(trial).is_ok();
+        if is_valid {
+            self.directory.limits.device.take(device)?;
+        } else {
+            // This does not count against the device's limit. A thief could use that up, and would
+            // then never be detected.
+            self.directory.limits.address.take(origin::address_prefix(&request))?;
         }
+
         let rotate = Rotate {
             device: device.to_wire(),
             old: old.hash().to_wire(),
@@ -169,17 +214,23 @@ impl AuthService {
     /// Makes a change after which `token` is the current one of its device, and gives that device
     /// an access token.
     async fn grant(&self, change: Kind, token: RefreshToken) -> Result<Login, ApiError> {
-        let directory = &self.0;
+        let directory = &self.directory;
         let sign = directory.signer().await?;
         directory.change(Actor::Anonymous, change).await?;
+
         let device = token.device();
         let found = directory.group.read(|shard| {
             let person = shard.people().of_device(device)?;
-            let (sub, dev) = (Id(person.id.0), Id(device.0));
-            let (generation, at) = (person.generation, shard.last_stamp().0);
-            Some((person.summary(), Grant::Login { sub, dev, generation, at }))
+            let grant = Grant::Login {
+                sub: Id(person.id.0),
+                dev: Id(device.0),
+                generation: person.generation,
+                at: shard.last_stamp().0,
+            };
+            Some((person.summary(), grant))
         });
         let (person, grant) = found.ok_or(Denial::LoggedOut)?;
+
         let members = directory.group.status().members.into_iter();
         Ok(Login {
             access_token: sign(grant, directory.now_unix() + i64::from(LIFETIME_SECS)),

@@ -1,5 +1,5 @@
-//! For operators: the state and the songs of the cluster, in pieces that are made as the connection
-//! takes them.
+//! Backups for operators: the state and the songs of the cluster, in pieces that are made as the
+//! connection takes them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,12 +20,12 @@ use tonic::Status;
 
 use super::cluster::{ClusterService, Pieces};
 
-/// Less than `jam` waits for one attempt.
+/// This is shorter than the time that `jam` waits for one attempt.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl ClusterService {
-    /// Until a cluster has an operator, whoever may listen runs it. That must not open password
-    /// hashes and private rooms.
+    /// Checks that the caller may take a backup. Until a cluster has an operator, every client may
+    /// operate it, but that must not expose password hashes and private rooms.
     pub(super) fn expect_trusted(&self, who: &Requester) -> Result<(), ApiError> {
         let has_people = self.group.read(|shard| shard.people().iter().next().is_some());
         match who.actor() {
@@ -34,20 +34,22 @@ impl ClusterService {
         }
     }
 
-    /// A state that has all that was acknowledged before the call.
+    /// Returns a state that includes everything acknowledged before the call, with its backup
+    /// header.
     pub async fn current(&self) -> Result<(BackupHead, Shard), ApiError> {
         self.forwarder.catch_up(CATCH_UP_TIMEOUT).await?;
         let (index, shard) = self.group.read_at(|index, shard| (index, shard.clone()));
         Ok((BackupHead { index, ..self.head() }, shard.without_live_sound()))
     }
 
-    /// The same in pieces.
+    /// Returns the state of [`Self::current`] in pieces.
     pub(super) async fn current_state(&self) -> Result<Pieces, ApiError> {
         let (head, shard) = self.current().await?;
         Ok(self.pieces_of(shard, head))
     }
 
-    /// All that this node has, once the majority is gone.
+    /// Returns everything in this node's log, including unconfirmed entries. This is allowed only
+    /// once the majority is gone.
     pub(super) async fn last_state(&self) -> Result<Pieces, ApiError> {
         if !self.group.lacks_majority() {
             return Err(ApiError::Invalid(
@@ -55,6 +57,7 @@ impl ClusterService {
                     .to_owned(),
             ));
         }
+
         let log = self.group.whole_log().await.map_err(|error| {
             ApiError::Unavailable(format!("this node can't read its log: {error}"))
         })?;
@@ -62,25 +65,29 @@ impl ClusterService {
         Ok(self.pieces_of(log.shard.without_live_sound(), head))
     }
 
-    /// These songs, one after the other.
+    /// Streams these songs, one after the other.
     pub(super) fn songs(&self, ids: &[Vec<u8>]) -> Result<Pieces, ApiError> {
-        let ids = ids.iter().map(|id| ContentHash::from_wire(id));
-        let (ids, blobs) = (ids.collect::<Result<Vec<_>, _>>()?, self.blobs.clone());
+        let ids = ids.iter().map(|id| ContentHash::from_wire(id)).collect::<Result<Vec<_>, _>>()?;
+        let blobs = self.blobs.clone();
         let songs = stream::iter(ids).then(move |id| song(blobs.clone(), id));
         Ok(songs.flatten().boxed())
     }
 
-    /// The pieces of a song; none, if no node gives it.
+    /// Returns the pieces of a song. There are none if no node can provide it.
     pub fn song(&self, id: ContentHash) -> impl Future<Output = Pieces> + use<> {
         song(self.blobs.clone(), id)
     }
 
+    /// Records in the data folder that a backup has just succeeded.
     pub async fn note_success(&self) -> Result<(), ApiError> {
-        let (world, data) = (&self.reporter.world, self.reporter.data.clone());
-        let (disk, now) = (world.disk.clone(), world.clock.unix_secs());
-        let noted =
+        let world = &self.reporter.world;
+        let data = self.reporter.data.clone();
+        let disk = world.disk.clone();
+        let now = world.clock.unix_secs();
+
+        let written =
             world.try_blocking(move || last_backup::record(disk.as_ref(), &data, now)).await;
-        noted.map_err(|error| ApiError::Unavailable(format!("this node can't write: {error}")))
+        written.map_err(|error| ApiError::Unavailable(format!("this node can't write: {error}")))
     }
 
     fn head(&self) -> BackupHead {
@@ -93,8 +100,8 @@ impl ClusterService {
         }
     }
 
-    /// The answer begins at once. Encoding a large state takes seconds, and all other work goes
-    /// before it.
+    /// Encodes a state lazily, so that the response begins at once. Encoding a large state takes
+    /// seconds, and has a lower priority than all other work.
     fn pieces_of(&self, shard: Shard, head: BackupHead) -> Pieces {
         let world = self.reporter.world.clone();
         let encoded = async move {
@@ -106,12 +113,14 @@ impl ClusterService {
     }
 }
 
+/// Returns the pieces of a song, or none if it can't be read. The receiver then finds it missing.
 async fn song(blobs: Arc<Blobs>, id: ContentHash) -> Pieces {
     let request = FetchRequest { id: id.to_wire(), offset: 0, length: 0 };
     let Some(song_bytes) = blobs.length(&id) else { return stream::empty().boxed() };
     let Ok(chunks) = blobs.read_anywhere(id, song_bytes, &request).await else {
         return stream::empty().boxed();
     };
+
     let piece = move |data| BackupPiece { head: None, song: id.to_wire(), song_bytes, data };
     chunks.map_ok(move |chunk| piece(chunk.data)).boxed()
 }

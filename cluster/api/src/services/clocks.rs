@@ -1,4 +1,4 @@
-//! What shared time this node has, for a new leader that can't continue its own.
+//! Reports this node's shared time to a new leader that can't continue its own.
 
 use std::sync::Arc;
 
@@ -10,9 +10,9 @@ use tonic::{Request, Response, Status};
 
 /// The `Clocks` service.
 pub struct ClocksService {
-    /// Says whose calls are taken.
+    /// Checks that the caller is a member.
     pub group: Group,
-    /// What is told.
+    /// The clock that is read.
     pub clock: Arc<NodeClock>,
 }
 

@@ -1,4 +1,5 @@
-//! For operators: who is there, and what to do about who is not.
+//! The `Cluster` service, with which operators inspect and change the members, and take backups.
+//! Most of its calls are implemented in modules of their own.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,22 +37,24 @@ use crate::services::report::Reporter;
 
 pub(super) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 const REPLACE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The target of a transfer that leaves the choice of the next leader to the current one.
+pub(super) const ANY_VOTER: u64 = 0;
 
-/// A backup's state or songs, on their way out.
+/// A stream of a backup's state or songs.
 pub(crate) type Pieces = BoxStream<'static, Result<BackupPiece, Status>>;
 
 /// The `Cluster` service.
 #[derive(Clone)]
 pub struct ClusterService {
-    /// The group.
+    /// The Raft group.
     pub group: Group,
-    /// The way to the leader.
+    /// Forwards requests to the leader.
     pub forwarder: Forwarder,
-    /// The songs here.
+    /// The songs on this node.
     pub blobs: Arc<Blobs>,
-    /// How often the leader changed lately.
-    pub moves: Arc<LeaderChanges>,
-    /// What this node says of itself.
+    /// The recent changes of the leader, which limit how often leadership is transferred.
+    pub leader_changes: Arc<LeaderChanges>,
+    /// Makes this node's report.
     pub reporter: Arc<Reporter>,
     /// This cluster's id.
     pub cluster_id: Vec<u8>,
@@ -73,20 +76,21 @@ impl Cluster for ClusterService {
         &self,
         request: Request<ClusterStatusRequest>,
     ) -> Result<Response<ClusterStatusReply>, Status> {
-        Ok(Response::new(match is_forwarded(&request) {
-            true => self.own_status(),
-            false => self.merged_status().await,
-        }))
+        let status =
+            if is_forwarded(&request) { self.own_status() } else { self.merged_status().await };
+        Ok(Response::new(status))
     }
 
     async fn inspect(
         &self,
         request: Request<InspectRequest>,
     ) -> Result<Response<InspectReply>, Status> {
-        Ok(Response::new(match is_forwarded(&request) {
-            true => self.inspect_here().await,
-            false => self.inspect_all().await,
-        }))
+        let reply = if is_forwarded(&request) {
+            self.inspect_here().await
+        } else {
+            self.inspect_all().await
+        };
+        Ok(Response::new(reply))
     }
 
     async fn transfer(
@@ -99,16 +103,19 @@ impl Cluster for ClusterService {
             let leader = self.transfer_here(to).await?;
             return Ok(Response::new(TransferReply { leader }));
         }
+
         let deadline = Instant::now() + self.group.distance().extend_timeout(TRANSFER_TIMEOUT);
-        let first = self.group.status().leader;
+        let first_leader = self.group.status().leader;
         let transferred = self.forwarder.at_leader(RequestKind::Read, deadline, |leader| async {
             // A follower may see the new leader before the old one's answer, and must not ask for a
             // second handover.
-            if let (0, Some(first), Some(now)) = (to, first, self.group.status().leader)
-                && now != first
+            if let Some(current_leader) = self.group.status().leader
+                && to == ANY_VOTER
+                && first_leader.is_some_and(|first| first != current_leader)
             {
-                return Ok(now);
+                return Ok(current_leader);
             }
+
             match leader {
                 Leader::Here => self.transfer_here(to).await,
                 Leader::There(LeaderEndpoint { channel, .. }) => {
@@ -119,6 +126,7 @@ impl Cluster for ClusterService {
             }
         });
         let leader = transferred.await?;
+
         let request = request::current().map(display);
         tracing::info!(
             request,
@@ -133,45 +141,52 @@ impl Cluster for ClusterService {
         &self,
         request: Request<ReplaceRequest>,
     ) -> Result<Response<ReplaceReply>, Status> {
-        let place = request.into_inner().node;
-        replace::check_place(place)?;
-        // Or a node that lags would name a holder that was replaced since.
+        let node_id = request.into_inner().node;
+        replace::check_node_id(node_id)?;
+
+        // A node that lags could otherwise name a holder that has been replaced since.
         self.forwarder.catch_up(REPLACE_TIMEOUT).await?;
         let members = self.group.status().members;
-        let latest = self.group.read(|shard| shard.replacement(place));
-        let Some(holder) = replace::holder(place, latest, &members) else {
-            let places: Vec<String> =
+        let latest = self.group.read(|shard| shard.replacement(node_id));
+        let Some(holder) = replace::holder(node_id, latest, &members) else {
+            let known_ids: Vec<String> =
                 members.iter().map(|member| member.place.to_string()).collect();
-            let message = format!("there is no node {place}; the nodes are {}", places.join(", "));
+            let message =
+                format!("there is no node {node_id}; the nodes are {}", known_ids.join(", "));
             return Err(ApiError::NodeUnknown(message).into());
         };
-        // Such a node gets its id and its certificate with a token, and never an id that was used.
+
+        // A managed node gets its id and its certificate with a join token, and that id is always a
+        // new one.
         if self.group.read(|shard| shard.machine(holder.id).is_some()) {
             let message = format!(
-                "node {place} was set up by --found or --join, so it can't be replaced; if its disk is lost, follow the advice of `jam cluster check`"
+                "node {node_id} was set up by --found or --join, so it can't be replaced; if its disk is lost, follow the advice of `jam cluster check`"
             );
             return Err(ApiError::Invalid(message).into());
         }
-        // The leader refuses it if a node of this place is up.
-        let op = Op::ReplaceNode(ReplaceNode { node: place, holder: holder.id });
+
+        // The leader refuses this if a node with this id is running.
+        let op = Op::ReplaceNode(ReplaceNode { node: node_id, holder: holder.id });
         match self.forwarder.propose(op, REPLACE_TIMEOUT).await? {
             Outcome::Node(VACANT) => {
-                let message =
-                    format!("node {place} was removed; `jam cluster add {place}` adds it again");
+                let message = format!(
+                    "node {node_id} was removed; `jam cluster add {node_id}` adds it again"
+                );
                 Err(ApiError::NodeUnknown(message).into())
             }
             Outcome::Node(replacement) => {
                 let request = request::current().map(display);
                 tracing::info!(
                     request,
-                    node = place,
+                    node = node_id,
                     raft_id = replacement,
                     "a node id was assigned to a replacement node"
                 );
-                let then = if place::is_edge(replacement) { "serves as an edge" } else { "votes" };
+
+                let role = if place::is_edge(replacement) { "serves as an edge" } else { "votes" };
                 let state = format!(
-                    "the cluster waits for a new node {place}: start jamd --id {place} with an \
-                     empty data folder; it {then} once it has caught up"
+                    "the cluster waits for a new node {node_id}: start jamd --id {node_id} with an \
+                     empty data folder; it {role} once it has caught up"
                 );
                 Ok(Response::new(ReplaceReply { replacement, state }))
             }
@@ -180,8 +195,8 @@ impl Cluster for ClusterService {
     }
 
     async fn add(&self, request: Request<AddRequest>) -> Result<Response<AddReply>, Status> {
-        let here = |asked| self.add_here(asked);
-        self.at_leader(request, here, |mut leader, asked| async move { leader.add(asked).await })
+        let here = |input| self.add_here(input);
+        self.at_leader(request, here, |mut leader, input| async move { leader.add(input).await })
             .await
     }
 
@@ -189,18 +204,18 @@ impl Cluster for ClusterService {
         &self,
         request: Request<PromoteRequest>,
     ) -> Result<Response<PromoteReply>, Status> {
-        let here = |asked| self.promote_here(asked);
+        let here = |input| self.promote_here(input);
         self.at_leader(
             request,
             here,
-            |mut leader, asked| async move { leader.promote(asked).await },
+            |mut leader, input| async move { leader.promote(input).await },
         )
         .await
     }
 
     async fn r#move(&self, request: Request<MoveRequest>) -> Result<Response<MoveReply>, Status> {
-        let here = |asked| self.move_here(asked);
-        self.at_leader(request, here, |mut leader, asked| async move { leader.r#move(asked).await })
+        let here = |input| self.move_here(input);
+        self.at_leader(request, here, |mut leader, input| async move { leader.r#move(input).await })
             .await
     }
 
@@ -208,16 +223,19 @@ impl Cluster for ClusterService {
         &self,
         request: Request<RemoveRequest>,
     ) -> Result<Response<RemoveReply>, Status> {
-        let (here, is_relayed) = (|asked| self.remove_here(asked), is_forwarded(&request));
+        let forwarded = is_forwarded(&request);
+        let here = |input| self.remove_here(input);
         let mut reply = self
-            .at_leader(request, here, |mut leader, asked| async move { leader.remove(asked).await })
+            .at_leader(request, here, |mut leader, input| async move { leader.remove(input).await })
             .await?;
-        // If this fails, the leader catches up on it.
+
+        // A managed cluster moves its votes after a removal. An error is ignored here, because the
+        // leader then rebalances on its own.
         if self.group.read(Shard::grows_by_tokens)
-            && !is_relayed
-            && let Ok(now) = self.rebalancer().rebalance_at_leader().await
+            && !forwarded
+            && let Ok(rebalanced) = self.rebalancer().rebalance_at_leader().await
         {
-            reply.get_mut().voters = now.voters.into_iter().map(place::of).collect();
+            reply.get_mut().voters = rebalanced.voters.into_iter().map(place::of).collect();
             reply.get_mut().voters.sort_unstable();
         }
         Ok(reply)
@@ -225,10 +243,13 @@ impl Cluster for ClusterService {
 
     async fn drain(&self, request: Request<DrainRequest>) -> Result<Response<DrainReply>, Status> {
         let is_here = is_forwarded(&request) || request.get_ref().node == self.group.place();
-        Ok(Response::new(match is_here {
-            true => self.drain_here(request.into_inner()).await?,
-            false => self.drain_there(request.into_inner()).await?,
-        }))
+        let request = request.into_inner();
+        let reply = if is_here {
+            self.drain_here(request).await?
+        } else {
+            self.drain_there(request).await?
+        };
+        Ok(Response::new(reply))
     }
 
     async fn raise_level(
@@ -251,10 +272,12 @@ impl Cluster for ClusterService {
     ) -> Result<Response<LostSongsReply>, Status> {
         let forwarded = is_forwarded(&request);
         let request = request.into_inner();
-        Ok(Response::new(match forwarded {
-            true => self.lost_songs_here(request).await?,
-            false => self.lost_songs_at_leader(request).await?,
-        }))
+        let reply = if forwarded {
+            self.lost_songs_here(request).await?
+        } else {
+            self.lost_songs_at_leader(request).await?
+        };
+        Ok(Response::new(reply))
     }
 
     async fn snapshot(
@@ -270,10 +293,12 @@ impl Cluster for ClusterService {
         request: Request<BackupStateRequest>,
     ) -> Result<Response<Pieces>, Status> {
         self.expect_trusted(&Requester::of(request.extensions()))?;
-        Ok(Response::new(match request.get_ref().whole_log {
-            true => self.last_state().await?,
-            false => self.current_state().await?,
-        }))
+        let pieces = if request.get_ref().whole_log {
+            self.last_state().await?
+        } else {
+            self.current_state().await?
+        };
+        Ok(Response::new(pieces))
     }
 
     async fn backup_songs(

@@ -1,5 +1,5 @@
-//! Many commands of one client in one call: no headers for each, and one write for all answers that
-//! are ready.
+//! The `Commands` service, which streams many commands of one client in one call. That saves the
+//! headers of each command, and sends all answers that are ready in one write.
 
 use std::sync::Arc;
 
@@ -19,51 +19,63 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::rooms::RoomsService;
 
-/// Commands of one stream that are under way at a time.
+/// The limit on the commands of one stream that are in flight at a time.
 const IN_FLIGHT_MAX: usize = 256;
-/// What a command counts for in the budgets of its connection, besides its own bytes. So all
-/// streams of a connection have no more under way than its 512 calls could.
+/// The cost of a command in the budget of its connection, in addition to its own bytes. With it,
+/// all streams of a connection together have no more commands in flight than its 512 calls could.
 const COMMAND_BYTES: usize = 16 << 10;
 
 /// The `Commands` service.
-pub struct CommandsService(pub Arc<RoomsService>);
+pub struct CommandsService {
+    pub rooms: Arc<RoomsService>,
+}
 
 #[tonic::async_trait]
 impl Commands for CommandsService {
-    /// What is really sent is attached ([`jam_engine::net::responses`]).
+    /// The real messages are attached to this empty stream ([`jam_engine::net::responses`]).
     type SubmitStream = Empty<Result<SubmitAnswer, Status>>;
 
     async fn submit(
         &self,
         request: Request<Streaming<SubmitRequest>>,
     ) -> Result<Response<Self::SubmitStream>, Status> {
-        let (rooms, line, id) = (self.0.clone(), self.0.line_of(&request), request::current());
+        let rooms = self.rooms.clone();
+        let budget = rooms.budget_of(&request);
+        let request_id = request::current();
         let who = Requester::of(request.extensions());
+
         let mut intake = rooms.intake.clone();
-        let stops = async move { drop(drain::closed(&mut intake).await) };
-        let requests = within_budget(request.into_inner(), line.clone()).take_until(stops);
+        let intake_closed = async move { drop(drain::closed(&mut intake).await) };
+        let requests =
+            within_budget(request.into_inner(), budget.clone()).take_until(intake_closed);
+
         let answers = requests.map(move |request| {
-            let (rooms, who) = (rooms.clone(), who.clone());
-            request::scope(id, async move {
+            let rooms = rooms.clone();
+            let who = who.clone();
+            request::scope(request_id, async move {
                 let (request, _share) = request?;
-                Ok(answer(rooms.apply(&who, request, false).await))
+                let applied = rooms.apply(&who, request, false).await;
+                Ok(answer(applied))
             })
         });
-        let ready = answers.buffered(IN_FLIGHT_MAX).ready_chunks(IN_FLIGHT_MAX);
-        Ok(attach(stream::empty(), line, ready.flat_map(|ready| stream::iter(together(ready)))))
+
+        let batches = answers.buffered(IN_FLIGHT_MAX).ready_chunks(IN_FLIGHT_MAX);
+        let messages = batches.flat_map(|batch| stream::iter(encode_batch(batch)));
+        Ok(attach(stream::empty(), budget, messages))
     }
 }
 
-/// Each request, once its connection has room for it.
+/// Yields each request once the budget of its connection has room for it, together with its share
+/// of that budget.
 fn within_budget(
     requests: Streaming<SubmitRequest>,
-    line: Arc<Line>,
+    budget: Arc<Line>,
 ) -> impl Stream<Item = Result<(SubmitRequest, Share), Status>> {
     requests.then(move |request| {
-        let line = line.clone();
+        let budget = budget.clone();
         async move {
             let request = request?;
-            let share = line.source(COMMAND_BYTES + request.encoded_len()).await;
+            let share = budget.source(COMMAND_BYTES + request.encoded_len()).await;
             Ok((request, share))
         }
     })
@@ -81,9 +93,17 @@ fn answer(applied: Result<SubmitReply, ApiError>) -> SubmitAnswer {
     SubmitAnswer { kind: Some(kind) }
 }
 
-/// The answers in one piece. A request that could not be read ends the stream behind them.
-fn together(ready: Vec<Result<SubmitAnswer, Status>>) -> Vec<Result<Message, Status>> {
-    let answers = framed_all(ready.iter().map_while(|answer| answer.as_ref().ok()));
-    let piece = (!answers.is_empty()).then(|| Ok(Message::ready(answers)));
-    piece.into_iter().chain(ready.into_iter().find_map(Result::err).map(Err)).collect()
+/// Encodes a batch of answers as one piece. If a request could not be read, its error follows the
+/// answers before it, and ends the stream.
+fn encode_batch(batch: Vec<Result<SubmitAnswer, Status>>) -> Vec<Result<Message, Status>> {
+    let answers = framed_all(batch.iter().map_while(|answer| answer.as_ref().ok()));
+
+    let mut messages = Vec::new();
+    if !answers.is_empty() {
+        messages.push(Ok(Message::ready(answers)));
+    }
+    if let Some(error) = batch.into_iter().find_map(Result::err) {
+        messages.push(Err(error));
+    }
+    messages
 }

@@ -15,14 +15,19 @@ use tonic::{Request, Response, Status};
 use super::auth::REQUEST_BYTES_MAX;
 use super::origin;
 
-pub struct Service(Arc<Directory>);
-
-pub fn service(directory: Arc<Directory>) -> DeviceLoginServer<Service> {
-    DeviceLoginServer::new(Service(directory)).max_decoding_message_size(REQUEST_BYTES_MAX)
+/// The `DeviceLogin` and `Approvals` services.
+pub struct Service {
+    directory: Arc<Directory>,
 }
 
+/// The service for clients, with its size limit.
+pub fn service(directory: Arc<Directory>) -> DeviceLoginServer<Service> {
+    DeviceLoginServer::new(Service { directory }).max_decoding_message_size(REQUEST_BYTES_MAX)
+}
+
+/// The service for other nodes, with its size limit.
 pub fn peer_service(directory: Arc<Directory>) -> ApprovalsServer<Service> {
-    ApprovalsServer::new(Service(directory)).max_decoding_message_size(2 * REQUEST_BYTES_MAX)
+    ApprovalsServer::new(Service { directory }).max_decoding_message_size(2 * REQUEST_BYTES_MAX)
 }
 
 #[tonic::async_trait]
@@ -31,14 +36,16 @@ impl DeviceLogin for Service {
         &self,
         request: Request<DeviceLoginRequest>,
     ) -> Result<Response<DeviceLoginReply>, Status> {
-        let from = origin::line(&request);
+        let from = origin::address_prefix(&request);
         let DeviceLoginRequest { refresh_token, device } = request.into_inner();
         let token = RefreshToken::from_wire(&refresh_token).map_err(ApiError::from)?;
-        let pending = self.0.poll_approval(token, device, false, String::new(), from).await?;
+
+        let pending =
+            self.directory.poll_approval(token, device, false, String::new(), from).await?;
         Ok(Response::new(DeviceLoginReply {
             is_approved: pending.is_none(),
             code: pending.unwrap_or_default().code,
-            public_url: self.0.settings.public_url.clone().unwrap_or_default(),
+            public_url: self.directory.settings.public_url.clone().unwrap_or_default(),
         }))
     }
 }
@@ -46,6 +53,6 @@ impl DeviceLogin for Service {
 #[tonic::async_trait]
 impl Approvals for Service {
     async fn step(&self, request: Request<ApprovalStep>) -> Result<Response<Approval>, Status> {
-        Ok(Response::new(self.0.step_approval_here(request.into_inner())?))
+        Ok(Response::new(self.directory.step_approval_here(request.into_inner())?))
     }
 }

@@ -1,5 +1,5 @@
-//! The encodings of large rooms: each is made once, and shared by all who ask for the room as it
-//! is.
+//! A cache of the encodings of large rooms. Each is made once, and shared by all clients that ask
+//! for the same state of the room.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -8,10 +8,10 @@ use bytes::Bytes;
 use jam_proto::room::{Parts, Room};
 use prost::Message as _;
 
-/// So many are kept: those that were begun last. Each takes 7 MB at most.
+/// The number of cached encodings; the newest ones are kept. Each takes 7 MB at most.
 const KEPT_MAX: usize = 2;
 
-/// The encodings that are kept.
+/// The cache of encodings.
 #[derive(Debug, Default)]
 pub struct Encodings {
     /// Oldest first.
@@ -19,39 +19,44 @@ pub struct Encodings {
 }
 
 impl Encodings {
-    /// That of a room as it is.
+    /// Returns the encoding of this state of a room, and adds it to the cache if it is new.
     pub fn of(&self, room: &Arc<Room>) -> Arc<Encoding> {
         let mut kept = lock(&self.kept);
-        if let Some(known) = kept.iter().find(|one| Arc::ptr_eq(&one.room, room)) {
+        if let Some(known) = kept.iter().find(|encoding| Arc::ptr_eq(&encoding.room, room)) {
             return known.clone();
         }
-        // An older state of the same room is of no use to those who ask now.
-        let old = kept.iter().position(|one| one.room.code() == room.code());
-        let old = old.or((kept.len() >= KEPT_MAX).then_some(0));
-        if let Some(old) = old.and_then(|at| kept.remove(at)) {
-            old.forget();
+
+        // An older state of the same room is evicted first, because no new request needs it.
+        let outdated = kept.iter().position(|encoding| encoding.room.code() == room.code());
+        let oldest = if kept.len() >= KEPT_MAX { Some(0) } else { None };
+        if let Some(index) = outdated.or(oldest)
+            && let Some(evicted) = kept.remove(index)
+        {
+            evicted.forget();
         }
+
         let encoding = Arc::new(Encoding::new(room.clone()));
         kept.push_back(encoding.clone());
         encoding
     }
 }
 
-/// One room's, in pieces of about 16 KiB. Each is made when it is asked for first.
+/// The encoding of one room, in pieces of about 16 KiB. Each piece is made when it is first
+/// requested.
 #[derive(Debug)]
 pub struct Encoding {
     room: Arc<Room>,
     parts: Parts,
     length: OnceLock<usize>,
-    /// The first pieces. `None`: this encoding is not kept any more, and whoever still reads it has
-    /// each piece made anew.
-    made: Mutex<Option<Vec<Bytes>>>,
+    /// The pieces made so far, from the first one on. This is `None` once the encoding has been
+    /// evicted. Its remaining readers then encode each piece themselves.
+    cached: Mutex<Option<Vec<Bytes>>>,
 }
 
 impl Encoding {
     fn new(room: Arc<Room>) -> Self {
-        let (parts, length) = (Parts::new(room.clone()), OnceLock::new());
-        Self { room, parts, length, made: Mutex::new(Some(Vec::new())) }
+        let parts = Parts::new(room.clone());
+        Self { room, parts, length: OnceLock::new(), cached: Mutex::new(Some(Vec::new())) }
     }
 
     /// Its length in bytes, if it was measured.
@@ -59,7 +64,7 @@ impl Encoding {
         self.length.get().copied()
     }
 
-    /// Its length in bytes. The first call looks at each entry.
+    /// Its length in bytes. The first call visits every entry.
     pub fn measure(&self) -> usize {
         *self.length.get_or_init(|| self.parts.encoded_len())
     }
@@ -70,20 +75,24 @@ impl Encoding {
     }
 
     fn piece(&self, number: usize) -> Option<Bytes> {
-        let mut made = lock(&self.made);
-        let known = made.as_ref().and_then(|made| made.get(number));
+        let mut cached = lock(&self.cached);
+        let known = cached.as_ref().and_then(|pieces| pieces.get(number));
         if let Some(known) = known {
             return Some(known.clone());
         }
+
         let piece = Bytes::from(self.parts.part(number)?.encode_to_vec());
-        if let Some(made) = made.as_mut().filter(|made| made.len() == number) {
-            made.push(piece.clone());
+        if let Some(pieces) = cached.as_mut()
+            && pieces.len() == number
+        {
+            pieces.push(piece.clone());
         }
         Some(piece)
     }
 
+    /// Frees the cached pieces, and stops caching further ones.
     fn forget(&self) {
-        *lock(&self.made) = None;
+        *lock(&self.cached) = None;
     }
 }
 
@@ -124,13 +133,18 @@ mod tests {
     }
 
     #[test]
-    fn all_who_ask_for_a_room_as_it_is_share_one_encoding() {
-        let (encodings, asked) = (Encodings::default(), room(1, 500));
-        let (one, other) = (encodings.of(&asked), encodings.of(&asked));
+    fn requests_for_the_same_room_state_share_one_encoding() {
+        let encodings = Encodings::default();
+        let requested = room(1, 500);
+        let one = encodings.of(&requested);
+        let other = encodings.of(&requested);
+
         assert_eq!(one.known_len(), None);
-        assert_eq!(one.measure(), asked.to_wire().encoded_len());
+        assert_eq!(one.measure(), requested.to_wire().encoded_len());
         assert_eq!(other.known_len(), Some(one.measure()));
-        let (first, second) = (read(&one), read(&other));
+
+        let first = read(&one);
+        let second = read(&other);
         assert_eq!(first.iter().map(Bytes::len).sum::<usize>(), one.measure());
         for (one, other) in first.iter().zip(&second) {
             assert_eq!((one.as_ptr(), one.len()), (other.as_ptr(), other.len()), "made once");
@@ -138,27 +152,31 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_kept_any_more_can_still_be_read_to_its_end() {
+    fn an_evicted_encoding_can_still_be_read_to_its_end() {
         let encodings = Encodings::default();
         let whole = read(&encodings.of(&room(1, 500))).concat();
         let old = encodings.of(&room(1, 500));
         let mut pieces = old.clone().pieces();
         let mut read = pieces.next().expect("a piece").to_vec();
+
         for number in 2..=1 + KEPT_MAX as u64 {
             encodings.of(&room(number, 500));
         }
-        assert!(lock(&old.made).is_none(), "its memory is free");
+        assert!(lock(&old.cached).is_none(), "its memory is free");
+
         read.extend(pieces.flatten());
         assert_eq!(read, whole);
-        assert!(lock(&old.made).is_none() && lock(&encodings.kept).len() == KEPT_MAX);
+        assert!(lock(&old.cached).is_none() && lock(&encodings.kept).len() == KEPT_MAX);
     }
 
     #[test]
-    fn a_room_that_changed_takes_the_place_of_what_it_was() {
+    fn a_new_state_of_a_room_evicts_its_old_state() {
         let encodings = Encodings::default();
-        let (other, before) = (encodings.of(&room(2, 300)), encodings.of(&room(1, 300)));
+        let other = encodings.of(&room(2, 300));
+        let before = encodings.of(&room(1, 300));
         let after = encodings.of(&room(1, 301));
-        assert!(lock(&before.made).is_none());
-        assert!(lock(&other.made).is_some() && lock(&after.made).is_some());
+
+        assert!(lock(&before.cached).is_none());
+        assert!(lock(&other.cached).is_some() && lock(&after.cached).is_some());
     }
 }

@@ -43,14 +43,15 @@ pub struct ExportService {
     pub radio: Recommender,
 }
 
-/// Whose data is read.
+/// The person whose data is exported.
 struct Caller {
     extensions: Extensions,
-    /// Counts only without a login.
+    /// Their name, which is used only if they have no login.
     name: String,
 }
 
 impl Caller {
+    /// Makes a request to another service with the caller's rights.
     fn request<T>(&self, message: T) -> Request<T> {
         Request::from_parts(MetadataMap::new(), self.extensions.clone(), message)
     }
@@ -65,45 +66,55 @@ impl DataExport for ExportService {
         let (_, extensions, DataExportRequest { cursor, user }) = request.into_parts();
         let caller = Caller { extensions, name: user };
         if !cursor.is_empty() {
-            return self.resume(&caller, Cursor::parse(&cursor)?).await.map(Response::new);
+            let part = self.resume(&caller, Cursor::parse(&cursor)?).await?;
+            return Ok(Response::new(part));
         }
+
         let text = self.account(&caller).await?;
-        let next = Cursor::start(self.revision(&caller).await?, 0).encode();
+        let revision = self.revision(&caller).await?;
+        let next = Cursor::start(revision, 0).encode();
         Ok(Response::new(DataExportPart { index: 0, text, next }))
     }
 }
 
 impl ExportService {
-    /// Playlists, likes and follows are all of one revision, so no entry is left out or listed
+    /// Returns the part at a cursor. If playlists, likes or follows have changed, it starts again
+    /// at the first list. So they are all of one revision, and no entry is left out or listed
     /// twice.
-    async fn resume(&self, caller: &Caller, mut at: Cursor) -> Result<DataExportPart, Status> {
-        if !at.list.has_revision() {
-            return self.part(caller, at).await;
+    async fn resume(&self, caller: &Caller, mut cursor: Cursor) -> Result<DataExportPart, Status> {
+        if !cursor.list.has_revision() {
+            return self.part(caller, cursor).await;
         }
-        while at.restarts <= RESTARTS_MAX {
-            let part = self.part(caller, at).await;
-            // Compared before any error counts, because a playlist may just have been deleted.
+
+        while cursor.restarts <= RESTARTS_MAX {
+            let part = self.part(caller, cursor).await;
+            // The revision is compared before an error is returned, because the cause may be a
+            // playlist that has just been deleted.
             let revision = self.revision(caller).await?;
-            if revision == at.revision {
+            if revision == cursor.revision {
                 return part;
             }
-            at = Cursor::start(revision, at.restarts + 1);
+            cursor = Cursor::start(revision, cursor.restarts + 1);
         }
-        let why = "your playlists keep changing while they are read; try again";
-        Err(ErrorCode::Changed.status_as(Code::FailedPrecondition, why))
+
+        let message = "your playlists keep changing while they are read; try again";
+        Err(ErrorCode::Changed.status_as(Code::FailedPrecondition, message))
     }
 
-    /// A hash that also covers the playlists of music folders, because they shift the offsets of
-    /// the caller's own.
+    /// Returns a hash of the revisions of the caller's playlists, likes and follows. It also covers
+    /// the playlists of music folders, because they shift the offsets of the caller's own.
     async fn revision(&self, caller: &Caller) -> Result<u64, Status> {
         let user = User::new(Requester::of(&caller.extensions).person(), &caller.name);
         let state = self.changes.group.read(Shard::clone);
+
         let hash = move || {
-            let (mut hasher, mut bytes) = (blake3::Hasher::new(), [0; 8]);
+            let mut hasher = blake3::Hasher::new();
             hasher.update(&state.playlists().revision_for(&user).to_le_bytes());
             for list in state.playlists().playlists_shown_to(state.view(), &user) {
                 hasher.update(&list.revision.to_le_bytes());
             }
+
+            let mut bytes = [0; size_of::<u64>()];
             hasher.finalize_xof().fill(&mut bytes);
             u64::from_le_bytes(bytes)
         };

@@ -1,5 +1,5 @@
-//! Machines that come and go: each records in the log what it is, and whether it is leaving. The
-//! leader moves the votes to match.
+//! Failover for machines that join and leave. Each records in the log what kind of machine it is,
+//! and whether it is leaving. The leader moves the votes to match.
 
 mod plan;
 mod rebalance;
@@ -29,18 +29,20 @@ use crate::config::node_file::FOUNDER;
 
 const CHECK_EVERY: Duration = Duration::from_millis(500);
 const RETRY_EVERY: Duration = Duration::from_millis(100);
-/// A new leader, or a broken connection, leaves a friend's machine unconnected for this long.
+/// After a change of the leader or a broken connection, a friend's machine stays unconnected for at
+/// most this long.
 const CONNECT_EVERY: Duration = Duration::from_secs(2);
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(3);
-/// Somebody waits to close the lid.
+/// This is short because a person is waiting to close their laptop.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The `Failover` service.
 #[derive(Clone)]
 pub struct FailoverService {
-    pub votes: Rebalancer,
-    /// What the log should say about this process. `None`: it was set up by `--id` and `--peers`.
-    pub own: watch::Sender<Option<Machine>>,
+    pub rebalancer: Rebalancer,
+    /// The record that the log should have of this machine. It is `None` if the node was set up by
+    /// `--id` and `--peers`.
+    pub own_record: watch::Sender<Option<Machine>>,
 }
 
 #[tonic::async_trait]
@@ -49,7 +51,7 @@ impl Failover for FailoverService {
         &self,
         _: Request<ShowFailoverRequest>,
     ) -> Result<Response<ShowFailoverReply>, Status> {
-        Ok(Response::new(self.votes.survival().await))
+        Ok(Response::new(self.rebalancer.survival().await))
     }
 
     async fn leave(
@@ -57,26 +59,29 @@ impl Failover for FailoverService {
         request: Request<LeaveClusterRequest>,
     ) -> Result<Response<LeaveClusterReply>, Status> {
         let ends_party = request.get_ref().ends_party;
-        let is_founder = self.votes.group.place() == FOUNDER && self.own.borrow().is_some();
+        let is_founder =
+            self.rebalancer.group.place() == FOUNDER && self.own_record.borrow().is_some();
         if ends_party && !is_founder {
-            let why = "only the machine that started the party can end it";
-            return Err(ApiError::Invalid(why.to_owned()).into());
+            let message = "only the machine that started the party can end it";
+            return Err(ApiError::Invalid(message.to_owned()).into());
         }
-        self.change_own(|own| own.ends_party = ends_party);
-        Ok(Response::new(if ends_party {
+
+        self.change_own_record(|own| own.ends_party = ends_party);
+        let reply = if ends_party {
             self.end_party().await
-        } else if self.is_visitor() {
+        } else if self.is_friends_machine() {
             self.hand_back().await
         } else {
             done("The voters stay as they are.".to_owned())
-        }))
+        };
+        Ok(Response::new(reply))
     }
 
     async fn resume(
         &self,
         _: Request<ResumeMachineRequest>,
     ) -> Result<Response<ResumeMachineReply>, Status> {
-        self.change_own(|own| {
+        self.change_own_record(|own| {
             own.is_away = false;
             own.ends_party = false;
         });
@@ -94,19 +99,25 @@ impl FailoverService {
     async fn keep_settling(&self) {
         let mut idle_backoff = IdleBackoff::default();
         loop {
-            for result in [self.record().await, self.votes.rebalance_if_due().await] {
-                result.unwrap_or_else(|error| tracing::debug!(%error, "votes are not settled yet"));
+            let recorded = self.commit_record().await;
+            let rebalanced = self.rebalancer.rebalance_if_due().await;
+            for result in [recorded, rebalanced] {
+                if let Err(error) = result {
+                    tracing::debug!(%error, "votes are not settled yet");
+                }
             }
-            idle_backoff.pause(&self.votes.group, CHECK_EVERY).await;
+
+            idle_backoff.pause(&self.rebalancer.group, CHECK_EVERY).await;
         }
     }
 
-    /// Keeps a friend's connection to the leader open. A closing lid leaves no time for handshakes.
+    /// Keeps the connection from a friend's machine to the leader open, because a laptop that is
+    /// being closed has no time for handshakes.
     async fn stay_connected(&self) {
-        while self.is_visitor() {
+        while self.is_friends_machine() {
             sleep(CONNECT_EVERY).await;
             if !self.is_away()
-                && let Err(error) = self.votes.forwarder.catch_up(COMMIT_TIMEOUT).await
+                && let Err(error) = self.rebalancer.forwarder.catch_up(COMMIT_TIMEOUT).await
             {
                 tracing::debug!(%error, "there is no connection to the leader");
             }
@@ -115,41 +126,49 @@ impl FailoverService {
 
     /// Hands back the vote of a personal machine, unless that was tried already.
     pub async fn before_exit(&self) {
-        if self.is_visitor() && !self.is_away() {
+        if self.is_friends_machine() && !self.is_away() {
             let reply = self.hand_back().await;
             tracing::info!(keeps_vote = !reply.is_done, "this machine is leaving");
         }
     }
 
-    fn is_visitor(&self) -> bool {
-        self.votes.group.place() != FOUNDER
-            && self.own.borrow().as_ref().is_some_and(|own| own.is_personal)
+    /// Whether this is a personal machine other than the founder.
+    fn is_friends_machine(&self) -> bool {
+        self.rebalancer.group.place() != FOUNDER
+            && self.own_record.borrow().as_ref().is_some_and(|own| own.is_personal)
     }
 
     fn is_away(&self) -> bool {
-        self.own.borrow().as_ref().is_some_and(|own| own.is_away)
+        self.own_record.borrow().as_ref().is_some_and(|own| own.is_away)
     }
 
-    fn change_own(&self, change: impl FnMut(&mut Machine)) {
-        self.own.send_modify(|own| own.iter_mut().for_each(change));
+    fn change_own_record(&self, change: impl FnOnce(&mut Machine)) {
+        self.own_record.send_modify(|record| {
+            if let Some(machine) = record {
+                change(machine);
+            }
+        });
     }
 
+    /// Marks this machine as away, and waits for the leader to take its vote.
     async fn hand_back(&self) -> LeaveClusterReply {
-        let group = &self.votes.group;
+        let group = &self.rebalancer.group;
         let node = group.status().id;
-        let votes = || group.voter_sets().iter().any(|set| set.contains(&node));
-        let had_vote = votes();
-        self.change_own(|own| own.is_away = true);
+        let has_vote = || group.voter_sets().iter().any(|set| set.contains(&node));
+        let had_vote = has_vote();
+        self.change_own_record(|own| own.is_away = true);
+
         let no_vote =
             || done("This machine has no vote, so the party does not need it.".to_owned());
         if !had_vote && !group.contact().is_live() {
             return no_vote();
         }
+
         match self.settle(|reply| !reply.voters.contains(&node)).await {
             Ok(reply) if reply.voters.contains(&node) => {
                 kept("This machine keeps its vote", &reply)
             }
-            Err(error) if had_vote || votes() => {
+            Err(error) if had_vote || has_vote() => {
                 failed("This machine may still have its vote", &error)
             }
             _ if had_vote => done(
@@ -159,15 +178,20 @@ impl FailoverService {
         }
     }
 
+    /// Takes the votes from all other personal machines, so that the founder can start without
+    /// them.
     async fn end_party(&self) -> LeaveClusterReply {
         let alone = || done("This machine is the only voter, so it can start alone.".to_owned());
-        // Its record would only keep learners from getting a vote, and needs the feature level.
-        let group = &self.votes.group;
+
+        // A sole voter's record would only keep learners from getting a vote. So it is not
+        // committed if there are no learners, or if the feature level does not have such records.
+        let group = &self.rebalancer.group;
         let members = group.status().members;
-        let is_old = group.read(Shard::level) < FeatureLevel::HOUSEHOLD;
-        if members.iter().filter(|it| it.voter || !is_old).count() == 1 {
+        let lacks_level = group.read(Shard::level) < FeatureLevel::HOUSEHOLD;
+        if members.iter().filter(|member| member.voter || !lacks_level).count() == 1 {
             return alone();
         }
+
         match self.settle(|_| false).await {
             Ok(reply) if !reply.kept_because.is_empty() => {
                 kept("The voters stay as they are", &reply)
@@ -178,13 +202,14 @@ impl FailoverService {
         }
     }
 
-    /// Commits this machine's record, and has the leader act on it.
+    /// Commits this machine's record, and has the leader act on it. While the leader waits for
+    /// machines to catch up, this retries until the reply `is_enough` or the time is up.
     async fn settle(
         &self,
         is_enough: impl Fn(&RebalanceReply) -> bool,
     ) -> Result<RebalanceReply, ApiError> {
         let deadline = Instant::now() + LEAVE_TIMEOUT;
-        let group = &self.votes.group;
+        let group = &self.rebalancer.group;
         if group.settled_level().await < FeatureLevel::HOUSEHOLD {
             return Ok(RebalanceReply {
                 voters: group.voter_sets().into_iter().flatten().collect(),
@@ -194,50 +219,59 @@ impl FailoverService {
                 is_waiting: false,
             });
         }
-        let mut last = Err(ApiError::Unknown);
+
+        let mut last_result = Err(ApiError::Unknown);
         while let Ok(result) = timeout_at(deadline, self.settle_once()).await {
             match &result {
                 Ok(reply) if is_enough(reply) || !reply.is_waiting => return result,
                 Err(ApiError::NoQuorum) => return result,
-                _ => last = result,
+                _ => last_result = result,
             }
+
             if Instant::now() + RETRY_EVERY >= deadline {
                 break;
             }
             sleep(RETRY_EVERY).await;
         }
-        last
+        last_result
     }
 
     async fn settle_once(&self) -> Result<RebalanceReply, ApiError> {
         // The network may be going down. Once the record is out, any leader can do the rest alone.
         if let Some(machine) = self.unrecorded() {
-            self.votes.forwarder.propose(Op::SetMachine(machine), COMMIT_TIMEOUT).await?;
+            self.rebalancer.forwarder.propose(Op::SetMachine(machine), COMMIT_TIMEOUT).await?;
         }
 
-        self.votes.forwarder.catch_up(COMMIT_TIMEOUT).await?;
+        self.rebalancer.forwarder.catch_up(COMMIT_TIMEOUT).await?;
         while self.unrecorded().is_some() {
-            self.record().await?;
+            self.commit_record().await?;
         }
-        self.votes.rebalance_at_leader().await
+        self.rebalancer.rebalance_at_leader().await
     }
 
-    async fn record(&self) -> Result<(), ApiError> {
+    /// Commits this machine's record if the log has another one, and waits until it is applied
+    /// here.
+    async fn commit_record(&self) -> Result<(), ApiError> {
         let Some(machine) = self.unrecorded() else { return Ok(()) };
-        let forwarder = &self.votes.forwarder;
+        let forwarder = &self.rebalancer.forwarder;
         forwarder.propose(Op::SetMachine(machine), COMMIT_TIMEOUT).await?;
         forwarder.catch_up(COMMIT_TIMEOUT).await
     }
 
     /// The record to propose, if the log has another one.
     fn unrecorded(&self) -> Option<Machine> {
-        let (own, node) = (self.own.borrow().clone()?, self.votes.group.status().id);
-        self.votes.group.read(|shard: &Shard| {
+        let own = self.own_record.borrow().clone()?;
+        let node = self.rebalancer.group.status().id;
+
+        self.rebalancer.group.read(|shard: &Shard| {
             let known = shard.machine(node);
-            let own = Machine { node, revision: known.map_or(0, |it| it.revision), ..own };
-            let may = shard.level() >= FeatureLevel::HOUSEHOLD && !shard.is_superseded(node);
-            (may && known != Some(&own))
-                .then(|| Machine { revision: own.revision.saturating_add(1), ..own })
+            let own =
+                Machine { node, revision: known.map_or(0, |machine| machine.revision), ..own };
+            let may_record = shard.level() >= FeatureLevel::HOUSEHOLD && !shard.is_superseded(node);
+            if !may_record || known == Some(&own) {
+                return None;
+            }
+            Some(Machine { revision: own.revision.saturating_add(1), ..own })
         })
     }
 }
@@ -246,11 +280,13 @@ fn done(summary: String) -> LeaveClusterReply {
     LeaveClusterReply { is_done: true, summary, is_waiting: false }
 }
 
+/// The reply for votes that the leader has decided not to move. `what` begins its sentence.
 fn kept(what: &str, reply: &RebalanceReply) -> LeaveClusterReply {
     let summary = format!("{what}, because {}.", reply.kept_because);
     LeaveClusterReply { is_done: false, summary, is_waiting: reply.is_waiting }
 }
 
+/// The reply for an attempt whose outcome is not known. `what` begins its sentence.
 fn failed(what: &str, error: &ApiError) -> LeaveClusterReply {
     let summary = match error {
         ApiError::NoQuorum => format!("{what}, because too few voters can be reached."),

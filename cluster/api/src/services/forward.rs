@@ -1,4 +1,5 @@
-//! Takes what other nodes pass on.
+//! The `Forward` service, which serves the proposals and reads that other nodes forward to this
+//! one.
 
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ use tonic::{Request, Response, Status};
 
 use super::rooms::RoomsService;
 
-/// Takes the proposals that other nodes pass on.
+/// The `Forward` service.
 pub struct ForwardService {
     forwarder: Forwarder,
     rooms: RoomsService,
@@ -39,27 +40,30 @@ impl Forward for ForwardService {
         request: Request<ProposeRequest>,
     ) -> Result<Response<ProposeReply>, Status> {
         let request = request.into_inner();
-        self.check(&request.cluster_id)?;
+        self.check_cluster(&request.cluster_id)?;
+
         let answers = request.proposals.into_iter().map(|proposal| async move {
             let timeout = Duration::from_millis(proposal.timeout_ms.into()).min(TIMEOUT_MAX);
-            let id = proposal.request.parse().ok();
+            // The id is only for the log, so a proposal may lack a valid one.
+            let request_id = proposal.request.parse().ok();
             let proposed = match proposal.entry.and_then(|entry| entry.op) {
                 Some(op) => {
-                    let proposing = self.propose_passed_on(op, Instant::now() + timeout);
-                    request::scope(id, proposing).await
+                    let proposing = self.propose_forwarded(op, Instant::now() + timeout);
+                    request::scope(request_id, proposing).await
                 }
                 None => Err(ApiError::Invalid("the operation is missing".to_owned())),
             };
             answer::to_wire(proposed)
         });
-        Ok(Response::new(ProposeReply { answers: join_all(answers).await }))
+        let answers = join_all(answers).await;
+        Ok(Response::new(ProposeReply { answers }))
     }
 
     async fn barrier(
         &self,
         request: Request<BarrierRequest>,
     ) -> Result<Response<BarrierReply>, Status> {
-        self.check(&request.into_inner().cluster_id)?;
+        self.check_cluster(&request.into_inner().cluster_id)?;
         let deadline = Instant::now() + self.rooms.group.distance().extend_timeout(BARRIER_TIMEOUT);
         let applied = self.forwarder.barrier_here(deadline).await?;
         Ok(Response::new(BarrierReply { applied }))
@@ -70,8 +74,10 @@ impl Forward for ForwardService {
         request: Request<RoomStatusRequest>,
     ) -> Result<Response<RoomStatusReply>, Status> {
         let request = request.into_inner();
-        self.check(&request.cluster_id)?;
+        self.check_cluster(&request.cluster_id)?;
         let room = RoomCode::parse(&request.room).map_err(ApiError::from)?;
+
+        // An edge never leads. The leader asks it for the names of its own listeners.
         if self.rooms.group.is_edge() {
             return Ok(Response::new(self.rooms.local_status(&room)?));
         }
@@ -80,18 +86,19 @@ impl Forward for ForwardService {
 
     async fn pages(&self, request: Request<PagesRequest>) -> Result<Response<PagesReply>, Status> {
         let request = request.into_inner();
-        self.check(&request.cluster_id)?;
+        self.check_cluster(&request.cluster_id)?;
         Ok(Response::new(self.rooms.apply_relayed_reports(request)?))
     }
 }
 
 impl ForwardService {
-    async fn propose_passed_on(&self, op: Op, deadline: Instant) -> Result<Outcome, ApiError> {
+    /// Proposes an operation, if it is one that another node may forward.
+    async fn propose_forwarded(&self, op: Op, deadline: Instant) -> Result<Outcome, ApiError> {
         allowed::check(&op, self.rooms.group.read(Shard::level))?;
         self.forwarder.propose_here(op, deadline).await
     }
 
-    fn check(&self, cluster_id: &[u8]) -> Result<(), ApiError> {
+    fn check_cluster(&self, cluster_id: &[u8]) -> Result<(), ApiError> {
         if cluster_id == self.rooms.cluster_id { Ok(()) } else { Err(ApiError::OtherCluster) }
     }
 }

@@ -1,5 +1,4 @@
-//! What a node serves to plain HTTP: whether it lives, whether it is ready, what it counts, and
-//! songs.
+//! The plain HTTP routes of a node: the liveness and readiness probes, the metrics, and songs.
 
 mod audio;
 mod cdn;
@@ -37,44 +36,45 @@ use crate::services::report::Reporter;
 pub use audio::{Range, parse_range, parse_track};
 pub use audio::{is_segment_fetch, segment};
 
-/// What the pages show.
+/// The parts of a node that the HTTP routes of [`router`] use.
 pub struct Pages {
-    /// The group.
+    /// The Raft group.
     pub group: Group,
-    /// Shared time.
+    /// The node's view of shared time.
     pub clock: Arc<NodeClock>,
-    /// What is counted.
+    /// The node's counters and histograms.
     pub metrics: Arc<Metrics>,
-    /// What this node says of itself.
+    /// Makes this node's report.
     #[doc(hidden)]
     pub reporter: Arc<Reporter>,
-    /// How often the leader changed.
+    /// The recent changes of the leader.
     #[doc(hidden)]
     pub moves: Arc<LeaderChanges>,
-    /// Who listens.
+    /// The listeners that report to this node.
     pub presence: Arc<Presence>,
-    /// Counts who was refused.
+    /// Verifies signed URLs, and counts refused logins.
     #[doc(hidden)]
     pub people: Arc<Directory>,
-    /// Who watches rooms.
+    /// The watchers of rooms.
     pub hub: Arc<WatchHub>,
     /// The songs on this node.
     pub blobs: Arc<Blobs>,
-    /// Songs in segments.
+    /// The songs, cut into segments.
     pub segments: Arc<Segments>,
-    /// Goes with a segment.
+    /// Issues the receipt that is sent with a segment, by which a listener proves that it has
+    /// fetched audio.
     pub receipt: Receipt,
-    /// Where answers go.
+    /// The send budgets of all connections.
     pub lines: Arc<Lines>,
-    /// Whether clients are taken.
+    /// Whether the node accepts clients.
     pub intake: watch::Receiver<Intake>,
-    /// How long the certificates hold.
+    /// The node's certificates, whose expiry is a metric.
     pub certificates: Arc<Certificates>,
-    /// Of the log, if it is counted.
+    /// The number of log lines that could not be written, if they are counted.
     pub lost_lines: Option<LostLines>,
 }
 
-/// The probes, the metrics and the songs.
+/// Returns a router for the probes, the metrics and the songs.
 pub fn router(pages: Arc<Pages>) -> Router {
     routes(pages).into()
 }
@@ -97,54 +97,27 @@ pub fn routes(pages: Arc<Pages>) -> HttpRoutes<()> {
         .with_state(pages)
 }
 
-/// What no service and no page has.
+/// Answers a request that matches no service and no route.
 pub async fn unknown_path(headers: HeaderMap) -> Response {
     if has_grpc_content(&headers) {
         return tonic::Status::unimplemented("this node has no such service").into_http();
     }
-    answer(StatusCode::NOT_FOUND, "there is nothing under this path\n".to_owned())
+    text_response(StatusCode::NOT_FOUND, "there is nothing under this path\n".to_owned())
 }
 
+/// Serves `/metrics`, in Prometheus' text format.
 async fn metrics(State(pages): State<Arc<Pages>>) -> Response {
-    let status = pages.group.status();
     let mut page = Page::default();
-    let mut gauge = |name: &str, help: &str, value: f64| page.gauge(name, help, value);
-    let flag = |set: bool| if set { 1.0 } else { 0.0 };
-    gauge("jam_term", "Raft term.", status.term as f64);
-    gauge(
-        "jam_leader",
-        "Id of the leader that this node knows; 0: none.",
-        status.leader.map_or(0, place::of) as f64,
+    write_raft_gauges(&pages.group, &mut page);
+    write_clock_gauges(&pages.clock, &mut page);
+    page.gauge("jam_watchers", "Streams of events served here.", pages.hub.watchers() as f64);
+    page.gauge(
+        "jam_listeners",
+        "Listeners that report to this node.",
+        pages.presence.total() as f64,
     );
-    gauge("jam_leads", "1 while this node leads with a live lease.", flag(status.leads_with_lease));
-    gauge(
-        "jam_leader_heard",
-        "1 while this node hears a live leader; 0: it may be cut off, and what it sends may be old.",
-        flag(pages.group.contact().is_live()),
-    );
-    gauge(
-        "jam_committed_index",
-        "Last log index known here as committed.",
-        status.committed as f64,
-    );
-    gauge("jam_applied_index", "Last log index applied here.", status.applied as f64);
-    gauge("jam_snapshot_index", "Last log index in this node's snapshot.", status.snapshot as f64);
-    gauge("jam_purged_index", "Last log index that the log lacks.", status.purged as f64);
-    gauge("jam_members", "Nodes of the cluster, learners included.", status.members.len() as f64);
-    gauge("jam_clock_epoch", "Clock epoch that this node follows.", pages.clock.epoch() as f64);
-    gauge(
-        "jam_clock_error_bound_seconds",
-        "How far this node's shared time may be from the leader's.",
-        pages.clock.error_bound_ns() as f64 / 1e9,
-    );
-    gauge(
-        "jam_clock_drift_ppm",
-        "By how much shared time runs faster than this machine's raw clock.",
-        pages.clock.drift() * 1e6,
-    );
-    gauge("jam_watchers", "Streams of events served here.", pages.hub.watchers() as f64);
-    gauge("jam_listeners", "Listeners that report to this node.", pages.presence.total() as f64);
-    pages.reporter.tell(&mut page).await;
+
+    pages.reporter.write_metrics(&mut page).await;
     pages.moves.write_metrics(&mut page);
     pages.presence.write_metrics(&mut page);
     pages.hub.write_metrics(&mut page);
@@ -157,19 +130,64 @@ async fn metrics(State(pages): State<Arc<Pages>>) -> Response {
         let help = "Log lines that could not be written.";
         page.counter("jam_log_lines_lost_total", help, lost.count() as u64);
     }
-    let mut response = answer(StatusCode::OK, page.text());
-    let kind = header::HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
-    response.headers_mut().insert(header::CONTENT_TYPE, kind);
+
+    let mut response = text_response(StatusCode::OK, page.text());
+    let content_type = header::HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
+    response.headers_mut().insert(header::CONTENT_TYPE, content_type);
     response
 }
 
-fn answer(status: StatusCode, text: String) -> Response {
+fn write_raft_gauges(group: &Group, page: &mut Page) {
+    let status = group.status();
+    let mut gauge = |name: &str, help: &str, value: f64| page.gauge(name, help, value);
+    let flag = |set: bool| if set { 1.0 } else { 0.0 };
+
+    gauge("jam_term", "Raft term.", status.term as f64);
+    gauge(
+        "jam_leader",
+        "Id of the leader that this node knows; 0: none.",
+        status.leader.map_or(0, place::of) as f64,
+    );
+    gauge("jam_leads", "1 while this node leads with a live lease.", flag(status.leads_with_lease));
+    gauge(
+        "jam_leader_heard",
+        "1 while this node hears a live leader; 0: it may be cut off, and what it sends may be old.",
+        flag(group.contact().is_live()),
+    );
+
+    gauge(
+        "jam_committed_index",
+        "Last log index known here as committed.",
+        status.committed as f64,
+    );
+    gauge("jam_applied_index", "Last log index applied here.", status.applied as f64);
+    gauge("jam_snapshot_index", "Last log index in this node's snapshot.", status.snapshot as f64);
+    gauge("jam_purged_index", "Last log index that the log lacks.", status.purged as f64);
+    gauge("jam_members", "Nodes of the cluster, learners included.", status.members.len() as f64);
+}
+
+fn write_clock_gauges(clock: &NodeClock, page: &mut Page) {
+    page.gauge("jam_clock_epoch", "Clock epoch that this node follows.", clock.epoch() as f64);
+    page.gauge(
+        "jam_clock_error_bound_seconds",
+        "How far this node's shared time may be from the leader's.",
+        clock.error_bound_ns() as f64 / 1e9,
+    );
+    page.gauge(
+        "jam_clock_drift_ppm",
+        "By how much shared time runs faster than this machine's raw clock.",
+        clock.drift() * 1e6,
+    );
+}
+
+fn text_response(status: StatusCode, text: String) -> Response {
     let mut response = Response::new(Body::from(text));
     *response.status_mut() = status;
-    insert(&mut response, header::CONTENT_TYPE, "text/plain; charset=utf-8");
+    set_header(&mut response, header::CONTENT_TYPE, "text/plain; charset=utf-8");
+
     if status.is_client_error() {
-        // A page takes an error without a code for a proxy's, and tries another node.
-        insert(
+        // Without a code, the web app would take the error for a proxy's, and try another node.
+        set_header(
             &mut response,
             header::HeaderName::from_static(METADATA_KEY),
             ErrorCode::Invalid.as_str(),
@@ -178,8 +196,8 @@ fn answer(status: StatusCode, text: String) -> Response {
     response
 }
 
-fn insert(response: &mut Response, name: header::HeaderName, value: &str) {
-    // All that comes here is our own ASCII.
+fn set_header(response: &mut Response, name: header::HeaderName, value: &str) {
+    // All values are ASCII that the node has made itself, so this does not fail.
     if let Ok(value) = header::HeaderValue::from_str(value) {
         response.headers_mut().insert(name, value);
     }

@@ -1,4 +1,4 @@
-//! For operators: what each member says of itself. It needs no quorum.
+//! Collects the report of each member for an operator. This needs no quorum.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use tonic::Status;
 
 use super::cluster::ClusterService;
 
-/// Leaves a member the time that it gives its disk.
+/// This is longer than the time that a member gives its disk to respond.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl ClusterService {
@@ -29,13 +29,25 @@ impl ClusterService {
         let members = self.group.status().members;
         let reports = join_all(members.iter().map(|member| self.report_of(member)));
         let (status, reports) = tokio::join!(self.status_from(&members), reports);
-        let waits = |node| node != VACANT && members.iter().all(|member| member.id != node);
+
+        // These node ids are reserved for a node that has not joined yet.
+        let is_awaited =
+            |raft_id| raft_id != VACANT && members.iter().all(|member| member.id != raft_id);
         let waiting = self.group.read(|shard| {
-            shard.replacements().filter(|(_, node)| waits(*node)).map(|(place, _)| place).collect()
+            shard
+                .replacements()
+                .filter(|(_, raft_id)| is_awaited(*raft_id))
+                .map(|(node_id, _)| node_id)
+                .collect()
         });
         let managed = self.group.read(|shard| {
-            members.iter().map(|it| it.id).filter(|id| shard.machine(*id).is_some()).collect()
+            members
+                .iter()
+                .map(|member| member.id)
+                .filter(|id| shard.machine(*id).is_some())
+                .collect()
         });
+
         let mut reply =
             InspectReply { status: Some(status), waiting, managed, ..InspectReply::default() };
         for (member, report) in members.iter().zip(reports) {
@@ -44,34 +56,43 @@ impl ClusterService {
                 Err(error) if ErrorCode::of(&error) == Some(ErrorCode::PeerToken) => {
                     reply.refusing.push(member.id);
                 }
-                // The status says whether it is alive. An older build gives no report.
+                // The status already says whether the member is alive, and an older build gives no
+                // report.
                 Err(_) => {}
             }
         }
         reply
     }
 
-    /// `None`: the member does not answer in time, or somebody else answers at its address.
+    /// Returns a member's report, or `None` if it does not answer in time or another node answers
+    /// at its address.
     pub(super) async fn report_of(&self, member: &Member) -> Result<Option<NodeReport>, Status> {
         if member.id == self.group.status().id {
             return Ok(Some(self.reporter.report().await));
         }
+
         let links = self.forwarder.links();
-        let mut client =
-            ClusterClient::new(links.to_member(&member.addresses.peers, member.voter)?);
+        let channel = links.to_member(&member.addresses.peers, member.voter)?;
+        let mut client = ClusterClient::new(channel);
         let limit = self.group.timeout_for(member.id, REPORT_TIMEOUT);
-        let asked = timeout(limit, client.inspect(links.request(InspectRequest {})));
-        let Ok(reply) = asked.await else { return Ok(None) };
+        let call = timeout(limit, client.inspect(links.request(InspectRequest {})));
+        let Ok(reply) = call.await else { return Ok(None) };
+
         let InspectReply { status, reports, .. } = reply?.into_inner();
-        let is_ours = status.is_some_and(|status| status.cluster_id == self.cluster_id);
-        let Some(report) = reports.into_iter().find(|report| is_ours && report.id == member.id)
-        else {
+        let is_same_cluster = status.is_some_and(|status| status.cluster_id == self.cluster_id);
+        if !is_same_cluster {
+            return Ok(None);
+        }
+        let Some(report) = reports.into_iter().find(|report| report.id == member.id) else {
             return Ok(None);
         };
-        Ok(Some(NodeReport { round_trip_ns: self.round_trip_ns(member).await, ..report }))
+
+        let round_trip_ns = self.round_trip_ns(member).await;
+        Ok(Some(NodeReport { round_trip_ns, ..report }))
     }
 
-    /// Times a call of its own: the connection is open by now, and the answer waits for no disk.
+    /// Measures the round trip with a separate call. The connection is open by now, and this call
+    /// does not wait for a disk.
     async fn round_trip_ns(&self, member: &Member) -> Option<i64> {
         let began = Instant::now();
         let Asked::Answers(_) = self.forwarder.ask(member).await else { return None };

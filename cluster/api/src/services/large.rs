@@ -1,4 +1,4 @@
-//! Answers with a whole room, or with all rooms, in pieces.
+//! Large responses, which hold a whole room or the list of all rooms, and are sent in pieces.
 
 use std::io;
 use std::sync::Arc;
@@ -21,51 +21,61 @@ use tokio::sync::Semaphore;
 
 use super::encodings::Encodings;
 
-/// `WatchMessage.snapshot` and `StatusReply.room`.
+/// The protobuf field number of `WatchMessage.snapshot`.
 pub const SNAPSHOT_FIELD: u8 = 2;
-/// See [`SNAPSHOT_FIELD`].
+/// The protobuf field number of `StatusReply.room`.
 pub const ROOM_FIELD: u8 = 1;
+/// A protobuf tag has the wire type in its lowest bits, and the field number above them.
+const WIRE_TYPE_BITS: u8 = 3;
+/// The protobuf wire type of a nested message.
+const LENGTH_DELIMITED: u8 = 2;
 
-/// The room list is one message.
+/// The room list is limited because it is one message.
 const ROOMS_LISTED_MAX: usize = 10_000;
-/// What an entry takes of a room that is kept while others go on from it.
+/// The memory for each entry of a room state that a response keeps alive while the room changes.
 const ENTRY_BYTES: usize = 48;
-/// What any answer takes besides.
+/// The memory that every response needs in addition.
 const ANSWER_BYTES: usize = 4 << 10;
-/// Measuring so many entries takes no time that anybody notices.
+/// A room with fewer entries is measured on the calling task, because that takes no noticeable
+/// time.
 const MEASURED_AT_ONCE: usize = 256;
 
-/// Prepares large answers, one at a time, where it holds up nothing else.
+/// Prepares large responses, one at a time, on a thread where that holds up nothing else.
 #[derive(Clone, Debug)]
 pub struct AnswerEncoder {
     world: World,
-    free: Arc<Semaphore>,
+    /// Has one permit, which is held while a response is prepared.
+    turn: Arc<Semaphore>,
     encodings: Arc<Encodings>,
 }
 
 impl AnswerEncoder {
-    /// On a machine.
+    /// Makes an encoder that uses the blocking threads of `world`.
     pub fn new(world: &World) -> Self {
-        let (free, encodings) = (Arc::new(Semaphore::new(1)), Arc::default());
-        Self { world: world.clone(), free, encodings }
+        Self { world: world.clone(), turn: Arc::new(Semaphore::new(1)), encodings: Arc::default() }
     }
 
-    /// A message that has a room in one field, and `rest` besides. `None`: there is no room.
+    /// Builds a message that has the room from `find` in the protobuf field `field`, followed by
+    /// the encoded fields in `rest`. Returns that room and the message, or `None` if there is no
+    /// such room.
     pub async fn with_room(
         &self,
-        line: &Line,
+        budget: &Line,
         find: impl Fn() -> Option<Arc<Room>>,
         field: u8,
         rest: Vec<u8>,
     ) -> io::Result<Option<(Arc<Room>, Message)>> {
+        // The room is looked up again after the wait for budget, so that a waiting response keeps
+        // no outdated state alive.
         let Some(entries) = find().map(|room| room.items_kept()) else { return Ok(None) };
-        // Who waits for room keeps no state that others have gone on from.
-        let source = line.source(ANSWER_BYTES + entries * ENTRY_BYTES + rest.len()).await;
+        let source = budget.source(ANSWER_BYTES + entries * ENTRY_BYTES + rest.len()).await;
         let Some(room) = find() else { return Ok(None) };
+
         let (length, parts) = self.encoded(&room).await?;
         let mut head = BytesMut::new();
-        head.put_u8(field << 3 | 2);
+        head.put_u8((field << WIRE_TYPE_BITS) | LENGTH_DELIMITED);
         prost::encode_length_delimiter(length, &mut head)?;
+
         let total = head.len() + length + rest.len();
         let pieces = std::iter::once(head.freeze()).chain(parts).chain(cut(Bytes::from(rest)));
         Ok(Some((room, Message::in_pieces(total, pieces, source))))
@@ -81,6 +91,7 @@ impl AnswerEncoder {
             let length = parts.encoded_len();
             return Ok((length, Box::new(parts.map(|part| part.encode_to_vec().into()))));
         }
+
         let encoding = self.encodings.of(room);
         let length = match encoding.known_len() {
             Some(length) => length,
@@ -92,21 +103,26 @@ impl AnswerEncoder {
         Ok((length, Box::new(encoding.pieces())))
     }
 
-    /// Does what takes the processor, one after the other, at the charge of whoever asks.
+    /// Runs CPU-heavy work on a blocking thread, one job at a time, and charges it to the calling
+    /// client.
     pub async fn prepare<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> io::Result<T> {
-        let (world, free) = (self.world.clone(), self.free.clone());
+        let world = self.world.clone();
+        let turn = self.turn.clone();
+        // A separate task holds the permit, so that a throttled client does not keep others
+        // waiting.
         in_own_task(async move {
-            let _permit = free.acquire().await.map_err(io::Error::other)?;
+            let _permit = turn.acquire().await.map_err(io::Error::other)?;
             world.blocking(delegated_to_thread(work)).await
         })
         .await
     }
 }
 
-/// The rooms that a person is shown. `stale_ms`: for how long no leader was heard, if none is.
+/// Lists the rooms that a person is shown. `stale_ms` is the time since a leader was last heard, or
+/// `None` while one is.
 pub fn list(
     state: &Shard,
     person: Option<PersonId>,
@@ -142,11 +158,12 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_client_that_rests_holds_up_nobody() {
+    async fn a_client_that_is_not_polled_blocks_no_other() {
         let encoder = AnswerEncoder::new(&World::real());
-        let busy = encoder.free.acquire().await;
-        let mut rests = pin!(encoder.prepare(|| ()));
-        assert!(rests.as_mut().now_or_never().is_none(), "it is next in line");
+        let busy = encoder.turn.acquire().await;
+        let mut stalled = pin!(encoder.prepare(|| ()));
+        assert!(stalled.as_mut().now_or_never().is_none(), "it is next in the queue");
+
         drop(busy);
         let other = timeout(Duration::from_secs(60), encoder.prepare(|| 7)).await;
         assert_eq!(other.expect("it has its turn").expect("a thread"), 7);

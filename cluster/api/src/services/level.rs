@@ -18,42 +18,41 @@ use super::cluster::ClusterService;
 const RAISE_TIMEOUT: Duration = Duration::from_secs(8);
 
 impl ClusterService {
-    /// Raises the level here if this node leads, else at the leader. Asking again does no harm.
+    /// Raises the level here if this node leads, and otherwise at the leader. It is idempotent.
     pub(super) async fn raise_at_leader(
         &self,
         request: Request<RaiseLevelRequest>,
     ) -> Result<Response<RaiseLevelReply>, Status> {
-        let (forwarded, force) = (is_forwarded(&request), request.get_ref().force);
-        if forwarded {
+        let force = request.get_ref().force;
+        if is_forwarded(&request) {
             return Ok(Response::new(self.raise_here(force).await?));
         }
-        let raised = self.forwarder.at_leader(
-            RequestKind::Read,
-            Instant::now() + RAISE_TIMEOUT,
-            |leader| async move {
-                match leader {
-                    Leader::Here => self.raise_here(force).await,
-                    Leader::There(LeaderEndpoint { channel, .. }) => {
-                        let request = self.forwarder.links().request(RaiseLevelRequest { force });
-                        let reply = ClusterClient::new(channel).raise_level(request).await;
-                        reply.map(Response::into_inner).map_err(|status| classify(&status))
-                    }
+
+        let attempt = |leader| async move {
+            match leader {
+                Leader::Here => self.raise_here(force).await,
+                Leader::There(LeaderEndpoint { channel, .. }) => {
+                    let request = self.forwarder.links().request(RaiseLevelRequest { force });
+                    let reply = ClusterClient::new(channel).raise_level(request).await;
+                    reply.map(Response::into_inner).map_err(|status| classify(&status))
                 }
-            },
-        );
-        Ok(Response::new(raised.await?))
+            }
+        };
+        let deadline = Instant::now() + RAISE_TIMEOUT;
+        let reply = self.forwarder.at_leader(RequestKind::Read, deadline, attempt).await?;
+        Ok(Response::new(reply))
     }
 
     async fn raise_here(&self, force: bool) -> Result<RaiseLevelReply, ApiError> {
         match self.group.raise_level(force).await {
             Ok(level) => Ok(RaiseLevelReply { level: level.0 }),
             Err(RaiseError::Held(held)) => Err(ApiError::LevelHeld(held.to_string())),
-            // An outcome that is not known shows at the next try.
+            // If the outcome is unknown, the next attempt finds it out.
             Err(RaiseError::Propose(error)) => Err(error.into()),
         }
     }
 
-    /// Holds the level here if this node leads, else at the leader. Asking again does no harm.
+    /// Holds the level here if this node leads, and otherwise at the leader. It is idempotent.
     pub(super) async fn hold_at_leader(
         &self,
         request: Request<HoldLevelRequest>,
@@ -62,7 +61,7 @@ impl ClusterService {
         self.at_leader(
             request,
             here,
-            |mut leader, asked| async move { leader.hold_level(asked).await },
+            |mut leader, input| async move { leader.hold_level(input).await },
         )
         .await
     }
@@ -77,6 +76,7 @@ impl ClusterService {
                 FeatureLevel::HOLD
             )));
         }
+
         let level = self.group.hold_level(true).await?;
         tracing::info!(%level, "an operator holds the feature level");
         Ok(HoldLevelReply { level: level.0 })

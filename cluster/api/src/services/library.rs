@@ -31,10 +31,12 @@ use tonic::{Request, Response, Status};
 
 use super::locations;
 
-/// Songs that one request removes. Their ids fit into one operation.
+/// The limit on the songs that one request removes, so that their ids fit into one operation.
 const REMOVED_MAX: usize = 10_000;
-/// Each takes a look through all requests of the room.
+/// The limit on the albums that are listed for a room. Each needs a scan of all its requests.
 const ALBUMS_LISTED_MAX: usize = 100;
+/// The source of a configuration that changes only the library as a whole.
+const NO_SOURCE: u32 = 0;
 
 pub struct LibraryService {
     pub queueing: Queueing,
@@ -73,6 +75,7 @@ impl Library for LibraryService {
         let code = RoomCode::parse(&request.get_ref().room).map_err(ApiError::from)?;
         let who = Requester::of(request.extensions());
         who.expect_enter(&code).await?;
+
         let state = self.changes().read().await;
         Ok(Response::new(self.room_library(&state, &who, &code)?))
     }
@@ -91,18 +94,24 @@ impl Library for LibraryService {
             autoplay,
             open_sources,
         } = request.into_inner();
-        let (code, changes) = (RoomCode::parse(&room).map_err(ApiError::from)?, self.changes());
+        let code = RoomCode::parse(&room).map_err(ApiError::from)?;
+        let changes = self.changes();
+
         if let Some(sources) = open_sources {
-            let (needed, in_force) = (FeatureLevel::HOUSEHOLD, changes.current().await?.level());
+            let needed = FeatureLevel::HOUSEHOLD;
+            let in_force = changes.current().await?.level();
             if in_force < needed {
                 return Err(
                     ApiError::LevelNeeded { command: "open-sources", needed, in_force }.into()
                 );
             }
+
             let open =
                 Kind::OpenSources(log::OpenSources { room: room.clone(), names: sources.names });
-            changes.commit(operation(Some(changes.caller(&who, &user, "")?), open)).await?;
+            let caller = changes.caller(&who, &user, "")?;
+            changes.commit(operation(Some(caller), open)).await?;
         }
+
         let change = Kind::ChangeRoom(log::ChangeRoomLibrary {
             room,
             guests_search,
@@ -110,8 +119,11 @@ impl Library for LibraryService {
             stop_cursor,
             autoplay,
         });
-        changes.commit(operation(Some(changes.caller(&who, &user, "")?), change)).await?;
-        Ok(Response::new(self.room_library(&changes.group.read(Shard::clone), &who, &code)?))
+        let caller = changes.caller(&who, &user, "")?;
+        changes.commit(operation(Some(caller), change)).await?;
+
+        let state = changes.group.read(Shard::clone);
+        Ok(Response::new(self.room_library(&state, &who, &code)?))
     }
 
     async fn keep(&self, request: Request<KeepRequest>) -> Result<Response<Row>, Status> {
@@ -123,16 +135,19 @@ impl Library for LibraryService {
         &self,
         request: Request<RemoveItemsRequest>,
     ) -> Result<Response<RemoveItemsReply>, Status> {
-        let (who, changes) = (Requester::of(request.extensions()), self.changes());
-        let RemoveItemsRequest { ids, user, request } = request.into_inner();
-        let (caller, state) = (changes.caller(&who, &user, &request)?, changes.current().await?);
+        let who = Requester::of(request.extensions());
+        let changes = self.changes();
+        let RemoveItemsRequest { ids, user, request: request_id } = request.into_inner();
+        let caller = changes.caller(&who, &user, &request_id)?;
+        let state = changes.current().await?;
+
         let answer = match state.answer_to(&caller) {
+            // A repeated request would no longer find its songs, so it gets the first answer.
             Some(first) => first,
             None => {
                 let items = items_to_remove(&state, &viewer(&state, &who, "")?.unlimited(), &ids)?;
-                changes
-                    .commit(operation(Some(caller), Kind::RemoveItems(log::RemoveItems { items })))
-                    .await?
+                let change = Kind::RemoveItems(log::RemoveItems { items });
+                changes.commit(operation(Some(caller), change)).await?
             }
         };
         Ok(Response::new(RemoveItemsReply { removed: answer.decode::<Count>().0 }))
@@ -142,18 +157,26 @@ impl Library for LibraryService {
         &self,
         request: Request<ConfigureLibraryRequest>,
     ) -> Result<Response<ConfigureLibraryReply>, Status> {
-        let (who, changes) = (Requester::of(request.extensions()), self.changes());
-        let (caller, state) = (changes.caller(&who, "", "")?, changes.current().await?);
-        // Before any name is looked up, so that a refusal tells nothing about sources or accounts.
+        let who = Requester::of(request.extensions());
+        let changes = self.changes();
+        let caller = changes.caller(&who, "", "")?;
+        let state = changes.current().await?;
+        // This is checked before any name is looked up, so that a refusal reveals nothing about
+        // sources or accounts.
         if !who.operates(&state) {
             return Err(ApiError::from(Denial::NeedsOperator).into());
         }
+
         let change = Kind::Configure(configuration(&state, request.into_inner())?);
         let record = changes.people.record(who.actor(), "configure library");
         let committed = changes.commit(operation(Some(caller), change)).await;
+
         let code = committed.as_ref().err().map(ApiError::code);
-        changes.people.audit.write(&record, code.as_ref().map_or("ok", |code| code.as_str())).await;
-        Ok(committed.map(|_| Response::new(ConfigureLibraryReply {}))?)
+        let outcome = code.as_ref().map_or("ok", |code| code.as_str());
+        changes.people.audit.write(&record, outcome).await;
+
+        committed?;
+        Ok(Response::new(ConfigureLibraryReply {}))
     }
 }
 
@@ -162,6 +185,7 @@ impl LibraryService {
         &self.queueing.changes
     }
 
+    /// Describes a room's library settings, and the cursors that feed its queue.
     fn room_library(
         &self,
         state: &Shard,
@@ -171,9 +195,13 @@ impl LibraryService {
         let room = state.room(code).ok_or_else(|| ApiError::RoomUnknown(code.clone()))?;
         let library = state.library().room(code).cloned().unwrap_or_default();
         let now = self.changes().clock.now();
-        let shown = |cursor: &Cursor| {
+
+        let describe = |cursor: &Cursor| {
             let entries: Vec<_> = cursor.queued(room, now).map(|(entry, _)| entry.0).collect();
-            (!cursor.has_ended || !entries.is_empty()).then(|| RoomCursor {
+            if cursor.has_ended && entries.is_empty() {
+                return None;
+            }
+            Some(RoomCursor {
                 cursor: cursor.id.0,
                 id: rows::shown_id(&cursor.plan.selection),
                 title: cursor.plan.title.clone(),
@@ -183,15 +211,21 @@ impl LibraryService {
                 entries,
             })
         };
+        let mut cursors: Vec<_> = library.cursors.iter().filter_map(describe).collect();
+        cursors.extend(cursors_of_order(state, room, now));
+
         let radio = state.library().radio().room(code).cloned().unwrap_or_default();
-        let station = radio.station.as_ref().map(|station| RoomCursor {
-            cursor: station.id.0,
-            title: format!("{} radio", station.title),
-            background: true,
-            by: station.by.to_string(),
-            entries: radio.queued(room, now).into_iter().map(|(_, entry)| entry.0).collect(),
-            ..RoomCursor::default()
-        });
+        if let Some(station) = &radio.station {
+            cursors.push(RoomCursor {
+                cursor: station.id.0,
+                title: format!("{} radio", station.title),
+                background: true,
+                by: station.by.to_string(),
+                entries: radio.queued(room, now).into_iter().map(|(_, entry)| entry.0).collect(),
+                ..RoomCursor::default()
+            });
+        }
+
         let restricted =
             state.guest_access().restricted_sources(state.view(), who.person(), code).into_iter();
         Ok(RoomLibrary {
@@ -202,84 +236,97 @@ impl LibraryService {
             guests_search: library.guests_search,
             exclude_explicit: library.excludes_explicit,
             region: library.region.to_string(),
-            cursors: library
-                .cursors
-                .iter()
-                .filter_map(shown)
-                .chain(cursors_of_order(state, room, now))
-                .chain(station)
-                .collect(),
+            cursors,
         })
     }
 
+    /// Adds an uploaded song to the library, and returns its row.
     async fn keep_upload(&self, who: &Requester, request: KeepRequest) -> Result<Row, ApiError> {
-        let (changes, KeepRequest { track, folder, user, path }) = (self.changes(), request);
+        let changes = self.changes();
+        let KeepRequest { track, folder, user, path } = request;
+        // Text that is not hex becomes an empty id, which `from_wire` refuses.
         let id = TrackId::from_wire(&hex::decode(track).unwrap_or_default())?;
-        let (caller, state) = (changes.caller(who, &user, "")?, changes.current().await?);
+        let caller = changes.caller(who, &user, "")?;
+        let state = changes.current().await?;
         who.expect_hear(id).await?;
+
         let track = state.track(&id).cloned().ok_or(Denial::TrackGone)?;
         let absent =
             || ApiError::Unavailable("this node does not have the song yet; try again".to_owned());
         let file = self.blobs.file(&id.into()).await.ok_or_else(absent)?;
-        let read = move || details::of_upload_at(file, &track, &folder, &path);
-        let details = Some(details::albums::for_log(&state, None, changes.compute(read).await?));
+        let read_details = move || details::of_upload_at(file, &track, &folder, &path);
+        let from_file = changes.compute(read_details).await?;
+        let details = Some(details::albums::for_log(&state, None, from_file));
+
         let keep =
             log::KeepUpload { track: id.to_wire(), details, now_unix: changes.people.now_unix() };
-        let item: ItemId =
-            changes.commit(operation(Some(caller), Kind::KeepUpload(keep))).await?.decode();
+        let answer = changes.commit(operation(Some(caller), Kind::KeepUpload(keep))).await?;
+        let item: ItemId = answer.decode();
         if let Err(error) = details::albums::regroup(changes, state.library().clone()).await {
             tracing::debug!(%error, "leaving an upload's album to the leader");
         }
-        changes
-            .group
-            .read(|state| Some(rows::song(state, state.library().item(item)?)))
-            .ok_or(ApiError::Unknown)
+
+        let row = changes.group.read(|state| Some(rows::song(state, state.library().item(item)?)));
+        row.ok_or(ApiError::Unknown)
     }
 }
 
 /// The room's list, and the albums among its requests that are not yet queued in full.
 fn cursors_of_order(state: &Shard, room: &Room, now: SharedTime) -> Vec<RoomCursor> {
-    let order = state
-        .orders()
-        .stored_order(room.code())
-        .and_then(|_| state.orders().order_at(state.view(), room.code(), now));
-    let Some(order) = order else { return Vec::new() };
+    // For a room without a stored order, `order_at` would make one up from its queue.
+    if state.orders().stored_order(room.code()).is_none() {
+        return Vec::new();
+    }
+    let Some(order) = state.orders().order_at(state.view(), room.code(), now) else {
+        return Vec::new();
+    };
+
     let queue = room.queue_at(now.max(room.last_effective()));
     let entries_of = |is_own: &dyn Fn(RowId) -> bool| -> Vec<u64> {
         queue
             .iter()
-            .filter(|it| order.row_of(it.id).is_some_and(is_own))
-            .map(|it| it.id.0)
+            .filter(|entry| order.row_of(entry.id).is_some_and(is_own))
+            .map(|entry| entry.id.0)
             .collect()
     };
-    let list = order.list().map(|list| RoomCursor {
-        cursor: list.id,
-        id: rows::shown_id(&list.plan.selection),
-        title: list.plan.title.clone(),
-        shuffle: list.seed != 0,
-        background: true,
-        by: list.by.to_string(),
-        entries: entries_of(&|row| row.key().is_some()),
-    });
-    let albums = order.groups.iter().take(ALBUMS_LISTED_MAX).filter_map(|group| {
-        let own = || order.current.iter().chain(&order.requests).filter(|it| it.group == group.id);
-        let (ids, by) = (BTreeSet::from_iter(own().map(|row| row.id)), &own().next()?.by);
-        let entries = entries_of(&|row| ids.contains(&row));
-        (entries.len() < ids.len()).then(|| RoomCursor {
-            cursor: group.id,
-            id: rows::shown_id(&group.selection),
-            title: group.title.clone(),
-            shuffle: group.shuffle,
-            background: false,
-            by: by.to_string(),
-            entries,
-        })
-    });
-    let mut cursors: Vec<_> = list.into_iter().chain(albums).collect();
+
+    let mut cursors = Vec::new();
+    if let Some(list) = order.list() {
+        cursors.push(RoomCursor {
+            cursor: list.id,
+            id: rows::shown_id(&list.plan.selection),
+            title: list.plan.title.clone(),
+            shuffle: list.seed != 0,
+            background: true,
+            by: list.by.to_string(),
+            entries: entries_of(&|row| row.key().is_some()),
+        });
+    }
+
+    for group in order.groups.iter().take(ALBUMS_LISTED_MAX) {
+        let own_rows =
+            || order.current.iter().chain(&order.requests).filter(|row| row.group == group.id);
+        let Some(first_row) = own_rows().next() else { continue };
+        let row_ids = BTreeSet::from_iter(own_rows().map(|row| row.id));
+        let entries = entries_of(&|row| row_ids.contains(&row));
+        if entries.len() < row_ids.len() {
+            cursors.push(RoomCursor {
+                cursor: group.id,
+                id: rows::shown_id(&group.selection),
+                title: group.title.clone(),
+                shuffle: group.shuffle,
+                background: false,
+                by: first_row.by.to_string(),
+                entries,
+            });
+        }
+    }
+
     cursors.sort_by_key(|cursor| cursor.cursor);
     cursors
 }
 
+/// Resolves the ids of songs and albums to the items that `viewer` can see.
 fn items_to_remove(state: &Shard, viewer: &Viewer, ids: &[String]) -> Result<Vec<u32>, ApiError> {
     let mut items = BTreeSet::new();
     for id in ids.iter().collect::<BTreeSet<_>>() {
@@ -294,9 +341,13 @@ fn items_to_remove(state: &Shard, viewer: &Viewer, ids: &[String]) -> Result<Vec
                 ));
             }
         };
-        let mut seen = named.into_iter().filter(|item| viewer.sees(item)).peekable();
-        seen.peek().ok_or_else(|| Rejection::item_unknown(id))?;
-        items.extend(seen.map(|item| item.id.0));
+
+        let mut visible = named.into_iter().filter(|item| viewer.sees(item)).peekable();
+        if visible.peek().is_none() {
+            return Err(Rejection::item_unknown(id).into());
+        }
+
+        items.extend(visible.map(|item| item.id.0));
         if items.len() > REMOVED_MAX {
             return Err(ApiError::Limit(format!(
                 "one request removes {REMOVED_MAX} songs at most; name fewer"
@@ -306,6 +357,7 @@ fn items_to_remove(state: &Shard, viewer: &Viewer, ids: &[String]) -> Result<Vec
     Ok(items.into_iter().collect())
 }
 
+/// Turns a request into its operation, by resolving the names of its source and its accounts.
 fn configuration(
     state: &Shard,
     request: ConfigureLibraryRequest,
@@ -319,18 +371,22 @@ fn configuration(
         restore,
         forget,
     } = request;
+
+    let needs_source = copy_all.is_some() || restricted.is_some() || restore || forget;
     let source = match state.library().source_named(&source) {
         Some((id, _)) => id.0,
-        None if source.is_empty() && copy_all.or(restricted).is_none() && !restore && !forget => 0,
+        None if source.is_empty() && !needs_source => NO_SOURCE,
         None => {
             return Err(ApiError::Invalid(
                 "there is no such source; `jam library status` lists them".to_owned(),
             ));
         }
     };
-    let account = |name: &String| Some(state.people().named(&names::fold(name))?.id.to_wire());
+
+    let account_id = |name: &String| Some(state.people().named(&names::fold(name))?.id.to_wire());
     let accounts =
-        accounts.iter().map(account).collect::<Option<_>>().ok_or(Denial::PersonUnknown)?;
+        accounts.iter().map(account_id).collect::<Option<_>>().ok_or(Denial::PersonUnknown)?;
+
     Ok(log::ConfigureLibrary {
         copy_budget_bytes,
         source,

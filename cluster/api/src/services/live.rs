@@ -25,21 +25,26 @@ async fn chunks(
     extensions: Extensions,
 ) -> Result<Response, HttpError> {
     let usage = "ask for /web/live/ROOM/STREAM/EPOCH/FROM/opus or /pcm, with whole numbers";
-    let (asked, decodes) = parse(&parts).ok_or_else(|| ApiError::Invalid(usage.to_owned()))?;
-    let body = relay.fetch_for_page(&Requester::of(&extensions), &asked, decodes).await?;
+    let (request, wants_pcm) = parse(&parts).ok_or_else(|| ApiError::Invalid(usage.to_owned()))?;
+
+    let body = relay.fetch_for_page(&Requester::of(&extensions), &request, wants_pcm).await?;
     let headers =
         [(header::CONTENT_TYPE, "application/octet-stream"), (header::CACHE_CONTROL, "no-store")];
     Ok((headers, body).into_response())
 }
 
-/// The request in a path, and whether it asks for PCM.
+/// Returns the request in a path, and whether it asks for PCM.
 fn parse(parts: &[String]) -> Option<(FetchChunksRequest, bool)> {
     let [room, stream, epoch, from, format] = parts else { return None };
-    let asked = FetchChunksRequest {
+    let request = FetchChunksRequest {
         room: room.clone(),
         stream: stream.parse().ok()?,
         epoch: epoch.parse().ok()?,
         from: from.parse().ok()?,
     };
-    matches!(format.as_str(), "opus" | "pcm").then_some((asked, format == "pcm"))
+    match format.as_str() {
+        "opus" => Some((request, false)),
+        "pcm" => Some((request, true)),
+        _ => None,
+    }
 }

@@ -11,10 +11,10 @@ use jam_proto::wire::v1::{LocateReply, SongLocation};
 
 use super::admission::token::{bearer, presented};
 
-/// Each costs a signature.
+/// The limit on the songs of one request, because each costs a signature.
 const SONGS_MAX: usize = 100;
 
-/// The path of the music folder itself is never told.
+/// Returns the location of each song. The path of the music folder itself is never revealed.
 pub(super) async fn locate(
     changes: &Changes,
     who: &Requester,
@@ -24,11 +24,14 @@ pub(super) async fn locate(
     if ids.len() > SONGS_MAX {
         return Err(ApiError::Limit(format!("name {SONGS_MAX} songs at most")));
     }
+
     let state = changes.read().await;
     let own = viewer(&state, who, "")?;
-    let public =
-        viewer(&state, &Requester::new(changes.people.clone(), Principal::Unverified), "")?;
-    let token = who.person().and(presented(headers)).and_then(bearer);
+    let anonymous = Requester::new(changes.people.clone(), Principal::Unverified);
+    let public = viewer(&state, &anonymous, "")?;
+    // Only a caller with a login gets tickets.
+    let token = if who.person().is_some() { presented(headers).and_then(bearer) } else { None };
+
     let mut songs = Vec::new();
     for id in ids {
         let mut location = SongLocation::default();
@@ -39,7 +42,8 @@ pub(super) async fn locate(
             location.path = rows::path(&state, &own, item);
             location.is_public = state.may_use(&public, item);
         }
-        // A ticket grants nothing: each request is checked as one of its login.
+
+        // A ticket grants no rights of its own: a request with it is checked as one of its login.
         if let Some(token) = token
             && matches!(selection, Some(Selection::Song(_) | Selection::Track(_)))
         {

@@ -1,4 +1,4 @@
-//! For operators: the songs that are lost, and to say that one is.
+//! Lets operators list the songs that are lost, and mark one as lost.
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::{Leader, LeaderEndpoint, RequestKind};
@@ -14,14 +14,14 @@ use super::cluster::ClusterService;
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 impl ClusterService {
-    /// Answers here, or has the leader answer: only the leader knows what all the others said.
+    /// Answers at the leader, because only the leader has the reports of all other nodes.
     pub(super) async fn lost_songs_at_leader(
         &self,
         request: LostSongsRequest,
     ) -> Result<LostSongsReply, ApiError> {
-        // To mark a song twice does nothing.
+        // Marking a song twice has no effect, so the request may be retried.
         let kind = if request.mark.is_empty() { RequestKind::Read } else { RequestKind::Edit };
-        let asked = self.forwarder.at_leader(kind, Instant::now() + TIMEOUT, |leader| {
+        let reply = self.forwarder.at_leader(kind, Instant::now() + TIMEOUT, |leader| {
             let request = request.clone();
             async move {
                 match leader {
@@ -34,7 +34,7 @@ impl ClusterService {
                 }
             }
         });
-        asked.await
+        reply.await
     }
 
     pub(super) async fn lost_songs_here(
@@ -45,6 +45,7 @@ impl ClusterService {
         if status.leader != Some(status.id) {
             return Err(ApiError::NotLeader);
         }
+
         if !request.mark.is_empty() {
             let id = TrackId::from_wire(&request.mark)?;
             lost::mark_for_operator(&self.group, &self.blobs, &id).await?;

@@ -41,7 +41,7 @@ impl Lyrics for SourcesService {
     }
 }
 
-/// The body is an `.lrc` file in any encoding.
+/// Attaches lyrics over HTTP. The body is an `.lrc` file in any encoding.
 async fn attach_file(
     State(service): State<Arc<SourcesService>>,
     Path(track): Path<String>,
@@ -62,12 +62,14 @@ impl SourcesService {
     async fn read_lyrics(
         &self,
         who: &Requester,
-        asked: LyricsRequest,
+        request: LyricsRequest,
     ) -> Result<SongLyrics, ApiError> {
-        let (sources, state) = (self.sources.clone(), self.changes.read().await);
-        match Selection::parse(&asked.id) {
+        let sources = self.sources.clone();
+        let state = self.changes.read().await;
+        match Selection::parse(&request.id) {
             Some(Selection::Song(id)) => {
-                let item = state.item_for(&browsing_viewer(&state, who, &asked.room)?, id)?.clone();
+                let viewer = browsing_viewer(&state, who, &request.room)?;
+                let item = state.item_for(&viewer, id)?.clone();
                 in_own_task(async move { sources.lyrics_of_item(&state, &item).await }).await
             }
             Some(Selection::Track(track)) => {
@@ -82,42 +84,50 @@ impl SourcesService {
     async fn attach_lyrics(
         &self,
         who: &Requester,
-        asked: AttachLyricsRequest,
+        request: AttachLyricsRequest,
     ) -> Result<SongLyrics, ApiError> {
-        let AttachLyricsRequest { track, text } = asked;
+        let AttachLyricsRequest { track, text } = request;
+        // Text that is not hex becomes an empty id, which `from_wire` refuses.
         let id = TrackId::from_wire(&hex::decode(track).unwrap_or_default())?;
         self.changes.people.limits.library.take(who.person())?;
         let state = self.changes.current().await?;
         who.expect_hear(id).await?;
+
         let parsed = self.changes.compute(move || jam_files::lyrics::Lyrics::parse(&text)).await?;
         let lyrics = lyrics_to_wire(parsed.map_err(|error| ApiError::Invalid(error.to_string()))?);
-        if !may_attach(&state, who, id, state.track(&id).ok_or(Denial::TrackGone)?) {
+
+        let track = state.track(&id).ok_or(Denial::TrackGone)?;
+        if !may_attach(&state, who, id, track) {
+            // A repeated request changes nothing, and so needs no permission.
+            let stored = self.sources.lyrics_of_track(&state, id).await?;
+            if stored == lyrics {
+                return Ok(lyrics);
+            }
             let message =
                 "only the account that uploaded a song, or an operator, may change its lyrics";
-            // A repeat changes nothing, and so needs no right.
-            let is_repeat = self.sources.lyrics_of_track(&state, id).await? == lyrics;
-            return if is_repeat {
-                Ok(lyrics)
-            } else {
-                Err(ApiError::Forbidden(message.to_owned()))
-            };
+            return Err(ApiError::Forbidden(message.to_owned()));
         }
+
         self.sources.store_lyrics(id, ATTACHED_LYRICS, &lyrics).await?;
         Ok(lyrics)
     }
 }
 
-/// Uploads without a login have no recorded uploader. A guest could upload what they hear, so they
-/// replace nothing.
+/// Whether the caller may set the lyrics of a track.
 fn may_attach(state: &Shard, who: &Requester, id: TrackId, track: &Track) -> bool {
+    if who.operates(state) {
+        return true;
+    }
+
+    // An upload without a login has no recorded uploader, so any caller without a login may be that
+    // one.
+    if who.person().is_none() {
+        return !state.people().is_uploaded(id)
+            && state.library().items_of(id).all(|item| item.source.is_none());
+    }
+
+    // A guest could upload any song that they hear, so they may add lyrics, but replace none.
     let is_shared = state.library().items_of(id).any(|item| !item.is_hidden);
-    let is_first = !is_shared && !track.derived.iter().any(|made| made.is_lyrics());
-    who.operates(state)
-        || match who.person() {
-            Some(_) => who.has_uploaded(id) && (who.guest().is_none() || is_first),
-            None => {
-                !state.people().is_uploaded(id)
-                    && state.library().items_of(id).all(|item| item.source.is_none())
-            }
-        }
+    let is_first = !is_shared && !track.derived.iter().any(|derived| derived.is_lyrics());
+    who.has_uploaded(id) && (who.guest().is_none() || is_first)
 }

@@ -1,4 +1,4 @@
-//! Whom a change of a room's members means by a name.
+//! Finds the person that a change of a room's members refers to by name.
 
 use jam_engine::error::api_error::ApiError;
 use jam_people::names;
@@ -15,7 +15,7 @@ use jam_proto::shard::Shard;
 /// Fewer characters of an id could be somebody's name.
 const ID_CHARS_MIN: usize = 8;
 
-/// The account of that name. A ban also reaches a guest who was kicked or has left.
+/// Finds the account of that name. A ban also finds a guest who was kicked or has left.
 pub(super) fn find(
     state: &Shard,
     code: &RoomCode,
@@ -27,14 +27,14 @@ pub(super) fn find(
     }
 
     let room = state.room(code)?;
-    // A name that the room knows is that of somebody without a login.
+    // If the room mentions the name itself, it belongs to somebody without a login.
     if change != MemberChange::Ban || room.mentions(named) {
         return None;
     }
     former_guest(state, room, named).map(|guest| guest.id)
 }
 
-/// Says what to do about a ban that has found nobody.
+/// Adds advice to the error of a ban that has found nobody. Other errors stay as they are.
 pub(super) fn explain(error: ApiError, command: &Command) -> ApiError {
     let is_ban = matches!(command, Command::Member { change: MemberChange::Ban, .. });
     if !is_ban || !matches!(error, ApiError::Denied(Denial::PersonUnknown)) {
@@ -46,7 +46,8 @@ pub(super) fn explain(error: ApiError, command: &Command) -> ApiError {
     Rejection::other(ErrorCode::PersonUnknown, message).into()
 }
 
-/// By their name or the start of their id. Of several, it is the one who was seen last.
+/// Finds a former guest by their name or the start of their id. Of several, it returns the one who
+/// was seen last.
 fn former_guest<'a>(state: &'a Shard, room: &Room, word: &str) -> Option<&'a Person> {
     let folded = names::fold(word);
     let has_left = |person: &&Person| {
@@ -59,7 +60,8 @@ fn former_guest<'a>(state: &'a Shard, room: &Room, word: &str) -> Option<&'a Per
     let last_seen = |guest: &Person| guest.devices.values().map(|device| device.seen).max();
 
     let guests = state.people().iter().filter(has_left);
-    let meant = guests.filter(|guest| has_id(guest) || guest.name.folded == folded);
-    // Nobody hides behind a name that is another person's id.
-    meant.max_by_key(|guest| (has_id(guest), last_seen(guest)))
+    let matching = guests.filter(|guest| has_id(guest) || guest.name.folded == folded);
+    // An id ranks above a name, so that nobody can hide by taking another person's id as their
+    // name.
+    matching.max_by_key(|guest| (has_id(guest), last_seen(guest)))
 }

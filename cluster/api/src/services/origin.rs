@@ -1,9 +1,9 @@
-//! Where the client behind a request came from, as the log may hold it.
+//! The address that a request came from, in the forms that the log and the rate limits use.
 //!
-//! When the table of sessions is full, those of the origin that holds most are closed first. That
-//! needs to know which sessions came from the same place, and not which place that is: the log gets
-//! a keyed digest of the address. Who has the log and the cluster's id can try all addresses, so
-//! the digest hides an address from a reader, not from a search.
+//! When the table of sessions is full, those of the origin that holds the most are closed first.
+//! For that, the log must know which sessions came from the same address, but not the address
+//! itself, so it gets a keyed digest. Anybody who has the log and the cluster's id can try all
+//! addresses. The digest therefore hides an address from a reader, but not from a search.
 
 use std::net::IpAddr;
 
@@ -16,6 +16,8 @@ use crate::server::RemoteAddress;
 
 /// Keeps these digests apart from all others that are made with the cluster's id.
 const CONTEXT: &str = "jam 2026-11-30 where a session's client came from";
+/// The length of a /64 prefix, which is what one subscriber gets.
+const IPV6_PREFIX_BYTES: usize = 8;
 
 /// The bytes of an OpenSession's `origin`. Empty while the feature level in force does not have it,
 /// and for a request that came over no connection.
@@ -29,26 +31,28 @@ pub fn of_request<T>(request: &Request<T>, cluster_id: &[u8], level: FeatureLeve
     }
 }
 
-/// Where a request comes from, for this node alone: what limits tell apart.
-pub fn line<T>(request: &Request<T>) -> Option<IpAddr> {
-    let remote = request.extensions().get::<RemoteAddress>()?;
-    Some(Prefix::of(remote.0.ip()).address())
+/// The address of a request's sender, reduced to the prefix by which this node's rate limits
+/// distinguish clients.
+pub fn address_prefix<T>(request: &Request<T>) -> Option<IpAddr> {
+    let RemoteAddress(address) = request.extensions().get::<RemoteAddress>()?;
+    Some(Prefix::of(address.ip()).address())
 }
 
-/// Where the client of a stream comes from, for what no log holds; `None`: it came over no
-/// connection.
+/// The origin of a stream's client. It is not written to the log, and so needs no feature level. It
+/// is `None` for a request that came over no connection.
 pub fn of_stream<T>(request: &Request<T>, cluster_id: &[u8]) -> Option<Origin> {
     let RemoteAddress(address) = request.extensions().get()?;
     Some(digest(address.ip(), cluster_id))
 }
 
-/// One origin for each IPv4 address and for each IPv6 /64, which is what one line gets.
+/// Hashes an address. There is one origin for each IPv4 address, and one for each IPv6 /64.
 fn digest(address: IpAddr, cluster_id: &[u8]) -> Origin {
     let key = blake3::derive_key(CONTEXT, cluster_id);
     let hash = match address.to_canonical() {
         IpAddr::V4(address) => blake3::keyed_hash(&key, &address.octets()),
-        IpAddr::V6(address) => blake3::keyed_hash(&key, &address.octets()[..8]),
+        IpAddr::V6(address) => blake3::keyed_hash(&key, &address.octets()[..IPV6_PREFIX_BYTES]),
     };
+
     let mut origin = Origin::default();
     let bytes = origin.0.len();
     origin.0.copy_from_slice(&hash.as_bytes()[..bytes]);
@@ -66,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn one_line_is_one_origin() {
+    fn each_ipv4_address_and_each_ipv6_prefix_is_one_origin() {
         assert_ne!(of("192.0.2.1", b"a"), of("192.0.2.2", b"a"));
         assert_eq!(of("192.0.2.1", b"a"), of("::ffff:192.0.2.1", b"a"));
         assert_eq!(of("2001:db8::1", b"a"), of("2001:db8::ffff:2", b"a"));
@@ -75,10 +79,11 @@ mod tests {
     }
 
     #[test]
-    fn the_log_gets_it_from_its_feature_level_on() {
+    fn the_origin_is_logged_only_from_its_feature_level_on() {
         let address: SocketAddr = "192.0.2.1:80".parse().expect("an address");
         let mut request = Request::new(());
         assert_eq!(of_request(&request, b"a", FeatureLevel::GUARDED), b"", "over no connection");
+
         request.extensions_mut().insert(RemoteAddress(address));
         assert_eq!(of_request(&request, b"a", FeatureLevel::FIRST), b"");
         let origin = of_request(&request, b"a", FeatureLevel::GUARDED);

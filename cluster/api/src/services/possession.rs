@@ -1,7 +1,8 @@
 //! Proof that somebody has a song, and not only its hash.
 //!
-//! A node takes no bytes that it has already, from whomever. So it keeps for each person the hash
-//! of what that person has sent. Only who has sent all of a song counts as having uploaded it.
+//! A node does not store bytes that it already has, whoever sent them first. So it keeps a separate
+//! hash of what each person has sent. Only a person who has sent all of a song counts as having
+//! uploaded it.
 
 use std::num::NonZeroUsize;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -10,13 +11,17 @@ use blake3::Hasher;
 use jam_proto::ids::{PersonId, TrackId};
 use lru::LruCache;
 
-/// So many uploads can go on where they broke off. Each takes 2 KiB.
+/// The number of interrupted uploads that can be resumed. Each takes 2 KiB.
 const KEPT: NonZeroUsize = NonZeroUsize::new(512).expect("it is not 0");
 
-/// Who sends which song.
-pub type Upload = (PersonId, TrackId);
+/// One person's upload of one song.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Upload {
+    pub person: PersonId,
+    pub track: TrackId,
+}
 
-/// What people have sent to this process.
+/// The hashes of what people have sent to this process.
 pub struct Proofs(Mutex<LruCache<Upload, Hasher>>);
 
 impl Default for Proofs {
@@ -26,12 +31,12 @@ impl Default for Proofs {
 }
 
 impl Proofs {
-    /// How many bytes were sent, from the start on.
+    /// How many bytes of an upload were sent, counted from the song's start.
     pub fn sent(&self, upload: Upload) -> u64 {
         self.lock().peek(&upload).map_or(0, Hasher::count)
     }
 
-    /// Goes on with what was sent before.
+    /// Continues the proof of an upload from what was sent before.
     pub fn resume(&self, upload: Upload) -> Proof<'_> {
         let hasher = self.lock().peek(&upload).cloned().unwrap_or_default();
         Proof { proofs: self, upload, hasher }
@@ -42,8 +47,8 @@ impl Proofs {
     }
 }
 
-/// That of an upload that runs: no other upload can push it out. It is kept for the next try when
-/// it is dropped.
+/// The proof of a running upload. It is a copy outside the cache, so that no other upload can evict
+/// it. When it is dropped, it is stored for the next attempt.
 pub struct Proof<'a> {
     proofs: &'a Proofs,
     upload: Upload,
@@ -51,26 +56,31 @@ pub struct Proof<'a> {
 }
 
 impl Proof<'_> {
-    /// How many bytes were sent, from the start on.
+    /// How many bytes were sent, counted from the song's start.
     pub fn sent(&self) -> u64 {
         self.hasher.count()
     }
 
-    /// Bytes came that lie at `offset`, which moves on behind them. What came before, or lies
-    /// behind a hole, does not count.
+    /// Adds the bytes at `offset` of the song, and advances `offset` past them. Bytes that were
+    /// sent before, or that follow a gap, do not count.
     pub fn add(&mut self, offset: &mut u64, bytes: &[u8]) {
-        let known = self.sent().checked_sub(*offset).and_then(|known| usize::try_from(known).ok());
-        self.hasher.update(known.and_then(|known| bytes.get(known..)).unwrap_or_default());
+        if let Some(overlap) = self.sent().checked_sub(*offset)
+            && let Ok(overlap) = usize::try_from(overlap)
+            && let Some(new_bytes) = bytes.get(overlap..)
+        {
+            self.hasher.update(new_bytes);
+        }
         *offset += bytes.len() as u64;
     }
 
-    /// Whether what was sent is the song. If not, the next upload begins anew.
+    /// Whether the bytes that were sent are the song. If not, the next upload starts from the
+    /// beginning.
     pub fn check(mut self) -> bool {
-        let is_it = self.hasher.finalize() == self.upload.1.0;
-        if !is_it {
+        let is_match = self.hasher.finalize() == self.upload.track.0;
+        if !is_match {
             self.hasher.reset();
         }
-        is_it
+        is_match
     }
 }
 
@@ -86,11 +96,14 @@ mod tests {
 
     #[test]
     fn only_all_bytes_from_one_person_are_proof() {
-        let (proofs, track) = (Proofs::default(), TrackId(blake3::hash(b"a song").into()));
-        let [ann, eve] = [1, 2].map(|id| (PersonId([id; 16]), track));
+        let proofs = Proofs::default();
+        let track = TrackId(blake3::hash(b"a song").into());
+        let [ann, eve] = [1, 2].map(|id| Upload { person: PersonId([id; 16]), track });
+
         proofs.resume(ann).add(&mut 0, b"a so");
         proofs.resume(eve).add(&mut 4, b"ng");
         assert_eq!((proofs.sent(ann), proofs.sent(eve)), (4, 0));
+
         proofs.resume(ann).add(&mut 2, b"song");
         proofs.resume(eve).add(&mut 0, b"a sing");
         assert_eq!([ann, eve].map(|upload| proofs.resume(upload).check()), [true, false]);

@@ -1,5 +1,5 @@
-//! For operators: whether a new node votes, and why not. The leader gives it the vote when it asks
-//! and lacks nothing ([`jam_engine::raft::members`]), so an operator can't bring that forward.
+//! Shows an operator whether a new node votes, and if not, why. The leader gives it the vote when
+//! it asks and lacks nothing ([`jam_engine::raft::members`]), so an operator can't speed that up.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,60 +20,72 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const VOTE_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl ClusterService {
+    /// Waits briefly for a node to get its vote, and returns the voters. The error says what it
+    /// still lacks.
     pub(super) async fn promote_here(
         &self,
         request: PromoteRequest,
     ) -> Result<PromoteReply, ApiError> {
-        let place = request.node;
+        let node_id = request.node;
         self.group.read_barrier(READ_TIMEOUT).await?;
+
         let status = self.group.status();
-        let id = self.group.read(|shard| shard.replacement(place)).unwrap_or(place);
-        if jam_proto::place::is_edge(id) {
+        let raft_id = self.group.read(|shard| shard.replacement(node_id)).unwrap_or(node_id);
+        if jam_proto::place::is_edge(raft_id) {
             return Err(ApiError::Invalid(format!(
-                "node {place} is an edge, and never votes; remove it, and join it again with an empty data folder and without --edge"
+                "node {node_id} is an edge, and never votes; remove it, and join it again with an empty data folder and without --edge"
             )));
         }
-        let Some(member) = status.members.iter().find(|member| member.id == id) else {
-            if id == place || id == VACANT {
-                return Err(no_such_node(place));
+        let Some(member) = status.members.iter().find(|member| member.id == raft_id) else {
+            if raft_id == node_id || raft_id == VACANT {
+                return Err(no_such_node(node_id));
             }
             return Err(ApiError::NodeNotReady(format!(
-                "node {place} has not joined yet; start jamd --id {place} with an empty data folder"
+                "node {node_id} has not joined yet; start jamd --id {node_id} with an empty data folder"
             )));
         };
+
         if !member.voter {
             let report = self.rebalancer().report_of(member, 0).await;
-            judge_learner(place, report.as_ref(), status.applied)?;
+            check_learner(node_id, report.as_ref(), status.applied)?;
         }
-        let votes = |now: &GroupStatus| now.members.iter().any(|it| it.id == id && it.voter);
+
+        let has_vote = |status: &GroupStatus| {
+            status.members.iter().any(|member| member.id == raft_id && member.voter)
+        };
         let mut statuses = self.group.status_changes();
         let limit = self.group.distance().extend_timeout(VOTE_TIMEOUT);
-        let Ok(Ok(now)) = timeout(limit, statuses.wait_for(votes)).await else {
+        let Ok(Ok(promoted)) = timeout(limit, statuses.wait_for(has_vote)).await else {
             return Err(ApiError::Unavailable(format!(
-                "node {place} lacks nothing, and is about to vote; if it joined by a token, it waits until that leaves an odd number of voters"
+                "node {node_id} lacks nothing, and is about to vote; if it joined by a token, it waits until that leaves an odd number of voters"
             )));
         };
-        let voters = now.members.iter().filter(|member| member.voter).map(|member| member.place);
+
+        let voters =
+            promoted.members.iter().filter(|member| member.voter).map(|member| member.place);
         Ok(PromoteReply { voters: Vec::from_iter(BTreeSet::from_iter(voters)) })
     }
 }
 
-/// Whether the learner at a place lacks nothing, by its report.
-fn judge_learner(
-    place: u64,
+/// Checks by a learner's report that it lacks nothing. `applied` is the leader's applied index.
+fn check_learner(
+    node_id: u64,
     report: Option<&ReadinessReply>,
     applied: u64,
 ) -> Result<(), ApiError> {
     let Some(report) = report else {
-        return Err(ApiError::NodeSilent(format!("node {place} does not answer; start it")));
+        return Err(ApiError::NodeSilent(format!("node {node_id} does not answer; start it")));
     };
+
     let behind = applied.saturating_sub(report.applied);
-    let lacks = match report.songs_missing {
-        _ if behind > LAG_ENTRIES_MAX => format!("{behind} log entries"),
-        0 => return Ok(()),
-        files => format!("{files} files of songs"),
+    let lacks = if behind > LAG_ENTRIES_MAX {
+        format!("{behind} log entries")
+    } else if report.songs_missing > 0 {
+        format!("{} files of songs", report.songs_missing)
+    } else {
+        return Ok(());
     };
     Err(ApiError::NodeNotReady(format!(
-        "node {place} can't vote yet: it lacks {lacks}. It fetches them, and then becomes a voter automatically"
+        "node {node_id} can't vote yet: it lacks {lacks}. It fetches them, and then becomes a voter automatically"
     )))
 }

@@ -1,7 +1,10 @@
-//! Current reads: what was acknowledged anywhere before one began is in its answer.
+//! Reads of a room's status and of the room list. A current read is linearizable: its answer
+//! includes everything that was acknowledged anywhere before it began. A stale read uses only this
+//! node's state.
 //!
-//! Of a room's status the leader tells the others only what it alone knows, and how far they must
-//! have come: the room is here as well, and may have ten thousand entries.
+//! For a room's status, the leader sends other nodes only what it alone knows, and the log index
+//! that they must have applied. They have the room themselves, and it may have ten thousand
+//! entries.
 
 use std::time::Duration;
 
@@ -30,45 +33,52 @@ use tokio::time::{Instant, timeout, timeout_at};
 use tonic::transport::Channel;
 use tonic::{Code, Response, Status};
 
+use super::NO_LEADER;
 use super::large::{self, ROOM_FIELD};
 use super::rooms::RoomsService;
 
-/// A current read that takes longer than this has no use any more.
+/// A current read that takes longer than this is of no use any more.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
-/// What a list of the most rooms takes, encoded.
+/// The encoded size of the longest room list.
 const LIST_BYTES: usize = 3 << 20;
 
-/// What is asked of the leader, or of all rooms, once for all who ask at one time. By the leader's
-/// address; none: this node leads.
+/// The queries that ask the leader or scan all rooms. Concurrent callers share each of them.
 #[derive(Debug, Default)]
-pub struct Questions {
+pub struct SharedQueries {
+    /// Keyed by the leader's address and the room.
     statuses: SingleFlight<(String, RoomCode), Result<StatusAnswer, ApiError>>,
+    /// The list for callers without a login. It is keyed by the leader's address, which is `None`
+    /// if this node leads.
     lists: SingleFlight<Option<String>, Result<Bytes, ApiError>>,
+    /// The list for each person with a login.
     own_lists: SingleFlight<PersonId, Result<Bytes, ApiError>>,
-    /// Of what this node has.
+    /// The lists from this node's own state.
     stale_lists: SingleFlight<Option<PersonId>, Result<Bytes, ApiError>>,
 }
 
-/// A room's status.
+/// A room's status, as a node has reported it.
 #[derive(Clone, Debug)]
 pub enum StatusAnswer {
-    /// But for the room, which this node has once it has come so far.
-    But(RoomStatusReply),
-    /// All of it, from a leader of a release that tells no less.
+    /// The status without the room, which this node has once it has applied the given index.
+    WithoutRoom(RoomStatusReply),
+    /// The status with the room, from a leader whose release sends nothing less.
     Whole(StatusReply),
 }
 
 impl RoomsService {
+    /// Gets a room's status from the leader, which may be this node.
     pub(super) async fn current_status(&self, room: &RoomCode) -> Result<StatusAnswer, ApiError> {
         let deadline = Instant::now() + READ_TIMEOUT;
         let attempt = |leader| async {
             match leader {
-                Leader::Here => self.status_here(room).await.map(StatusAnswer::But),
-                Leader::There(way) => {
-                    let (asks, room) = (self.clone(), room.clone());
-                    let about = (way.address.clone(), room.clone());
-                    let ask = move || async move { asks.status_there(&room, way.channel).await };
-                    self.questions.statuses.ask(about, Handle::current(), ask).await
+                Leader::Here => self.status_here(room).await.map(StatusAnswer::WithoutRoom),
+                Leader::There(endpoint) => {
+                    let service = self.clone();
+                    let room = room.clone();
+                    let key = (endpoint.address.clone(), room.clone());
+                    let ask =
+                        move || async move { service.status_there(&room, endpoint.channel).await };
+                    self.queries.statuses.ask(key, Handle::current(), ask).await
                 }
             }
         };
@@ -80,12 +90,15 @@ impl RoomsService {
         room: &RoomCode,
         leader: Channel,
     ) -> Result<StatusAnswer, ApiError> {
-        let (cluster_id, room) = (self.cluster_id.clone().into(), room.as_str().to_owned());
+        let cluster_id = self.cluster_id.clone().into();
+        let room = room.as_str().to_owned();
         let request = RoomStatusRequest { cluster_id, room: room.clone() };
         let request = self.forwarder.links().request(request);
+
         let mut client = ForwardClient::new(leader.clone());
         match timeout(READ_TIMEOUT, client.status(request)).await {
-            Ok(Ok(reply)) => Ok(StatusAnswer::But(reply.into_inner())),
+            Ok(Ok(reply)) => Ok(StatusAnswer::WithoutRoom(reply.into_inner())),
+            // A leader of an older release has only the call for clients.
             Ok(Err(status)) if status.code() == Code::Unimplemented => {
                 let request = self.forwarder.links().request(StatusRequest { room });
                 let mut client =
@@ -97,16 +110,16 @@ impl RoomsService {
         }
     }
 
-    /// What this node knows of a room as the leader, but for the room.
+    /// Returns the current status of a room without the room itself, as the leader.
     pub(crate) async fn status_here(&self, code: &RoomCode) -> Result<RoomStatusReply, ApiError> {
         let (listeners, unlisted) = self.all_listeners(code).await;
         self.barrier().await?;
+
         let (applied, expires_in_secs) = self.look_up(code)?;
-        let Now { leader, term, epoch, shared } = self.time_here()?;
-        let shared_time = shared.0;
+        let LeaderTime { leader, term, epoch, shared } = self.time_here()?;
         let status = StatusReply {
             room: None,
-            shared_time,
+            shared_time: shared.0,
             leader,
             term,
             epoch,
@@ -118,19 +131,24 @@ impl RoomsService {
         Ok(RoomStatusReply { status: Some(status), applied })
     }
 
-    /// What this node has of a room, but for the room. Asks nobody.
+    /// Like [`Self::local_status`], in the form that [`Self::status_message`] takes.
     pub(super) fn stale_status_here(&self, code: &RoomCode) -> Result<StatusAnswer, ApiError> {
-        self.local_status(code).map(StatusAnswer::But)
+        self.local_status(code).map(StatusAnswer::WithoutRoom)
     }
 
+    /// Returns the status of a room without the room itself, from this node's own state.
     pub(super) fn local_status(&self, code: &RoomCode) -> Result<RoomStatusReply, ApiError> {
+        // No version of the list is known yet, so its term and version are 0.
         let page = self.presence.room_listeners(code, LISTED_MAX, 0, 0);
         let (applied, expires_in_secs) = self.look_up(code)?;
-        let (status, stale_ms) = (self.group.status(), self.group.contact().stale_ms());
+
+        let status = self.group.status();
+        let stale_ms = self.group.contact().stale_ms();
+        let live_leader = if stale_ms.is_none() { status.leader } else { None };
         let status = StatusReply {
             room: None,
             shared_time: self.clock.now().0,
-            leader: status.leader.filter(|_| stale_ms.is_none()).unwrap_or(0),
+            leader: live_leader.unwrap_or(NO_LEADER),
             term: status.term,
             epoch: self.clock.epoch(),
             unlisted: page.total.saturating_sub(page.listeners.len() as u32),
@@ -141,7 +159,8 @@ impl RoomsService {
         Ok(RoomStatusReply { status: Some(status), applied })
     }
 
-    /// The log index at which this node has a room, and the warning of its expiry.
+    /// Checks that a room exists. Returns the applied log index, and the seconds until the room
+    /// expires if that needs a warning.
     fn look_up(&self, code: &RoomCode) -> Result<(u64, Option<u64>), ApiError> {
         let now = self.clock.now();
         self.group.read_at(|applied, shard| match shard.room(code) {
@@ -151,43 +170,50 @@ impl RoomsService {
         })
     }
 
-    /// The answer to whoever asked for a room's status.
-    pub(super) async fn tell(
+    /// Encodes the reply to a status request. If `answer` lacks the room, it is added from this
+    /// node's state, as the caller may see it.
+    pub(super) async fn status_message(
         &self,
         who: &Requester,
-        line: &Line,
+        budget: &Line,
         code: &RoomCode,
-        known: StatusAnswer,
+        answer: StatusAnswer,
     ) -> Result<Message, ApiError> {
-        let failed = |error: std::io::Error| ApiError::Internal(error.to_string());
-        let but = match known {
+        let partial = match answer {
             StatusAnswer::Whole(reply) => {
-                let source = line.source(reply.encoded_len()).await;
+                let source = budget.source(reply.encoded_len()).await;
                 return Ok(Message::encoded(reply.encode_to_vec().into(), source));
             }
-            StatusAnswer::But(but) => but,
+            StatusAnswer::WithoutRoom(partial) => partial,
         };
+
         let mut applied = self.hub.applied_changes();
-        // An error means that the node is ending.
-        let _ = applied.wait_for(|applied| *applied >= but.applied).await;
-        let rest = but.status.unwrap_or_default().encode_to_vec();
+        // An error only means that the node is shutting down.
+        let _ = applied.wait_for(|applied| *applied >= partial.applied).await;
+
+        let rest = partial.status.unwrap_or_default().encode_to_vec();
         let find = || {
             self.group
                 .read(|shard| shard.guest_access().room_seen_by(shard.core(), who.person(), code))
         };
-        let made = self.encoder.with_room(line, find, ROOM_FIELD, rest).await.map_err(failed)?;
-        // When the request came, this node may not have known the room, or who is in it.
+        let encoded = self.encoder.with_room(budget, find, ROOM_FIELD, rest).await;
+        let encoded = encoded.map_err(|error| ApiError::Internal(error.to_string()))?;
+
+        // Access is checked again. When the request came, this node may not have known the room, or
+        // who is in it.
         who.expect_enter(code).await?;
-        made.map(|(_, message)| message).ok_or_else(|| ApiError::RoomUnknown(code.clone()))
+        encoded.map(|(_, message)| message).ok_or_else(|| ApiError::RoomUnknown(code.clone()))
     }
 
-    pub(super) async fn list(&self, line: &Line) -> Result<Message, ApiError> {
+    /// The current room list for a caller without a login, from the leader.
+    pub(super) async fn list(&self, budget: &Line) -> Result<Message, ApiError> {
         let deadline = Instant::now() + READ_TIMEOUT;
-        let source = line.source(LIST_BYTES).await;
+        let source = budget.source(LIST_BYTES).await;
+
         let attempt = |leader| async {
             let list = match leader {
                 Leader::Here => self.list_here(),
-                Leader::There(way) => self.list_there(way),
+                Leader::There(endpoint) => self.list_there(endpoint),
             };
             timeout_at(deadline, list).await.unwrap_or(Err(ApiError::Unknown))
         };
@@ -195,59 +221,70 @@ impl RoomsService {
         Ok(Message::encoded(list, source))
     }
 
-    /// The list for a node that passes it on.
-    pub(super) async fn list_for_node(&self, line: &Line) -> Result<Message, ApiError> {
-        let source = line.source(LIST_BYTES).await;
-        Ok(Message::encoded(self.list_here().await?, source))
-    }
-
-    fn list_there(&self, way: LeaderEndpoint) -> BoxFuture<'static, Result<Bytes, ApiError>> {
-        let asks = self.clone();
-        let ask = move || async move {
-            let request = asks.forwarder.links().request(ListRoomsRequest {});
-            let mut client =
-                RoomsClient::new(way.channel).max_decoding_message_size(super::MESSAGE_BYTES_MAX);
-            let reply = read(client.list_rooms(request)).await?;
-            asks.encode(move || reply.encode_to_vec()).await
-        };
-        self.questions.lists.ask(Some(way.address), Handle::current(), ask).boxed()
-    }
-
-    fn list_here(&self) -> BoxFuture<'static, Result<Bytes, ApiError>> {
-        let asks = self.clone();
-        let ask = move || async move {
-            asks.barrier().await?;
-            asks.encode_list(None, asks.time_here()?.shared, None).await
-        };
-        self.questions.lists.ask(None, Handle::current(), ask).boxed()
-    }
-
-    /// The rooms that this node has for a person. Asks nobody.
-    pub(super) async fn stale_list(
-        &self,
-        line: &Line,
-        person: Option<PersonId>,
-    ) -> Result<Message, ApiError> {
-        let source = line.source(LIST_BYTES).await;
-        let asks = self.clone();
-        let ask = move || async move {
-            asks.encode_list(person, asks.clock.now(), asks.group.contact().stale_ms()).await
-        };
-        let list = self.questions.stale_lists.ask(person, Handle::current(), ask).await?;
+    /// The current room list for a node that has forwarded the request to this one.
+    pub(super) async fn list_for_node(&self, budget: &Line) -> Result<Message, ApiError> {
+        let source = budget.source(LIST_BYTES).await;
+        let list = self.list_here().await?;
         Ok(Message::encoded(list, source))
     }
 
-    /// The current list of somebody who has logged in. Each has another one, so the leader is asked
-    /// only for the listeners.
-    pub(super) async fn list_of(&self, line: &Line, person: PersonId) -> Result<Message, ApiError> {
+    fn list_there(&self, endpoint: LeaderEndpoint) -> BoxFuture<'static, Result<Bytes, ApiError>> {
+        let service = self.clone();
+        let ask = move || async move {
+            let request = service.forwarder.links().request(ListRoomsRequest {});
+            let mut client = RoomsClient::new(endpoint.channel)
+                .max_decoding_message_size(super::MESSAGE_BYTES_MAX);
+            let reply = read(client.list_rooms(request)).await?;
+            service.encode(move || reply.encode_to_vec()).await
+        };
+        self.queries.lists.ask(Some(endpoint.address), Handle::current(), ask).boxed()
+    }
+
+    fn list_here(&self) -> BoxFuture<'static, Result<Bytes, ApiError>> {
+        let service = self.clone();
+        let ask = move || async move {
+            service.barrier().await?;
+            let now = service.time_here()?.shared;
+            service.encode_list(None, now, None).await
+        };
+        self.queries.lists.ask(None, Handle::current(), ask).boxed()
+    }
+
+    /// The rooms of a person, from this node's own state.
+    pub(super) async fn stale_list(
+        &self,
+        budget: &Line,
+        person: Option<PersonId>,
+    ) -> Result<Message, ApiError> {
+        let source = budget.source(LIST_BYTES).await;
+
+        let service = self.clone();
+        let ask = move || async move {
+            service
+                .encode_list(person, service.clock.now(), service.group.contact().stale_ms())
+                .await
+        };
+        let list = self.queries.stale_lists.ask(person, Handle::current(), ask).await?;
+        Ok(Message::encoded(list, source))
+    }
+
+    /// The current room list of somebody who has logged in. Each person has their own list, so it
+    /// is made here, and the leader is asked only for the numbers of listeners.
+    pub(super) async fn list_of(
+        &self,
+        budget: &Line,
+        person: PersonId,
+    ) -> Result<Message, ApiError> {
         self.forwarder.catch_up(READ_TIMEOUT).await?;
         if self.clock.leads_in().is_some() {
-            return in_time(self.stale_list(line, Some(person))).await?;
+            // The leader has those numbers itself.
+            return in_time(self.stale_list(budget, Some(person))).await?;
         }
-        let source = in_time(line.source(LIST_BYTES)).await?;
-        let asks = self.clone();
-        let ask = move || async move { asks.counted_list(person).await };
-        let list = in_time(self.questions.own_lists.ask(person, Handle::current(), ask)).await??;
+
+        let source = in_time(budget.source(LIST_BYTES)).await?;
+        let service = self.clone();
+        let ask = move || async move { service.counted_list(person).await };
+        let list = in_time(self.queries.own_lists.ask(person, Handle::current(), ask)).await??;
         Ok(Message::encoded(list, source))
     }
 
@@ -256,6 +293,7 @@ impl RoomsService {
         let list = self.encode_list(Some(person), self.clock.now(), None).await?;
         let mut list =
             ListRoomsReply::decode(list).map_err(|error| ApiError::Internal(error.to_string()))?;
+
         let rooms = list.rooms.iter().map(|room| room.code.clone()).collect();
         let request = PagesRequest { rooms, counts_only: true, ..PagesRequest::default() };
         let (counts, _) = self.exchange_presence(request).await?;
@@ -271,8 +309,9 @@ impl RoomsService {
         now: SharedTime,
         stale_ms: Option<u64>,
     ) -> Result<Bytes, ApiError> {
-        let (state, presence, expiry) =
-            (self.group.read(Shard::clone), self.presence.clone(), self.expiry);
+        let state = self.group.read(Shard::clone);
+        let presence = self.presence.clone();
+        let expiry = self.expiry;
         self.encode(move || {
             large::list(&state, person, expiry, now, &presence, stale_ms).encode_to_vec()
         })
@@ -287,18 +326,20 @@ impl RoomsService {
         encoded.map(Bytes::from).map_err(|error| ApiError::Internal(error.to_string()))
     }
 
-    /// Shared time now, of this leader. One whose `ClockEpoch` is not committed yet has no time of
-    /// any epoch to tell: whoever asks tries again in a moment.
-    fn time_here(&self) -> Result<Now, ApiError> {
+    /// Returns the current shared time, as the leader. After an error, the caller tries again in a
+    /// moment.
+    fn time_here(&self) -> Result<LeaderTime, ApiError> {
         let status = self.group.status();
-        // Until its epoch is committed, a new leader has no time that anybody else knows.
-        let led = self.clock.leads_at(status.term);
+        // Until its `ClockEpoch` is committed, a new leader has no time that anybody else knows.
+        let (epoch, shared) = self.clock.leads_at(status.term).ok_or(ApiError::NotLeader)?;
         // Until rooms have resumed from an outage, they would show songs that nobody has heard.
-        let led = led.filter(|_| self.group.read(Shard::outage).is_none());
-        let (epoch, shared) = led.ok_or(ApiError::NotLeader)?;
-        Ok(Now { leader: status.id, term: status.term, epoch, shared })
+        if self.group.read(Shard::outage).is_some() {
+            return Err(ApiError::NotLeader);
+        }
+        Ok(LeaderTime { leader: status.id, term: status.term, epoch, shared })
     }
 
+    /// Waits until this leader may answer a current read.
     async fn barrier(&self) -> Result<(), ApiError> {
         #[cfg(feature = "planted")]
         if jam_proto::planted::Bug::StaleRead.is_planted() {
@@ -308,15 +349,15 @@ impl RoomsService {
     }
 }
 
-/// Shared time, and whose it is.
-struct Now {
+/// A reading of shared time, with the leader, term and epoch that it belongs to.
+struct LeaderTime {
     leader: u64,
     term: u64,
     epoch: u64,
     shared: SharedTime,
 }
 
-/// A read at another node.
+/// Waits for the reply to a read at another node.
 async fn read<T>(call: impl Future<Output = Result<Response<T>, Status>>) -> Result<T, ApiError> {
     match timeout(READ_TIMEOUT, call).await {
         Ok(Ok(reply)) => Ok(reply.into_inner()),
@@ -325,10 +366,10 @@ async fn read<T>(call: impl Future<Output = Result<Response<T>, Status>>) -> Res
     }
 }
 
-/// An answer that is not made in time is refused: its connection, or this node, has too many to
-/// make.
-pub(super) async fn in_time<T>(made: impl Future<Output = T>) -> Result<T, ApiError> {
-    timeout(READ_TIMEOUT, made).await.map_err(|_| {
+/// Limits the time for preparing a response. It runs out if the connection, or this node, has too
+/// many responses to prepare.
+pub(super) async fn in_time<T>(work: impl Future<Output = T>) -> Result<T, ApiError> {
+    timeout(READ_TIMEOUT, work).await.map_err(|_| {
         let busy = "this node is busy with too many large responses; try again, or another node";
         ApiError::Unavailable(busy.to_owned())
     })

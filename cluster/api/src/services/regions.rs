@@ -15,39 +15,51 @@ use tonic::{Request, Response, Status};
 
 use super::sources::SourcesService;
 
-/// Songs that one request limits. Their ids fit into one operation.
+/// The limit on the songs that one request restricts, so that their ids fit into one operation.
 const ITEMS_MAX: usize = 10_000;
 const LISTED_MAX: usize = 2000;
 
 #[tonic::async_trait]
 impl regions_server::Regions for SourcesService {
     async fn set(&self, request: Request<RegionRule>) -> Result<Response<RegionRules>, Status> {
-        let (who, changes) = (Requester::of(request.extensions()), &self.changes);
-        let (rule, state) = (request.into_inner(), changes.current().await?);
-        // Before any name is looked up, so that a refusal tells nothing about sources or accounts.
+        let who = Requester::of(request.extensions());
+        let rule = request.into_inner();
+        let changes = &self.changes;
+        let state = changes.current().await?;
+        // This is checked before any name is looked up, so that a refusal reveals nothing about
+        // sources or accounts.
         if !who.operates(&state) {
             return Err(ApiError::from(Denial::NeedsOperator).into());
         }
+
+        // A request without a type only lists the rules.
         if !rule.r#type.is_empty() {
-            let (caller, set) = (changes.caller(&who, "", "")?, change(&state, &rule)?);
+            let caller = changes.caller(&who, "", "")?;
+            let set = change(&state, &rule)?;
             let record = changes.people.record(who.actor(), "set regions");
             let committed = changes.commit(operation(Some(caller), Kind::SetRegions(set))).await;
+
             let code = committed.as_ref().err().map(ApiError::code);
-            changes.people.audit.write(&record, code.as_ref().map_or("ok", |it| it.as_str())).await;
+            let outcome = code.as_ref().map_or("ok", |code| code.as_str());
+            changes.people.audit.write(&record, outcome).await;
             committed?;
         }
+
         let state = changes.group.read(Shard::clone);
-        Ok(Response::new(changes.compute(move || rules(&state)).await?))
+        let listed = changes.compute(move || rules(&state)).await?;
+        Ok(Response::new(listed))
     }
 }
 
+/// Turns a rule into its operation, by resolving the name of its target.
 fn change(state: &Shard, rule: &RegionRule) -> Result<SetRegions, ApiError> {
     let invalid = |message: &str| ApiError::Invalid(message.to_owned());
     let mut set = SetRegions { regions: rule.regions.join(","), ..SetRegions::default() };
     match rule.r#type.as_str() {
         "source" => {
             let unknown = || invalid("there is no such source; `jam library status` lists them");
-            set.source = state.library().source_named(&rule.id).ok_or_else(unknown)?.0.0;
+            let (id, _) = state.library().source_named(&rule.id).ok_or_else(unknown)?;
+            set.source = id.0;
         }
         "account" => {
             let account = state.people().named(&names::fold(&rule.id));
@@ -60,6 +72,7 @@ fn change(state: &Shard, rule: &RegionRule) -> Result<SetRegions, ApiError> {
     Ok(set)
 }
 
+/// The items that the id of a song, an album or an artist stands for.
 fn items(state: &Shard, id: &str) -> Result<Vec<u32>, ApiError> {
     let items: Vec<_> = match parse_id(id)? {
         Selection::Song(song) => state.library().item(song).iter().map(|item| item.id.0).collect(),
@@ -70,6 +83,7 @@ fn items(state: &Shard, id: &str) -> Result<Vec<u32>, ApiError> {
             ));
         }
     };
+
     match items.len() {
         0 => Err(Rejection::item_unknown(&id).into()),
         1..=ITEMS_MAX => Ok(items),
@@ -79,20 +93,25 @@ fn items(state: &Shard, id: &str) -> Result<Vec<u32>, ApiError> {
     }
 }
 
+/// Lists the first [`LISTED_MAX`] rules, and counts all of them.
 fn rules(state: &Shard) -> RegionRules {
-    let (library, mut all) = (state.library(), RegionRules::default());
+    let library = state.library();
+    let mut all = RegionRules::default();
     let mut add = |kind: &str, id: &str, title: &str, regions: &Regions| {
-        all.total += u32::from(!regions.is_empty());
-        if !regions.is_empty() && all.rules.len() < LISTED_MAX {
-            let [r#type, id, title] = [kind, id, title].map(str::to_owned);
+        if regions.is_empty() {
+            return;
+        }
+        all.total += 1;
+        if all.rules.len() < LISTED_MAX {
             all.rules.push(RegionRule {
-                r#type,
-                id,
-                title,
+                r#type: kind.to_owned(),
+                id: id.to_owned(),
+                title: title.to_owned(),
                 regions: regions.names().map(str::to_owned).collect(),
             });
         }
     };
+
     for (_, source) in library.sources() {
         add("source", &source.name, &source.name, &source.regions);
     }

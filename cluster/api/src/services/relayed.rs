@@ -1,5 +1,5 @@
-//! The leader hears of the listeners of other nodes, so that they count as its own do, and tells
-//! those nodes who else listens.
+//! The exchange of presence with the leader. Other nodes report their listeners, which the leader
+//! counts like its own, and learn in return who else listens.
 
 use std::time::Duration;
 
@@ -26,20 +26,24 @@ impl RoomsService {
         let request = PagesRequest { cluster_id: self.cluster_id.clone().into(), ..request };
         let deadline = Instant::now() + CALL_TIMEOUT;
         let attempt = |leader| async {
-            let Leader::There(way) = leader else {
+            let Leader::There(endpoint) = leader else {
                 return Ok((self.apply_relayed_reports(request.clone())?, Duration::ZERO));
             };
+
             let mut client =
-                ForwardClient::new(way.channel).max_decoding_message_size(MESSAGE_BYTES_MAX);
-            let (began, call) = (Instant::now(), self.forwarder.links().request(request.clone()));
+                ForwardClient::new(endpoint.channel).max_decoding_message_size(MESSAGE_BYTES_MAX);
+            let began = Instant::now();
+            let call = self.forwarder.links().request(request.clone());
             let reply =
                 timeout_at(deadline, client.pages(call)).await.map_err(|_| ApiError::Unknown)?;
-            Ok((reply.map_err(|status| classify(&status))?.into_inner(), began.elapsed()))
+            let reply = reply.map_err(|status| classify(&status))?.into_inner();
+            Ok((reply, began.elapsed()))
         };
         self.forwarder.at_leader(RequestKind::Read, deadline, attempt).await
     }
 
-    /// Takes a node's reports or summaries, and says who listens to its rooms.
+    /// Applies a node's reports or summaries as the leader, and returns the listeners of the rooms
+    /// that it asks for.
     pub(crate) fn apply_relayed_reports(
         &self,
         request: PagesRequest,
@@ -50,16 +54,18 @@ impl RoomsService {
             Some(report) => !self.presence.report_edge(report, Instant::now())?,
             None => false,
         };
+
         let names = if request.counts_only { 0 } else { NAMES_MAX };
         let mut rooms = Vec::with_capacity(request.rooms.len());
-        for (nth, room) in request.rooms.iter().enumerate() {
-            let known = request.versions.get(nth).copied().unwrap_or(0);
-            rooms.push(self.presence.room_listeners(&RoomCode::parse(room)?, names, term, known));
+        for (index, room) in request.rooms.iter().enumerate() {
+            let known_version = request.versions.get(index).copied().unwrap_or(0);
+            let code = RoomCode::parse(room)?;
+            rooms.push(self.presence.room_listeners(&code, names, term, known_version));
         }
         Ok(PagesReply { rooms, start_over })
     }
 
-    /// Counts pages and guests at this node.
+    /// Records the web pages and the guests of a request in this node's presence.
     pub fn record_pages(&self, request: &PagesRequest) -> Result<(), ApiError> {
         let now = Instant::now();
         for PageReport { page, report, origin, person, has_sound, rtt_ns } in &request.pages {
@@ -73,10 +79,13 @@ impl RoomsService {
             let room = RoomCode::parse(&report.room)?;
             self.presence.report(StreamId::relayed(*page), &room, report, measured, now);
         }
+
         for guest in &request.guests {
             self.presence.report_guest(PersonId::from_wire(guest)?, now);
         }
-        request.gone.iter().for_each(|page| self.presence.end(StreamId::relayed(*page), now));
+        for page in &request.gone {
+            self.presence.end(StreamId::relayed(*page), now);
+        }
         Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! What a node says of itself to operators: in `jam cluster status`, and in its metrics.
+//! A node's report about itself, which operators see in `jam cluster status` and in the metrics.
 
 mod figures;
 mod process;
@@ -25,43 +25,46 @@ use tokio::time::timeout;
 
 use crate::config::certificates::Certificates;
 
-/// A report leaves out a disk that takes longer. The rest is needed most when the disk hangs.
+/// A report leaves out a disk that takes longer than this, because the rest of it is needed most
+/// when the disk hangs.
 const DISK_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Keeps the report of a node without any songs small.
 const TRACKS_NAMED_MAX: usize = 100;
 
-/// The parts of a node that a report looks at.
+/// Makes the report of a node from its parts.
 pub struct Reporter {
     /// The machine.
     pub world: World,
     /// The data folder.
     pub data: PathBuf,
-    /// The group.
+    /// The Raft group.
     pub group: Group,
-    /// Shared time.
+    /// The node's view of shared time.
     pub clock: Arc<NodeClock>,
     /// The songs on this node.
     pub blobs: Arc<Blobs>,
-    /// Its certificates.
+    /// The node's certificates.
     pub certificates: Arc<Certificates>,
     /// Knows when the node started.
     pub metrics: Arc<Metrics>,
-    /// Held during a look at the disk, so that a disk that hangs holds only one thread.
-    pub looking: Arc<Mutex<()>>,
+    /// Held while the disk is checked, so that a disk that hangs blocks only one thread.
+    pub disk_check: Arc<Mutex<()>>,
     /// Whether the node runs in legacy mode.
     pub is_legacy: bool,
 }
 
 impl Reporter {
-    /// The state of this node now. It asks no other node.
+    /// Returns the current state of this node. It asks no other node.
     pub async fn report(&self) -> NodeReport {
         let disk = self.disk().await;
         let (applied, shard) = self.group.read_at(|index, shard| (index, shard.clone()));
-        let (epoch, songs_lost) = (shard.epoch().epoch, shard.lost().count());
+        let epoch = shard.epoch().epoch;
+        let songs_lost = shard.lost().count();
         let (songs_missing, tracks_missing) = self.songs_missing(shard).await;
-        let (status, log) = (self.group.status(), self.group.log_extent());
-        let has_time = epoch > 0 && self.clock.epoch() == epoch;
+        let status = self.group.status();
+        let log = self.group.log_extent();
+
         NodeReport {
             id: status.id,
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -69,6 +72,7 @@ impl Reporter {
             level_allowed: self.group.level_allowed().0,
             uptime_secs: self.metrics.uptime().as_secs(),
             now_unix: self.world.clock.unix_secs(),
+            // The state of Raft.
             term: status.term,
             hears_leader: self.group.contact().is_live(),
             has_caught_up: self.group.has_caught_up(),
@@ -79,12 +83,13 @@ impl Reporter {
             log_entries: log.entries,
             snapshot_index: status.snapshot,
             snapshot_bytes: log.snapshot_bytes,
+            // The disk and the songs.
             disk,
             songs_missing,
             tracks_missing,
             songs_lost: songs_lost as u64,
-            clock_error_ns: Some(self.clock.error_bound_ns())
-                .filter(|bound| has_time && *bound < i64::MAX),
+            // Clocks, certificates and faults.
+            clock_error_ns: self.clock_error_ns(epoch),
             certificate_expires_secs: self.certificates.first_end_secs(),
             certificates_are_fresh: self.certificates.are_fresh(),
             round_trip_ns: None,
@@ -97,12 +102,21 @@ impl Reporter {
         }
     }
 
-    /// How many files a state needs that are not here, and the first songs among them. It looks at
-    /// each, since a node is removed on this word.
+    /// The error bound of shared time, if this node follows the clock of `epoch` and knows a bound.
+    fn clock_error_ns(&self, epoch: u64) -> Option<i64> {
+        let has_time = epoch > 0 && self.clock.epoch() == epoch;
+        let bound_ns = self.clock.error_bound_ns();
+        let is_known = has_time && bound_ns < i64::MAX;
+        is_known.then_some(bound_ns)
+    }
+
+    /// Returns how many of the files that a state needs are not on this node, and the first songs
+    /// among them. Each file is checked, because the removal of a node relies on this.
     async fn songs_missing(&self, shard: Shard) -> (u64, Vec<Vec<u8>>) {
         if self.group.is_edge() {
             return (0, Vec::new());
         }
+
         let blobs = self.blobs.clone();
         let count = move || {
             let missing =
@@ -111,31 +125,40 @@ impl Reporter {
             let tracks = missing.iter().filter(|hash| shard.track(&hash.track()).is_some());
             (missing.len() as u64, tracks.take(TRACKS_NAMED_MAX).map(|id| id.to_wire()).collect())
         };
-        // Only a process that is ending can't count.
+
+        // Counting fails only while the process is shutting down. Then everything counts as
+        // missing.
         self.world.blocking(count).await.unwrap_or((u64::MAX, Vec::new()))
     }
 
+    /// Returns the report on the disk, or `None` if the disk fails or is too slow.
     async fn disk(&self) -> Option<DiskReport> {
-        let look = async {
-            let turn = self.looking.clone().lock_owned().await;
-            let (disk, data) = (self.world.disk.clone(), self.data.clone());
+        let check = async {
+            let guard = self.disk_check.clone().lock_owned().await;
+            let disk = self.world.disk.clone();
+            let data = self.data.clone();
             let songs_bytes = self.blobs.stored_bytes();
-            let look = move || {
-                let _turn = turn;
-                look_at(disk.as_ref(), &data, songs_bytes)
+            let blocking_check = move || {
+                // The thread holds the lock, even after the timeout has dropped this future.
+                let _guard = guard;
+                check_disk(disk.as_ref(), &data, songs_bytes)
             };
-            self.world.try_blocking(look).await
+            self.world.try_blocking(blocking_check).await
         };
-        let looked = timeout(DISK_TIMEOUT, look).await.ok()?;
-        looked.inspect_err(|error| tracing::debug!(%error, "could not check the disk")).ok()
+
+        let checked = timeout(DISK_TIMEOUT, check).await.ok()?;
+        checked.inspect_err(|error| tracing::debug!(%error, "could not check the disk")).ok()
     }
 }
 
-/// Blocks.
-fn look_at(disk: &dyn Disk, data: &Path, songs_bytes: u64) -> io::Result<DiskReport> {
-    // The songs may be on another disk.
-    let free_bytes =
-        disk.free_bytes(data)?.min(disk.free_bytes(&data.join(SONGS)).unwrap_or(u64::MAX));
+/// Measures the data folder. Blocks.
+fn check_disk(disk: &dyn Disk, data: &Path, songs_bytes: u64) -> io::Result<DiskReport> {
+    // The songs may be on another disk. If their folder can't be measured, only the data folder
+    // counts.
+    let free_for_data = disk.free_bytes(data)?;
+    let free_for_songs = disk.free_bytes(&data.join(SONGS)).unwrap_or(u64::MAX);
+    let free_bytes = free_for_data.min(free_for_songs);
+
     Ok(DiskReport {
         free_bytes,
         is_full: free_bytes < FLOOR_BYTES,
@@ -146,10 +169,11 @@ fn look_at(disk: &dyn Disk, data: &Path, songs_bytes: u64) -> io::Result<DiskRep
     })
 }
 
+/// The total size of the files in a folder and its subfolders.
 fn bytes_below(disk: &dyn Disk, folder: &Path) -> io::Result<u64> {
-    let files = disk.list(folder)?.into_iter().map(|(name, meta)| match meta.is_folder {
-        true => bytes_below(disk, &folder.join(name)),
-        false => Ok(meta.len),
-    });
-    files.sum()
+    let mut bytes = 0;
+    for (name, meta) in disk.list(folder)? {
+        bytes += if meta.is_folder { bytes_below(disk, &folder.join(name))? } else { meta.len };
+    }
+    Ok(bytes)
 }

@@ -1,4 +1,4 @@
-//! Rooms: edits and current reads at the leader, watching on any node.
+//! The `Rooms` service. Edits and current reads go to the leader, and any node serves watchers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -42,60 +42,59 @@ use tokio::time::{Instant, timeout_at};
 use tonic::{Request, Response, Status};
 
 use super::large::AnswerEncoder;
-use super::reading::{Questions, StatusAnswer, in_time};
+use super::reading::{SharedQueries, StatusAnswer, in_time};
 use super::session::session_id;
 use super::watching::Watcher;
-use super::{deadline, named_person, origin};
+use super::{FIRST_REVISION, deadline, named_person, origin};
 use crate::server::RemoteAddress;
 
-/// Streams that one node serves, unless `--max-connections` is higher; each costs a task and a few
-/// messages.
+/// The limit on the watch streams of one node, unless `--max-connections` is higher. Each costs a
+/// task and a few messages.
 pub const WATCHERS_MAX: usize = 10_000;
-/// How long a node that is behind is given to hear of a room that the leader has.
+/// How long a lagging node waits for a room that the leader already has.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
-/// To look at so many entries of a queue, and to put them into another order, is as much work as an
-/// ordinary command.
-const ENTRIES_A_COMMAND: usize = 16;
+/// Scanning and reordering this many entries of a queue is as much work as one ordinary command.
+const ENTRIES_PER_COMMAND: usize = 16;
 
 /// The `Rooms` service.
 #[derive(Clone)]
 pub struct RoomsService {
-    /// Where answers go.
+    /// The send budgets of all connections.
     pub lines: Arc<Lines>,
-    /// Who prepares large ones.
+    /// Prepares large responses.
     pub encoder: AnswerEncoder,
-    /// What many ask at one time.
-    pub questions: Arc<Questions>,
-    /// The state that reads come from.
+    /// The queries that concurrent callers share.
+    pub queries: Arc<SharedQueries>,
+    /// The Raft group, whose state is read.
     pub group: Group,
-    /// The way to the leader.
+    /// Forwards requests to the leader.
     pub forwarder: Forwarder,
-    /// Where watchers read.
+    /// Provides the events for watchers.
     pub hub: Arc<WatchHub>,
-    /// Who listens.
+    /// The listeners that report to this node.
     pub presence: Arc<Presence>,
-    /// Pushes who listens.
+    /// Pushes the listeners of each room to clients.
     pub here: Arc<ListenerFeeds>,
-    /// Shared time.
+    /// The node's view of shared time.
     pub clock: Arc<NodeClock>,
-    /// How fast sessions send commands.
+    /// Limits how fast sessions send commands.
     pub rates: Arc<CommandRateLimiter>,
-    /// The most watchers, and the most pages, that this node serves.
+    /// The limit on the watchers, and that on the web pages, that this node serves.
     pub watchers_max: usize,
     /// When rooms expire.
     pub expiry: Expiry,
-    /// Whether a room is private that an account makes here.
+    /// Whether the rooms that accounts create at this node are private.
     pub makes_private_rooms: bool,
     /// This cluster's id.
     pub cluster_id: Vec<u8>,
-    /// Whether clients are taken.
+    /// Whether the node accepts clients.
     pub intake: watch::Receiver<Intake>,
 }
 
 #[tonic::async_trait]
 impl Rooms for RoomsService {
-    /// What is really sent is attached ([`jam_engine::net::responses`]), as for the other large
-    /// answers.
+    /// The real messages are attached to this empty stream ([`jam_engine::net::responses`]), as for
+    /// the other large responses.
     type WatchStream = Empty<Result<WatchMessage, Status>>;
 
     async fn open_session(
@@ -106,6 +105,7 @@ impl Rooms for RoomsService {
         let origin = origin::of_request(&request, &self.cluster_id, level);
         let who = Requester::of(request.extensions());
         who.take_turn()?;
+
         let request = request.into_inner();
         let session = session_id(&request.session)?.to_wire();
         let (user, person) = match who.person() {
@@ -113,6 +113,7 @@ impl Rooms for RoomsService {
             None => (request.user, Vec::new()),
         };
         session_user(&person, &user).map_err(ApiError::from)?;
+
         let op = Op::OpenSession(OpenSession { session, user, origin, person });
         match self.forwarder.propose(op, deadline(request.deadline_ms)).await? {
             Outcome::SessionOpened { existed } => Ok(Response::new(OpenSessionReply { existed })),
@@ -134,61 +135,67 @@ impl Rooms for RoomsService {
         &self,
         request: Request<ListRoomsRequest>,
     ) -> Result<Response<ListRoomsReply>, Status> {
-        let line = self.line_of(&request);
+        let budget = self.budget_of(&request);
         let message = match Requester::of(request.extensions()).person() {
-            Some(person) => self.list_of(&line, person).await?,
-            None if is_forwarded(&request) => in_time(self.list_for_node(&line)).await??,
-            None => self.list(&line).await?,
+            Some(person) => self.list_of(&budget, person).await?,
+            None if is_forwarded(&request) => in_time(self.list_for_node(&budget)).await??,
+            None => self.list(&budget).await?,
         };
-        Ok(attach(ListRoomsReply::default(), line, stream::iter([Ok(message)])))
+        Ok(attach(ListRoomsReply::default(), budget, stream::iter([Ok(message)])))
     }
 
     async fn status(
         &self,
         request: Request<StatusRequest>,
     ) -> Result<Response<StatusReply>, Status> {
-        let (line, forwarded) = (self.line_of(&request), is_forwarded(&request));
+        let budget = self.budget_of(&request);
+        let forwarded = is_forwarded(&request);
         let who = Requester::of(request.extensions());
         let room = who.enter(&request.get_ref().room).await?;
-        let known = match forwarded {
-            true => StatusAnswer::But(self.status_here(&room).await.map_err(Status::from)?),
-            false => self.current_status(&room).await?,
+
+        let answer = if forwarded {
+            StatusAnswer::WithoutRoom(self.status_here(&room).await?)
+        } else {
+            self.current_status(&room).await?
         };
-        let message = in_time(self.tell(&who, &line, &room, known)).await??;
-        Ok(attach(StatusReply::default(), line, stream::iter([Ok(message)])))
+        let message = in_time(self.status_message(&who, &budget, &room, answer)).await??;
+        Ok(attach(StatusReply::default(), budget, stream::iter([Ok(message)])))
     }
 
     async fn stale_rooms(
         &self,
         request: Request<ListRoomsRequest>,
     ) -> Result<Response<ListRoomsReply>, Status> {
-        let line = self.line_of(&request);
+        let budget = self.budget_of(&request);
         let person = Requester::of(request.extensions()).person();
-        let message = in_time(self.stale_list(&line, person)).await??;
-        Ok(attach(ListRoomsReply::default(), line, stream::iter([Ok(message)])))
+        let message = in_time(self.stale_list(&budget, person)).await??;
+        Ok(attach(ListRoomsReply::default(), budget, stream::iter([Ok(message)])))
     }
 
     async fn stale_status(
         &self,
         request: Request<StatusRequest>,
     ) -> Result<Response<StatusReply>, Status> {
-        let line = self.line_of(&request);
+        let budget = self.budget_of(&request);
         let who = Requester::of(request.extensions());
         let room = who.enter(&request.get_ref().room).await?;
-        let known = self.stale_status_here(&room)?;
-        let message = in_time(self.tell(&who, &line, &room, known)).await??;
-        Ok(attach(StatusReply::default(), line, stream::iter([Ok(message)])))
+
+        let answer = self.stale_status_here(&room)?;
+        let message = in_time(self.status_message(&who, &budget, &room, answer)).await??;
+        Ok(attach(StatusReply::default(), budget, stream::iter([Ok(message)])))
     }
 
     async fn watch(
         &self,
         request: Request<WatchRequest>,
     ) -> Result<Response<Self::WatchStream>, Status> {
-        let line = self.line_of(&request);
+        let budget = self.budget_of(&request);
         let who = Requester::of(request.extensions());
         let request = request.into_inner();
         let room = who.enter(&request.room).await?;
+        // A borrowed speaker names the room by an alias.
         let alias = RoomCode::parse(&request.room).ok().filter(|named| *named != room);
+
         if self.hub.watchers() >= self.watchers_max {
             let message = format!(
                 "this node serves {} watchers, its limit (--max-connections); try another node",
@@ -196,37 +203,47 @@ impl Rooms for RoomsService {
             );
             return Err(ApiError::Limit(message).into());
         }
-        let ours = request.cluster_id.is_empty() || request.cluster_id == self.cluster_id;
+
+        // A revision from another cluster means nothing here, so such a watcher starts with a
+        // snapshot.
+        let is_same_cluster =
+            request.cluster_id.is_empty() || request.cluster_id == self.cluster_id;
+        let cursor = if is_same_cluster { request.after_revision } else { 0 };
         let connected = who.guest().map(|guest| self.presence.connect(guest));
+        let subscription = self.subscribe(&room).await?;
         let watcher = Watcher {
             who,
             group: self.group.clone(),
             encoder: self.encoder.clone(),
-            line: line.clone(),
+            budget: budget.clone(),
             clock: self.clock.clone(),
-            subscription: self.subscribe(&room).await?,
+            subscription,
             room,
             alias,
-            cursor: if ours { request.after_revision } else { 0 },
+            cursor,
             level: FeatureLevel(request.level),
             intake: self.intake.clone(),
         };
+
         let hello = WatchHello {
             cluster_id: self.cluster_id.clone(),
             node: self.group.status().id,
             stale_ms: self.group.contact().stale_ms(),
-            // All of it is on its way behind this: the stream looks for events later.
+            // The stream looks for events only after this is read, so it delivers everything up to
+            // this index.
             applied: self.hub.applied_index(),
         };
+        // A guest counts as connected for as long as the stream exists.
         let messages = watcher.stream(hello).inspect(move |_| {
             let _until_the_stream_ends = &connected;
         });
-        Ok(attach(stream::empty(), line, messages))
+        Ok(attach(stream::empty(), budget, messages))
     }
 }
 
 impl RoomsService {
-    /// Checks a command, and has the log judge it. `is_traced`: its sender records a span of it.
+    /// Checks a command, proposes it, and returns the log's reply. `is_traced` says whether its
+    /// sender records a span for it.
     pub async fn apply(
         &self,
         who: &Requester,
@@ -237,37 +254,33 @@ impl RoomsService {
         let timeout = deadline(request.deadline_ms);
         request.session = session_id(&request.session)?.to_wire();
         let mut command = RoomCommand::from_request(&request)?;
-        if let Command::Member { person, change } = &mut command.command
-            && person.id().is_none()
-        {
-            self.forwarder.catch_up(timeout).await?;
-            let room = &command.room;
-            let found = self.group.read(|shard| named_person::find(shard, room, person, *change));
-            if let Some(id) = found {
-                *person = Author::new(Some(id), "");
-            }
-        }
-        let album_gain = match request.command.as_ref().and_then(|it| it.kind.as_ref()) {
+        self.resolve_named_person(&mut command, timeout).await?;
+
+        let album_gain = match request.command.as_ref().and_then(|sent| sent.kind.as_ref()) {
             Some(Kind::Enqueue(enqueue)) => enqueue.album_gain,
             _ => None,
         };
         if album_gain.is_some() {
-            // A new cluster would drop it until its level has risen.
+            // A new cluster would drop the gain until its feature level has risen.
             self.group.settled_level().await;
         }
         let op = match self.operation(who.actor(), &mut command, album_gain) {
+            // A new cluster raises its feature level within moments, so wait for that and try
+            // again.
             Err(ApiError::LevelNeeded { .. }) => {
                 self.group.settled_level().await;
                 self.operation(who.actor(), &mut command, album_gain)?
             }
             op => op?,
         };
+
         let allowed = who.expect_send(&command, self.clock.now()).await;
         allowed.map_err(|error| named_person::explain(error, &command.command))?;
         let mut reply = match self.forwarder.propose(op, timeout).await? {
             Outcome::Command(reply) => reply.to_wire(),
             other => return Err(ApiError::strange(&other)),
         };
+
         if reply.rejection.is_none()
             && matches!(command.command, Command::Member { change: MemberChange::Ban, .. })
         {
@@ -276,6 +289,7 @@ impl RoomsService {
             reply.closed_link = self.group.read(|shard| shard.link_closed_by(&command));
             reply.link_closed = reply.closed_link.is_some();
         }
+
         if let Some(began) = began {
             began.end(Trace::of_reply(&reply), Step::Submit { has_parent: is_traced });
         }
@@ -287,26 +301,53 @@ impl RoomsService {
         Ok(reply)
     }
 
-    /// The song that a command has chosen may have to be copied first. Its sender expects to see it
-    /// playing.
-    async fn wait_for_song(&self, room: &RoomCode, revision: u64, patience: Duration) {
-        let (mut applied, deadline) = (self.hub.applied_changes(), Instant::now() + patience);
+    /// If a change of members names its person only by name, puts in their id. This waits until the
+    /// state is current.
+    async fn resolve_named_person(
+        &self,
+        command: &mut RoomCommand,
+        timeout: Duration,
+    ) -> Result<(), ApiError> {
+        let Command::Member { person, change } = &mut command.command else { return Ok(()) };
+        if person.id().is_some() {
+            return Ok(());
+        }
+
+        self.forwarder.catch_up(timeout).await?;
+        let room = &command.room;
+        let found = self.group.read(|shard| named_person::find(shard, room, person, *change));
+        if let Some(id) = found {
+            *person = Author::new(Some(id), "");
+        }
+        Ok(())
+    }
+
+    /// Waits until a room has switched to the song that a command has chosen, or for `timeout`. The
+    /// song may have to be copied first, and the command's sender expects to see it playing.
+    async fn wait_for_song(&self, room: &RoomCode, revision: u64, timeout: Duration) {
+        let mut applied = self.hub.applied_changes();
+        let deadline = Instant::now() + timeout;
         let is_switching = |shard: &Shard| {
             let both = shard.orders().stored_order(room).zip(shard.room(room));
             both.is_some_and(|(order, room)| order.is_switching() || room.revision().0 < revision)
         };
-        while self.group.read(is_switching) && timeout_at(deadline, applied.changed()).await.is_ok()
-        {
+
+        while self.group.read(is_switching) {
+            if timeout_at(deadline, applied.changed()).await.is_err() {
+                break;
+            }
         }
     }
 
-    /// What the log is to hold of a command, if it may be proposed now.
+    /// Builds the log operation for a command, if the feature level and the session's rate limit
+    /// allow it.
     fn operation(
         &self,
         actor: Actor,
         command: &mut RoomCommand,
         album_gain: Option<i32>,
     ) -> Result<Op, ApiError> {
+        // Fields that the feature level in force does not have are left out.
         let in_force = self.group.read(Shard::level);
         if let Command::Enqueue { title, .. } = &mut command.command
             && in_force < FeatureLevel::NAMED
@@ -315,9 +356,9 @@ impl RoomsService {
         }
         let mut logged = command.to_wire();
         if let Some(Kind::Enqueue(enqueue)) =
-            logged.command.as_mut().and_then(|it| it.kind.as_mut())
+            logged.command.as_mut().and_then(|message| message.kind.as_mut())
         {
-            enqueue.album_gain = album_gain.filter(|_| in_force >= FeatureLevel::MASTERED);
+            enqueue.album_gain = if in_force >= FeatureLevel::MASTERED { album_gain } else { None };
         }
         if let Actor::Device(device) = actor {
             logged.device = device.to_wire();
@@ -325,6 +366,7 @@ impl RoomsService {
                 && in_force >= FeatureLevel::RULES
                 && matches!(command.command, Command::Create { .. });
         }
+
         let cost = CommandInfo::of_message(logged.command.as_ref()).map(|info| info.cost);
         let op = Op::Command(logged);
         let needed = level::needed(&op);
@@ -335,33 +377,38 @@ impl RoomsService {
                 in_force,
             });
         }
+
         self.rates.take(command.session, self.work_of(command, cost), Instant::now())?;
         Ok(op)
     }
 
-    /// As how many ordinary commands one counts: a few look at each entry of the queue.
+    /// How many ordinary commands this one counts as. Some commands visit each entry of the queue.
     fn work_of(&self, command: &RoomCommand, cost: Option<Cost>) -> usize {
-        let walks = cost == Some(Cost::PerEntry);
-        let entries = |shard: &Shard| {
-            let room =
-                shard.room(&command.room).filter(|room| walks || room.settings().counts_songs());
+        let scans_queue = cost == Some(Cost::PerEntry);
+        let visited = |shard: &Shard| {
+            let entries = match shard.room(&command.room) {
+                Some(room) if scans_queue || room.settings().counts_songs() => room.entries(),
+                _ => 0,
+            };
             let requests =
-                shard.orders().stored_order(&command.room).map_or(0, |it| it.requests.len());
-            room.map_or(0, |room| room.entries()).max(requests)
+                shard.orders().stored_order(&command.room).map_or(0, |order| order.requests.len());
+            entries.max(requests)
         };
-        1 + self.group.read(entries) / ENTRIES_A_COMMAND
+        1 + self.group.read(visited) / ENTRIES_PER_COMMAND
     }
 
-    pub(super) fn line_of<T>(&self, request: &Request<T>) -> Arc<Line> {
+    /// The send budget of a request's connection.
+    pub(super) fn budget_of<T>(&self, request: &Request<T>) -> Arc<Line> {
         self.lines.of(RemoteAddress::of(request.extensions()))
     }
 
-    /// A place in the room's events. A room that is not known here may have been created a moment
+    /// Subscribes to a room's events. A room that is not known here may have been created a moment
     /// ago, so the leader is asked before it is called unknown.
     async fn subscribe(&self, room: &RoomCode) -> Result<Subscription, ApiError> {
         if let Some(subscription) = self.subscribe_here(room) {
             return Ok(subscription);
         }
+
         self.current_status(room).await?;
         let deadline = Instant::now() + CATCH_UP_TIMEOUT;
         let mut applied = self.hub.applied_changes();
@@ -370,11 +417,12 @@ impl RoomsService {
                 return Ok(subscription);
             }
             if timeout_at(deadline, applied.changed()).await.is_err() {
-                return Err(ApiError::Behind(1));
+                return Err(ApiError::Behind(FIRST_REVISION));
             }
         }
     }
 
+    /// Subscribes to a room's events, if this node has the room.
     pub fn subscribe_here(&self, code: &RoomCode) -> Option<Subscription> {
         self.group
             .read(|shard| shard.room(code).map(|room| self.hub.subscribe(code, room.revision())))

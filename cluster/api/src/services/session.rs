@@ -4,7 +4,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_proto::ids::SessionId;
 use jam_proto::limits::SESSION_KEY_BYTES_MAX;
 
-/// Bytes of a session's id.
+/// The length of a session's id.
 const ID_BYTES: usize = size_of::<SessionId>();
 
 /// The session that `key` names. An id of 16 bytes names itself. A longer key stands for the first
@@ -22,6 +22,7 @@ pub fn session_id(key: &[u8]) -> Result<SessionId, ApiError> {
     if key.len() == ID_BYTES {
         return Ok(SessionId::from_wire(key)?);
     }
+
     let mut id = [0; ID_BYTES];
     id.copy_from_slice(&blake3::hash(key).as_bytes()[..ID_BYTES]);
     Ok(SessionId(id))
@@ -35,8 +36,8 @@ mod tests {
     fn an_id_is_itself_and_a_key_is_hashed() {
         assert_eq!(session_id(&[7; 16]), Ok(SessionId([7; 16])));
         // BLAKE3's own test vector for the bytes from 0 to 63.
-        let (key, hash) =
-            ((0..64).collect::<Vec<u8>>(), 0x4eed_7141_ea4a_5cd4_b788_606b_d23f_46e2_u128);
+        let key: Vec<u8> = (0..64).collect();
+        let hash = 0x4eed_7141_ea4a_5cd4_b788_606b_d23f_46e2_u128;
         assert_eq!(session_id(&key), Ok(SessionId(hash.to_be_bytes())));
         assert_ne!(session_id(&[7; 64]), session_id(&[7; 63]));
     }

@@ -24,6 +24,7 @@ impl ClusterSettings for ClusterService {
     ) -> Result<Response<ClusterSettingsReply>, Status> {
         let ClusterSettingsRequest { name, value } = request.into_inner();
         self.forwarder.catch_up(TIMEOUT).await?;
+        // A request without a value only lists the settings.
         if let Some(value) = value {
             self.change_setting(ClusterSetting { name, value }).await?;
         }
@@ -35,7 +36,7 @@ impl ClusterService {
     async fn change_setting(&self, mut setting: ClusterSetting) -> Result<(), ApiError> {
         let after = self.check_change(&setting).await?;
         if setting.name == SONGS_HOME {
-            // Only nodes append a store's id.
+            // The stored value has a store's id after a colon, which only nodes may append.
             if setting.value.contains(':') {
                 return Err(ApiError::Invalid(format!(
                     "`{SONGS_HOME}` must be `nodes` or `store`"
@@ -44,21 +45,25 @@ impl ClusterService {
             let state = self.group.read(Shard::clone);
             setting.value = self.blobs.prepare_home(after.is_store_primary(), &state).await?;
         }
+
         match self.forwarder.propose(Op::SetSetting(setting.clone()), TIMEOUT).await? {
             Outcome::Level(_) => {}
             other => return Err(ApiError::strange(&other)),
         }
         tracing::info!(setting = %setting.name, value = %setting.value, "an operator changed a setting");
+
         // The change is committed, so no error may say that nothing happened.
         self.forwarder.catch_up(TIMEOUT).await.map_err(|_| ApiError::Unknown)
     }
 
     /// Validates a change, and returns the settings that it leads to.
     async fn check_change(&self, setting: &ClusterSetting) -> Result<Settings, ApiError> {
-        let (needed, in_force) = (FeatureLevel::LIBRARY, self.group.settled_level().await);
+        let needed = FeatureLevel::LIBRARY;
+        let in_force = self.group.settled_level().await;
         if in_force < needed {
             return Err(ApiError::LevelNeeded { command: "cluster settings", needed, in_force });
         }
+
         let before = self.group.read(|shard| *shard.settings());
         let after = before.with(&setting.name, &setting.value);
         after.map_err(|invalid| ApiError::Invalid(invalid.to_string()))
@@ -74,6 +79,7 @@ fn describe(shard: &Shard) -> Vec<ClusterSettingState> {
         used: shard.used(cap).map(|used| used as u64),
         about: format!("the cap on {}", cap.unit()),
     });
+
     let home = ClusterSettingState {
         name: SONGS_HOME.to_owned(),
         value: settings.songs_home().to_owned(),

@@ -1,4 +1,4 @@
-//! Songs for clients: what the cluster has, uploads, and bytes.
+//! The `Songs` service: whether the cluster has a song, uploads, and downloads.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +26,8 @@ use super::origin;
 use super::possession::{Proofs, Upload};
 use crate::server::RemoteAddress;
 
-/// The service, with its limits. Answers go over `lines`.
+/// Makes the service, with its size limit. Its responses are charged to the send budgets in
+/// `lines`.
 pub fn service(blobs: Arc<Blobs>, lines: Arc<Lines>) -> SongsServer<impl Songs> {
     SongsServer::new(Service { blobs, lines, proofs: Proofs::default() })
         .max_decoding_message_size(CHUNK_BYTES_MAX + REQUEST_BYTES_MAX)
@@ -38,14 +39,15 @@ struct Service {
     proofs: Proofs,
 }
 
-/// What is around the bytes of a chunk.
-const AROUND_BYTES: usize = 32;
-/// For each chunk of a song that the cluster has already.
+/// The bytes that the encoding adds around the data of a chunk.
+const FRAMING_BYTES: usize = 32;
+/// The timeout for each chunk of a song that the cluster has already, and that is sent only as
+/// proof.
 const CHUNK_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[tonic::async_trait]
 impl Songs for Service {
-    /// What is really sent is attached ([`jam_engine::net::responses`]).
+    /// The real messages are attached to this empty stream ([`jam_engine::net::responses`]).
     type FetchStream = Empty<Result<FetchChunk, Status>>;
 
     async fn have(&self, request: Request<HaveRequest>) -> Result<Response<HaveReply>, Status> {
@@ -53,13 +55,20 @@ impl Songs for Service {
         let who = Requester::of(request.extensions());
         let checked_percent =
             self.blobs.preparations().find(&id).map_or(0, |progress| progress.checked_percent());
-        if let Some(upload) = owes_proof(&who, id, request.metadata().contains_key(AS_OWN_METADATA))
-        {
+
+        // A caller who has to send the song as proof is answered as if the cluster did not have it.
+        let as_own = request.metadata().contains_key(AS_OWN_METADATA);
+        if let Some(upload) = owes_proof(&who, id, as_own) {
             who.expect_upload(0).await?;
-            let held = self.blobs.have(&id).err().unwrap_or(u64::MAX);
-            let offset = self.proofs.sent(upload).min(held);
+            let stored = self.blobs.have(&id);
+            let proven = self.proofs.sent(upload);
+            let offset = match stored {
+                Ok(_) => proven,
+                Err(held) => proven.min(held),
+            };
             return Ok(Response::new(HaveReply { track: None, offset, checked_percent }));
         }
+
         let reply = match self.blobs.have(&id) {
             Ok(track) => HaveReply { track: Some(track), offset: 0, checked_percent: 0 },
             Err(offset) => HaveReply { track: None, offset, checked_percent },
@@ -71,17 +80,16 @@ impl Songs for Service {
         &self,
         request: Request<Streaming<UploadChunk>>,
     ) -> Result<Response<UploadReply>, Status> {
-        let (origin, who) = (origin::line(&request), Requester::of(request.extensions()));
+        let origin = origin::address_prefix(&request);
+        let who = Requester::of(request.extensions());
         let as_own = request.metadata().contains_key(AS_OWN_METADATA);
         let has_cover = request.metadata().contains_key(COVER_METADATA);
+
         let mut chunks = request.into_inner();
-        let first = chunks.message().await?;
-        let (start, data) =
-            first.and_then(|first| Some((first.start?, first.data))).ok_or_else(|| {
-                SongError::Invalid(
-                    "the first message of an upload must describe the file".to_owned(),
-                )
-            })?;
+        let Some(UploadChunk { start: Some(start), data }) = chunks.message().await? else {
+            let message = "the first message of an upload must describe the file";
+            return Err(SongError::Invalid(message.to_owned()).into());
+        };
         let start = Received {
             id: TrackId::from_wire(&start.id).map_err(SongError::from)?,
             bytes: start.bytes,
@@ -90,14 +98,17 @@ impl Songs for Service {
             origin,
         };
         who.expect_upload(start.bytes).await?;
+
+        // With a cover, the data of the first message is that picture, and not part of the song.
         let (cover, data) =
             if has_cover { (Cover::from_picture(&data), Bytes::new()) } else { (None, data) };
         let rest = chunks.map(|chunk| chunk.map(|chunk| chunk.data));
         let data = stream::iter([Ok(data)]).chain(rest);
+
         let Added { track, missing_frames } = match owes_proof(&who, start.id, as_own) {
             Some(upload) => {
                 let added = self.upload_with_proof(upload, start, data, cover).await?;
-                who.uploaded(upload.1).await?;
+                who.uploaded(upload.track).await?;
                 added
             }
             None => self.blobs.upload_with_cover(start, data, cover).await?,
@@ -109,14 +120,16 @@ impl Songs for Service {
         &self,
         request: Request<FetchRequest>,
     ) -> Result<Response<Self::FetchStream>, Status> {
-        let line = self.lines.of(RemoteAddress::of(request.extensions()));
+        let budget = self.lines.of(RemoteAddress::of(request.extensions()));
         let track = TrackId::from_wire(&request.get_ref().id).map_err(SongError::from)?;
         Requester::of(request.extensions()).expect_hear(track).await?;
+
         let chunks = self.blobs.read(request.get_ref()).await?;
         let chunks = chunks.map(|chunk| chunk.map(|chunk| framed(&chunk)));
-        Ok(attach_pieces(stream::empty(), line.sound(CHUNK_BYTES_MAX + AROUND_BYTES, chunks)))
+        Ok(attach_pieces(stream::empty(), budget.sound(CHUNK_BYTES_MAX + FRAMING_BYTES, chunks)))
     }
 
+    /// A client reports that it has received corrupt bytes of a song, so the copy is checked again.
     async fn doubt(&self, request: Request<DoubtRequest>) -> Result<Response<DoubtReply>, Status> {
         let hash = ContentHash::from_wire(&request.get_ref().id).map_err(SongError::from)?;
         self.blobs.doubt(&hash);
@@ -125,7 +138,7 @@ impl Songs for Service {
 }
 
 impl Service {
-    /// Takes a song from somebody who must send all of it, also if the cluster has it.
+    /// Receives a song from somebody who must send all of it, even if the cluster has it.
     async fn upload_with_proof(
         &self,
         upload: Upload,
@@ -133,19 +146,25 @@ impl Service {
         mut data: impl Stream<Item = Result<Bytes, Status>> + Send + Unpin,
         cover: Option<Cover>,
     ) -> Result<Added, SongError> {
-        let (mut offset, bytes, mut proof) =
-            (start.offset, start.bytes, self.proofs.resume(upload));
+        let mut offset = start.offset;
+        let bytes = start.bytes;
+        let mut proof = self.proofs.resume(upload);
         if offset > proof.sent() {
             return Err(SongError::WrongOffset { held: proof.sent(), offset });
         }
+
         let counted = (&mut data).inspect_ok(|chunk| proof.add(&mut offset, chunk));
         let added = self.blobs.upload_with_cover(start, counted, cover).await;
+
+        // The store stops reading if it has the song already. The rest is needed only for the
+        // proof.
         while added.is_ok() && proof.sent() < bytes {
             match timeout(CHUNK_TIMEOUT, data.next()).await {
                 Ok(Some(Ok(chunk))) => proof.add(&mut offset, &chunk),
                 _ => return Err(SongError::Incomplete { held: proof.sent(), bytes }),
             }
         }
+
         if proof.sent() >= bytes && !proof.check() {
             return Err(added.err().unwrap_or(SongError::HashMismatch));
         }
@@ -153,9 +172,12 @@ impl Service {
     }
 }
 
-/// The upload by which somebody has to show that they have a song, since they may not hear it yet
-/// or want to share it.
+/// Returns the upload by which a person has to prove that they have a song, if they must. That is
+/// so if they may not hear it yet, or if they want to count as its uploader and do not yet.
 fn owes_proof(who: &Requester, track: TrackId, as_own: bool) -> Option<Upload> {
     let is_exempt = if as_own { who.has_uploaded(track) } else { who.may_hear(track) };
-    who.person().filter(|_| !is_exempt).map(|person| (person, track))
+    if is_exempt {
+        return None;
+    }
+    Some(Upload { person: who.person()?, track })
 }

@@ -31,7 +31,8 @@ use tonic::{Request, Response, Status};
 use crate::calls::paths;
 use crate::calls::routes::HttpRoutes;
 
-/// A cover's address stays the same when its picture or the caller's rights change.
+/// A cover is cached only briefly, because its URL stays the same when its picture or the caller's
+/// rights change.
 const CACHE_CONTROL: &str = "private, max-age=600";
 
 pub struct SourcesService {
@@ -44,12 +45,14 @@ impl SourcesService {
         HttpRoutes::default().route(paths::COVER, get(cover)).with_state(self)
     }
 
-    /// Starts scans of the named sources first. An empty name stands for all.
+    /// Returns the status of the library, after starting scans of the sources named in `scan`. An
+    /// empty name stands for all of them.
     async fn report(&self, who: &Requester, scan: Vec<String>) -> Result<LibraryStatus, ApiError> {
         // The names of skipped files are for operators: those files are not part of the library.
         let operates = self.changes.group.read(|state| who.operates(state));
         let reports =
             self.sources.reports(ScanReportRequest { scan, skipped_files: operates }).await;
+
         let state = self.changes.read().await;
         let viewer = viewer(&state, who, "")?;
         self.changes.compute(move || summarize(&state, &viewer, operates, &reports)).await
@@ -66,21 +69,27 @@ impl SourcesService {
         let change = folder_change(Some(changes.caller(who, "", "")?), kind);
         let record = changes.people.record(who.actor(), "configure library");
         let committed = changes.commit(change).await;
+
         let code = committed.as_ref().err().map(ApiError::code);
-        changes.people.audit.write(&record, code.as_ref().map_or("ok", |code| code.as_str())).await;
+        let outcome = code.as_ref().map_or("ok", |code| code.as_str());
+        changes.people.audit.write(&record, outcome).await;
         committed
     }
 
+    /// Returns the cover of a song or a track, or the picture of an artist.
     async fn read_cover(
         &self,
         who: &Requester,
-        asked: CoverRequest,
+        request: CoverRequest,
     ) -> Result<CoverReply, ApiError> {
-        let (sources, size) = (self.sources.clone(), asked.size);
-        match Selection::parse(&asked.cover) {
+        let sources = self.sources.clone();
+        let size = request.size;
+
+        match Selection::parse(&request.cover) {
             Some(Selection::Song(id)) => {
                 let state = self.changes.read().await;
-                let item = state.item_for(&browsing_viewer(&state, who, &asked.room)?, id)?.clone();
+                let viewer = browsing_viewer(&state, who, &request.room)?;
+                let item = state.item_for(&viewer, id)?.clone();
                 in_own_task(async move { sources.cover_of_item(&state, &item, size).await }).await
             }
             Some(Selection::Track(track)) => {
@@ -90,11 +99,10 @@ impl SourcesService {
             }
             Some(Selection::Group(artist)) if artist.kind == GroupKind::Artist => {
                 let state = self.changes.read().await;
-                let viewer = browsing_viewer(&state, who, &asked.room)?;
-                in_own_task(
-                    async move { sources.artist_picture(state, viewer, artist, size).await },
-                )
-                .await
+                let viewer = browsing_viewer(&state, who, &request.room)?;
+                let picture =
+                    async move { sources.artist_picture(state, viewer, artist, size).await };
+                in_own_task(picture).await
             }
             _ => Err(Rejection::item_unknown(&"such cover").into()),
         }
@@ -107,33 +115,41 @@ impl sources_server::Sources for SourcesService {
         &self,
         request: Request<LibraryStatusRequest>,
     ) -> Result<Response<LibraryStatus>, Status> {
-        Ok(Response::new(self.report(&Requester::of(request.extensions()), Vec::new()).await?))
+        let who = Requester::of(request.extensions());
+        Ok(Response::new(self.report(&who, Vec::new()).await?))
     }
 
     async fn scan(&self, request: Request<ScanRequest>) -> Result<Response<LibraryStatus>, Status> {
-        let (who, asked) = (Requester::of(request.extensions()), &request.get_ref().source);
+        let who = Requester::of(request.extensions());
+        let name = &request.get_ref().source;
         let state = self.changes.read().await;
         if !who.operates(&state) {
             return Err(ApiError::from(Denial::NeedsOperator).into());
         }
-        if !asked.is_empty() && state.library().sources().all(|(_, it)| it.name != *asked) {
+        if !name.is_empty() && state.library().sources().all(|(_, source)| source.name != *name) {
             return Err(unknown_source().into());
         }
-        Ok(Response::new(self.report(&who, vec![asked.clone()]).await?))
+
+        let status = self.report(&who, vec![name.clone()]).await?;
+        Ok(Response::new(status))
     }
 
     async fn unrestrict_moved(
         &self,
         request: Request<UnrestrictMovedRequest>,
     ) -> Result<Response<MovedSongs>, Status> {
-        let (who, source) = (Requester::of(request.extensions()), request.into_inner().source);
+        let who = Requester::of(request.extensions());
+        let source = request.into_inner().source;
         let state = self.state_for_operator(&who).await?;
         let (id, _) = state.library().source_named(&source).ok_or_else(unknown_source)?;
-        let mut songs = 0;
+
         // Below this level, no song keeps a restriction.
-        if state.level() >= FeatureLevel::HOUSEHOLD {
-            songs = self.change(&who, Kind::UnrestrictMoved(id.0)).await?.decode::<Count>().0;
+        if state.level() < FeatureLevel::HOUSEHOLD {
+            return Ok(Response::new(MovedSongs { source, songs: 0 }));
         }
+
+        let answer = self.change(&who, Kind::UnrestrictMoved(id.0)).await?;
+        let songs = answer.decode::<Count>().0;
         Ok(Response::new(MovedSongs { source, songs }))
     }
 
@@ -141,11 +157,14 @@ impl sources_server::Sources for SourcesService {
         &self,
         request: Request<ClearDroppedRequest>,
     ) -> Result<Response<ClearDroppedReply>, Status> {
-        let (who, asked) = (Requester::of(request.extensions()), request.into_inner());
-        let code = RoomCode::parse(&asked.room).map_err(ApiError::from)?;
-        let may_find =
-            self.sources.may_find_dropped(&self.state_for_operator(&who).await?, asked.hurry);
+        let who = Requester::of(request.extensions());
+        let request = request.into_inner();
+        let code = RoomCode::parse(&request.room).map_err(ApiError::from)?;
+        let state = self.state_for_operator(&who).await?;
+        let may_find = self.sources.may_find_dropped(&state, request.hurry);
         self.sources.drop_unconfigured().await?;
+
+        // The songs of dropped sources are cleared only once no running scan may still find them.
         let now = self.changes.clock.now();
         let state = self.changes.group.read(Shard::clone);
         let is_due = state.orders().has_dropped_songs(state.view(), &code, now);
@@ -161,12 +180,15 @@ impl sources_server::Sources for SourcesService {
         request: Request<ArtistRequest>,
     ) -> Result<Response<ArtistProfile>, Status> {
         let who = Requester::of(request.extensions());
-        let asked = request.into_inner();
-        let Some(artist) = Group::parse(&asked.id).filter(|it| it.kind == GroupKind::Artist) else {
+        let request = request.into_inner();
+        let Some(artist) =
+            Group::parse(&request.id).filter(|group| group.kind == GroupKind::Artist)
+        else {
             return Err(ApiError::Invalid("`id` must be that of an artist".to_owned()).into());
         };
+
         let state = self.changes.read().await;
-        let viewer = browsing_viewer(&state, &who, &asked.room)?;
+        let viewer = browsing_viewer(&state, &who, &request.room)?;
         let sources = self.sources.clone();
         let profile =
             in_own_task(async move { sources.artist_profile(state, viewer, artist).await });
@@ -183,23 +205,29 @@ fn unknown_source() -> ApiError {
     ApiError::Invalid("there is no source of this name; `jam library status` lists them".to_owned())
 }
 
+/// Serves a cover over HTTP.
 async fn cover(
     State(service): State<Arc<SourcesService>>,
     Path(cover): Path<String>,
-    (uri, headers, extensions): (Uri, HeaderMap, Extensions),
+    uri: Uri,
+    headers: HeaderMap,
+    extensions: Extensions,
 ) -> Result<axum::response::Response, HttpError> {
     let parameter = |name: &str| uri.query()?.split('&').find_map(|pair| pair.strip_prefix(name));
     let size = parameter("size=").map_or(Ok(0), str::parse);
     let size = size.map_err(|_| ApiError::Invalid("size must be a number of pixels".to_owned()))?;
-    let asked =
-        CoverRequest { cover, size, room: parameter("room=").unwrap_or_default().to_owned() };
+    let room = parameter("room=").unwrap_or_default().to_owned();
+
+    let request = CoverRequest { cover, size, room };
     let CoverReply { media_type, data } =
-        service.read_cover(&Requester::of(&extensions), asked).await?;
+        service.read_cover(&Requester::of(&extensions), request).await?;
+
     let tag = format!("\"{}\"", blake3::hash(&data));
     let caching = [(header::ETAG, tag.as_str()), (header::CACHE_CONTROL, CACHE_CONTROL)];
     if headers.get(header::IF_NONE_MATCH).is_some_and(|known| *known == tag) {
         return Ok((StatusCode::NOT_MODIFIED, caching).into_response());
     }
+
     let content =
         [(header::CONTENT_TYPE, media_type.as_str()), (header::X_CONTENT_TYPE_OPTIONS, "nosniff")];
     Ok((caching, content, data).into_response())

@@ -1,4 +1,4 @@
-//! Who leads and who is alive, by what all members say.
+//! The status of the cluster: who leads and who is alive, merged from the answers of all members.
 
 use std::collections::BTreeMap;
 
@@ -9,10 +9,11 @@ use jam_engine::group::split;
 use jam_proto::place;
 use jam_proto::wire::v1::{ClusterStatusReply, NodeStatus};
 
+use super::NO_LEADER;
 use super::cluster::ClusterService;
 
 impl ClusterService {
-    /// What this node knows once it has asked the others. Every client begins with this call, so it
+    /// Returns the status after asking the other members. Every client begins with this call, so it
     /// waits for no edge: the leader says which of them are alive.
     pub(super) async fn merged_status(&self) -> ClusterStatusReply {
         let mut members = self.group.status().members;
@@ -20,40 +21,52 @@ impl ClusterService {
         self.status_from(&members).await
     }
 
-    /// What this node knows once it has asked these members.
+    /// Returns the status after asking these members.
     pub(super) async fn status_from(&self, members: &[Member]) -> ClusterStatusReply {
         let own = self.own_status();
         let answers = join_all(members.iter().map(|member| self.ask(member))).await;
         merge(own, members, answers)
     }
 
-    /// What this node knows without asking anybody.
+    /// Returns the status as this node knows it without asking anybody.
     pub(super) fn own_status(&self) -> ClusterStatusReply {
         let status = self.group.status();
-        // A leader that was not heard for long may lead no more, and nothing reaches it from here.
-        // One without a lease does not lead now.
-        let leader = status.leader.filter(|leader| match *leader == status.id {
-            true => status.leads_with_lease,
-            false => self.group.contact().is_live(),
-        });
-        let nodes = status.members.iter().map(|member| NodeStatus {
-            id: member.id,
-            address: member.addresses.clients.clone(),
-            role: role(member, leader).to_owned(),
-            applied: if member.id == status.id {
-                status.applied
+        // This node leads only while it has its lease. Another leader that has not been heard for
+        // long may lead no more, and can't be reached from here.
+        let leader = status.leader.filter(|leader| {
+            if *leader == status.id {
+                status.leads_with_lease
             } else {
-                member.matched.filter(|_| member.is_edge()).unwrap_or(0).min(status.applied)
-            },
-            alive: member.id == status.id || (member.is_edge() && member.alive == Some(true)),
-            place: member.place,
-            is_drained: member.id == status.id
-                && (*self.group.drained().borrow() || self.group.is_outdated()),
+                self.group.contact().is_live()
+            }
         });
+
+        // Voters and learners report on themselves. Edges are not asked, so the leader reports on
+        // them.
+        let nodes = status.members.iter().map(|member| {
+            let is_own = member.id == status.id;
+            let applied = if is_own {
+                status.applied
+            } else if member.is_edge() {
+                member.matched.unwrap_or(0).min(status.applied)
+            } else {
+                0
+            };
+            NodeStatus {
+                id: member.id,
+                address: member.addresses.clients.clone(),
+                role: role(member, leader).to_owned(),
+                applied,
+                alive: is_own || (member.is_edge() && member.alive == Some(true)),
+                place: member.place,
+                is_drained: is_own && (*self.group.drained().borrow() || self.group.is_outdated()),
+            }
+        });
+
         let split = split::warning(&self.group);
         ClusterStatusReply {
             cluster_id: self.cluster_id.clone(),
-            leader: leader.unwrap_or(0),
+            leader: leader.unwrap_or(NO_LEADER),
             term: status.term,
             epoch: self.group.read(|shard| shard.epoch().epoch),
             level: self.group.read(|shard| shard.level().0),
@@ -65,7 +78,7 @@ impl ClusterService {
         }
     }
 
-    /// What `member` says of itself, if it is there.
+    /// Returns a member's own status, if it answers.
     async fn ask(&self, member: &Member) -> Option<ClusterStatusReply> {
         if member.id == self.group.status().id {
             return Some(self.own_status());
@@ -77,32 +90,24 @@ impl ClusterService {
     }
 }
 
-/// Completes what this node knows with what the others say: the newest term knows the leader best.
+/// Completes this node's status with the answers of the others. The answer with the newest term
+/// names the leader.
 fn merge(
     mut own: ClusterStatusReply,
     members: &[Member],
     answers: Vec<Option<ClusterStatusReply>>,
 ) -> ClusterStatusReply {
-    // Those that say of themselves that they do not lead, and in which term they know that.
-    let mut denies = BTreeMap::new();
+    // The members that say that they do not lead, each with the term of its answer.
+    let mut not_leading = BTreeMap::new();
     for (member, answer) in members.iter().zip(answers) {
         let Some(answer) = answer else { continue };
         if answer.leader != member.id {
-            denies.insert(member.id, answer.term);
+            not_leading.insert(member.id, answer.term);
         }
-        for edge in answer.nodes.iter().filter(|node| node.alive && place::is_edge(node.id)) {
-            if let Some(node) = own.nodes.iter_mut().find(|node| node.id == edge.id && !node.alive)
-            {
-                (node.alive, node.applied) = (true, edge.applied);
-            }
-        }
-        if let Some(node) = own.nodes.iter_mut().find(|node| node.id == member.id) {
-            node.alive = true;
-            let themselves = answer.nodes.iter().find(|node| node.id == member.id);
-            node.applied = themselves.map_or(node.applied, |node| node.applied);
-            node.is_drained = themselves.is_some_and(|node| node.is_drained);
-        }
-        if (answer.term, answer.leader != 0) > (own.term, own.leader != 0) {
+        merge_nodes(&mut own.nodes, member.id, &answer.nodes);
+
+        // Within one term, an answer that knows a leader overrides one that does not.
+        if (answer.term, answer.leader != NO_LEADER) > (own.term, own.leader != NO_LEADER) {
             own.term = answer.term;
             own.leader = answer.leader;
         }
@@ -113,12 +118,14 @@ fn merge(
             own.is_replaced = answer.is_replaced;
         }
     }
-    // A leader that is known to be gone leads nobody, nor does one that says so itself: what is
-    // left is an election.
+
+    // A leader that is known to be gone, or that says itself that it does not lead, is not
+    // reported. An election is then under way.
     let is_gone = own.nodes.iter().any(|node| node.id == own.leader && !node.alive);
-    if is_gone || denies.get(&own.leader).is_some_and(|term| *term >= own.term) {
-        own.leader = 0;
+    if is_gone || not_leading.get(&own.leader).is_some_and(|term| *term >= own.term) {
+        own.leader = NO_LEADER;
     }
+
     for node in &mut own.nodes {
         if node.id == own.leader {
             node.role = "leader".to_owned();
@@ -127,6 +134,23 @@ fn merge(
         }
     }
     own
+}
+
+/// Updates `nodes` with what the member `answered_by` has reported of itself and of the edges.
+fn merge_nodes(nodes: &mut [NodeStatus], answered_by: u64, reported: &[NodeStatus]) {
+    for edge in reported.iter().filter(|node| node.alive && place::is_edge(node.id)) {
+        if let Some(node) = nodes.iter_mut().find(|node| node.id == edge.id && !node.alive) {
+            node.alive = true;
+            node.applied = edge.applied;
+        }
+    }
+
+    if let Some(node) = nodes.iter_mut().find(|node| node.id == answered_by) {
+        let own_report = reported.iter().find(|node| node.id == answered_by);
+        node.alive = true;
+        node.applied = own_report.map_or(node.applied, |report| report.applied);
+        node.is_drained = own_report.is_some_and(|report| report.is_drained);
+    }
 }
 
 fn role(member: &Member, leader: Option<u64>) -> &'static str {
@@ -153,6 +177,7 @@ mod tests {
         }
     }
 
+    /// The status from node `by` of three, which knows only itself as alive.
     fn answer(by: u64, leader: u64, term: u64, applied: u64) -> ClusterStatusReply {
         let nodes = (1..=3).map(|id| NodeStatus {
             id,
@@ -178,6 +203,7 @@ mod tests {
             ..answer(2, 2, 1, 0)
         };
         let answers = vec![Some(noticed), Some(answer(3, 2, 1, 0))];
+
         let merged = merge(answer(1, 2, 1, 0), &[member(2), member(3)], answers);
         assert_eq!(merged.split_warning, "Split.");
         assert!(merged.is_replaced);
@@ -190,6 +216,7 @@ mod tests {
         let answers = vec![Some(own.clone()), Some(answer(2, 2, 5, 12)), None];
         let merged = merge(own, &members, answers);
         assert_eq!((merged.leader, merged.term), (2, 5));
+
         let seen: Vec<_> = merged
             .nodes
             .iter()
@@ -199,14 +226,15 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_without_a_lease_is_none() {
+    fn a_leader_without_a_lease_is_not_reported() {
         let members = [member(1), member(2), member(3)];
         let own = answer(1, 3, 4, 10);
-        // It hears a majority no more, while its heartbeats still arrive.
+        // Node 3 no longer hears a majority, while its heartbeats still arrive.
         let leads_nobody = answer(3, 0, 4, 11);
         let merged =
             merge(own.clone(), &members, vec![Some(own.clone()), None, Some(leads_nobody)]);
         assert_eq!(merged.leader, 0);
+
         // What it said in an earlier term does not count.
         let earlier = answer(3, 0, 3, 9);
         let merged = merge(own.clone(), &members, vec![Some(own), None, Some(earlier)]);
@@ -214,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dead_leader_is_none() {
+    fn a_dead_leader_is_not_reported() {
         let members = [member(1), member(2), member(3)];
         let own = answer(1, 3, 4, 10);
         let merged = merge(own.clone(), &members, vec![Some(own), None, None]);

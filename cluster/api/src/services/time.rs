@@ -1,4 +1,4 @@
-//! Clock probes, and what listeners say of themselves.
+//! The `Time` service: clock probes, and the reports that listeners send with them.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -23,23 +23,25 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use tonic::{Request, Response, Status, Streaming};
 
-use super::origin;
+use super::{NO_LEADER, origin};
 
-/// More probes than this in a second are no clock client's. A first sound needs 32.
+/// No real clock client sends more probes than this in a second. The first sound needs 32.
 const PROBES_PER_SECOND_MAX: u32 = 256;
-/// A round trip above this says that somebody stood still, not how far away they are.
+/// A longer round trip means that one side was stalled, and says nothing about the distance.
 const RTT_NS_MAX: i64 = 10_000_000_000;
+/// A new sample moves the smoothed round trip by its difference divided by this (RFC 6298).
+const RTT_SMOOTHING_DIVISOR: i64 = 8;
 
 /// The `Time` service.
 #[derive(Clone)]
 pub struct TimeService {
-    /// What is served.
+    /// The clock whose time is served.
     pub clock: Arc<NodeClock>,
-    /// Says who leads.
+    /// The Raft group, which knows the leader and the members.
     pub group: Group,
-    /// Where reports go.
+    /// Receives the reports of listeners.
     pub presence: Arc<Presence>,
-    /// Shows who has fetched sound.
+    /// Verifies the receipts by which listeners prove that they have fetched audio.
     pub receipts: Receipts,
     /// Counts probes.
     pub metrics: Arc<Metrics>,
@@ -66,7 +68,9 @@ impl Time for TimeService {
             id: StreamId(self.next_stream.fetch_add(1, Relaxed)),
         };
         cpu_share::expect_first_probe();
-        // Polled by the connection itself: no task lies between a probe and its stamps.
+
+        // The connection polls this stream itself, so no task switch comes between a probe and its
+        // timestamps.
         let replies = stream::unfold(Some(stream), |stream| async {
             let mut stream = stream?;
             match stream.reply().await {
@@ -79,7 +83,7 @@ impl Time for TimeService {
     }
 }
 
-/// One client's stream. Its listener leaves when it ends, however that comes.
+/// One client's stream of probes. When it ends for any reason, its listener leaves the room.
 struct ProbeStream {
     exchange: Exchange,
     probes: Streaming<TimeProbe>,
@@ -87,27 +91,32 @@ struct ProbeStream {
 }
 
 impl ProbeStream {
+    /// Waits for the next probe, and returns its reply. Returns `None` once the client has ended
+    /// the stream.
     async fn reply(&mut self) -> Result<Option<TimeReply>, Status> {
         let exchange = &mut self.exchange;
         let probe = tokio::select! {
             biased;
             probe = self.probes.message() => probe?,
+            // The result is ignored: a closed channel also means that the node is stopping.
             _ = exchange.service.stopping.wait_for(|stopping| *stopping) => {
                 let stopping = "this node is stopping; another one will lead".to_owned();
                 return Err(ApiError::Unavailable(stopping).into());
             }
         };
+
         let received_ns = exchange.service.clock.raw_ns();
         let Some(probe) = probe else { return Ok(None) };
-        exchange.take(probe.immediate, received_ns)?;
+        exchange.admit_message(probe.immediate, received_ns)?;
         if let Some(mut report) = probe.report
-            && let Some(room) = exchange.check(&mut report)?
+            && let Some(room) = exchange.check_report(&mut report)?
         {
-            let (presence, now) = (&exchange.service.presence, Instant::now());
-            presence.report(self.id, &room, &report, exchange.measured, now);
+            let now = Instant::now();
+            exchange.service.presence.report(self.id, &room, &report, exchange.measured, now);
         }
+
         cpu_share::wait_between_stamps().await;
-        Ok(Some(exchange.stamped(probe.seq, received_ns)))
+        Ok(Some(exchange.stamped_reply(probe.seq, received_ns)))
     }
 }
 
@@ -117,64 +126,81 @@ impl Drop for ProbeStream {
     }
 }
 
-/// The probes and reports of one client, by gRPC or by a WebSocket.
+/// The state of the probes and reports of one client, by gRPC or by a WebSocket.
 pub struct Exchange {
     service: TimeService,
     who: Requester,
+    /// The raw clock's reading when the last reply was sent.
     last_sent_ns: Option<i64>,
-    /// The log index of the membership and the leader, as the client was sent them last.
-    sent: Option<(u64, u64)>,
+    /// The membership and the leader of the last reply.
+    last_view: Option<ClusterView>,
     leader_address: String,
     /// What this node knows of the client, whatever its reports say.
     pub measured: Measured,
+    /// The start of the second in which probes are being counted.
     second: Instant,
     probes_in_second: u32,
 }
 
+/// Identifies what a reply has said about the cluster.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct ClusterView {
+    /// The log index of the membership.
+    membership: u64,
+    leader: u64,
+}
+
 impl Exchange {
     pub fn new(service: TimeService, who: Requester, origin: Option<Origin>) -> Self {
-        let (measured, second) = (Measured { origin, ..Measured::default() }, Instant::now());
-        let (sent, leader_address) = (None, String::new());
         Self {
             service,
             who,
             last_sent_ns: None,
-            sent,
-            leader_address,
-            measured,
-            second,
+            last_view: None,
+            leader_address: String::new(),
+            measured: Measured { origin, ..Measured::default() },
+            second: Instant::now(),
             probes_in_second: 0,
         }
     }
 
-    /// A message came at the raw instant `received_ns`. `is_immediate`: it was sent at once on the
-    /// last reply.
-    pub fn take(&mut self, is_immediate: bool, received_ns: i64) -> Result<(), ApiError> {
+    /// Checks that the client may send a message, which has arrived at the raw instant
+    /// `received_ns`. If `is_immediate`, it was sent at once on the last reply, and so measures the
+    /// round trip.
+    pub fn admit_message(&mut self, is_immediate: bool, received_ns: i64) -> Result<(), ApiError> {
         self.limit_rate()?;
         if self.service.group.is_outdated() {
             return Err(edge::refusal());
         }
         self.who.expect_logged_in()?;
+
         if is_immediate && let Some(sent_ns) = self.last_sent_ns {
-            self.round_trip((received_ns - sent_ns).clamp(0, RTT_NS_MAX));
+            self.record_round_trip((received_ns - sent_ns).clamp(0, RTT_NS_MAX));
         }
         Ok(())
     }
 
-    /// The reply to a probe.
-    pub fn stamped(&mut self, seq: u64, received_ns: i64) -> TimeReply {
+    /// Returns the reply to a probe, with its timestamps.
+    pub fn stamped_reply(&mut self, seq: u64, received_ns: i64) -> TimeReply {
         let service = &self.service;
         let (status, membership) = service.group.brief_status();
-        let leader = status.leader.unwrap_or(0);
-        let (before, mut members) = (self.sent.replace((membership, leader)), Vec::new());
-        if before != self.sent {
+        let leader = status.leader.unwrap_or(NO_LEADER);
+
+        // The members are looked up only after a change, and sent only if the membership has
+        // changed.
+        let view = ClusterView { membership, leader };
+        let previous = self.last_view.replace(view);
+        let mut members = Vec::new();
+        if previous != Some(view) {
             members = service.group.status().members;
-            let member = members.iter().find(|member| member.id == leader);
-            self.leader_address = member.map(|it| it.addresses.clients.clone()).unwrap_or_default();
-            if before.is_some_and(|(sent, _)| sent == membership) {
+            let leading = members.iter().find(|member| member.id == leader);
+            self.leader_address =
+                leading.map(|member| member.addresses.clients.clone()).unwrap_or_default();
+            if previous.is_some_and(|previous| previous.membership == membership) {
                 members.clear();
             }
         }
+
         let clock = &service.clock;
         service.metrics.probes.fetch_add(1, Relaxed);
         let leads = status.leads_with_lease && clock.leads_in() == Some(status.term);
@@ -196,33 +222,42 @@ impl Exchange {
             member_ids: members.iter().map(|member| member.id).collect(),
             members: members.into_iter().map(|member| member.addresses.clients).collect(),
         };
-        // Both by the map of one instant, and the last thing that is done.
+
+        // The timestamps are taken last, and both are converted with the same map to shared time.
         let sent_ns = clock.raw_ns();
         (reply.received, reply.sent) = clock.span(received_ns, sent_ns);
         self.last_sent_ns = Some(sent_ns);
         reply
     }
 
-    /// Smoothed as TCP smooths its own (RFC 6298): one slow probe is no slow listener.
-    fn round_trip(&mut self, rtt_ns: i64) {
+    /// Smooths the round trip as TCP does, so that one slow probe does not make a slow listener.
+    fn record_round_trip(&mut self, rtt_ns: i64) {
         self.measured.rtt_ns = match self.measured.rtt_ns {
             0 => rtt_ns,
-            smoothed => smoothed + (rtt_ns - smoothed) / 8,
+            smoothed => smoothed + (rtt_ns - smoothed) / RTT_SMOOTHING_DIVISOR,
         };
     }
 
-    /// Puts the true name and room into a report. Returns its room, if the report counts.
-    pub fn check(&mut self, report: &mut ListenerReport) -> Result<Option<RoomCode>, ApiError> {
+    /// Validates a report, and puts the verified name and room into it. Returns its room if the
+    /// report counts.
+    pub fn check_report(
+        &mut self,
+        report: &mut ListenerReport,
+    ) -> Result<Option<RoomCode>, ApiError> {
         let room = self.who.room(&report.room)?;
         report.room = room.to_string();
         if let Some(author) = self.who.listener()? {
-            (report.user, self.measured.person) = (author.to_string(), author.id());
+            report.user = author.to_string();
+            self.measured.person = author.id();
         }
+
         check_user_name(&report.user)?;
         report.device = device_label(&report.device);
         check_text("a listener's state", USER_NAME_BYTES_MAX, &report.state)?;
+
         let service = &self.service;
         self.measured.has_sound |= service.receipts.is_good(&report.receipt, service.clock.now());
+
         // A node that is behind may not know the room yet; the next report comes in a second.
         let is_known = service.group.read(|shard| shard.room(&room).is_some());
         Ok((is_known && self.who.may_enter(&room)).then_some(room))
@@ -233,6 +268,7 @@ impl Exchange {
             self.second = Instant::now();
             self.probes_in_second = 0;
         }
+
         self.probes_in_second += 1;
         if self.probes_in_second > PROBES_PER_SECOND_MAX {
             return Err(ApiError::Limit(format!(

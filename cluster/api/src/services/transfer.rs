@@ -1,4 +1,4 @@
-//! For operators: another node leads, and a node is drained.
+//! Lets operators transfer the leadership, and drain a node.
 
 use jam_engine::error::api_error::ApiError;
 use jam_engine::group::forward::Asked;
@@ -10,12 +10,13 @@ use jam_proto::wire::v1::{DrainReply, DrainRequest};
 use tokio::time::{Instant, timeout};
 use tonic::Code;
 
-use super::cluster::{ClusterService, TRANSFER_TIMEOUT};
+use super::NO_LEADER;
+use super::cluster::{ANY_VOTER, ClusterService, TRANSFER_TIMEOUT};
 use super::replace::no_such_node;
 
 impl ClusterService {
-    /// Hands over to the voter `to`, a place or a node id; 0: to the best one. Answers who leads
-    /// then.
+    /// Hands the leadership to the voter `to`, which is a node id or a Raft id. With [`ANY_VOTER`],
+    /// the best one is chosen. Returns the Raft id of the node that leads then.
     pub(super) async fn transfer_here(&self, to: u64) -> Result<u64, ApiError> {
         let status = self.group.status();
         if status.leader != Some(status.id) {
@@ -24,7 +25,8 @@ impl ClusterService {
         if to == status.id || to == self.group.place() {
             return Ok(status.id);
         }
-        let wait = self.moves.wait(Instant::now());
+
+        let wait = self.leader_changes.wait(Instant::now());
         if !wait.is_zero() {
             return Err(ApiError::TooSoon(format!(
                 "the leader changed several times in a row, and each change affects listeners; nothing was changed; try again \
@@ -32,11 +34,13 @@ impl ClusterService {
                 wait.as_millis().div_ceil(1000)
             )));
         }
+
         let mut heirs = self.group.heirs().await;
-        heirs.retain(|Heir { member, .. }| [0, member.id, member.place].contains(&to));
+        heirs.retain(|Heir { member, .. }| [ANY_VOTER, member.id, member.place].contains(&to));
         for heir in heirs.iter().filter(|heir| !heir.is_drained) {
             match self.group.transfer(heir.member.id, TRANSFER_TIMEOUT).await {
                 Ok(leader) => return Ok(leader),
+                // The next candidate is tried.
                 Err(TransferError::Silent(_)) => {}
                 Err(TransferError::Failed(error)) => return Err(error.into()),
             }
@@ -44,17 +48,21 @@ impl ClusterService {
         Err(no_heir(self.group.place(), to, &heirs))
     }
 
-    /// Passes the request on to the node that it is about.
+    /// Forwards the request to the node that is to be drained.
     pub(super) async fn drain_there(&self, request: DrainRequest) -> Result<DrainReply, ApiError> {
-        let (place, members) = (request.node, self.group.status().members);
-        let member = members.iter().filter(|it| it.place == place).max_by_key(|it| it.id);
-        let member = member.ok_or_else(|| no_such_node(place))?;
+        let node_id = request.node;
+        let members = self.group.status().members;
+        let member =
+            members.iter().filter(|member| member.place == node_id).max_by_key(|member| member.id);
+        let member = member.ok_or_else(|| no_such_node(node_id))?;
+
         let silent = || {
             ApiError::NodeSilent(format!(
-                "node {place} does not answer; nothing was changed. Start it first"
+                "node {node_id} does not answer; nothing was changed. Start it first"
             ))
         };
         let Asked::Answers(_) = self.forwarder.ask(member).await else { return Err(silent()) };
+
         let links = self.forwarder.links();
         let mut node = ClusterClient::new(links.to(&member.addresses.peers)?);
         match timeout(TRANSFER_TIMEOUT, node.drain(links.request(request))).await {
@@ -62,7 +70,7 @@ impl ClusterService {
             Ok(Err(status)) if never_sent(&status) => Err(silent()),
             Ok(Err(status)) if status.code() == Code::Unimplemented => {
                 Err(ApiError::Invalid(format!(
-                    "node {place} runs an older build, which can't be drained; SIGTERM makes it hand over leadership and exit"
+                    "node {node_id} runs an older build, which can't be drained; SIGTERM makes it hand over leadership and exit"
                 )))
             }
             Ok(Err(status)) => Err(classify(&status)),
@@ -70,31 +78,37 @@ impl ClusterService {
         }
     }
 
-    /// A leader is drained only if another node takes over.
+    /// Drains this node, or undoes that. A leader is drained only if another node takes over.
     pub(super) async fn drain_here(&self, request: DrainRequest) -> Result<DrainReply, ApiError> {
         let DrainRequest { node, undo } = request;
         if node != self.group.place() {
             return Err(no_such_node(node));
         }
+
         if !undo {
-            match self.transfer_here(0).await {
+            match self.transfer_here(ANY_VOTER).await {
                 Ok(_) | Err(ApiError::NotLeader) => {}
                 Err(refusal) => return Err(refusal),
             }
         }
-        if self.group.drained().send_replace(!undo) == undo {
-            tracing::info!(drained = !undo, "an operator has drained this node, or undone that");
+
+        let drained = !undo;
+        let was_drained = self.group.drained().send_replace(drained);
+        if was_drained != drained {
+            tracing::info!(drained, "an operator has drained this node, or undone that");
         }
+
         let status = self.group.status();
         let leader = status.members.iter().find(|member| Some(member.id) == status.leader);
-        Ok(DrainReply { leader: leader.map_or(0, |leader| leader.place) })
+        Ok(DrainReply { leader: leader.map_or(NO_LEADER, |leader| leader.place) })
     }
 }
 
-/// Why the leader at the place `own` leads on, after none of the `heirs` that `to` names took over.
+/// Explains why the leader with the node id `own` still leads, after none of the `heirs`, the
+/// candidates that `to` names, has taken over.
 fn no_heir(own: u64, to: u64, heirs: &[Heir]) -> ApiError {
     match (to, heirs.iter().find(|heir| heir.is_drained)) {
-        (0, _) if heirs.is_empty() => {
+        (ANY_VOTER, _) if heirs.is_empty() => {
             ApiError::NodeUnknown("there is no other voter to lead".to_owned())
         }
         (to, _) if heirs.is_empty() => ApiError::NodeUnknown(format!(
@@ -104,7 +118,7 @@ fn no_heir(own: u64, to: u64, heirs: &[Heir]) -> ApiError {
             "node {0} is drained, so node {own} remains the leader; run `jam cluster drain {0} --undo` first",
             member.place
         )),
-        (0, None) => ApiError::NodeSilent(format!(
+        (ANY_VOTER, None) => ApiError::NodeSilent(format!(
             "no other voter answers, so node {own} remains the leader; start one of them first"
         )),
         (to, None) => ApiError::NodeSilent(format!(

@@ -1,5 +1,5 @@
-//! Accepts a listener's request to stream without HTTP/2. It was admitted as any call is, and
-//! reaches the same service.
+//! Accepts a listener's request to stream without HTTP/2, by an HTTP upgrade. The request has been
+//! admitted like any call, and reaches the same service.
 
 use axum::Router;
 use axum::body::Body;
@@ -21,19 +21,24 @@ pub fn accept(services: Router, mut request: Request) -> Response {
         let sentence = "through a proxy, this gRPC service requires HTTP/2\n";
         return (StatusCode::UNSUPPORTED_MEDIA_TYPE, sentence).into_response();
     }
+
     let upgrading = hyper::upgrade::on(&mut request);
     let tasks = request.extensions_mut().remove::<Tasks>();
-    // Boxed, so that the stream does not keep room for it.
+    // The request is boxed, so that the long-lived task does not keep room for it.
     let request = Box::new(request);
     let call = move |body| {
         let response = services.oneshot(request.map(|_| Body::new(body)));
         response.map(|Ok(response)| response.map(tonic::body::Body::new)).boxed()
     };
-    tokio::spawn(tasks.expect("admission adds them to each upgrade").task(async move {
+
+    let tasks = tasks.expect("admission adds them to each upgrade");
+    tokio::spawn(tasks.task(async move {
+        // An upgrade fails if the client has gone, and then there is nobody to answer.
         if let Ok(connection) = upgrading.await {
             upgrade::serve(Box::new(TokioIo::new(connection)), call).await;
         }
     }));
+
     let headers = [(header::CONNECTION, "upgrade"), (header::UPGRADE, PROTOCOL)];
     (StatusCode::SWITCHING_PROTOCOLS, headers).into_response()
 }

@@ -27,7 +27,7 @@ use super::view::View;
 use super::{browse, jukebox, lists, media, personal, playlists, search, stations, system};
 use crate::calls::paths;
 use crate::calls::routes::HttpRoutes;
-use crate::services::admission::Entrance;
+use crate::services::admission::PendingAdmission;
 
 /// The body comes before the login, so anybody can send one.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -101,8 +101,8 @@ async fn log_in(
 
     let from = RemoteAddress::of(&head.extensions).map(|from| Prefix::of(from.ip()).address());
     // This gives the connection the limits of a client.
-    let admit = |people: &Directory, principal| match head.extensions.get::<Entrance>() {
-        Some(entrance) => entrance.admit(people, principal),
+    let admit = |people: &Directory, principal| match head.extensions.get::<PendingAdmission>() {
+        Some(admission) => admission.admit(people, principal),
         None => Ok(()),
     };
     match shared.services.app_passwords.authenticate(&given, from, admit).await {

@@ -17,25 +17,35 @@ pub(super) fn strip(request: &mut Request, origins: &WebOrigins) -> Option<Respo
 }
 
 fn strip_base(request: &mut Request, origins: &WebOrigins) -> Option<Response> {
-    let asked = request.uri().path_and_query()?.as_str();
-    let matches = origins.base_paths().filter_map(|base| Some((base, asked.strip_prefix(base)?)));
+    let requested = request.uri().path_and_query()?.as_str();
+    let matches =
+        origins.base_paths().filter_map(|base| Some((base, requested.strip_prefix(base)?)));
     let matches = matches.filter(|(_, rest)| rest.is_empty() || rest.starts_with(['/', '?']));
     let (base, rest) = matches.max_by_key(|(base, _)| base.len())?;
-    let redirect =
-        (!rest.starts_with('/')).then(|| Redirect::temporary(&format!("{base}/")).into_response());
-    let rest = if redirect.is_some() { "/" } else { rest };
-    *request.uri_mut() = with_path(request.uri(), rest)?;
-    redirect
+
+    if rest.starts_with('/') {
+        *request.uri_mut() = with_path(request.uri(), rest)?;
+        return None;
+    }
+
+    let redirect = Redirect::temporary(&format!("{base}/")).into_response();
+    *request.uri_mut() = with_path(request.uri(), "/")?;
+    Some(redirect)
 }
 
-/// An app whose server address ends in a slash asks for `//rest/METHOD`.
-fn strip_slashes(request: &mut Request) -> Option<()> {
-    let (uri, path) = (request.uri(), request.uri().path());
-    let extra = path.bytes().take_while(|byte| *byte == b'/').count().checked_sub(1)?;
-    if extra > 0 && is_for_apps(&path[extra..]) {
-        *request.uri_mut() = with_path(uri, &uri.path_and_query()?.as_str()[extra..])?;
+/// Removes extra leading slashes, because an app whose server address ends in a slash asks for
+/// `//rest/METHOD`.
+fn strip_slashes(request: &mut Request) {
+    let uri = request.uri();
+    let slashes = uri.path().bytes().take_while(|byte| *byte == b'/').count();
+    let extra = slashes.saturating_sub(1);
+    if extra == 0 || !is_for_apps(&uri.path()[extra..]) {
+        return;
     }
-    Some(())
+
+    let Some(requested) = uri.path_and_query() else { return };
+    let Some(stripped) = with_path(uri, &requested.as_str()[extra..]) else { return };
+    *request.uri_mut() = stripped;
 }
 
 fn with_path(uri: &Uri, path_and_query: &str) -> Option<Uri> {

@@ -1,4 +1,4 @@
-//! What a client presents, and what it may do with that.
+//! The credential that a client presents, and the check of its rights.
 
 use std::sync::Arc;
 
@@ -23,8 +23,8 @@ use crate::config::origins::share_with_all;
 use crate::server::{ShareOwner, Tasks};
 use crate::services::http::parse_track;
 
-/// What a borrowed speaker needs in order to play. In every other call, its login has only its
-/// owner's rights.
+/// The calls that a borrowed speaker needs in order to play. In every other call, its login has
+/// only its owner's rights.
 const BORROWED_CALLS: [&str; 6] = [
     "/jam.v1.LiveChunks/Fetch",
     "/jam.v1.Plays/Record",
@@ -34,57 +34,66 @@ const BORROWED_CALLS: [&str; 6] = [
     "/jam.v1.Time/Sync",
 ];
 
-/// A machine that is about to sleep may lose its network sooner than its disk syncs the audit log.
+/// This call does not wait for its audit record: a machine that is about to sleep may lose its
+/// network sooner than its disk syncs the audit log.
 const LEAVE_CALL: &str = "/jam.v1.Failover/Leave";
 
-/// What a request comes in by.
+/// The credential of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Pass {
+pub(super) enum Credential {
     /// A token that many share, or nothing.
     Shared,
     /// An access token, or the admin token.
     Own(Principal),
-    /// A signed address of the track that it asks for.
-    Address { track: TrackId, secs_left: i64 },
+    /// A signed URL of the requested track.
+    SignedUrl { track: TrackId, secs_left: i64 },
 }
 
-impl Pass {
-    /// `is_local`: the request comes from this machine, or through the port for operators. `last`:
-    /// of its connection.
+impl Credential {
+    /// Finds and verifies the credential of a request. `last_token` is the token that was last
+    /// verified on its connection. `is_local` says whether it comes from this machine, or through
+    /// the port for operators.
     pub(super) fn of(
         people: Option<&Arc<Directory>>,
         request: &Request,
-        last: &LastToken,
+        last_token: &LastToken,
         is_local: bool,
     ) -> Result<Self, ApiError> {
+        // A missing directory is an error only if there is something to verify.
         let people = people.ok_or(Denial::Behind);
-        let signed = request.uri().query().and_then(|query| query.strip_prefix("token="));
-        if let Some(token) = signed
+
+        let signature = request.uri().query().and_then(|query| query.strip_prefix("token="));
+        if let Some(signature) = signature
             && let Some(track) = track_of(request)
         {
-            let (people, track) = (people?, track?);
-            let secs_left = people.check_address(token.as_bytes(), track)?;
-            return Ok(Self::Address { track, secs_left });
+            let people = people?;
+            let track = track?;
+            let secs_left = people.check_address(signature.as_bytes(), track)?;
+            return Ok(Self::SignedUrl { track, secs_left });
         }
+
         if let Some(query) = request.uri().query()
             && let Some(ticket) = query.split('&').find_map(|pair| pair.strip_prefix("ticket="))
             && let Some(song) = song_at(request.uri().path())
         {
             return people?.song_listener(ticket, &song).map(Self::Own);
         }
+
         let Some(header) = presented(request.headers()) else { return Ok(Self::Shared) };
-        if let (Ok(people), Some(known)) = (&people, last.recall(header))
+        if let (Ok(people), Some(known)) = (&people, last_token.recall(header))
             && people.still_trusts(&known)
         {
             return people.identify(known).map(Self::Own);
         }
+
         match bearer(header) {
             Some(token) if token.starts_with(tokens::PREFIX.as_bytes()) => {
                 let people = people?;
                 let verified = people.verify(token)?;
-                // A header of HTTP/1 never comes twice, and would keep the buffer that it lies in.
+                // Over HTTP/1 the same header buffer never comes twice, and caching the header
+                // would keep that buffer alive.
                 if request.version() == Version::HTTP_2 {
-                    last.keep(header, verified);
+                    last_token.keep(header, verified);
                 }
                 people.identify(verified).map(Self::Own)
             }
@@ -99,24 +108,28 @@ impl Pass {
         }
     }
 
-    /// Charges a logged-in client's work to its device, and to its account or the link that it came
-    /// by.
+    /// Charges a logged-in client's work to its device, and to its account or, for a guest, to
+    /// their invite. The work for a signed URL is charged to its track.
     pub(super) fn charge(self, people: &Directory, tasks: &Tasks) {
-        if let Self::Address { track, .. } = self {
+        if let Self::SignedUrl { track, .. } = self {
             tasks.charge_to_track(track);
         }
+
         let Self::Own(Principal::Person(claims)) = self else { return };
         tasks.log_in(claims.device, || {
             let invite = people.group.read(|shard| {
-                let guest =
-                    shard.people().get(claims.person).filter(|it| it.kind == Kind::Guest)?;
+                let guest = shard
+                    .people()
+                    .get(claims.person)
+                    .filter(|person| person.kind == Kind::Guest)?;
                 Some(guest.rooms.values().next()?.invite)
             });
             invite.map_or(ShareOwner::Person(claims.person), ShareOwner::Invite)
         });
     }
 
-    /// Has `next` answer, if the client may ask this. Without `people` there is nothing to judge.
+    /// Checks the client's rights, and passes the request to `next` with its [`Requester`]. Without
+    /// `people`, nothing is checked.
     pub(super) async fn serve<F: Future<Output = Response>>(
         self,
         people: Option<&Arc<Directory>>,
@@ -131,22 +144,26 @@ impl Pass {
                 (people, Principal::Unverified)
             }
             (Some(people), Self::Shared) => {
-                request
-                    .extensions_mut()
-                    .insert(Requester::new(people.clone(), Principal::Unverified));
+                let who = Requester::new(people.clone(), Principal::Unverified);
+                request.extensions_mut().insert(who);
                 return Ok(next(request).await);
             }
-            (_, Self::Address { secs_left, .. }) => {
-                return Ok(cached_by_all(next(request).await, secs_left));
+            (_, Self::SignedUrl { secs_left, .. }) => {
+                let response = next(request).await;
+                return Ok(allow_shared_caching(response, secs_left));
             }
             _ => return Ok(next(request).await),
         };
         people.allows(&principal, need)?;
+
         let mut who = Requester::new(people.clone(), principal);
         let speaker = request.headers().get(Speakers::HEADER).and_then(|run| run.to_str().ok());
-        if let Some(run) = speaker.filter(|_| BORROWED_CALLS.contains(&call.name())) {
+        if let Some(run) = speaker
+            && BORROWED_CALLS.contains(&call.name())
+        {
             who = who.with_speaker(run);
         }
+
         if need == Need::Operate {
             return Box::pin(operate(people, principal, who, call, request, next)).await;
         }
@@ -158,7 +175,8 @@ impl Pass {
     }
 }
 
-/// A call that changes the cluster: it is judged by the newest state, and written to the audit log.
+/// Serves a call that changes the cluster. Its rights are checked against the newest state, and it
+/// is written to the audit log.
 async fn operate<F: Future<Output = Response>>(
     people: &Directory,
     principal: Principal,
@@ -171,16 +189,18 @@ async fn operate<F: Future<Output = Response>>(
         people.catch_up().await?;
         people.allows(&principal, Need::Operate)?;
     }
+
     let record = people.record(who.actor(), call.name());
-    let asked = people.audit.write(&record, "asked");
+    let audit_request = people.audit.write(&record, "asked");
     request.extensions_mut().insert(who);
     let response = if principal == Principal::Admin && call.name() == LEAVE_CALL {
-        let ((), response) = join(asked, next(request)).await;
+        let ((), response) = join(audit_request, next(request)).await;
         response
     } else {
-        asked.await;
+        audit_request.await;
         next(request).await
     };
+
     let headers = response.headers();
     let error = headers.get(METADATA_KEY).or(headers.get("grpc-status"));
     let outcome = error.and_then(|code| code.to_str().ok()).unwrap_or("ok").to_owned();
@@ -193,18 +213,19 @@ fn song_at(path: &str) -> Option<String> {
     if let Some(song) = path.strip_prefix("/web/sound/") {
         return Some(song.to_owned());
     }
-    Some(Selection::Track(parse_track(path.strip_prefix("/audio/")?)?).to_string())
+    let track = parse_track(path.strip_prefix("/audio/")?)?;
+    Some(Selection::Track(track).to_string())
 }
 
-/// The track that a request over plain HTTP asks for. A name in another spelling, which the router
-/// would decode, is none.
+/// The track that a request below `/audio/` asks for. A name in any other spelling is an error,
+/// even if the router would decode it.
 fn track_of(request: &Request) -> Option<Result<TrackId, Denial>> {
     let name = request.uri().path().strip_prefix("/audio/")?.split('/').next()?;
     Some(parse_track(name).ok_or(Denial::TrackGone))
 }
 
-/// What never changes may be kept by a shared cache for as long as its address lasts.
-fn cached_by_all(mut response: Response, secs: i64) -> Response {
+/// Lets a shared cache keep an immutable response for the `secs` that its signed URL remains valid.
+fn allow_shared_caching(mut response: Response, secs: i64) -> Response {
     if let Some(rule) = response.headers_mut().get_mut(header::CACHE_CONTROL)
         && rule.as_bytes().ends_with(b"immutable")
         && let Ok(public) = HeaderValue::try_from(format!("public, max-age={secs}, immutable"))

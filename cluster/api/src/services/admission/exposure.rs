@@ -1,10 +1,10 @@
-//! What limits a request besides its credentials: a proxy in front of an open node, and legacy
-//! mode.
+//! Restrictions that apply in addition to credentials: those for a proxy in front of an open node,
+//! and those of legacy mode.
 
 use http::HeaderMap;
 use jam_proto::people::rights::Principal;
 
-use super::client::Pass;
+use super::client::Credential;
 use crate::calls::{Call, Legacy};
 
 /// Marks a request that needs credentials because it came through a proxy.
@@ -20,10 +20,10 @@ pub fn has_forwarding_header(headers: &HeaderMap) -> bool {
 }
 
 /// Whether a client may make a call in legacy mode.
-pub(super) fn legacy_mode_allows(call: &Call, pass: Pass) -> bool {
+pub(super) fn legacy_mode_allows(call: &Call, credential: Credential) -> bool {
     match call.legacy {
         Legacy::Allowed => true,
-        Legacy::AdminToken => pass == Pass::Own(Principal::Admin),
+        Legacy::AdminToken => credential == Credential::Own(Principal::Admin),
         Legacy::Refused => false,
     }
 }

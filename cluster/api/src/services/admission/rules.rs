@@ -1,4 +1,4 @@
-//! Which door takes which request, and what a request needs. Pure.
+//! Pure functions that decide which port serves a request, and which credentials it needs.
 
 use jam_engine::error::api_error::ApiError;
 
@@ -23,37 +23,37 @@ const EXPOSED: &str = "this node has a public --public-url or was called through
 const NOT_LOOPBACK: &str =
     "this node has no --peer-token-file, so it accepts calls from nodes on its own machine only";
 
-/// Who comes in at a door.
+/// The kinds of caller that a port serves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Serves {
-    /// Whoever listens.
+    /// Listeners and their apps.
     pub clients: bool,
     /// Other nodes.
     pub nodes: bool,
-    /// Whoever runs the cluster, and what reads its metrics.
+    /// Operators, and the programs that read the metrics.
     pub operators: bool,
 }
 
 impl Serves {
-    /// The node has one door.
+    /// The only port of a node.
     #[cfg(test)]
     pub const ALL: Self = Self { clients: true, nodes: true, operators: true };
-    /// The door of nodes.
+    /// The port of `--peer-listen`.
     pub const NODES: Self = Self { clients: false, nodes: true, operators: false };
-    /// The door of operators.
+    /// The port of `--admin-listen`.
     pub const OPERATORS: Self = Self { clients: false, nodes: false, operators: true };
 }
 
-/// What a call must present to pass for another node's.
+/// The credential that a call needs to count as one from another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PeerRule {
     /// A certificate of this cluster.
     Certificate,
     /// A known peer token.
     Token,
-    /// A known peer token, or none: while the nodes of a cluster get theirs.
+    /// A known peer token, or none. This is for the time in which a cluster introduces peer tokens.
     TokenOrNone,
-    /// It comes from this machine: the node listens on loopback and has no peer tokens.
+    /// The call must come from this machine. The node listens on loopback and has no peer tokens.
     Loopback,
     /// The client token, from any machine: the node is in legacy mode.
     ClientToken,
@@ -64,93 +64,105 @@ pub enum PeerRule {
 /// The peer token that came with a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PeerToken {
-    /// None came.
+    /// The request has no peer token.
     Missing,
-    /// One that this node does not know.
+    /// This node does not know the token.
     Unknown,
-    /// One that this node knows.
+    /// This node knows the token.
     Known,
 }
 
-/// What a request says of where it comes from, and what it presents.
+/// The facts about a request that decide its admission.
 #[derive(Clone, Copy, Debug)]
-pub struct Arrival {
-    /// What it asks for.
+pub struct RequestFacts {
+    /// The declaration of its call.
     pub call: Call,
-    /// It says that another node passed it on.
+    /// It claims that another node has forwarded it.
     pub is_forwarded: bool,
     /// It comes from this machine.
     pub from_loopback: bool,
-    /// It has the client token, or this node wants none.
+    /// It has the client token, or this node requires none.
     pub has_token: bool,
-    /// It has an access token, the admin token or a signed address, and that is good.
+    /// It has a valid access token, admin token or signed URL.
     pub has_login: bool,
-    /// It has the token that opens the metrics.
+    /// It has the token for the metrics.
     pub has_metrics_token: bool,
-    /// What it has of the peer tokens.
+    /// Whether it has a peer token, and whether that is known.
     pub peer_token: PeerToken,
     /// Its connection has shown the certificate of a node of this cluster.
     pub has_certificate: bool,
 }
 
-/// Whether a request may come in. A call between nodes is judged by its certificate or its peer
-/// token, and all else by what a client presents: neither stands in for the other. The mark of a
-/// request that was passed on counts as much as the peer services, since a node does for it what it
-/// does for nodes only; were it ignored instead, two nodes without a common token could pass a
-/// request to and fro.
+/// Decides whether a request is admitted, and as what. A call between nodes needs a certificate or
+/// a peer token, and any other call a client's credential. Neither kind replaces the other.
+///
+/// A request that is marked as forwarded counts as a call between nodes, because a node then does
+/// what it does only for nodes. If the mark were ignored instead, two nodes without a common token
+/// could forward a request back and forth.
 ///
 /// # Errors
-/// Why it may not.
-pub fn authorize(serves: Serves, rule: PeerRule, arrival: Arrival) -> Result<Who, ApiError> {
-    let call = arrival.call;
-    let is_nodes = arrival.is_forwarded || call.is_for_nodes();
+/// The reason why the request is refused.
+pub fn authorize(serves: Serves, rule: PeerRule, facts: RequestFacts) -> Result<Who, ApiError> {
+    let call = facts.call;
+    let is_node_call = facts.is_forwarded || call.is_for_nodes();
+
     if serves == Serves::NODES {
+        // A joining node has no certificate yet. The service checks the credential in its request.
         if call.rights == Rights::JoiningNode && rule == PeerRule::Certificate {
             return Ok(Who::Stranger);
         }
-        return authorize_node(rule, arrival).map(|()| Who::Node).map_err(ApiError::PeerToken);
+        return authorize_node(rule, facts).map(|()| Who::Node).map_err(ApiError::PeerToken);
     }
-    if is_nodes && !serves.nodes {
+    if is_node_call && !serves.nodes {
         let elsewhere = if serves.clients { USE_PEER_PORT } else { USE_CLIENT_PORT };
         return Err(ApiError::Forbidden(elsewhere.to_owned()));
     }
+
     let is_public = call.rights == Rights::Anybody;
     let is_on_this_port = serves.clients || call.is_on_any_port;
     if is_public && !is_on_this_port {
         return Err(ApiError::Forbidden(USE_CLIENT_PORT.to_owned()));
     }
-    let is_client = arrival.has_token || arrival.has_login;
+    let is_client = facts.has_token || facts.has_login;
     if is_public {
         return Ok(if is_client { Who::Client } else { Who::Stranger });
     }
-    if is_nodes {
-        return authorize_node(rule, arrival).map(|()| Who::Node).map_err(ApiError::PeerToken);
+
+    if is_node_call {
+        return authorize_node(rule, facts).map(|()| Who::Node).map_err(ApiError::PeerToken);
     }
+
     let is_metrics = call.path == paths::METRICS.path();
-    let has_key = is_client || is_metrics && arrival.has_metrics_token;
-    if !has_key {
+    let is_authenticated = is_client || (is_metrics && facts.has_metrics_token);
+    if !is_authenticated {
         return Err(ApiError::Unauthenticated);
     }
-    match matches!(call.rights, Rights::Monitor | Rights::Operator) {
-        true if !serves.operators => Err(ApiError::Forbidden(USE_ADMIN_PORT.to_owned())),
-        false if !is_on_this_port => Err(ApiError::Forbidden(USE_CLIENT_PORT.to_owned())),
-        _ => Ok(Who::Client),
+
+    let is_for_operators = matches!(call.rights, Rights::Monitor | Rights::Operator);
+    if is_for_operators && !serves.operators {
+        return Err(ApiError::Forbidden(USE_ADMIN_PORT.to_owned()));
     }
+    if !is_for_operators && !is_on_this_port {
+        return Err(ApiError::Forbidden(USE_CLIENT_PORT.to_owned()));
+    }
+    Ok(Who::Client)
 }
 
-fn authorize_node(rule: PeerRule, arrival: Arrival) -> Result<(), &'static str> {
-    if arrival.has_certificate {
+/// Checks the credentials of a call between nodes. The error is the message for the caller.
+fn authorize_node(rule: PeerRule, facts: RequestFacts) -> Result<(), &'static str> {
+    if facts.has_certificate {
         return Ok(());
     }
-    match (rule, arrival.peer_token) {
+
+    match (rule, facts.peer_token) {
         (PeerRule::Certificate, _) => Err(NO_CERTIFICATE),
         (PeerRule::Token | PeerRule::TokenOrNone, PeerToken::Known) => Ok(()),
         (PeerRule::Token | PeerRule::TokenOrNone, PeerToken::Unknown) => Err(UNKNOWN),
-        // By the client token, where there is one, as in the release before.
-        (PeerRule::TokenOrNone, PeerToken::Missing) if arrival.has_token => Ok(()),
+        // A node without a peer token authenticates with the client token, if there is one.
+        (PeerRule::TokenOrNone, PeerToken::Missing) if facts.has_token => Ok(()),
         (PeerRule::Token | PeerRule::TokenOrNone, PeerToken::Missing) => Err(MISSING),
-        (PeerRule::Loopback, _) if !arrival.from_loopback => Err(NOT_LOOPBACK),
-        (PeerRule::Loopback | PeerRule::ClientToken, _) if arrival.has_token => Ok(()),
+        (PeerRule::Loopback, _) if !facts.from_loopback => Err(NOT_LOOPBACK),
+        (PeerRule::Loopback | PeerRule::ClientToken, _) if facts.has_token => Ok(()),
         (PeerRule::Loopback | PeerRule::ClientToken, _) => Err(NO_CLIENT_TOKEN),
         (PeerRule::Closed, _) => Err(EXPOSED),
     }

@@ -1,22 +1,22 @@
-//! A token that many share: that of the cluster, or that of the metrics.
+//! A token that many callers share: that of the cluster, or that of the metrics.
 
 use std::sync::Arc;
 
 use http::{HeaderMap, HeaderValue, header};
 use jam_link::TOKEN_HEADER;
 
-/// What requests must present. Kept as its hash, so that comparing takes the same time for all
-/// wrong ones, whatever their length.
+/// The token that requests must present. It is kept as a hash, so that comparing takes the same
+/// time for all wrong tokens, whatever their length.
 #[derive(Clone)]
 pub struct Token(Option<Arc<blake3::Hash>>);
 
 impl Token {
-    /// `None`: anybody may come in (the node listens on loopback only).
+    /// With `None`, every request is admitted. The node then listens on loopback only.
     pub fn new(token: Option<&str>) -> Self {
         Self(token.map(|token| Arc::new(blake3::hash(token.as_bytes()))))
     }
 
-    /// Whether there is one.
+    /// Whether a token is required.
     pub(super) fn is_set(&self) -> bool {
         self.0.is_some()
     }
@@ -26,7 +26,7 @@ impl Token {
         presented(headers).is_some()
     }
 
-    /// Whether these headers hold it, or none is wanted.
+    /// Whether these headers hold the token, or none is required.
     pub(super) fn admits(&self, headers: &HeaderMap) -> bool {
         let Some(wanted) = &self.0 else { return true };
         // Comparing two blake3 hashes takes constant time.
@@ -49,13 +49,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_token_opens() {
+    fn only_the_exact_token_is_admitted() {
         let token = Token::new(Some("open sesame"));
         let with = |value: &str| {
             let mut headers = HeaderMap::new();
             headers.insert(header::AUTHORIZATION, value.parse().expect("a header"));
             headers
         };
+
         assert!(token.admits(&with("Bearer open sesame")));
         for wrong in ["Bearer open", "open sesame", "Bearer open sesame ", "Basic open sesame"] {
             assert!(!token.admits(&with(wrong)), "{wrong}");

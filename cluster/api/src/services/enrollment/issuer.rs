@@ -24,10 +24,11 @@ pub const FOUNDER_NAME: &str = "founder.jam.invalid";
 /// A connection to the peer port with this ALPN protocol needs no certificate, and reaches only
 /// `Enrollment`. It carries HTTP/2.
 pub const PROTOCOL: &[u8] = b"jam-enroll/1";
-/// Of a node's certificate.
+/// How long a node's certificate is valid.
 pub const LIFETIME: Duration = Duration::from_secs(365 * 24 * 3600);
 const LEDGER: &str = "cluster/enrolled.json";
-/// Expired tokens stay until there are so many, since the date may be wrong.
+/// Expired tokens are removed only once the ledger has this many, because the machine's date may be
+/// wrong.
 const TOKENS_KEPT: usize = 256;
 
 /// Issues the certificates of a managed cluster.
@@ -41,20 +42,21 @@ pub struct Issuer {
     pub(super) ledger: Mutex<Ledger>,
 }
 
-/// Its keys are hashes of secrets.
+/// The record of join tokens and enrolled nodes. The keys of its maps are hashes of secrets.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Ledger {
     /// When each unused token expires, in seconds since 1970.
     pub invites: BTreeMap<String, i64>,
-    /// Who asked for each unused token. Those of earlier releases have no entry.
+    /// Who asked for each unused token. A token from an earlier release has no entry.
     #[serde(default)]
     pub makers: BTreeMap<String, Maker>,
-    /// By credential.
+    /// The enrolled nodes, by their credential.
     pub nodes: BTreeMap<String, Enrolled>,
 }
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(super) struct Enrolled {
+    /// The node id.
     pub id: u64,
     /// `None` until the log has reserved the id.
     pub raft_id: Option<u64>,
@@ -80,6 +82,7 @@ impl Issuer {
             anyhow::Ok(String::from_utf8(bytes)?)
         };
         let ca = PemPair { certificate: text(CA)?, key: text(CA_KEY)? };
+
         Ok(Self {
             world: world.clone(),
             data: data.to_owned(),
@@ -93,7 +96,7 @@ impl Issuer {
 
     /// A new certificate chain and key for a node, in PEM.
     pub fn issue(&self, id: u64, lifetime: Duration) -> Result<String, NotMade> {
-        let names = Vec::from_iter((id == FOUNDER).then(|| FOUNDER_NAME.to_owned()));
+        let names = if id == FOUNDER { vec![FOUNDER_NAME.to_owned()] } else { Vec::new() };
         let pair = self.authority.issue(id, &names, lifetime, self.world.clock.wall())?.pair;
         Ok(pair.certificate + &pair.key)
     }
@@ -108,11 +111,12 @@ impl Issuer {
     }
 
     /// The code of the room that `jam host` plays on this machine; empty for a plain `jamd`.
-    pub(super) async fn party(&self) -> Result<String, ApiError> {
-        let (disk, data) = (self.world.disk.clone(), self.data.clone());
+    pub(super) async fn hosted_room(&self) -> Result<String, ApiError> {
+        let disk = self.world.disk.clone();
+        let data = self.data.clone();
         let hosted = self.world.try_blocking(move || Hosted::read(disk.as_ref(), &data)).await;
         let hosted = hosted.map_err(|error| ApiError::Unavailable(error.to_string()))?;
-        Ok(hosted.map(|it| it.room).unwrap_or_default())
+        Ok(hosted.map(|hosted| hosted.room).unwrap_or_default())
     }
 
     pub(super) fn now_unix(&self) -> i64 {
@@ -125,13 +129,16 @@ impl Issuer {
         ledger: &mut Ledger,
         change: impl FnOnce(&mut Ledger),
     ) -> Result<(), ApiError> {
-        let (mut next, disk, path) =
-            (ledger.clone(), self.world.disk.clone(), self.data.join(LEDGER));
+        let mut next = ledger.clone();
         if next.invites.len() >= TOKENS_KEPT {
             next.invites.retain(|_, expires_unix| *expires_unix > self.now_unix());
         }
+
         change(&mut next);
         next.makers.retain(|token, _| next.invites.contains_key(token));
+
+        let disk = self.world.disk.clone();
+        let path = self.data.join(LEDGER);
         let saved =
             self.world.try_blocking(move || save_json(disk.as_ref(), &path, &next).map(|()| next));
         *ledger = saved.await.map_err(|error| ApiError::Unavailable(error.to_string()))?;

@@ -1,4 +1,5 @@
-//! A join token gives full control, so it counts only for as long as its maker has that.
+//! The maker of a join token. A token gives full control of the cluster, so it is valid only for as
+//! long as its maker has such control.
 
 use jam_people::Requester;
 use jam_proto::ids::DeviceId;
@@ -7,7 +8,7 @@ use jam_proto::shard::Shard;
 use serde::{Deserialize, Serialize};
 use tonic::Request;
 
-/// How a joined node tells the founder for whom it asks.
+/// The metadata in which a joined node names the maker when it forwards a request to the founder.
 const METADATA_KEY: &str = "jam-token-maker";
 
 /// Who asked for a join token. The default is the founder's own admin token.
@@ -25,8 +26,10 @@ impl Maker {
         if let Actor::Device(device) = Requester::of(request.extensions()).actor() {
             return Self { device: Some(device.0), node: None };
         }
+
+        // Only `pass_on` writes this metadata. If it is missing or unreadable, the default applies.
         let named = request.metadata().get(METADATA_KEY);
-        named.and_then(|it| serde_json::from_slice(it.as_bytes()).ok()).unwrap_or_default()
+        named.and_then(|json| serde_json::from_slice(json.as_bytes()).ok()).unwrap_or_default()
     }
 
     /// Names this maker in the request that `node` sends to the founder.

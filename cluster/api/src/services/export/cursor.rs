@@ -1,10 +1,10 @@
-//! How far an export has come. Clients hold it, so it grants nothing and any value must be
+//! The progress of an export. Clients hold the cursor, so it grants nothing, and any value must be
 //! harmless.
 
 use jam_engine::error::api_error::ApiError;
 use serde::{Deserialize, Serialize};
 
-/// What is read in pages.
+/// The lists that are exported in pages, in their order.
 #[derive(Clone, Copy, Default, Deserialize, Serialize)]
 pub(super) enum List {
     #[default]
@@ -22,23 +22,38 @@ pub(super) enum List {
 }
 
 impl List {
-    /// The document's field that holds it, and the list that follows it.
-    pub fn layout(self) -> (&'static str, Option<Self>) {
+    /// The name of the document's field that holds this list. Consecutive lists may share one.
+    pub fn field(self) -> &'static str {
         match self {
-            Self::Playlists => ("playlists", Some(Self::DeletedPlaylists)),
-            Self::DeletedPlaylists => ("deleted_playlists", Some(Self::LikedSongs)),
-            Self::LikedSongs => ("likes", Some(Self::SavedAlbums)),
-            Self::SavedAlbums => ("likes", Some(Self::FollowedArtists)),
-            Self::FollowedArtists => ("follows", Some(Self::FollowedPlaylists)),
-            Self::FollowedPlaylists => ("follows", Some(Self::FollowedPeople)),
-            Self::FollowedPeople => ("follows", Some(Self::Ratings)),
-            Self::Ratings => ("ratings", Some(Self::Plays)),
-            Self::Plays => ("plays", Some(Self::Episodes)),
-            Self::Episodes => ("episodes", Some(Self::Positions)),
-            Self::Positions => ("positions", None),
+            Self::Playlists => "playlists",
+            Self::DeletedPlaylists => "deleted_playlists",
+            Self::LikedSongs | Self::SavedAlbums => "likes",
+            Self::FollowedArtists | Self::FollowedPlaylists | Self::FollowedPeople => "follows",
+            Self::Ratings => "ratings",
+            Self::Plays => "plays",
+            Self::Episodes => "episodes",
+            Self::Positions => "positions",
         }
     }
 
+    /// The list that is exported after this one.
+    pub fn following(self) -> Option<Self> {
+        match self {
+            Self::Playlists => Some(Self::DeletedPlaylists),
+            Self::DeletedPlaylists => Some(Self::LikedSongs),
+            Self::LikedSongs => Some(Self::SavedAlbums),
+            Self::SavedAlbums => Some(Self::FollowedArtists),
+            Self::FollowedArtists => Some(Self::FollowedPlaylists),
+            Self::FollowedPlaylists => Some(Self::FollowedPeople),
+            Self::FollowedPeople => Some(Self::Ratings),
+            Self::Ratings => Some(Self::Plays),
+            Self::Plays => Some(Self::Episodes),
+            Self::Episodes => Some(Self::Positions),
+            Self::Positions => None,
+        }
+    }
+
+    /// Whether the cursor's revision covers this list.
     pub fn has_revision(self) -> bool {
         !matches!(self, Self::Plays | Self::Episodes | Self::Positions)
     }
@@ -46,23 +61,25 @@ impl List {
 
 #[derive(Clone, Copy, Default, Deserialize, Serialize)]
 pub(super) struct Cursor {
-    /// Of the next part.
+    /// The index of the next part.
     pub index: u32,
     pub list: List,
+    /// The position in `list`.
     pub offset: u32,
-    /// Within the playlist at `offset`.
+    /// The position within the playlist at `offset`.
     pub entry_offset: u32,
-    /// The list's field has begun.
+    /// Whether the list's field has been opened in the document.
     pub is_open: bool,
-    /// The innermost open array has a record.
+    /// Whether the innermost open array has a record already.
     pub needs_comma: bool,
-    /// Of the caller's playlists, likes and follows.
+    /// The revision of the caller's playlists, likes and follows.
     pub revision: u64,
+    /// How often the lists were started again because the revision had changed.
     pub restarts: u32,
 }
 
 impl Cursor {
-    /// At the first list, which follows the account.
+    /// A cursor at the first list, which follows the account in part 0.
     pub fn start(revision: u64, restarts: u32) -> Self {
         Self { index: 1, revision, restarts, ..Self::default() }
     }

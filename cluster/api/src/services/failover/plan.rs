@@ -1,4 +1,4 @@
-//! Chooses the voters after a machine has left. Pure.
+//! Pure functions that choose the voters after a machine has left.
 
 use std::collections::BTreeSet;
 
@@ -6,19 +6,24 @@ use jam_proto::wire::peer::v1::ReadinessReply;
 
 use crate::config::node_file::FOUNDER;
 
+/// The smallest set of voters that does not include the founder.
+const VOTERS_WITHOUT_FOUNDER_MIN: usize = 3;
+
 /// The members that may vote, as one of them sees them.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Survey {
-    /// The node id of that one.
+    /// The node id of the member that has made the survey.
     pub own: u64,
     pub machines: Vec<Candidate>,
-    /// Raft ids. There are two sets during a change.
+    /// The Raft ids of the voters. There are two sets during a membership change.
     pub voter_sets: Vec<BTreeSet<u64>>,
 }
 
+/// A member that votes or could vote.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Candidate {
     pub raft_id: u64,
+    /// Its node id.
     pub node: u64,
     pub name: String,
     pub is_voter: bool,
@@ -26,101 +31,127 @@ pub(super) struct Candidate {
     /// It has quit, or the founder has ended the party.
     pub is_off_duty: bool,
     pub ends_party: bool,
+    /// It has a music folder of the library.
     pub has_music: bool,
-    /// `None`: it does not answer.
+    /// Its own report, or `None` if it does not answer.
     pub report: Option<ReadinessReply>,
 }
 
 impl Candidate {
-    /// It answers, and can write its log.
-    pub fn works(&self) -> bool {
-        self.report.is_some_and(|it| !it.is_stalled)
+    /// Whether it answers and can write its log.
+    pub fn is_working(&self) -> bool {
+        self.report.is_some_and(|report| !report.is_stalled)
     }
 
+    /// Whether it is working, has applied the log up to `applied_min`, and has all essential songs.
     pub fn is_ready(&self, applied_min: u64) -> bool {
-        self.works()
-            && self.report.is_some_and(|it| it.applied >= applied_min && it.songs_missing == 0)
+        self.is_working()
+            && self
+                .report
+                .is_some_and(|report| report.applied >= applied_min && report.songs_missing == 0)
     }
 
     /// What it has to do before it is ready, as in "waits for …".
     pub fn next_step(&self) -> String {
         let step = match self.report {
             None => "to come back".to_owned(),
-            Some(it) if it.is_stalled => "to get a working disk".to_owned(),
-            Some(it) if it.songs_missing == 0 => "to catch up".to_owned(),
-            Some(it) if it.songs_missing == 1 => "to copy 1 song".to_owned(),
-            Some(it) => format!("to copy {} songs", it.songs_missing),
+            Some(report) if report.is_stalled => "to get a working disk".to_owned(),
+            Some(report) if report.songs_missing == 0 => "to catch up".to_owned(),
+            Some(report) if report.songs_missing == 1 => "to copy 1 song".to_owned(),
+            Some(report) => format!("to copy {} songs", report.songs_missing),
         };
         format!("{} {step}", self.name)
     }
 
+    /// Whether it is a voter that never loses its vote: the founder, or a jamd service.
     fn keeps_vote(&self) -> bool {
         self.is_voter && (!self.is_personal || self.node == FOUNDER)
     }
 }
 
-/// Why the voters stay.
+/// The reason why the voters stay as they are.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Kept {
     pub because: String,
-    /// Running machines are catching up.
+    /// Whether the reason is only that running machines are still catching up.
     pub is_waiting: bool,
 }
 
 /// Whether a voter has left, or the number of voters is even.
 pub(super) fn is_due(machines: &[Candidate]) -> bool {
-    let voters = || machines.iter().filter(|it| it.is_voter);
-    voters().count().is_multiple_of(2) || voters().any(|it| it.is_off_duty && !it.keeps_vote())
+    let voters = || machines.iter().filter(|machine| machine.is_voter);
+    voters().count().is_multiple_of(2)
+        || voters().any(|voter| voter.is_off_duty && !voter.keeps_vote())
 }
 
 /// The Raft ids of the machines whose reports can affect [`choose`]. To wait for another one, such
 /// as one that is asleep, would waste the time in which the old voters still have a quorum.
 pub(super) fn relevant(machines: &[Candidate]) -> BTreeSet<u64> {
+    // This is the choice if every machine were ready. If there is none even then, all eligible
+    // machines are asked.
     let at_best = choose_among(machines, |_| true).unwrap_or_default();
     if let [alone] = at_best.as_slice() {
         return BTreeSet::from([alone.raft_id]);
     }
-    let eligible = machines.iter().filter(|it| it.keeps_vote() || !it.is_off_duty);
-    eligible.map(|it| it.raft_id).collect()
+
+    let eligible = machines.iter().filter(|machine| machine.keeps_vote() || !machine.is_off_duty);
+    eligible.map(|machine| machine.raft_id).collect()
 }
 
 /// The next voters: an odd number, of which a majority and every new one is ready.
 pub(super) fn choose(machines: &[Candidate], applied_min: u64) -> Result<Vec<&Candidate>, Kept> {
-    choose_among(machines, |it| it.is_ready(applied_min)).map_err(|because| {
-        let Ok(later) = choose_among(machines, Candidate::works) else {
-            return Kept { because, is_waiting: false };
-        };
-        let steps = later.iter().filter(|it| it.works() && !it.is_ready(applied_min));
-        let steps: Vec<String> = steps.map(|it| it.next_step()).collect();
-        Kept { because: format!("the party waits for {}", steps.join(" and ")), is_waiting: true }
-    })
+    let because = match choose_among(machines, |machine| machine.is_ready(applied_min)) {
+        Ok(chosen) => return Ok(chosen),
+        Err(because) => because,
+    };
+
+    // Waiting helps only if there would be a choice once all working machines have caught up.
+    let Ok(later) = choose_among(machines, Candidate::is_working) else {
+        return Err(Kept { because, is_waiting: false });
+    };
+    let catching_up =
+        later.iter().filter(|machine| machine.is_working() && !machine.is_ready(applied_min));
+    let steps: Vec<String> = catching_up.map(|machine| machine.next_step()).collect();
+    Err(Kept { because: format!("the party waits for {}", steps.join(" and ")), is_waiting: true })
 }
 
+/// Chooses the voters, given which machines count as ready. The error says why there is no choice.
 fn choose_among(
     machines: &[Candidate],
     is_ready: impl Fn(&Candidate) -> bool,
 ) -> Result<Vec<&Candidate>, String> {
     let (mut chosen, mut others): (Vec<_>, Vec<_>) =
-        machines.iter().partition(|it| it.keeps_vote());
-    others.retain(|it| !it.is_off_duty && is_ready(it));
-    others.sort_by_key(|it| (!it.is_voter, it.is_personal));
-    let voters = machines.iter().filter(|it| it.is_voter).count();
-    others.truncate((voters | 1) - chosen.len());
-    if (chosen.len() + others.len()).is_multiple_of(2)
-        && others.pop().is_none()
-        && let Some(service) = chosen.iter().find(|it| it.node != FOUNDER)
-    {
-        return Err(format!(
-            "the number of voters would be even, and {} is a jamd service, which keeps its vote",
-            service.name
-        ));
+        machines.iter().partition(|machine| machine.keeps_vote());
+
+    // The remaining votes go to ready machines: first to current voters, and among equals to
+    // services.
+    others.retain(|machine| !machine.is_off_duty && is_ready(machine));
+    others.sort_by_key(|machine| (!machine.is_voter, machine.is_personal));
+    let voters = machines.iter().filter(|machine| machine.is_voter).count();
+    let odd_voters = if voters.is_multiple_of(2) { voters + 1 } else { voters };
+    others.truncate(odd_voters - chosen.len());
+
+    if (chosen.len() + others.len()).is_multiple_of(2) {
+        let left_out = others.pop();
+        if left_out.is_none()
+            && let Some(service) = chosen.iter().find(|machine| machine.node != FOUNDER)
+        {
+            return Err(format!(
+                "the number of voters would be even, and {} is a jamd service, which keeps its vote",
+                service.name
+            ));
+        }
     }
     chosen.append(&mut others);
-    if chosen.len() < 3 && chosen.iter().all(|it| it.node != FOUNDER) {
+
+    if chosen.len() < VOTERS_WITHOUT_FOUNDER_MIN
+        && chosen.iter().all(|machine| machine.node != FOUNDER)
+    {
         return Err("only the founder may vote alone, and it was removed".to_owned());
     }
-    let absent = chosen.iter().filter(|it| !is_ready(it));
-    let absent: Vec<&str> = absent.map(|it| it.name.as_str()).collect();
+
+    let absent = chosen.iter().filter(|machine| !is_ready(machine));
+    let absent: Vec<&str> = absent.map(|machine| machine.name.as_str()).collect();
     if 2 * absent.len() > chosen.len() {
         return Err(format!("{} would have to be running to take over", absent.join(" or ")));
     }
@@ -131,8 +162,8 @@ fn choose_among(
 pub(super) mod tests {
     use super::*;
 
-    /// A word for each node id from 1 on: `v`oter or `l`earner, `s`ervice, `q`uit, `d`own,
-    /// `c`opying; `-` was removed.
+    /// Builds machines from one word for each node id, starting at 1. Its letters mean `v`oter or
+    /// `l`earner, `s`ervice, `q`uit, `d`own and `c`opying. The word `-` is a removed node.
     pub fn machines(words: &str) -> Vec<Candidate> {
         let machine = |(node, word): (u64, &str)| Candidate {
             raft_id: node,
@@ -166,7 +197,7 @@ pub(super) mod tests {
             let machines = machines(words);
             assert!(is_due(&machines), "{words}");
             let chosen = choose(&machines, 0).expect(words);
-            assert_eq!(Vec::from_iter(chosen.iter().map(|it| it.node)), voters, "{words}");
+            assert_eq!(Vec::from_iter(chosen.iter().map(|voter| voter.node)), voters, "{words}");
         }
         assert!(!is_due(&machines("v v vd lq")), "a crash moves no vote");
     }
@@ -185,7 +216,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn otherwise_the_voters_stay() {
+    fn the_voters_stay_if_no_valid_set_is_ready() {
         for (words, because, is_waiting) in [
             ("vd v vq", "m1 would have to be running", false),
             ("vc v vq", "m1 to copy 1 song", true),

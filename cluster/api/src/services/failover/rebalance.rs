@@ -28,7 +28,8 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 const APPLY_TIMEOUT: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// Voters may have to stay for months, and each attempt has all members look at their songs.
+/// The pause after an attempt that moved no votes. Voters may have to stay for months, and each
+/// attempt makes all members check their songs.
 const PAUSE_WHILE_KEPT: Duration = Duration::from_secs(3);
 
 /// The `Votes` service, and its client.
@@ -59,6 +60,7 @@ impl Votes for Rebalancer {
 }
 
 impl Rebalancer {
+    /// Has the leader, which may be this node, move the votes that are due to move.
     pub async fn rebalance_at_leader(&self) -> Result<RebalanceReply, ApiError> {
         let attempt = |leader| async move {
             let Leader::There(leader) = leader else { return self.rebalance_here().await };
@@ -69,16 +71,21 @@ impl Rebalancer {
         self.forwarder.at_leader(RequestKind::Edit, Instant::now() + TIMEOUT, attempt).await
     }
 
+    /// Moves the votes if this node leads and a change is due.
     pub(super) async fn rebalance_if_due(&self) -> Result<(), ApiError> {
         let status = self.group.status();
         if !status.leads_with_lease {
             return Ok(());
         }
+
         // A node that was elected during a change may have finished its own demotion.
-        if status.members.iter().any(|it| it.id == status.id && !it.voter) {
+        if status.members.iter().any(|member| member.id == status.id && !member.voter) {
             self.group.hand_over().await;
-        } else if self.is_due() && !self.rebalance_here().await?.kept_because.is_empty() {
-            sleep(PAUSE_WHILE_KEPT).await;
+        } else if self.is_due() {
+            let reply = self.rebalance_here().await?;
+            if !reply.kept_because.is_empty() {
+                sleep(PAUSE_WHILE_KEPT).await;
+            }
         }
         Ok(())
     }
@@ -87,6 +94,7 @@ impl Rebalancer {
         self.group.read(Shard::grows_by_tokens) && plan::is_due(&self.candidates())
     }
 
+    /// Chooses and commits new voters, as the leader.
     async fn rebalance_here(&self) -> Result<RebalanceReply, ApiError> {
         let _turn = self.group.rebalancing().lock().await;
         self.group.read_barrier(TIMEOUT).await?;
@@ -95,6 +103,7 @@ impl Rebalancer {
         if !self.is_due() {
             return Ok(RebalanceReply { voters, ..Default::default() });
         }
+
         let applied = self.group.read_at(|index, _| index);
         let relevant = plan::relevant(&self.candidates());
         let survey = self.survey(applied, |member| relevant.contains(&member.id)).await;
@@ -104,114 +113,139 @@ impl Rebalancer {
                 return Ok(RebalanceReply { voters, kept_because: because, is_waiting });
             }
         };
+
+        // A leader that is not among the new voters hands over first. Its successor makes the
+        // change.
         let ready: Vec<&Candidate> =
-            chosen.iter().copied().filter(|it| it.is_ready(applied)).collect();
-        if chosen.iter().all(|it| it.node != survey.own)
-            && let Some(heir) = ready.iter().find(|it| it.is_voter)
+            chosen.iter().copied().filter(|machine| machine.is_ready(applied)).collect();
+        if chosen.iter().all(|machine| machine.node != survey.own)
+            && let Some(successor) = ready.iter().find(|machine| machine.is_voter)
         {
-            let transferred = self.group.transfer(heir.raft_id, TIMEOUT).await;
+            let transferred = self.group.transfer(successor.raft_id, TIMEOUT).await;
             transferred.map_err(|error| ApiError::Unavailable(error.to_string()))?;
             return Err(ApiError::NotLeader);
         }
-        let holders: Vec<_> =
-            ready.iter().filter_map(|it| Some((it.raft_id, it.report?.applied))).collect();
-        let voters: Vec<u64> = chosen.iter().map(|it| it.raft_id).collect();
+
+        let holders: Vec<_> = ready
+            .iter()
+            .filter_map(|machine| Some((machine.raft_id, machine.report?.applied)))
+            .collect();
+        let voters: Vec<u64> = chosen.iter().map(|machine| machine.raft_id).collect();
         self.group.replace_voters(&settled, &voters, &holders).await?;
-        let nodes = Vec::from_iter(chosen.iter().map(|it| it.node));
+
+        let nodes = Vec::from_iter(chosen.iter().map(|machine| machine.node));
         tracing::info!(voters = ?nodes, "the votes have moved");
         Ok(RebalanceReply { voters, ..Default::default() })
     }
 
+    /// Asks all members, and describes which of them the party could lose.
     pub async fn survival(&self) -> ShowFailoverReply {
-        survival::describe(&self.survey(0, |_| true).await)
+        let survey = self.survey(0, |_| true).await;
+        survival::describe(&survey)
     }
 
-    /// Lists every member but the edges. Each that is asked has a moment to apply the log up to
-    /// `applied_min`.
-    async fn survey(&self, applied_min: u64, asks: impl Fn(&Member) -> bool) -> Survey {
+    /// Lists every member but the edges, with the reports of those for which `should_ask` holds.
+    /// Each of these waits a moment to apply the log up to `applied_min`.
+    async fn survey(&self, applied_min: u64, should_ask: impl Fn(&Member) -> bool) -> Survey {
         let members = self.members();
         let voter_sets = self.group.voter_sets();
-        let mut asking = Vec::new();
+
+        let mut queries = Vec::new();
         for member in &members {
-            let is_asked = asks(member);
-            asking.push(async move {
+            let is_asked = should_ask(member);
+            queries.push(async move {
                 let report =
                     if is_asked { self.report_of(member, applied_min).await } else { None };
                 Candidate { report, ..self.candidate(member) }
             });
         }
-        Survey { own: self.group.place(), machines: join_all(asking).await, voter_sets }
+
+        let machines = join_all(queries).await;
+        Survey { own: self.group.place(), machines, voter_sets }
     }
 
+    /// The members other than edges, ordered by node id.
     fn members(&self) -> Vec<Member> {
         let mut members = self.group.status().members;
-        members.retain(|it| !it.is_edge());
-        members.sort_by_key(|it| it.place);
+        members.retain(|member| !member.is_edge());
+        members.sort_by_key(|member| member.place);
         members
     }
 
-    /// Without their reports.
+    /// The members as candidates, without their reports.
     fn candidates(&self) -> Vec<Candidate> {
-        self.members().iter().map(|it| self.candidate(it)).collect()
+        self.members().iter().map(|member| self.candidate(member)).collect()
     }
 
     fn candidate(&self, member: &Member) -> Candidate {
         self.group.read(|shard| {
             let record = shard.machine(member.id).cloned().unwrap_or_default();
-            let name = Some(record.name).filter(|name| !name.is_empty());
+            let name =
+                if record.name.is_empty() { format!("node {}", member.place) } else { record.name };
             Candidate {
                 raft_id: member.id,
                 node: member.place,
-                name: name.unwrap_or_else(|| format!("node {}", member.place)),
+                name,
                 is_voter: member.voter,
                 is_personal: record.is_personal,
                 is_off_duty: shard.is_off_duty(member.id) || shard.is_superseded(member.id),
                 ends_party: record.ends_party,
-                has_music: shard.library().sources().any(|(_, it)| it.node == member.place),
+                has_music: shard.library().sources().any(|(_, source)| source.node == member.place),
                 report: None,
             }
         })
     }
 
-    /// `None`: the member does not answer.
+    /// Returns a member's report. Any failure gives `None`, which means that the member does not
+    /// answer.
     pub async fn report_of(&self, member: &Member, applied_min: u64) -> Option<ReadinessReply> {
         if member.id == self.group.status().id {
             return self.own_report(applied_min).await.ok();
         }
-        if self.group.is_known_absent(member) && self.group.read(|it| it.is_off_duty(member.id)) {
+        if self.group.is_known_absent(member)
+            && self.group.read(|shard| shard.is_off_duty(member.id))
+        {
             return None;
         }
+
         let limit = self.group.timeout_for(member.id, REPORT_TIMEOUT);
         timeout(limit, self.ask(member, applied_min)).await.ok()?
     }
 
     async fn ask(&self, member: &Member, applied_min: u64) -> Option<ReadinessReply> {
         let links = self.forwarder.links();
-        // With the longer timeouts of a learner, since a slow answer must not pass for a lost
-        // machine.
+        // The channel has the longer timeouts of a learner, since a slow answer must not be taken
+        // for a lost machine.
         let channel = links.to_member(&self.group.peer_address(member), false).ok()?;
         let mut request = links.request(ReadinessRequest { applied_min });
         self.group.sign(member.id, request.metadata_mut()).ok()?;
+
         match VotesClient::new(channel.clone()).readiness(request).await {
             Ok(reply) => Some(reply.into_inner()),
-            // An older build.
+            // An older build lacks this service, but its general report has the same facts.
             Err(status) if status.code() == Code::Unimplemented => {
                 let reply =
                     ClusterClient::new(channel).inspect(links.request(InspectRequest {})).await;
-                let report =
-                    reply.ok()?.into_inner().reports.pop().filter(|it| it.id == member.id)?;
-                let (applied, songs_missing) = (report.applied, report.songs_missing);
-                Some(ReadinessReply { applied, songs_missing, is_stalled: report.stall.is_some() })
+                let mut reports = reply.ok()?.into_inner().reports;
+                let report = reports.pop().filter(|report| report.id == member.id)?;
+                Some(ReadinessReply {
+                    applied: report.applied,
+                    songs_missing: report.songs_missing,
+                    is_stalled: report.stall.is_some(),
+                })
             }
             Err(_) => None,
         }
     }
 
+    /// Waits a moment until this node has applied the log up to `applied_min`, and reports its
+    /// readiness.
     async fn own_report(&self, applied_min: u64) -> Result<ReadinessReply, Status> {
         let deadline = Instant::now() + APPLY_TIMEOUT;
         while self.group.read_at(|index, _| index) < applied_min && Instant::now() < deadline {
             sleep(POLL_INTERVAL).await;
         }
+
         let (applied, state) = self.group.read_at(|index, shard| (index, shard.clone()));
         let blobs = self.blobs.clone();
         let songs_missing =

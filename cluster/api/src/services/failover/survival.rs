@@ -1,71 +1,107 @@
-//! Whether the party would survive the loss of a machine. The terminal and the page show these
-//! sentences. Pure.
+//! Pure functions that describe whether the party would survive the loss of a machine. The terminal
+//! and the page show their sentences.
 
 use jam_proto::wire::v1::{MachineStatus, ShowFailoverReply};
 
 use super::plan::{Candidate, Survey};
 
 pub(super) fn describe(survey: &Survey) -> ShowFailoverReply {
-    let status = |it: &Candidate| {
-        let waits_for = waits_for(survey, it.node);
-        MachineStatus {
-            node: it.node,
-            name: it.name.clone(),
-            is_voter: it.is_voter,
-            is_running: it.report.is_some(),
-            is_away: it.report.is_none()
-                && it.is_personal
-                && (it.is_off_duty || it.ends_party || !it.is_voter),
-            is_personal: it.is_personal,
-            survives_loss: waits_for.is_none(),
-            waits_for: waits_for.unwrap_or_default(),
-        }
-    };
-    let machines: Vec<MachineStatus> = survey.machines.iter().map(status).collect();
-    let (has_quorum, own) = (has_majority(survey, None), waits_for(survey, survey.own));
+    let machines: Vec<MachineStatus> =
+        survey.machines.iter().map(|machine| machine_status(survey, machine)).collect();
+    let has_quorum = has_majority(survey, None);
+    let awaited = waits_for(survey, survey.own);
+
     let (summary, overview) = if has_quorum {
-        let has_music = survey.machines.iter().any(|it| it.node == survey.own && it.has_music);
-        (sentence("this machine", own.as_deref(), has_music), overview(survey, &machines))
+        let has_music =
+            survey.machines.iter().any(|machine| machine.node == survey.own && machine.has_music);
+        (sentence("this machine", awaited.as_deref(), has_music), overview(survey, &machines))
     } else {
         (without_quorum(survey), vec![without_quorum(survey)])
     };
-    let (answered_by, survives) = (survey.own, own.is_none());
-    ShowFailoverReply { machines, answered_by, has_quorum, survives, summary, overview }
+
+    ShowFailoverReply {
+        machines,
+        answered_by: survey.own,
+        has_quorum,
+        survives: awaited.is_none(),
+        summary,
+        overview,
+    }
 }
 
+fn machine_status(survey: &Survey, machine: &Candidate) -> MachineStatus {
+    let awaited = waits_for(survey, machine.node);
+    MachineStatus {
+        node: machine.node,
+        name: machine.name.clone(),
+        is_voter: machine.is_voter,
+        is_running: machine.report.is_some(),
+        is_away: machine.report.is_none()
+            && machine.is_personal
+            && (machine.is_off_duty || machine.ends_party || !machine.is_voter),
+        is_personal: machine.is_personal,
+        survives_loss: awaited.is_none(),
+        waits_for: awaited.unwrap_or_default(),
+    }
+}
+
+/// Whether the working machines, apart from the node `without`, are a majority of each set of
+/// voters.
 fn has_majority(survey: &Survey, without: Option<u64>) -> bool {
-    let working = || survey.machines.iter().filter(|it| it.works() && Some(it.node) != without);
-    let mut sets = survey.voter_sets.iter();
-    !survey.voter_sets.is_empty()
-        && sets.all(|set| 2 * working().filter(|it| set.contains(&it.raft_id)).count() > set.len())
-}
+    if survey.voter_sets.is_empty() {
+        return false;
+    }
 
-/// What is missing before the others could do without the node `lost`.
-fn waits_for(survey: &Survey, lost: u64) -> Option<String> {
-    let others = || survey.machines.iter().filter(|it| it.node != lost);
-    if has_majority(survey, Some(lost)) {
-        let voters = || others().filter(|it| it.is_voter && it.works());
-        let votes = survey.machines.iter().any(|it| it.node == lost && it.is_voter);
-        return (votes && !voters().any(|it| it.is_ready(0))).then(|| steps(voters(), " or "));
-    }
-    if others().any(|it| it.is_voter && !it.works()) {
-        return Some(steps(others().filter(|it| it.is_voter && !it.works()), " and "));
-    }
-    let present = || others().filter(|it| it.report.is_some() && !it.is_off_duty);
-    Some(match present().count() {
-        0 => "two more machines".to_owned(),
-        1 => "one more machine".to_owned(),
-        _ if present().all(|it| it.is_ready(0)) => {
-            "the other machines to get their votes".to_owned()
-        }
-        _ => steps(present().filter(|it| !it.is_ready(0)), " and "),
+    let working = || {
+        survey
+            .machines
+            .iter()
+            .filter(|machine| machine.is_working() && Some(machine.node) != without)
+    };
+    survey.voter_sets.iter().all(|set| {
+        let working_voters = working().filter(|machine| set.contains(&machine.raft_id)).count();
+        2 * working_voters > set.len()
     })
 }
 
+/// What is missing before the others could do without the node `lost`, or `None` if they can now.
+fn waits_for(survey: &Survey, lost: u64) -> Option<String> {
+    let others = || survey.machines.iter().filter(|machine| machine.node != lost);
+
+    // With a majority left, the loss of a voter still needs another one that has all songs.
+    if has_majority(survey, Some(lost)) {
+        let voters = || others().filter(|machine| machine.is_voter && machine.is_working());
+        let is_voter =
+            survey.machines.iter().any(|machine| machine.node == lost && machine.is_voter);
+        if !is_voter || voters().any(|voter| voter.is_ready(0)) {
+            return None;
+        }
+        return Some(steps(voters(), " or "));
+    }
+
+    let failed_voters = || others().filter(|machine| machine.is_voter && !machine.is_working());
+    if failed_voters().next().is_some() {
+        return Some(steps(failed_voters(), " and "));
+    }
+
+    // All other voters are working, so there are too few of them.
+    let present = || others().filter(|machine| machine.report.is_some() && !machine.is_off_duty);
+    Some(match present().count() {
+        0 => "two more machines".to_owned(),
+        1 => "one more machine".to_owned(),
+        _ if present().all(|machine| machine.is_ready(0)) => {
+            "the other machines to get their votes".to_owned()
+        }
+        _ => steps(present().filter(|machine| !machine.is_ready(0)), " and "),
+    })
+}
+
+/// Lists what each of these machines has to do next.
 fn steps<'a>(machines: impl Iterator<Item = &'a Candidate>, separator: &str) -> String {
     machines.map(Candidate::next_step).collect::<Vec<_>>().join(separator)
 }
 
+/// Says whether the party would survive the loss of `whom`.
 fn sentence(whom: &str, waits_for: Option<&str>, has_music: bool) -> String {
     match waits_for {
         Some(what) => {
@@ -78,25 +114,26 @@ fn sentence(whom: &str, waits_for: Option<&str>, has_music: bool) -> String {
     }
 }
 
+/// Describes all machines. Consecutive ones whose loss has the same obstacle share a sentence.
 fn overview(survey: &Survey, machines: &[MachineStatus]) -> Vec<String> {
-    let needed: Vec<_> = machines.iter().filter(|it| !it.survives_loss).collect();
+    let needed: Vec<_> = machines.iter().filter(|machine| !machine.survives_loss).collect();
     if needed.is_empty() {
-        return vec![sentence(
-            "any one machine",
-            None,
-            survey.machines.iter().any(|it| it.has_music),
-        )];
+        let has_music = survey.machines.iter().any(|machine| machine.has_music);
+        return vec![sentence("any one machine", None, has_music)];
     }
+
     let describe = |alike: &[&MachineStatus]| {
-        let names: Vec<&str> = alike.iter().map(|it| it.name.as_str()).collect();
+        let names: Vec<&str> = alike.iter().map(|machine| machine.name.as_str()).collect();
         sentence(&names.join(" or "), Some(&alike[0].waits_for), false)
     };
     needed.chunk_by(|a, b| a.waits_for == b.waits_for).map(describe).collect()
 }
 
+/// Explains why there is no quorum.
 fn without_quorum(survey: &Survey) -> String {
-    let missing = || survey.machines.iter().filter(|it| it.is_voter && !it.works());
-    match missing().find(|it| it.ends_party) {
+    let missing =
+        || survey.machines.iter().filter(|machine| machine.is_voter && !machine.is_working());
+    match missing().find(|machine| machine.ends_party) {
         Some(founder) => format!("The party was ended, and waits for {}.", founder.next_step()),
         None if missing().count() == 0 => {
             "This machine has not heard from the others yet.".to_owned()
@@ -126,7 +163,11 @@ mod tests {
             ("l v", "would survive the loss of this machine."),
         ] {
             let machines = machines(words);
-            let voters = machines.iter().filter(|it| it.is_voter).map(|it| it.raft_id).collect();
+            let voters = machines
+                .iter()
+                .filter(|machine| machine.is_voter)
+                .map(|voter| voter.raft_id)
+                .collect();
             let reply = describe(&Survey { own: 1, machines, voter_sets: vec![voters] });
             assert!(reply.summary.ends_with(ending), "{words}: {}", reply.summary);
             assert_eq!(reply.survives, ending.starts_with("would survive"), "{words}");
@@ -134,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn both_sets_count_during_a_change() {
+    fn both_voter_sets_need_a_majority_during_a_membership_change() {
         let voter_sets = vec![[1].into(), [1, 2, 3].into()];
         assert!(!describe(&Survey { own: 1, machines: machines("v v v"), voter_sets }).survives);
     }

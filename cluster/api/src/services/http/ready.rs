@@ -11,21 +11,32 @@ use jam_engine::group::shard::{Group, GroupStatus};
 use jam_engine::raft::contact::Contact;
 use jam_proto::place;
 
-use super::{Pages, answer};
+use super::{Pages, text_response};
 use crate::server::Who;
 
-/// One thing that must hold.
+/// One condition of readiness.
 struct Check {
     name: &'static str,
     holds: bool,
-    /// Why not, for whoever has shown no token: in words without numbers.
+    /// Why it fails, for an unauthenticated caller. This has no numbers.
     fault: &'static str,
-    /// Why not, for the others.
+    /// Why it fails, for an authenticated caller.
     reason: String,
 }
 
-/// 200 if the node is ready. Whoever has shown no token is told whether, and why not, and nothing
-/// else of the cluster.
+impl Check {
+    /// A check whose failure is explained alike to all callers.
+    fn new(name: &'static str, holds: bool, fault: &'static str) -> Self {
+        Self { name, holds, fault, reason: fault.to_owned() }
+    }
+
+    fn with_reason(self, reason: String) -> Self {
+        Self { reason, ..self }
+    }
+}
+
+/// Answers 200 if the node is ready. An unauthenticated caller learns only whether it is and why
+/// not, and nothing else about the cluster.
 pub(super) async fn ready(
     State(pages): State<Arc<Pages>>,
     who: Option<Extension<Who>>,
@@ -34,17 +45,19 @@ pub(super) async fn ready(
     let status = pages.group.status();
     let epoch = pages.group.read(|shard| shard.epoch().epoch);
     let checks = checks(&pages, &status, epoch);
-    let fault = checks.iter().find(|check| !check.holds);
+    let first_failure = checks.iter().find(|check| !check.holds);
+
     let verbose =
         query.is_some_and(|query| query.split('&').any(|item| item.starts_with("verbose")));
-    let is_stranger = who.is_some_and(|who| who.0 == Who::Stranger);
+    let is_unauthenticated = who.is_some_and(|Extension(who)| who == Who::Stranger);
     let mut text = String::new();
-    if verbose && !is_stranger {
+    if verbose && !is_unauthenticated {
         for check in &checks {
-            text += &match check.holds {
-                true => format!("[+] {}\n", check.name),
-                false => format!("[-] {}: {}\n", check.name, check.reason),
-            };
+            if check.holds {
+                text += &format!("[+] {}\n", check.name);
+            } else {
+                text += &format!("[-] {}: {}\n", check.name, check.reason);
+            }
         }
         text += &format!(
             "node {} term {} leader {} applied {} epoch {epoch} clock_bound_ns {}\n",
@@ -55,59 +68,52 @@ pub(super) async fn ready(
             pages.clock.error_bound_ns(),
         );
     }
-    let status = match fault {
-        None => StatusCode::OK,
-        Some(_) => StatusCode::SERVICE_UNAVAILABLE,
+
+    let Some(failure) = first_failure else {
+        text += "ready\n";
+        return text_response(StatusCode::OK, text);
     };
-    text += &match fault {
-        None => "ready\n".to_owned(),
-        Some(check) if verbose && is_stranger => format!("not ready: {}\n", check.fault),
-        Some(_) => "not ready\n".to_owned(),
-    };
-    answer(status, text)
+    if verbose && is_unauthenticated {
+        text += &format!("not ready: {}\n", failure.fault);
+    } else {
+        text += "not ready\n";
+    }
+    text_response(StatusCode::SERVICE_UNAVAILABLE, text)
 }
 
+/// Evaluates all conditions. `epoch` is the clock epoch in the replicated state.
 fn checks(pages: &Pages, status: &GroupStatus, epoch: u64) -> [Check; 7] {
-    let check = |name, holds, fault, reason| Check { name, holds, fault, reason };
-    let (intake, contact) = (*pages.intake.borrow(), pages.group.contact());
-    let (stops, is_outdated) = ("it is stopping", pages.group.is_outdated());
-    let drained = match is_outdated {
-        true => "it is an outdated edge: it is cut off from the leader, or lags behind it",
-        false => "an operator has drained it",
-    };
-    let behind = "it has not applied what was committed when it started";
-    let no_time = "it has no shared time yet";
-    let (stall, stalled) = (pages.group.stall(), "it can't write its log");
-    let superseded = "an operator has replaced or removed it";
+    let intake = *pages.intake.borrow();
+    let contact = pages.group.contact();
+    let is_outdated = pages.group.is_outdated();
+    let stall = pages.group.stall();
     let is_member = !pages.group.read(|shard| shard.is_superseded(status.id));
     let has_time = epoch > 0 && pages.clock.epoch() == epoch;
+    let has_quorum = contact.is_live();
+    let quorum_problem = no_quorum(&pages.group, contact, status);
+
+    let refuses_clients = if is_outdated {
+        "it is an outdated edge: it is cut off from the leader, or lags behind it"
+    } else {
+        "an operator has drained it"
+    };
+    let stalled = "it can't write its log";
+    let no_leader = "it has no contact with a leader that has a majority";
+    let behind = "it has not applied what was committed when it started";
+
     [
-        check("running", intake != Intake::Stopping, stops, stops.to_owned()),
-        check(
-            "takes clients",
-            intake != Intake::Drained && !is_outdated,
-            drained,
-            drained.to_owned(),
-        ),
-        check("member", is_member, superseded, superseded.to_owned()),
-        check(
-            "disk",
-            stall.is_none(),
-            stalled,
-            format!("{stalled}: {}", stall.unwrap_or_default()),
-        ),
-        check(
-            "quorum",
-            contact.is_live(),
-            "it has no contact with a leader that has a majority",
-            no_quorum(&pages.group, contact, status),
-        ),
-        check("caught up", pages.group.has_caught_up(), behind, behind.to_owned()),
-        check("clock", has_time, no_time, no_time.to_owned()),
+        Check::new("running", intake != Intake::Stopping, "it is stopping"),
+        Check::new("takes clients", intake != Intake::Drained && !is_outdated, refuses_clients),
+        Check::new("member", is_member, "an operator has replaced or removed it"),
+        Check::new("disk", stall.is_none(), stalled)
+            .with_reason(format!("{stalled}: {}", stall.unwrap_or_default())),
+        Check::new("quorum", has_quorum, no_leader).with_reason(quorum_problem),
+        Check::new("caught up", pages.group.has_caught_up(), behind),
+        Check::new("clock", has_time, "it has no shared time yet"),
     ]
 }
 
-/// Why this node is not in contact with a majority.
+/// Explains why this node is not in contact with a majority. The text is empty if it is.
 fn no_quorum(group: &Group, contact: Contact, status: &GroupStatus) -> String {
     let Contact::Stale(silent) = contact else { return String::new() };
     let why = if group.lacks_majority() {

@@ -9,28 +9,41 @@ use prometheus::{IntGaugeVec, Opts};
 use super::Reporter;
 use super::process::Process;
 
+/// A gauge that counts something in the replicated state.
+struct StateGauge {
+    name: &'static str,
+    help: &'static str,
+    count: usize,
+}
+
 impl Reporter {
-    /// Writes what this node says of itself, of its process, and of the state.
-    pub async fn tell(&self, page: &mut Page) {
+    /// Writes the metrics of this node, of its process, and of the replicated state.
+    pub async fn write_metrics(&self, page: &mut Page) {
         let report = self.report().await;
-        self.tell_raft(&report, page);
-        tell_limits(&report, page);
-        tell_disk(&report, page);
-        tell_build(&report, page);
+        self.write_raft(&report, page);
+        write_limits(&report, page);
+        write_disk(&report, page);
+        write_build(&report, page);
         let started = report.now_unix as f64 - report.uptime_secs as f64;
         page.gauge("process_start_time_seconds", "When the node started, since 1970.", started);
-        // Both take time in proportion to what they count.
-        let (disk, shard) = (self.world.disk.clone(), self.group.read(Shard::clone));
+
+        // These two take time in proportion to what they count, so they run on a blocking thread.
+        // If that fails, they are left out.
+        let disk = self.world.disk.clone();
+        let shard = self.group.read(Shard::clone);
         let count = move || (Process::read(disk.as_ref()), state_gauges(&shard));
         if let Ok((process, gauges)) = self.world.blocking(count).await {
             process.write(page);
-            gauges.into_iter().for_each(|(name, help, count)| page.gauge(name, help, count as f64));
+            for gauge in gauges {
+                page.gauge(gauge.name, gauge.help, gauge.count as f64);
+            }
         }
     }
 
-    fn tell_raft(&self, report: &NodeReport, page: &mut Page) {
+    fn write_raft(&self, report: &NodeReport, page: &mut Page) {
         let status = self.group.status();
         let voters = status.members.iter().filter(|member| member.voter).count();
+
         for (name, help, value) in [
             (
                 "jam_server_has_leader",
@@ -50,6 +63,7 @@ impl Reporter {
         ] {
             page.gauge(name, help, value as f64);
         }
+
         let help = "Log entries known here as committed. An entry holds one proposal or several.";
         page.counter("jam_server_proposals_committed_total", help, report.committed);
         page.counter(
@@ -61,7 +75,7 @@ impl Reporter {
     }
 }
 
-fn tell_limits(report: &NodeReport, page: &mut Page) {
+fn write_limits(report: &NodeReport, page: &mut Page) {
     page.gauge(
         "jam_server_election_timeout_seconds",
         "The longest election timeout, as adapted to round trips.",
@@ -74,7 +88,7 @@ fn tell_limits(report: &NodeReport, page: &mut Page) {
     );
 }
 
-fn tell_disk(report: &NodeReport, page: &mut Page) {
+fn write_disk(report: &NodeReport, page: &mut Page) {
     let Some(disk) = report.disk else { return };
     page.gauge("jam_disk_free_bytes", "Free space on the disk of --data.", disk.free_bytes as f64);
     page.gauge("jam_disk_log_bytes", "Size of the Raft store's files.", disk.log_bytes as f64);
@@ -85,7 +99,7 @@ fn tell_disk(report: &NodeReport, page: &mut Page) {
     );
 }
 
-fn tell_build(report: &NodeReport, page: &mut Page) {
+fn write_build(report: &NodeReport, page: &mut Page) {
     let opts = Opts::new(
         "jam_build_info",
         "Always 1: the build, and the highest feature level that it knows.",
@@ -96,13 +110,22 @@ fn tell_build(report: &NodeReport, page: &mut Page) {
     page.add(&info);
 }
 
-fn state_gauges(shard: &Shard) -> [(&'static str, &'static str, usize); 5] {
+fn state_gauges(shard: &Shard) -> [StateGauge; 5] {
+    let gauge = |name, help, count| StateGauge { name, help, count };
     let playing = shard.rooms().filter(|(_, room)| room.is_sounding());
     [
-        ("jam_feature_level", "The feature level in force.", shard.level().0 as usize),
-        ("jam_rooms", "Rooms of the cluster.", shard.rooms().count()),
-        ("jam_rooms_playing", "Of these, rooms that are not paused.", playing.count()),
-        ("jam_songs_unrendered", "Songs that have no renditions yet.", shard.unrendered().count()),
-        ("jam_songs_marked_lost", "Songs that the log has marked as lost.", shard.lost().count()),
+        gauge("jam_feature_level", "The feature level in force.", shard.level().0 as usize),
+        gauge("jam_rooms", "Rooms of the cluster.", shard.rooms().count()),
+        gauge("jam_rooms_playing", "Of these, rooms that are not paused.", playing.count()),
+        gauge(
+            "jam_songs_unrendered",
+            "Songs that have no renditions yet.",
+            shard.unrendered().count(),
+        ),
+        gauge(
+            "jam_songs_marked_lost",
+            "Songs that the log has marked as lost.",
+            shard.lost().count(),
+        ),
     ]
 }

@@ -1,5 +1,5 @@
-//! The figures that every exporter gives of its process, under Prometheus' names for them. They are
-//! read from Linux's `/proc`.
+//! The standard process metrics, under Prometheus' names for them. They are read from Linux's
+//! `/proc`.
 
 use std::path::Path;
 
@@ -8,8 +8,11 @@ use jam_world::Disk;
 
 /// `USER_HZ`, which is 100 on all but a few old architectures.
 const TICKS_PER_SEC: f64 = 100.0;
+/// The positions of `utime` and `stime` among the fields of `stat` that follow the program's name.
+const UTIME_FIELD: usize = 11;
+const STIME_FIELD: usize = 12;
 
-/// What the kernel says of this process. What it does not say is left out.
+/// The kernel's figures for this process. A figure that the kernel does not provide is left out.
 #[derive(Debug, Default, PartialEq)]
 pub struct Process {
     cpu_secs: Option<f64>,
@@ -21,12 +24,15 @@ pub struct Process {
 }
 
 impl Process {
-    /// Blocks.
+    /// Reads the figures. Blocks. A file that can't be read counts as empty, as on systems without
+    /// `/proc`.
     pub fn read(disk: &dyn Disk) -> Self {
         let own = Path::new("/proc/self");
         let text = |name| String::from_utf8(disk.read(&own.join(name)).ok()?).ok();
-        let [stat, status, limits] =
-            ["stat", "status", "limits"].map(|it| text(it).unwrap_or_default());
+        let stat = text("stat").unwrap_or_default();
+        let status = text("status").unwrap_or_default();
+        let limits = text("limits").unwrap_or_default();
+
         let open_fds = disk.list(&own.join("fd")).ok().map(|files| files.len() as f64);
         Self { open_fds, ..Self::parse(&stat, &status, &limits) }
     }
@@ -35,11 +41,13 @@ impl Process {
     fn parse(stat: &str, status: &str, limits: &str) -> Self {
         let number = |text: &str, field| text.split_whitespace().nth(field)?.parse::<f64>().ok();
         let named =
-            |text: &str, name| number(text.lines().find_map(|it| it.strip_prefix(name))?, 0);
-        // The program's name may hold anything. `utime` and `stime` are the 12th and the 13th field
-        // behind it.
+            |text: &str, name| number(text.lines().find_map(|line| line.strip_prefix(name))?, 0);
+
+        // The program's name is in parentheses and may contain anything, so the fields are counted
+        // from its end.
         let fields = stat.rsplit(')').next().unwrap_or_default();
-        let ticks = number(fields, 11).zip(number(fields, 12));
+        let ticks = number(fields, UTIME_FIELD).zip(number(fields, STIME_FIELD));
+
         Self {
             cpu_secs: ticks.map(|(user, system)| (user + system) / TICKS_PER_SEC),
             resident_kib: named(status, "VmRSS:"),
@@ -50,11 +58,12 @@ impl Process {
         }
     }
 
-    /// Writes the figures.
+    /// Writes the figures as metrics.
     pub fn write(&self, page: &mut Page) {
         if let Some(secs) = self.cpu_secs {
             page.seconds("process_cpu_seconds_total", "Processor time used.", secs);
         }
+
         let bytes = |kib: Option<f64>| kib.map(|kib| kib * 1024.0);
         for (name, help, value) in [
             ("process_resident_memory_bytes", "Resident memory.", bytes(self.resident_kib)),
@@ -63,7 +72,9 @@ impl Process {
             ("process_open_fds", "Open file descriptors.", self.open_fds),
             ("process_max_fds", "The limit of open file descriptors.", self.max_fds),
         ] {
-            value.into_iter().for_each(|value| page.gauge(name, help, value));
+            if let Some(value) = value {
+                page.gauge(name, help, value);
+            }
         }
     }
 }
@@ -73,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_kernels_texts_are_read_and_nothing_is_made_up() {
+    fn proc_files_are_parsed_and_missing_figures_are_left_out() {
         let stat = "77 (a) b) S 1 77 77 0 -1 4194304 900 0 0 0 150 25 7 7 20 0 9";
         let status = "VmSize:\t  2048 kB\nVmRSS:\t  1024 kB\nThreads:\t9\n";
         let limits = "Max open files            9000                 524288               files\n";
@@ -85,6 +96,7 @@ mod tests {
             open_fds: None,
             max_fds: Some(9000.0),
         };
+
         assert_eq!(Process::parse(stat, status, limits), expected);
         assert_eq!(Process::parse("", "", ""), Process::default());
     }

@@ -1,5 +1,5 @@
-//! How long a client says that it waits (`grpc-timeout`, in gRPC over HTTP/2): what nobody waits
-//! for any more is not done.
+//! The `grpc-timeout` header, by which a client says how long it waits (see "gRPC over HTTP/2").
+//! Work that nobody waits for any more is cancelled.
 
 use std::time::Duration;
 
@@ -12,28 +12,29 @@ use tonic::Status;
 const KEY: &str = "grpc-timeout";
 const DIGITS_MAX: usize = 8;
 
-/// The answer, or a status that says that it came too late. No `async fn`: that would hold a second
-/// copy of all that the answer takes.
-pub fn keep<F: Future<Output = Response>>(
-    patience: Option<Duration>,
-    answer: F,
+/// Returns the response, or a status that says that it came too late. This is not an `async fn`,
+/// because its future would then hold a second copy of `response`.
+pub fn enforce<F: Future<Output = Response>>(
+    limit: Option<Duration>,
+    response: F,
 ) -> impl Future<Output = Response> + use<F> {
     let late = || Status::cancelled("the client's deadline has passed").into_http();
-    match patience {
-        Some(patience) => {
-            timeout(patience, answer).map(move |kept| kept.unwrap_or_else(|_| late())).left_future()
-        }
-        None => answer.right_future(),
+    match limit {
+        Some(limit) => timeout(limit, response)
+            .map(move |result| result.unwrap_or_else(|_| late()))
+            .left_future(),
+        None => response.right_future(),
     }
 }
 
-/// What the headers of a request say. What can't be read counts for nothing.
-pub fn of(headers: &HeaderMap) -> Option<Duration> {
+/// Reads the timeout of a request. A malformed header is ignored.
+pub fn parse(headers: &HeaderMap) -> Option<Duration> {
     let text = headers.get(KEY)?.to_str().ok()?;
     let (digits, unit) = text.split_at_checked(text.len().checked_sub(1)?)?;
     if digits.len() > DIGITS_MAX || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
+
     let count: u64 = digits.parse().ok()?;
     Some(match unit {
         "H" => Duration::from_secs(count * 3600),
@@ -53,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_timeout_is_read_as_grpc_writes_it() {
+    fn a_timeout_is_parsed_in_the_format_of_grpc() {
         for (text, wanted) in [
             ("2H", Some(Duration::from_secs(7200))),
             ("3M", Some(Duration::from_secs(180))),
@@ -72,15 +73,15 @@ mod tests {
                 http::HeaderName::from_static(KEY),
                 HeaderValue::from_static(text),
             )]);
-            assert_eq!(of(&headers), wanted, "{text:?}");
+            assert_eq!(parse(&headers), wanted, "{text:?}");
         }
-        assert_eq!(of(&HeaderMap::new()), None);
+        assert_eq!(parse(&HeaderMap::new()), None);
     }
 
     #[tokio::test(start_paused = true)]
-    async fn who_waits_no_longer_is_told() {
-        let patience = Some(Duration::from_millis(5));
-        let late = keep(patience, std::future::pending()).await;
+    async fn a_request_that_exceeds_its_timeout_is_cancelled() {
+        let limit = Some(Duration::from_millis(5));
+        let late = enforce(limit, std::future::pending()).await;
         assert_eq!(
             Status::from_header_map(late.headers()).map(|status| status.code()),
             Some(tonic::Code::Cancelled)
