@@ -1,10 +1,11 @@
-//! What it takes to ingest songs: `cargo run --release -p jam-media --example ingest -- FILE...`
+//! Measures the cost of ingesting songs:
+//! `cargo run --release -p jam-media --example ingest -- FILE...`
 //!
-//! Prints a line of JSON for each file: what it is and says about itself, or why it is refused; how
-//! fast [`inspect`] (decoding, and the loudness by EBU R128) and [`cut`] were, as multiples of real
-//! time on one core; and the most memory that this process had so far. So for memory give it one
-//! file. The time is that of all cores together, so that a busy machine doesn't matter;
-//! `inspect_wall_s` is the clock's.
+//! Prints one line of JSON per file: its format and tags, or why it is refused; the speed of
+//! [`inspect`] (decoding and EBU R128 loudness) and of [`cut`], as multiples of real time on one
+//! core; and the peak memory of the process so far. To measure memory, pass a single file. Times
+//! are CPU time summed over all cores, so that load on the machine does not affect them. Only
+//! `inspect_wall_s` is wall-clock time.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -14,36 +15,38 @@ use jam_media::{Limits, Refusal, cut, file, inspect};
 use rustix::time::{ClockId, Timespec, clock_gettime};
 use serde_json::{Value, json};
 
-/// The limit of a cluster, 6 hours.
+/// A cluster's limit on song length, 6 hours.
 const LIMITS: Limits = Limits { secs_max: 6 * 3600 };
 
 fn main() -> ExitCode {
-    let mut refused = false;
+    let mut any_refused = false;
     for path in std::env::args().skip(1) {
         match ingest(Path::new(&path)) {
             Ok(line) => println!("{line}"),
             Err(refusal) => {
-                refused = true;
+                any_refused = true;
                 let why = refusal.to_string();
                 println!("{}", json!({ "file": path, "refused": refusal.code(), "why": why }));
             }
         }
     }
-    ExitCode::from(u8::from(refused))
+
+    if any_refused { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }
 
 fn ingest(path: &Path) -> Result<Value, Refusal> {
     let open = || file(path).map_err(|error| Refusal::Unreadable(error.to_string()));
     let bytes = std::fs::metadata(path).map_or(0, |meta| meta.len());
 
-    let watch = Watch::start();
+    let stopwatch = Stopwatch::start();
     let song = inspect(open()?, LIMITS)?;
-    let (inspected_secs, inspected_wall_secs) = (watch.secs(), watch.begun.elapsed().as_secs_f64());
+    let inspected_secs = stopwatch.cpu_secs();
+    let inspected_wall_secs = stopwatch.wall_start.elapsed().as_secs_f64();
     let inspected_mb = peak_mb();
 
-    let watch = Watch::start();
+    let stopwatch = Stopwatch::start();
     let manifest = cut(open()?, song.frames, song.sample_rate, |_, _| Ok::<_, Refusal>(()))?;
-    let cut_secs = watch.secs();
+    let cut_secs = stopwatch.cpu_secs();
 
     let secs = song.frames as f64 / f64::from(song.sample_rate);
     Ok(json!({
@@ -59,29 +62,29 @@ fn ingest(path: &Path) -> Result<Value, Refusal> {
     }))
 }
 
-/// To two places behind the point.
+/// Rounds to two decimal places.
 fn rounded(value: f64) -> f64 {
     (value * 100.0).round() / 100.0
 }
 
-/// Time of all cores, and of the clock.
-struct Watch {
-    cpu: Timespec,
-    begun: Instant,
+/// Measures the process's CPU time and the wall-clock time.
+struct Stopwatch {
+    cpu_start: Timespec,
+    wall_start: Instant,
 }
 
-impl Watch {
+impl Stopwatch {
     fn start() -> Self {
-        Self { cpu: clock_gettime(ClockId::ProcessCPUTime), begun: Instant::now() }
+        Self { cpu_start: clock_gettime(ClockId::ProcessCPUTime), wall_start: Instant::now() }
     }
 
-    fn secs(&self) -> f64 {
-        let cpu = clock_gettime(ClockId::ProcessCPUTime) - self.cpu;
+    fn cpu_secs(&self) -> f64 {
+        let cpu = clock_gettime(ClockId::ProcessCPUTime) - self.cpu_start;
         cpu.tv_sec as f64 + cpu.tv_nsec as f64 / 1e9
     }
 }
 
-/// The most memory that was resident, in MB, where the system tells.
+/// The peak resident memory in MB, if the system reports it.
 fn peak_mb() -> Option<f64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;

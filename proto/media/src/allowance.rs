@@ -1,8 +1,8 @@
-//! How much of a file may be read in one go.
+//! Limits how much of a file one call into the demuxer may read.
 //!
-//! Symphonia keeps in memory what it reads before the first packet (pictures, comments, an MP4's
-//! tables), and then a packet at a time. A file may say that any of these has 2 GiB; a node has
-//! not. What is passed over by a seek does not count.
+//! Symphonia keeps in memory everything that it reads before the first packet (pictures, comments,
+//! an MP4's tables), and then one packet at a time. A file may declare 2 GiB for any of these,
+//! which is more than a node can spare. Bytes that are skipped by a seek do not count.
 
 use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::Arc;
@@ -12,31 +12,32 @@ use symphonia::core::io::MediaSource;
 
 use crate::Source;
 
-/// Bytes before the first packet, or to the next one. Covers of 20 MB exist, and six hours of the
-/// shortest Opus packets in an MP4 have tables of 35 MB.
-pub(crate) const AT_ONCE_MIB_MAX: u64 = 64;
+/// The most that is read before the first packet, or between two packets. Covers of 20 MB exist,
+/// and six hours of the shortest Opus packets in an MP4 have 35 MB of tables.
+pub(crate) const ALLOWANCE_MIB: u64 = 64;
 const UNLIMITED: u64 = u64::MAX;
 
-/// What may still be read of a [`Source`].
+/// The number of bytes that may still be read from a [`Source`].
 #[derive(Clone, Debug)]
 pub(crate) struct Allowance(Arc<AtomicU64>);
 
 impl Allowance {
-    /// Puts a source under an allowance, which limits nothing yet.
-    pub(crate) fn over(source: Source) -> (Source, Self) {
+    /// Wraps a source so that its reads are counted. They are limited only during [`Self::within`].
+    pub(crate) fn wrap(source: Source) -> (Source, Self) {
         let allowance = Self(Arc::new(AtomicU64::new(UNLIMITED)));
         (Box::new(Limited { source, allowance: allowance.clone() }), allowance)
     }
 
-    /// Does something that reads; none if it was too much.
+    /// Runs `read` with a fresh allowance. Returns `None` if it used all of it.
     pub(crate) fn within<T>(&self, read: impl FnOnce() -> T) -> Option<T> {
-        self.0.store(AT_ONCE_MIB_MAX << 20, Ordering::Relaxed);
-        let done = read();
+        self.0.store(ALLOWANCE_MIB << 20, Ordering::Relaxed);
+        let result = read();
         let left = self.0.swap(UNLIMITED, Ordering::Relaxed);
-        (left > 0).then_some(done)
+        (left > 0).then_some(result)
     }
 }
 
+/// A source whose reads are charged to an allowance.
 struct Limited {
     source: Source,
     allowance: Allowance,
@@ -48,6 +49,7 @@ impl Read for Limited {
         if left == 0 {
             return Err(io::Error::other("too much was read at once"));
         }
+
         let read = self.source.read(buffer)?;
         if left != UNLIMITED {
             self.allowance.0.store(left.saturating_sub(read as u64), Ordering::Relaxed);

@@ -1,9 +1,11 @@
-//! Core Audio files as they are found ([Apple's
-//! specification](https://developer.apple.com/library/archive/documentation/MusicAudio/Reference/CAFSpec/)):
-//! with a size that was left open, cut off, and with tags.
+//! Repairs Core Audio (CAF) files that are truncated or have a placeholder size, and reads their
+//! tags.
 //!
-//! Symphonia's reader wants every size to be right and passes over the tags. So the chunks are
-//! walked here, and it gets those that it needs in front of the sound.
+//! Symphonia's reader requires every size to be correct, and it skips the tags. So the chunks are
+//! parsed here, and symphonia is given the ones that it needs, followed by the audio. See [Apple's
+//! specification][spec].
+//!
+//! [spec]: https://developer.apple.com/library/archive/documentation/MusicAudio/Reference/CAFSpec/
 
 use std::io::{self, Read, Seek, SeekFrom};
 use std::sync::Arc;
@@ -29,120 +31,152 @@ const INFO: MetadataInfo = MetadataInfo {
     short_name: "caf",
     long_name: "Core Audio information",
 };
-/// Chunks in a file. Real ones have a few.
+/// The most chunks that are read. Real files have a few.
 const CHUNKS_MAX: usize = 1000;
-/// A larger chunk than that is passed over. The table of six hours of the shortest packets has some
-/// 20 MB.
+/// Larger chunks are skipped. The packet table for six hours of the shortest packets has about 20
+/// MB.
 const CHUNK_BYTES_MAX: u64 = 32 << 20;
-/// A chunk's name and size, and the version of the sound, which its size counts.
-const CHUNK_HEAD_BYTES: u64 = 12;
+/// The signature, the version and the flags.
+const FILE_HEADER: &[u8] = b"caff\0\x01\0\0";
+/// A chunk's name and size.
+const CHUNK_HEADER_BYTES: u64 = 12;
+/// The edit count, which precedes the audio in the `data` chunk and counts towards its size.
 const EDIT_COUNT_BYTES: u64 = 4;
 
-/// A Core Audio file, put right.
+/// A repaired Core Audio file.
 pub(crate) struct Caf {
-    /// What the demuxer gets.
+    /// The bytes for the demuxer.
     pub(crate) source: Source,
     pub(crate) tags: Vec<MetadataRevision>,
-    /// Frames that its sizes promise and that are not there.
+    /// Frames that the header declares but the file lacks.
     pub(crate) missing_frames: u64,
-    /// The table of its packets stands behind the sound, and is missing.
-    pub(crate) lacks_table: bool,
+    /// The file ends before its packet table, which follows the audio.
+    pub(crate) lacks_packet_table: bool,
 }
 
-/// What the chunks say.
+/// The contents of a file's chunks.
 #[derive(Default)]
 struct Chunks {
-    /// Those that a reader needs, as they are.
+    /// The file header and the chunks that the demuxer needs, unchanged.
     head: Vec<u8>,
-    /// Bytes and frames of each packet; 0: they differ.
-    packet: (u64, u64),
-    has_table: bool,
-    /// The sound's first byte, and its length as stated; none: to the end.
-    data: Option<(u64, Option<u64>)>,
+    /// The size of every packet, or 0 if it varies.
+    packet_bytes: u64,
+    /// The frames in every packet, or 0 if their number varies.
+    packet_frames: u64,
+    has_packet_table: bool,
+    data: Option<DataChunk>,
     tags: Vec<MetadataRevision>,
 }
 
-/// Whether a file begins so.
+/// The body of the `data` chunk, which holds the audio.
+struct DataChunk {
+    offset: u64,
+    /// `None` means that it extends to the end of the file.
+    declared_bytes: Option<u64>,
+}
+
+/// Whether these are the first bytes of a Core Audio file.
 pub(crate) fn is_caf(head: &[u8; 12]) -> bool {
     head.starts_with(b"caff")
 }
 
-/// Puts a file of `length` bytes right. Whatever is not one that can be is given back as it is.
+/// Repairs a file of `length` bytes. If no audio chunk is found, the file is left unchanged.
 pub(crate) fn open(mut source: Source, length: u64) -> io::Result<Caf> {
-    let Chunks { mut head, packet: (bytes, frames), has_table, data, tags } =
-        walk(&mut source, length)?;
-    let Some((first, stated)) = data.filter(|(first, _)| first + EDIT_COUNT_BYTES <= length) else {
+    let Chunks { mut head, packet_bytes, packet_frames, has_packet_table, data, tags } =
+        read_chunks(&mut source, length)?;
+    let Some(data) = data.filter(|data| data.offset + EDIT_COUNT_BYTES <= length) else {
         source.seek(SeekFrom::Start(0))?;
-        return Ok(Caf { source, tags, missing_frames: 0, lacks_table: false });
+        return Ok(Caf { source, tags, missing_frames: 0, lacks_packet_table: false });
     };
-    let there = length - first;
-    let stated = stated.unwrap_or(there);
-    let missing = stated.saturating_sub(there);
-    let mut held = stated.min(there);
-    if let Some(rest) = held.saturating_sub(EDIT_COUNT_BYTES).checked_rem(bytes) {
-        held -= rest;
+
+    let available_bytes = length - data.offset;
+    let declared_bytes = data.declared_bytes.unwrap_or(available_bytes);
+    let missing_bytes = declared_bytes.saturating_sub(available_bytes);
+
+    // If all packets have the same size, a partial last packet can be recognized and dropped.
+    let mut data_bytes = declared_bytes.min(available_bytes);
+    if let Some(partial_bytes) =
+        data_bytes.saturating_sub(EDIT_COUNT_BYTES).checked_rem(packet_bytes)
+    {
+        data_bytes -= partial_bytes;
     }
+
     head.extend(b"data");
-    head.extend(held.to_be_bytes());
+    head.extend(data_bytes.to_be_bytes());
     Ok(Caf {
-        source: Part::behind(head, source, first, held),
+        source: Part::with_prefix(head, source, data.offset, data_bytes),
         tags,
-        missing_frames: match bytes {
+        missing_frames: match packet_bytes {
             0 => 0,
-            bytes => missing.div_ceil(bytes).saturating_mul(frames),
+            _ => missing_bytes.div_ceil(packet_bytes).saturating_mul(packet_frames),
         },
-        lacks_table: bytes == 0 && !has_table && missing > 0,
+        lacks_packet_table: packet_bytes == 0 && !has_packet_table && missing_bytes > 0,
     })
 }
 
-fn walk(source: &mut Source, length: u64) -> io::Result<Chunks> {
-    let mut chunks = Chunks { head: b"caff\0\x01\0\0".to_vec(), ..Chunks::default() };
-    let mut at = 8;
+fn read_chunks(source: &mut Source, length: u64) -> io::Result<Chunks> {
+    let mut chunks = Chunks { head: FILE_HEADER.to_vec(), ..Chunks::default() };
+    let mut offset = FILE_HEADER.len() as u64;
+
     for _ in 0..CHUNKS_MAX {
-        if length.checked_sub(CHUNK_HEAD_BYTES).is_none_or(|last| at > last) {
+        if length.checked_sub(CHUNK_HEADER_BYTES).is_none_or(|last| offset > last) {
             break;
         }
-        let mut head = [0; CHUNK_HEAD_BYTES as usize];
-        source.seek(SeekFrom::Start(at))?;
-        source.read_exact(&mut head)?;
-        let (name, size) = head.split_at(4);
+
+        let mut header = [0; CHUNK_HEADER_BYTES as usize];
+        source.seek(SeekFrom::Start(offset))?;
+        source.read_exact(&mut header)?;
+        let (name, size) = header.split_at(4);
         let size = i64::from_be_bytes(size.try_into().expect("it was split at 4"));
-        let (body, size) = (at + CHUNK_HEAD_BYTES, u64::try_from(size).ok());
+        // A negative size means that the chunk extends to the end of the file.
+        let size = u64::try_from(size).ok();
+        let body_offset = offset + CHUNK_HEADER_BYTES;
+
         if name == b"data" && chunks.data.is_none() {
-            chunks.data = Some((body, size));
-        } else if let Some(size) = size.filter(|size| *size <= CHUNK_BYTES_MAX.min(length - body)) {
-            let mut bytes = vec![0; size as usize];
-            source.read_exact(&mut bytes)?;
-            chunks.take(&head, &bytes);
+            chunks.data = Some(DataChunk { offset: body_offset, declared_bytes: size });
+        } else if let Some(size) = size
+            && size <= CHUNK_BYTES_MAX.min(length - body_offset)
+        {
+            let mut body = vec![0; size as usize];
+            source.read_exact(&mut body)?;
+            chunks.add(&header, &body);
         }
-        let Some(next) = size.and_then(|size| body.checked_add(size)) else { break };
-        at = next;
+
+        let Some(next) = size.and_then(|size| body_offset.checked_add(size)) else { break };
+        offset = next;
     }
     Ok(chunks)
 }
 
 impl Chunks {
-    fn take(&mut self, head: &[u8], body: &[u8]) {
-        match &head[..4] {
+    /// Records what a chunk says, and keeps the chunk if the demuxer needs it.
+    fn add(&mut self, header: &[u8], body: &[u8]) {
+        match &header[..4] {
             b"desc" if body.len() >= 24 => {
-                let word =
-                    |at: usize| body[at..at + 4].iter().fold(0, |all, b| all << 8 | u64::from(*b));
-                self.packet = (word(16), word(20));
+                self.packet_bytes =
+                    u32::from_be_bytes([body[16], body[17], body[18], body[19]]).into();
+                self.packet_frames =
+                    u32::from_be_bytes([body[20], body[21], body[22], body[23]]).into();
             }
-            b"pakt" => self.has_table = true,
+            b"pakt" => self.has_packet_table = true,
             b"chan" | b"kuki" => {}
-            b"info" => return self.tags.extend(info(body)),
+            b"info" => {
+                self.tags.extend(parse_info(body));
+                return;
+            }
             _ => return,
         }
-        self.head.extend(head);
+
+        self.head.extend(header);
         self.head.extend(body);
     }
 }
 
-/// Names and values, each with a zero behind it.
-fn info(body: &[u8]) -> Option<MetadataRevision> {
+/// Parses an `info` chunk: a count, then pairs of zero-terminated names and values.
+fn parse_info(body: &[u8]) -> Option<MetadataRevision> {
     let mut texts = body.get(4..)?.split(|byte| *byte == 0).map(String::from_utf8_lossy);
     let mut builder = MetadataBuilder::new(INFO);
+
     while let (Some(name), Some(text)) = (texts.next(), texts.next()) {
         let value = Arc::new(text.clone().into_owned());
         let number = text.split('/').next().and_then(|text| text.trim().parse().ok());
@@ -161,8 +195,8 @@ fn info(body: &[u8]) -> Option<MetadataRevision> {
     Some(builder.build())
 }
 
-/// What a file of this kind holds if that is not played.
-pub(crate) fn foreign(codec: AudioCodecId) -> Option<&'static str> {
+/// Describes a codec that Jam does not play in a Core Audio file. Returns `None` for the others.
+pub(crate) fn describe_unsupported(codec: AudioCodecId) -> Option<&'static str> {
     Some(match codec {
         CODEC_ID_AAC | CODEC_ID_ALAC | CODEC_ID_OPUS => return None,
         codec if is_pcm(codec) => return None,
@@ -172,9 +206,9 @@ pub(crate) fn foreign(codec: AudioCodecId) -> Option<&'static str> {
     })
 }
 
-/// The frames of a packet. The packet table is not believed: encoders say there that the last one
-/// is as long as the others.
-pub(crate) fn frames(params: &AudioCodecParameters, packet: &Packet) -> u64 {
+/// The number of frames in a packet. The packet table is not trusted, because encoders list the
+/// last packet with the same length as the others.
+pub(crate) fn packet_frames(params: &AudioCodecParameters, packet: &Packet) -> u64 {
     match params.codec {
         CODEC_ID_OPUS => length::opus(&packet.data),
         CODEC_ID_AAC => length::AAC,
@@ -184,8 +218,8 @@ pub(crate) fn frames(params: &AudioCodecParameters, packet: &Packet) -> u64 {
         }
         _ => {
             let channels = params.channels.as_ref().map_or(0, Channels::count) as u64;
-            let bits = u64::from(params.bits_per_coded_sample.unwrap_or(0)) * channels;
-            (packet.data.len() as u64 * 8).checked_div(bits).unwrap_or(0)
+            let frame_bits = u64::from(params.bits_per_coded_sample.unwrap_or(0)) * channels;
+            (packet.data.len() as u64 * 8).checked_div(frame_bits).unwrap_or(0)
         }
     }
 }

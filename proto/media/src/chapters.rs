@@ -1,5 +1,5 @@
-//! The chapters of an episode or an audiobook: ID3 `CHAP` frames, Vorbis comments, and both kinds
-//! that MP4 has.
+//! Reads the chapters of an episode or an audiobook from ID3 `CHAP` frames, Vorbis comments, or
+//! either of MP4's two chapter formats.
 
 mod mp4;
 
@@ -10,34 +10,43 @@ use crate::demux::Demux;
 use crate::header::guarded;
 use crate::{Source, clean, fields};
 
-/// Chapters that are read of one file.
+/// The most chapters that are read from one file.
 const CHAPTERS_MAX: usize = 2_000;
 
 /// A point to seek to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Chapter {
-    /// From the start of the file.
+    /// The time from the start of the file.
     pub start_ms: u32,
     /// Cleaned as by [`clean`]; may be empty.
     pub title: String,
 }
 
-/// A file's chapters by start. There are none if they can't be read.
+/// Reads a file's chapters, sorted by start time. Returns none if they can't be read.
 pub fn read_chapters(source: Source) -> Vec<Chapter> {
-    let read = guarded(source, |file| {
-        let mut found = mp4::chapters(&mut file.open(), file.length).unwrap_or_default();
-        for frame in fields::read_id3(&mut file.open()).iter().flatten() {
-            if let Frame::Chapter(it) = frame {
-                found.push(Chapter::new(it.times.start.into(), it.title().unwrap_or_default()));
+    let result = guarded(source, |file| {
+        let mut chapters = mp4::chapters(&mut file.open(), file.length).unwrap_or_default();
+
+        if let Some(tag) = fields::read_id3(&mut file.open()) {
+            for frame in &tag {
+                if let Frame::Chapter(chapter) = frame {
+                    let title = chapter.title().unwrap_or_default();
+                    chapters.push(Chapter::new(chapter.times.start.into(), title));
+                }
             }
         }
-        if found.is_empty() {
+
+        if chapters.is_empty() {
             let demux = Demux::open(file.open())?;
-            found.extend(demux.reader.iter().filter_map(|it| it.chapters()).flat_map(of_group));
+            if let Some(group) = demux.reader.as_ref().and_then(|reader| reader.chapters()) {
+                chapters.extend(chapters_in_group(group));
+            }
         }
-        Ok(found)
+        Ok(chapters)
     });
-    let mut chapters = read.unwrap_or_default();
+
+    // Chapters are optional, so a file that can't be parsed is treated as having none.
+    let mut chapters = result.unwrap_or_default();
     chapters.sort_by_key(|chapter| chapter.start_ms);
     chapters.dedup_by_key(|chapter| chapter.start_ms);
     chapters.truncate(CHAPTERS_MAX);
@@ -50,7 +59,8 @@ impl Chapter {
     }
 }
 
-fn of_group(group: &ChapterGroup) -> impl Iterator<Item = Chapter> {
+/// Converts the chapters that symphonia found. Nested groups are skipped.
+fn chapters_in_group(group: &ChapterGroup) -> impl Iterator<Item = Chapter> {
     group.items.iter().filter_map(|item| {
         let ChapterGroupItem::Chapter(chapter) = item else { return None };
         let title = chapter.tags.iter().find_map(|tag| match &tag.std {

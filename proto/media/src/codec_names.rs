@@ -1,8 +1,8 @@
-//! The names of codecs that Jam's own formats have.
+//! The names by which Jam's own formats refer to codecs.
 
 use symphonia::core::codecs::audio::{AudioCodecId, well_known as id};
 
-/// Codecs by the names that manifests have for them: numbers of symphonia's may change.
+/// Each codec's name in manifests. Symphonia's numeric ids are not stored, since they may change.
 pub(crate) const CODECS: &[(&str, AudioCodecId)] = &[
     ("mp3", id::CODEC_ID_MP3),
     ("mp2", id::CODEC_ID_MP2),
@@ -11,6 +11,7 @@ pub(crate) const CODECS: &[(&str, AudioCodecId)] = &[
     ("opus", id::CODEC_ID_OPUS),
     ("flac", id::CODEC_ID_FLAC),
     ("alac", id::CODEC_ID_ALAC),
+    // Uncompressed formats.
     ("pcm_s8", id::CODEC_ID_PCM_S8),
     ("pcm_s16le", id::CODEC_ID_PCM_S16LE),
     ("pcm_s16be", id::CODEC_ID_PCM_S16BE),
@@ -33,7 +34,7 @@ pub(crate) const CODECS: &[(&str, AudioCodecId)] = &[
     ("pcm_mulaw", id::CODEC_ID_PCM_MULAW),
 ];
 
-/// Whether it is uncompressed, of a kind that manifests know.
+/// Whether a codec is one of the uncompressed formats that manifests have a name for.
 pub(crate) fn is_pcm(codec: AudioCodecId) -> bool {
     CODECS.iter().any(|(name, known)| *known == codec && name.starts_with("pcm"))
 }

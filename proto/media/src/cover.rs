@@ -1,4 +1,4 @@
-//! A song's picture, as its file has it.
+//! Chooses the cover among the pictures that are embedded in a song.
 
 use symphonia::core::meta::{MetadataRevision, StandardVisualKey, Visual};
 
@@ -8,22 +8,24 @@ use crate::types::picture_type;
 /// A song's front cover, or the first picture that it has.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Cover {
-    /// What its first bytes are those of: `image/jpeg`, `image/png`, `image/webp` or `image/gif`.
-    /// What the file says it is counts for nothing.
+    /// `image/jpeg`, `image/png`, `image/webp` or `image/gif`, detected from the picture's first
+    /// bytes. The type that the tag declares is ignored.
     pub media_type: &'static str,
-    /// The picture's own file, or what it was scaled down to: at most [`COVER_BYTES_MAX`].
+    /// The original picture file or a scaled-down copy, of at most [`COVER_BYTES_MAX`].
     pub bytes: Box<[u8]>,
 }
 
 impl Cover {
-    /// A picture file as a cover, scaled down if it is too large. `None` if it is not a picture
-    /// that may be served.
+    /// Makes a cover from a picture file, scaled down if it is too large. Returns `None` if it is
+    /// not in a format that may be served.
     pub fn from_picture(bytes: &[u8]) -> Option<Self> {
         let media_type = picture_type(bytes)?;
         if bytes.len() <= COVER_BYTES_MAX {
             return Some(Self { media_type, bytes: bytes.into() });
         }
-        Some(Self { media_type: "image/jpeg", bytes: picture::scaled(bytes, COVER_BYTES_MAX)? })
+
+        let scaled = picture::scaled(bytes, COVER_BYTES_MAX)?;
+        Some(Self { media_type: "image/jpeg", bytes: scaled })
     }
 }
 
@@ -33,11 +35,11 @@ impl std::fmt::Debug for Cover {
     }
 }
 
-/// A larger picture is scaled down, and is then a JPEG: nobody's list of songs is worth waiting for
-/// that long. Those that shops sell have 0.1 to 1 MB.
+/// A larger picture is scaled down and becomes a JPEG, so that song lists load quickly. Covers from
+/// music stores have 0.1 to 1 MB.
 pub const COVER_BYTES_MAX: usize = 2 << 20;
 
-/// The best pictures that were found so far: of those that are small enough, and of the others.
+/// The best pictures so far: one that fits [`COVER_BYTES_MAX`], and one that would need scaling.
 #[derive(Default)]
 pub(crate) struct Pictures {
     small: Option<Picture>,
@@ -54,24 +56,26 @@ impl Pictures {
         self.small.is_none() && self.large.is_none()
     }
 
-    pub(crate) fn look_at(&mut self, revision: &MetadataRevision) {
+    /// Considers every picture in a tag.
+    pub(crate) fn add_revision(&mut self, revision: &MetadataRevision) {
         let per_track = revision.per_track.iter().flat_map(|track| &track.metadata.visuals);
         for visual in revision.media.visuals.iter().chain(per_track) {
             self.consider(visual);
         }
     }
 
-    /// The best one, scaled down if it has to be. A large one that can't be scaled leaves it to a
-    /// small one.
-    pub(crate) fn cover(self) -> Option<Cover> {
-        let small = self.small;
-        let is_better =
-            |large: &Picture| small.as_ref().is_none_or(|small| large.is_front && !small.is_front);
-        let scaled =
-            self.large.filter(is_better).and_then(|large| Cover::from_picture(&large.cover.bytes));
-        scaled.or(small.map(|small| small.cover))
+    /// Returns the best picture, scaled down if necessary. If scaling fails, the small one is used.
+    pub(crate) fn into_cover(self) -> Option<Cover> {
+        if let Some(large) = self.large
+            && self.small.as_ref().is_none_or(|small| large.is_front && !small.is_front)
+            && let Some(scaled) = Cover::from_picture(&large.cover.bytes)
+        {
+            return Some(scaled);
+        }
+        self.small.map(|small| small.cover)
     }
 
+    /// Keeps the first picture of each size, unless a front cover comes later.
     fn consider(&mut self, visual: &Visual) {
         let is_front = visual.usage == Some(StandardVisualKey::FrontCover);
         let is_large = visual.data.len() > COVER_BYTES_MAX;
@@ -79,9 +83,10 @@ impl Pictures {
         if best.as_ref().is_some_and(|best| best.is_front || !is_front) {
             return;
         }
+
         if let Some(media_type) = picture_type(&visual.data) {
-            *best =
-                Some(Picture { is_front, cover: Cover { media_type, bytes: visual.data.clone() } });
+            let cover = Cover { media_type, bytes: visual.data.clone() };
+            *best = Some(Picture { is_front, cover });
         }
     }
 }
@@ -103,19 +108,21 @@ mod tests {
 
     fn best(pictures: &[Visual]) -> Option<Cover> {
         let mut found = Pictures::default();
-        pictures.iter().for_each(|picture| found.consider(picture));
-        found.cover()
+        for picture in pictures {
+            found.consider(picture);
+        }
+        found.into_cover()
     }
 
     #[test]
-    fn what_is_no_picture_is_left_out() {
+    fn data_in_an_unknown_format_is_ignored() {
         let found = best(&[picture(None, b"GIF89a..")]).expect("it is one");
         assert_eq!((found.media_type, &*found.bytes), ("image/gif", &b"GIF89a.."[..]));
         assert_eq!(best(&[picture(None, b"<svg/>")]), None);
     }
 
     #[test]
-    fn the_front_goes_first() {
+    fn the_first_usable_front_cover_is_preferred() {
         let front = Some(StandardVisualKey::FrontCover);
         let back = picture(Some(StandardVisualKey::BackCover), b"GIF89a back");
         let first = picture(front, b"GIF89a front");
@@ -123,9 +130,11 @@ mod tests {
         let large =
             picture(front, &[b"GIF89a"[..].to_vec(), vec![0; COVER_BYTES_MAX - 5]].concat());
         let found = |pictures: &[Visual]| best(pictures).map(|cover| cover.bytes);
+
         assert_eq!(found(&[back.clone(), first.clone(), second]), Some(first.data.clone()));
         assert_eq!(found(&[large.clone(), back.clone()]), Some(back.data));
         assert_eq!(found(std::slice::from_ref(&large)), None);
+
         let fitting = picture(front, &large.data[..COVER_BYTES_MAX]);
         assert_eq!(found(&[fitting]).map(|bytes| bytes.len()), Some(COVER_BYTES_MAX));
     }

@@ -1,4 +1,4 @@
-//! Any part of a song as samples, to the frame.
+//! Decodes any part of a song, with frame-accurate seeking.
 
 use std::collections::VecDeque;
 
@@ -10,11 +10,12 @@ use crate::packet_decoder::PacketDecoder;
 use crate::preroll::Preroll;
 use crate::{Refusal, Source};
 
-/// Decodes a committed song: always stereo, always of exactly its committed length.
+/// Decodes a committed song. The output is always stereo and has exactly the committed length.
 ///
 /// ```no_run
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// let mut song = jam_media::Decoder::open(jam_media::file("song.mp3".as_ref())?, 441_000, 44_100)?;
+/// let source = jam_media::file("song.mp3".as_ref())?;
+/// let mut song = jam_media::Decoder::open(source, 441_000, 44_100)?;
 /// song.seek(220_500);
 /// let mut samples = [0.0; 2 * 1024];
 /// let frames = song.read(&mut samples);
@@ -26,54 +27,59 @@ pub struct Decoder {
     demux: Demux,
     packet_decoder: PacketDecoder,
     preroll: Preroll,
-    committed: u64,
+    committed_frames: u64,
     position: u64,
-    /// Decoded sound, interleaved, from raw frame `sound_from` on.
-    sound: Vec<f32>,
-    sound_from: u64,
+    /// The interleaved samples of the packet that was decoded last.
+    buffer: Vec<f32>,
+    /// The position of `buffer` on the raw timeline.
+    buffer_start: u64,
+    /// The demuxer has no more packets, or it has failed.
     ended: bool,
     failure: Option<String>,
 }
 
-/// A jump ahead of less than this many frames is decoded through.
+/// A forward seek by fewer frames than this decodes the packets in between instead of skipping
+/// them.
 const NEAR_FRAMES: u64 = 8192;
 
 impl Decoder {
     /// Opens a song that was committed with this length and rate.
     ///
     /// # Errors
-    /// If the bytes are not such a song. What was refused at ingest is refused here too, as far as
-    /// the headers tell; what is broken further on is silence.
+    /// If the bytes are not such a song. Files that ingest refuses because of their headers are
+    /// refused here too. Damage later in the file is decoded as silence.
     pub fn open(source: Source, committed_frames: u64, sample_rate: u32) -> Result<Self, Refusal> {
         let mut demux = Demux::open(source)?;
-        // Megabytes that nobody looks at while it plays.
+        // Pictures can take megabytes, and playback does not need them.
         demux.pictures = Pictures::default();
+
         let found = demux.sample_rate();
         if found != sample_rate {
             return Err(Refusal::OtherRate { found, committed: sample_rate });
         }
+
         let packet_decoder = PacketDecoder::new(&demux.params)?;
         Ok(Self {
             preroll: Preroll::of(demux.params.codec),
             demux,
             packet_decoder,
-            committed: committed_frames,
+            committed_frames,
             position: 0,
-            sound: Vec::new(),
-            sound_from: 0,
+            buffer: Vec::new(),
+            buffer_start: 0,
             ended: false,
             failure: None,
         })
     }
 
-    /// The song's frame that [`Decoder::read`] gives next.
+    /// The frame of the song that [`Decoder::read`] returns next.
     pub fn position(&self) -> u64 {
         self.position
     }
 
-    /// The committed length.
+    /// The committed length, in frames.
     pub fn frames(&self) -> u64 {
-        self.committed
+        self.committed_frames
     }
 
     /// Why the rest of the song is silence, if reading it failed.
@@ -81,97 +87,113 @@ impl Decoder {
         self.failure.as_deref()
     }
 
-    /// Whether a read went past the last packet, and got silence.
-    pub(crate) fn ran_out(&self) -> bool {
+    /// Whether a read went past the last packet and was filled with silence.
+    pub(crate) fn is_exhausted(&self) -> bool {
         self.ended
     }
 
-    /// Fills `out` with interleaved stereo frames and returns how many: all that fit, or all up to
-    /// the song's end. 0 only there. What can't be read or decoded is silence.
+    /// Fills `out` with interleaved stereo frames and returns their number. It is less than `out`
+    /// holds only at the end of the song. Audio that can't be read or decoded becomes silence.
     pub fn read(&mut self, out: &mut [f32]) -> usize {
-        let left = usize::try_from(self.committed - self.position).unwrap_or(usize::MAX);
-        let want = left.min(out.len() / 2);
+        let left = usize::try_from(self.committed_frames - self.position).unwrap_or(usize::MAX);
+        let wanted = left.min(out.len() / 2);
+
         let mut done = 0;
-        while done < want {
-            let raw = self.demux.delay + self.position;
-            let to = &mut out[done * 2..want * 2];
-            let given = if raw < self.sound_from {
-                // Lost by the container: as long as it says.
-                let gap = usize::try_from(self.sound_from - raw).unwrap_or(usize::MAX);
-                let gap = gap.min(to.len() / 2);
-                to[..gap * 2].fill(0.0);
-                gap
-            } else if let Some(held) = self.held_from(raw) {
-                let count = held.len().min(to.len());
-                to[..count].copy_from_slice(&held[..count]);
-                count / 2
-            } else if self.ended {
-                to.fill(0.0);
-                to.len() / 2
-            } else {
+        while done < wanted {
+            let written = self.read_buffered(&mut out[done * 2..wanted * 2]);
+            if written == 0 {
                 self.decode_next();
-                0
-            };
-            done += given;
-            self.position += given as u64;
+            }
+            done += written;
+            self.position += written as u64;
         }
-        want
+        wanted
     }
 
-    /// Goes to a frame: what is read there is what reading from the start gives there. Past the end
-    /// is the end.
+    /// Writes the frames at the current position that need no further decoding, and returns their
+    /// number.
+    fn read_buffered(&self, out: &mut [f32]) -> usize {
+        let raw_frame = self.demux.delay + self.position;
+
+        if raw_frame < self.buffer_start {
+            // The container has lost packets here. The gap is filled with silence.
+            let gap = usize::try_from(self.buffer_start - raw_frame).unwrap_or(usize::MAX);
+            let gap = gap.min(out.len() / 2);
+            out[..gap * 2].fill(0.0);
+            gap
+        } else if let Some(buffered) = self.buffered_from(raw_frame) {
+            let count = buffered.len().min(out.len());
+            out[..count].copy_from_slice(&buffered[..count]);
+            count / 2
+        } else if self.ended {
+            out.fill(0.0);
+            out.len() / 2
+        } else {
+            0
+        }
+    }
+
+    /// Seeks to a frame, or to the end if the song is shorter. Reading from there gives the same
+    /// samples as reading from the start would.
     pub fn seek(&mut self, frame: u64) {
-        self.position = frame.min(self.committed);
+        self.position = frame.min(self.committed_frames);
         let target = self.demux.delay + self.position;
-        let ahead = self.demux.next_frame();
-        let near = (ahead..ahead + NEAR_FRAMES).contains(&target) && !self.ended;
-        if self.held_from(target).is_some() || near {
+
+        let next_frame = self.demux.next_frame();
+        let is_near = (next_frame..next_frame + NEAR_FRAMES).contains(&target) && !self.ended;
+        if self.buffered_from(target).is_some() || is_near {
             return;
         }
-        if let Err(refusal) = self.go_to(target) {
+
+        if let Err(refusal) = self.seek_raw(target) {
             self.failure = Some(refusal.to_string());
             self.ended = true;
         }
     }
 
-    /// As [`Decoder::seek`], but not even a codec's noise generator remembers earlier reads.
+    /// Like [`Decoder::seek`], but with a new codec instance, so that no state from earlier reads
+    /// survives, not even that of a noise generator.
     pub(crate) fn restart_at(&mut self, frame: u64) -> Result<(), Refusal> {
         self.packet_decoder = PacketDecoder::new(&self.demux.params)?;
-        self.position = frame.min(self.committed);
-        self.go_to(self.demux.delay + self.position)
+        self.position = frame.min(self.committed_frames);
+        self.seek_raw(self.demux.delay + self.position)
     }
 
-    fn go_to(&mut self, target: u64) -> Result<(), Refusal> {
+    /// Decodes the packet that holds frame `target` of the raw timeline, after its preroll.
+    fn seek_raw(&mut self, target: u64) -> Result<(), Refusal> {
         let jumped = self.preroll == Preroll::None && self.demux.jump(target);
         if !jumped && (self.ended || target < self.demux.next_frame()) {
             self.demux.rewind()?;
         }
-        let mut before = self.packets_before(target);
-        if jumped && before.front().is_none_or(|first| first.start > target) {
-            // The container's own search missed. Counting from the start never does.
+
+        let mut packets = self.packets_up_to(target);
+        if jumped && packets.front().is_none_or(|first| first.start > target) {
+            // The container's seek overshot. Counting packets from the start is always exact.
             self.demux.rewind()?;
-            before = self.packets_before(target);
+            packets = self.packets_up_to(target);
         }
+
         self.packet_decoder.reset();
-        self.sound.clear();
-        self.sound_from = 0;
-        for placed in &before {
-            self.decode(placed);
+        self.buffer.clear();
+        self.buffer_start = 0;
+        for packet in &packets {
+            self.decode(packet);
         }
         Ok(())
     }
 
-    /// The packet that holds `target` and those before it that the decoder needs.
-    fn packets_before(&mut self, target: u64) -> VecDeque<PositionedPacket> {
+    /// Reads on to the packet that holds `target`, and returns it preceded by its preroll.
+    fn packets_up_to(&mut self, target: u64) -> VecDeque<PositionedPacket> {
         let mut packets = VecDeque::new();
         self.ended = false;
-        while let Some(placed) = self.next_packet() {
-            let reached = placed.start + placed.frames > target;
-            if !reached || placed.start <= target {
+
+        while let Some(packet) = self.next_packet() {
+            let is_reached = packet.start + packet.frames > target;
+            if !is_reached || packet.start <= target {
                 self.preroll.trim(&mut packets);
             }
-            packets.push_back(placed);
-            if reached {
+            packets.push_back(packet);
+            if is_reached {
                 break;
             }
         }
@@ -179,21 +201,23 @@ impl Decoder {
     }
 
     fn decode_next(&mut self) {
-        if let Some(placed) = self.next_packet() {
-            self.decode(&placed);
+        if let Some(packet) = self.next_packet() {
+            self.decode(&packet);
         }
     }
 
-    fn decode(&mut self, placed: &PositionedPacket) {
-        self.sound.clear();
-        self.sound_from = placed.start;
-        self.packet_decoder.decode(placed, &mut self.sound);
+    fn decode(&mut self, packet: &PositionedPacket) {
+        self.buffer.clear();
+        self.buffer_start = packet.start;
+        self.packet_decoder.decode(packet, &mut self.buffer);
     }
 
+    /// Reads a packet. At the end of the file, or on an error, it sets `ended` and returns `None`.
     fn next_packet(&mut self) -> Option<PositionedPacket> {
         match self.demux.next() {
-            Ok(Some(placed)) => return Some(placed),
+            Ok(Some(packet)) => return Some(packet),
             Ok(None) => {}
+            // A truncated last packet is an ordinary end of the song.
             Err(Error::IoError(error)) if error.kind() == std::io::ErrorKind::UnexpectedEof => {}
             Err(error) => self.failure = Some(error.to_string()),
         }
@@ -201,8 +225,10 @@ impl Decoder {
         None
     }
 
-    fn held_from(&self, raw: u64) -> Option<&[f32]> {
-        let from = usize::try_from(raw.checked_sub(self.sound_from)?).ok()?.checked_mul(2)?;
-        self.sound.get(from..).filter(|held| !held.is_empty())
+    /// The buffered samples from a frame of the raw timeline on, if the buffer holds that frame.
+    fn buffered_from(&self, raw_frame: u64) -> Option<&[f32]> {
+        let frames_into_buffer = usize::try_from(raw_frame.checked_sub(self.buffer_start)?).ok()?;
+        let first_sample = frames_into_buffer.checked_mul(2)?;
+        self.buffer.get(first_sample..).filter(|samples| !samples.is_empty())
     }
 }

@@ -1,5 +1,5 @@
-//! Opens a container and lays its packets on the raw line: each packet's first frame and number of
-//! frames are known before anything is decoded.
+//! Opens a container and positions its packets on the raw timeline, so that each packet's start and
+//! length are known before anything is decoded.
 
 use std::io::{ErrorKind, Read, Seek, SeekFrom};
 
@@ -21,151 +21,139 @@ use symphonia::core::units::{Duration, TimeBase, Timestamp};
 use crate::allowance::Allowance;
 use crate::cover::Pictures;
 use crate::fields::Fields;
-use crate::probe::{probe_within, promises_more};
+use crate::prepare::{Prepared, prepare};
+use crate::probe::{declares_more_than, probe_within};
 use crate::refusal::unreadable;
-use crate::tags::{self, Tags};
-use crate::prepare::{Unwrapped, unwrap};
+use crate::tags::{self, Metadata, Tags};
 use crate::{Refusal, Source, caf, codec, foreign, length, matroska, mp4, ogg, sbr};
 
-/// Frames of a packet: twice what the longest of FLAC and ALAC have. An MP4 may claim any number.
+/// The most frames in a packet: twice the longest that FLAC and ALAC have. An MP4 may declare any
+/// number.
 const PACKET_FRAMES_MAX: u64 = 1 << 17;
 
-/// Frames per second of Opus, whatever it was encoded from.
+/// The rate that Opus decodes to, whatever it was encoded from.
 const OPUS_RATE: u32 = 48_000;
 
-/// A container, opened at its first packet.
+/// The sample rate that is assumed if the headers give none.
+const DEFAULT_RATE: u32 = 44_100;
+
+/// An open container, from which the packets of its audio track are read.
 pub(crate) struct Demux {
-    /// `None` only while it is opened anew.
+    /// This is `None` only while the container is being reopened.
     pub(crate) reader: Option<Box<dyn FormatReader>>,
     allowance: Allowance,
     pub(crate) format: FormatId,
     pub(crate) params: AudioCodecParameters,
     pub(crate) track: Track,
-    /// Frames before the song's first one: what the encoder added.
+    /// The frames that the encoder added before the start of the song.
     pub(crate) delay: u64,
     pub(crate) tags: Tags,
-    /// The text of each tag, the most trusted first.
+    /// The text fields of each tag, the most trusted tag first.
     pub(crate) fields: Vec<Fields>,
-    /// The positions that the reader gives are wrong (see `flac.rs`).
-    miscounts: bool,
+    /// The reader reports wrong timestamps for this file (see `flac.rs`).
+    has_wrong_timestamps: bool,
     pub(crate) pictures: Pictures,
     pub(crate) mp4: Option<mp4::Facts>,
     pub(crate) matroska: Option<matroska::Facts>,
-    /// How long the whole is by its headers, in frames, where a container with several tracks says
-    /// so.
+    /// The duration that a multi-track container declares for the whole file, in frames of Opus.
     pub(crate) duration: Option<u64>,
-    /// Frames that sizes promise and that are not there.
+    /// Frames that the header declares but the file lacks.
     pub(crate) missing_frames: u64,
-    /// The last page of an Ogg file, if it is cut.
-    pub(crate) cut_page: ogg::Cut,
-    /// The file ends within a packet.
-    pub(crate) broken_off: bool,
-    /// Tags that stand around the container.
-    around: Vec<MetadataRevision>,
+    /// The last page of an Ogg file, if it is truncated.
+    pub(crate) truncated_page: ogg::TruncatedPage,
+    /// The file ends in the middle of a packet.
+    pub(crate) ends_mid_packet: bool,
+    /// Tags that were removed from the file before the reader saw it.
+    outer_tags: Vec<MetadataRevision>,
     next_frame: u64,
-    /// The first packet, read ahead since it may tell of more delay.
-    ahead: Option<PositionedPacket>,
+    /// The first packet, which is read in advance because it may reveal further delay.
+    peeked: Option<PositionedPacket>,
 }
 
-/// A packet on the raw line.
+/// A packet with its position on the raw timeline.
 pub(crate) struct PositionedPacket {
     pub(crate) packet: Packet,
-    /// Where its first frame is.
+    /// The position of its first frame.
     pub(crate) start: u64,
-    /// How many it has, whether it decodes or not.
+    /// The frames that it occupies, whether it decodes or not.
     pub(crate) frames: u64,
-    /// Frames that the decoder puts out before the first of these.
+    /// The frames to drop from the start of the decoder's output.
     pub(crate) skip: u64,
-    /// All that the decoder should put out.
+    /// The total number of frames that the decoder should produce.
     pub(crate) decoded: u64,
 }
 
 impl Demux {
-    /// Finds out what the bytes are, and reads the headers.
+    /// Detects the file's format and reads its headers.
     pub(crate) fn open(source: Source) -> Result<Self, Refusal> {
-        let unwrapped = unwrap(source).map_err(unreadable)?;
-        let Unwrapped {
+        let Prepared {
             source,
             tags,
             missing_frames,
             frames,
-            foreign,
-            lacks_table,
-            cut_page,
+            unsupported,
+            lacks_packet_table,
+            truncated_page,
             matroska,
-            miscounts,
-        } = unwrapped;
-        if let Some(what) = foreign {
-            return Err(Refusal::Foreign(what));
+            has_wrong_timestamps,
+        } = prepare(source).map_err(unreadable)?;
+        if let Some(description) = unsupported {
+            return Err(Refusal::Foreign(description));
         }
-        if lacks_table {
-            return Err(Refusal::lacks_table());
+        if lacks_packet_table {
+            return Err(Refusal::missing_index());
         }
-        // An MP4's edit list decides what is heard, and symphonia does not read it.
+
+        // An MP4's edit list decides which part is played, and symphonia does not read it.
         let (source, mp4) = mp4::open(source)?;
-        if let Some(what) = mp4.as_ref().and_then(mp4::Facts::foreign) {
-            return Err(Refusal::Foreign(what));
+        if let Some(description) = mp4.as_ref().and_then(mp4::Facts::unsupported) {
+            return Err(Refusal::Foreign(description));
         }
-        let (source, allowance) = Allowance::over(source);
+
+        let (source, allowance) = Allowance::wrap(source);
         let stream = MediaSourceStream::new(source, MediaSourceStreamOptions::default());
         let mut demux = Self::open_stream(stream, allowance, tags, mp4)?;
+
         demux.track.num_frames = frames.or(demux.track.num_frames);
         demux.tags.add_title(matroska.as_ref().and_then(|facts| facts.title()));
-        Ok(Self { missing_frames, matroska, cut_page, miscounts, ..demux })
+        Ok(Self { missing_frames, matroska, truncated_page, has_wrong_timestamps, ..demux })
     }
 
-    /// As `open`, from a stream that was looked at before.
-    pub(crate) fn open_stream(
-        mut stream: MediaSourceStream<'static>,
+    /// Opens a stream that has already been through [`prepare`].
+    fn open_stream(
+        stream: MediaSourceStream<'static>,
         allowance: Allowance,
-        around: Vec<MetadataRevision>,
+        outer_tags: Vec<MetadataRevision>,
         mp4: Option<mp4::Facts>,
     ) -> Result<Self, Refusal> {
-        let mut head = [0; 12];
-        let length = stream.seek(SeekFrom::End(0)).map_err(unreadable)?;
-        if length == 0 {
-            return Err(Refusal::EmptyFile);
-        }
-        stream.seek(SeekFrom::Start(0)).map_err(unreadable)?;
-        let held = head.len().min(usize::try_from(length).unwrap_or(usize::MAX));
-        stream.read_exact(&mut head[..held]).map_err(unreadable)?;
-        stream.seek(SeekFrom::Start(0)).map_err(unreadable)?;
+        let mut reader = open_reader(stream, &allowance)?;
+        let Metadata { tags, pictures, fields } = tags::read(reader.as_mut(), &outer_tags);
 
-        let mut reader = match probe_within(&allowance, stream) {
-            Err(Refusal::NotAudio) if promises_more(&head, length) => {
-                return Err(Refusal::Truncated("it is shorter than its header says".to_owned()));
-            }
-            Err(Refusal::NotAudio) => {
-                return Err(foreign::name(&head).map_or(Refusal::NotAudio, Refusal::Foreign));
-            }
-            probed => probed?,
-        };
-        let (tags, pictures, fields) = tags::read(reader.as_mut(), &around);
         let mut track = match reader.default_track(TrackType::Audio) {
             Some(track) => track.clone(),
             None if reader.tracks().is_empty() => return Err(Refusal::NotAudio),
             None => return Err(Refusal::NoAudioTrack),
         };
-        let mut params = track
-            .codec_params
-            .as_ref()
-            .and_then(|params| params.audio())
-            .ok_or(Refusal::NoAudioTrack)?
-            .clone();
+        let audio_params = track.codec_params.as_ref().and_then(|params| params.audio());
+        let mut params = audio_params.ok_or(Refusal::NoAudioTrack)?.clone();
         let format = reader.format_info().format;
         check_codec(format, &params)?;
-        if let Some(gapless) = tags.gapless.filter(|_| format == FORMAT_ID_MP3) {
+
+        if format == FORMAT_ID_MP3
+            && let Some(gapless) = tags.gapless
+        {
             gapless.trim_mp3(&mut track);
         }
         if params.codec == CODEC_ID_OPUS && matches!(format, FORMAT_ID_MKV | FORMAT_ID_CAF) {
-            // What they say is the rate before it was encoded, if anything.
+            // These containers declare the rate of the encoder's input, if any.
             params.sample_rate = Some(OPUS_RATE);
         }
         let media = reader.media_info();
         let duration = media.duration.zip(media.time_base);
+
         let mut demux = Self {
             format,
-            duration: duration.map(|(time, base)| scale(time.get(), base, OPUS_RATE)),
+            duration: duration.map(|(time, base)| ticks_to_frames(time.get(), base, OPUS_RATE)),
             matroska: None,
             reader: Some(reader),
             allowance,
@@ -174,139 +162,148 @@ impl Demux {
             delay: 0,
             tags,
             fields,
-            miscounts: false,
+            has_wrong_timestamps: false,
             pictures,
             mp4,
             missing_frames: 0,
-            cut_page: ogg::Cut::default(),
-            broken_off: false,
-            around,
+            truncated_page: ogg::TruncatedPage::default(),
+            ends_mid_packet: false,
+            outer_tags,
             next_frame: 0,
-            ahead: None,
+            peeked: None,
         };
         demux.delay = demux.encoder_delay();
-        demux.read_ahead();
+        demux.peek_first_packet();
         Ok(demux)
     }
 
+    /// The encoder delay according to the headers and tags, in frames.
     fn encoder_delay(&self) -> u64 {
-        let told = u64::from(self.track.delay.unwrap_or(0));
-        let gapless = self.tags.gapless.map(|gapless| gapless.delay);
+        let declared = u64::from(self.track.delay.unwrap_or(0));
+        let itunes_delay = self.tags.gapless.map(|gapless| gapless.delay);
+
         match self.format {
-            FORMAT_ID_MP3 => told,
-            FORMAT_ID_ISOMP4 => gapless.unwrap_or_else(|| {
+            FORMAT_ID_MP3 => declared,
+            FORMAT_ID_ISOMP4 => itunes_delay.unwrap_or_else(|| {
                 let edit = self.mp4.as_ref().and_then(|facts| facts.edit_of(self.track.id));
-                edit.map_or(0, |edit| self.in_frames(edit.media_time))
+                edit.map_or(0, |edit| self.time_to_frames(edit.media_time))
             }),
-            // Pre-skip. Vorbis has none: its decoder drops the first half block by itself.
-            FORMAT_ID_OGG if self.params.codec == CODEC_ID_OPUS => told,
+            // This is the pre-skip. Vorbis has none: its decoder drops the first half block itself.
+            FORMAT_ID_OGG if self.params.codec == CODEC_ID_OPUS => declared,
             FORMAT_ID_MKV => codec::pre_skip(&self.params),
-            FORMAT_ID_CAF if told > 0 => self.in_line(told),
+            FORMAT_ID_CAF if declared > 0 => self.rescale_caf_frames(declared),
             FORMAT_ID_CAF => codec::pre_skip(&self.params),
             _ => 0,
         }
     }
 
-    /// A time in the track's own units as frames, to the nearest.
-    pub(crate) fn in_frames(&self, time: u64) -> u64 {
+    /// Converts a time in the track's time base to the nearest number of frames.
+    pub(crate) fn time_to_frames(&self, time: u64) -> u64 {
         let rate = self.sample_rate();
         match self.track.time_base {
-            Some(base) => scale(time, base, rate),
+            Some(base) => ticks_to_frames(time, base, rate),
             None => time,
         }
     }
 
-    /// Frames per second as the headers have it. What the decoder puts out is the truth.
+    /// The sample rate according to the headers. Only the decoder's output shows whether it is
+    /// true.
     pub(crate) fn sample_rate(&self) -> u32 {
-        let told = sbr::rate_of(&self.params).or(self.params.sample_rate);
-        told.filter(|rate| *rate > 0).unwrap_or(44_100)
+        let declared = sbr::configured_rate(&self.params).or(self.params.sample_rate);
+        declared.filter(|rate| *rate > 0).unwrap_or(DEFAULT_RATE)
     }
 
-    /// The next packet on the line; `None` at its end.
+    /// Returns the next packet, or `None` at the end of the track.
     pub(crate) fn next(&mut self) -> Result<Option<PositionedPacket>, Error> {
-        match self.ahead.take() {
-            Some(placed) => Ok(Some(placed)),
+        match self.peeked.take() {
+            Some(packet) => Ok(Some(packet)),
             None => self.read(),
         }
     }
 
-    /// Whatever goes wrong here goes wrong again, and is reported, when the next packet is asked
-    /// for.
-    fn read_ahead(&mut self) {
-        let Ok(Some(placed)) = self.read() else { return };
+    fn peek_first_packet(&mut self) {
+        // An error is dropped here. If it persists, `next` runs into it again and reports it.
+        let Ok(Some(first)) = self.read() else { return };
+
         if self.format == FORMAT_ID_OGG {
-            // A granule position that starts below zero: so much of the sound comes before the
-            // song.
-            let early = -placed.packet.pts.get() - placed.skip as i64;
-            self.delay += u64::try_from(early).unwrap_or(0);
+            // Audio at negative granule positions precedes the song.
+            let early_frames = -first.packet.pts.get() - first.skip as i64;
+            self.delay += u64::try_from(early_frames).unwrap_or(0);
         }
-        self.ahead = Some(placed);
+        self.peeked = Some(first);
     }
 
     fn read(&mut self) -> Result<Option<PositionedPacket>, Error> {
         let Some(reader) = self.reader.as_mut() else { return Ok(None) };
+
         let packet = loop {
-            let next = self.allowance.within(|| reader.next_packet());
-            let next = match next.ok_or(Error::LimitError("a packet of more than 64 MiB"))? {
-                // Half a packet is none.
-                Err(Error::IoError(error)) if error.kind() == ErrorKind::UnexpectedEof => {
-                    self.broken_off = true;
-                    return Ok(None);
-                }
-                next => next?,
+            let Some(next) = self.allowance.within(|| reader.next_packet()) else {
+                return Err(Error::LimitError("a packet of more than 64 MiB"));
             };
             match next {
-                Some(packet) if packet.track_id == self.track.id => break packet,
-                Some(_) => {}
-                None => return Ok(None),
+                Ok(Some(packet)) if packet.track_id == self.track.id => break packet,
+                // The packet belongs to another track.
+                Ok(Some(_)) => {}
+                Ok(None) => return Ok(None),
+                // A partial last packet is dropped.
+                Err(Error::IoError(error)) if error.kind() == ErrorKind::UnexpectedEof => {
+                    self.ends_mid_packet = true;
+                    return Ok(None);
+                }
+                Err(error) => return Err(error),
             }
         };
-        let placed = self.place(packet);
-        if placed.decoded.max(placed.frames) > PACKET_FRAMES_MAX {
+
+        let positioned = self.position_packet(packet);
+        if positioned.decoded.max(positioned.frames) > PACKET_FRAMES_MAX {
             return Err(Error::LimitError("a packet of more than 131,072 frames"));
         }
-        Ok(Some(placed))
+        Ok(Some(positioned))
     }
 
-    fn place(&mut self, mut packet: Packet) -> PositionedPacket {
-        let (start, frames, skip, decoded) = match self.format {
-            // These count their frames themselves, so a hole in them is known as such.
-            FORMAT_ID_FLAC | FORMAT_ID_WAVE | FORMAT_ID_AIFF if !self.miscounts => {
-                let start = u64::try_from(packet.pts.get()).unwrap_or(0);
-                (start, packet.dur.get(), 0, packet.dur.get())
-            }
-            FORMAT_ID_OGG => {
-                let skip = packet.trim_start.get();
-                (self.next_frame, packet.dur.get(), skip, packet.block_dur().get())
-            }
-            FORMAT_ID_ISOMP4 => {
-                let frames = self.mp4_frames(&packet);
-                (self.next_frame, frames, 0, frames)
-            }
-            FORMAT_ID_MP3 | FORMAT_ID_MP2 => {
-                let frames = length::mpeg(&packet.data);
-                (self.next_frame, frames, 0, frames)
-            }
-            FORMAT_ID_MKV => {
-                let frames = length::opus(&packet.data);
-                (self.next_frame, frames, 0, frames)
-            }
-            FORMAT_ID_CAF => {
-                let frames = caf::frames(&self.params, &packet);
-                (self.next_frame, frames, 0, frames)
-            }
-            _ => (self.next_frame, packet.dur.get(), 0, packet.dur.get()),
+    /// Whether the container's timestamps are exact frame positions. If so, they reveal lost
+    /// packets and allow exact seeks. Otherwise the packets have to be counted from the start.
+    fn has_exact_timestamps(&self) -> bool {
+        matches!(self.format, FORMAT_ID_FLAC | FORMAT_ID_WAVE | FORMAT_ID_AIFF)
+            && !self.has_wrong_timestamps
+    }
+
+    /// Gives a packet its position on the raw timeline, and advances past it.
+    fn position_packet(&mut self, mut packet: Packet) -> PositionedPacket {
+        let start = if self.has_exact_timestamps() {
+            u64::try_from(packet.pts.get()).unwrap_or(0)
+        } else {
+            self.next_frame
         };
+        let frames = self.packet_frames(&packet);
         self.next_frame = start + frames;
+
+        let is_ogg = self.format == FORMAT_ID_OGG;
+        let skip = if is_ogg { packet.trim_start.get() } else { 0 };
+        let decoded = if is_ogg { packet.block_dur().get() } else { frames };
+
+        // Jam trims the decoder's output itself.
         packet.trim_start = Duration::ZERO;
         packet.trim_end = Duration::ZERO;
         PositionedPacket { packet, start, frames, skip, decoded }
     }
 
-    /// The frames of an MP4 sample, where it can be as the sample itself has it: its stated
-    /// duration is in the track's own units, of the last one often less than it decodes to, and off
-    /// by some for each where the encoder took its times from a container that counts milliseconds.
-    fn mp4_frames(&self, packet: &Packet) -> u64 {
+    /// The number of frames that a packet occupies on the raw timeline.
+    fn packet_frames(&self, packet: &Packet) -> u64 {
+        match self.format {
+            FORMAT_ID_ISOMP4 => self.mp4_packet_frames(packet),
+            FORMAT_ID_MP3 | FORMAT_ID_MP2 => length::mpeg(&packet.data),
+            FORMAT_ID_MKV => length::opus(&packet.data),
+            FORMAT_ID_CAF => caf::packet_frames(&self.params, packet),
+            _ => packet.dur.get(),
+        }
+    }
+
+    /// The frames in an MP4 packet, taken from the packet itself where possible. The duration in
+    /// the track's table is less reliable: it is in the track's time base, it is often shortened
+    /// for the last packet, and it is slightly off if the encoder took its timestamps from a
+    /// container that counts milliseconds.
+    fn mp4_packet_frames(&self, packet: &Packet) -> u64 {
         let headers = self.params.extra_data.as_deref().unwrap_or_default();
         let frames = match self.params.codec {
             CODEC_ID_AAC => Some(length::AAC),
@@ -314,16 +311,18 @@ impl Demux {
             CODEC_ID_FLAC => length::flac(&packet.data),
             _ => None,
         };
+
         frames.unwrap_or_else(|| {
-            let from = u64::try_from(packet.pts.get()).unwrap_or(0);
-            self.in_frames(from + packet.dur.get()) - self.in_frames(from)
+            let start = u64::try_from(packet.pts.get()).unwrap_or(0);
+            self.time_to_frames(start + packet.dur.get()) - self.time_to_frames(start)
         })
     }
 
-    /// A number of frames, as CAF counts them, on the line.
-    pub(crate) fn in_line(&self, frames: u64) -> u64 {
-        let told = self.track.codec_params.as_ref().and_then(|params| params.audio());
-        match told.and_then(|params| params.sample_rate).map(u64::from) {
+    /// Converts a frame count from the rate that a CAF file declares to the rate that it decodes
+    /// to.
+    pub(crate) fn rescale_caf_frames(&self, frames: u64) -> u64 {
+        let declared = self.track.codec_params.as_ref().and_then(|params| params.audio());
+        match declared.and_then(|params| params.sample_rate).map(u64::from) {
             Some(rate) if rate > 0 && rate != u64::from(self.sample_rate()) => {
                 frames.saturating_mul(u64::from(self.sample_rate())) / rate
             }
@@ -338,68 +337,100 @@ impl Demux {
             stream.seek(SeekFrom::Start(0)).map_err(unreadable)?;
             self.reader = Some(probe_within(&self.allowance, stream)?);
         }
+
         self.delay = self.encoder_delay();
         self.next_frame = 0;
-        self.ahead = None;
-        self.read_ahead();
+        self.peeked = None;
+        self.peek_first_packet();
         Ok(())
     }
 
-    /// The bytes of the first packet, while none was taken.
+    /// The bytes of the first packet. They are empty once [`Demux::next`] has been called.
     pub(crate) fn first_packet(&self) -> &[u8] {
-        self.ahead.as_ref().map_or(&[], |placed| &placed.packet.data)
+        self.peeked.as_ref().map_or(&[], |first| &first.packet.data)
     }
 
-    /// Where the next packet starts.
+    /// The position at which the next packet starts.
     pub(crate) fn next_frame(&self) -> u64 {
-        self.ahead.as_ref().map_or(self.next_frame, |placed| placed.start)
+        self.peeked.as_ref().map_or(self.next_frame, |first| first.start)
     }
 
-    /// Jumps to the packet that holds `frame`, or one before it, where the container counts its
-    /// frames itself and a jump is exact. Elsewhere the packets from the start on have to be
-    /// counted.
+    /// Tries to seek to the packet that holds `frame`, or to an earlier one. If it returns `false`,
+    /// the caller has to count packets from the start.
     pub(crate) fn jump(&mut self, frame: u64) -> bool {
-        let exact = matches!(self.format, FORMAT_ID_FLAC | FORMAT_ID_WAVE | FORMAT_ID_AIFF)
-            && !self.miscounts;
-        let (true, Ok(ts), Some(reader)) = (exact, i64::try_from(frame), self.reader.as_mut())
-        else {
+        if !self.has_exact_timestamps() {
             return false;
-        };
-        let to = SeekTo::Timestamp { ts: Timestamp::new(ts), track_id: self.track.id };
+        }
+        let Ok(target) = i64::try_from(frame) else { return false };
+        let Some(reader) = self.reader.as_mut() else { return false };
+
+        let to = SeekTo::Timestamp { ts: Timestamp::new(target), track_id: self.track.id };
         match reader.seek(SeekMode::Accurate, to) {
-            Ok(seeked) if seeked.actual_ts.get() <= ts => {
+            Ok(seeked) if seeked.actual_ts.get() <= target => {
                 self.next_frame = u64::try_from(seeked.actual_ts.get()).unwrap_or(0);
-                self.ahead = None;
+                self.peeked = None;
                 true
             }
             _ => false,
         }
     }
 
-    /// Gives the bytes back, for a closer look at them.
+    /// Closes the reader and returns its stream, so that the caller can read the bytes directly.
     pub(crate) fn take_stream(&mut self) -> Option<MediaSourceStream<'static>> {
         self.reader.take().map(|reader| reader.into_inner())
     }
 
-    /// Begins anew with the bytes that were taken.
+    /// Opens the stream from [`Demux::take_stream`] again, and keeps the tags.
     pub(crate) fn reopen(self, stream: MediaSourceStream<'static>) -> Result<Self, Refusal> {
-        let reopened = Self::open_stream(stream, self.allowance, self.around, None)?;
+        let reopened = Self::open_stream(stream, self.allowance, self.outer_tags, None)?;
         Ok(Self { tags: self.tags, ..reopened })
     }
 }
 
-/// Whether what these containers hold is played.
-fn check_codec(format: FormatId, params: &AudioCodecParameters) -> Result<(), Refusal> {
-    let foreign = match format {
-        FORMAT_ID_MKV => matroska::foreign(params.codec),
-        FORMAT_ID_CAF => caf::foreign(params.codec),
-        _ => None,
-    };
-    foreign.map_or(Ok(()), |what| Err(Refusal::Foreign(what)))
+/// Opens symphonia's reader. If it does not recognize the file, the first bytes may give a more
+/// specific refusal.
+fn open_reader(
+    mut stream: MediaSourceStream<'static>,
+    allowance: &Allowance,
+) -> Result<Box<dyn FormatReader>, Refusal> {
+    let length = stream.seek(SeekFrom::End(0)).map_err(unreadable)?;
+    if length == 0 {
+        return Err(Refusal::EmptyFile);
+    }
+
+    let mut head = [0; 12];
+    let available = head.len().min(usize::try_from(length).unwrap_or(usize::MAX));
+    stream.seek(SeekFrom::Start(0)).map_err(unreadable)?;
+    stream.read_exact(&mut head[..available]).map_err(unreadable)?;
+    stream.seek(SeekFrom::Start(0)).map_err(unreadable)?;
+
+    match probe_within(allowance, stream) {
+        Err(Refusal::NotAudio) if declares_more_than(&head, length) => {
+            Err(Refusal::Truncated("it is shorter than its header says".to_owned()))
+        }
+        Err(Refusal::NotAudio) => {
+            Err(foreign::name(&head).map_or(Refusal::NotAudio, Refusal::Foreign))
+        }
+        result => result,
+    }
 }
 
-fn scale(time: u64, base: TimeBase, rate: u32) -> u64 {
-    let numer = u128::from(time) * u128::from(base.numer.get()) * u128::from(rate);
-    let denom = u128::from(base.denom.get());
-    u64::try_from((numer + denom / 2) / denom).unwrap_or(u64::MAX)
+/// Refuses the codecs that Jam does not play in Matroska and CAF files.
+fn check_codec(format: FormatId, params: &AudioCodecParameters) -> Result<(), Refusal> {
+    let unsupported = match format {
+        FORMAT_ID_MKV => matroska::describe_unsupported(params.codec),
+        FORMAT_ID_CAF => caf::describe_unsupported(params.codec),
+        _ => None,
+    };
+    match unsupported {
+        Some(description) => Err(Refusal::Foreign(description)),
+        None => Ok(()),
+    }
+}
+
+/// Converts ticks of a time base to the nearest number of frames at `rate`.
+fn ticks_to_frames(ticks: u64, base: TimeBase, rate: u32) -> u64 {
+    let numerator = u128::from(ticks) * u128::from(base.numer.get()) * u128::from(rate);
+    let denominator = u128::from(base.denom.get());
+    u64::try_from((numerator + denominator / 2) / denominator).unwrap_or(u64::MAX)
 }

@@ -1,4 +1,4 @@
-//! All tags that a music library keeps of a song.
+//! The tags that a music library stores for a song.
 
 use lofty::tag::ItemKey;
 
@@ -73,12 +73,14 @@ pub struct MoreDetails {
     pub bpm: u32,
 }
 
+/// The ReplayGain reference level is this much above that of R128 tags (RFC 7845, 5.2.1).
+const R128_TO_REPLAY_GAIN_DB: f32 = 5.0;
+
 impl MoreDetails {
+    /// Takes each value from the first of `fields` that has it.
     pub(crate) fn of(fields: &[Fields]) -> Self {
         let first = |key| values(fields, &[key]).into_iter().next();
-        // In 1/256 dB, for a level 5 dB below ReplayGain's (RFC 7845, 5.2.1).
-        let r128 =
-            |key| Some((f32::from(first(key)?.parse::<i16>().ok()?) / 256.0 + 5.0).to_string());
+        let r128 = |key| r128_as_replay_gain(&first(key)?);
         let replay_gain = [
             first(ItemKey::ReplayGainTrackGain).or_else(|| r128(ItemKey::R128TrackGain)),
             first(ItemKey::ReplayGainTrackPeak),
@@ -86,53 +88,64 @@ impl MoreDetails {
             first(ItemKey::ReplayGainAlbumPeak),
         ];
         let tempos = values(fields, &[ItemKey::IntegerBpm, ItemKey::Bpm]);
+
         Self {
             composer: values(fields, &[ItemKey::Composer]).join("; "),
             replay_gain: replay_gain.map(Option::unwrap_or_default),
-            bpm: tempos.iter().find_map(|text| bpm(text)).unwrap_or(0),
+            bpm: tempos.iter().find_map(|text| parse_bpm(text)).unwrap_or(0),
         }
     }
 }
+
+/// The fields that describe either a song's artists or its album's.
+struct ArtistKeys {
+    /// The individual names.
+    list: ItemKey,
+    /// The credit as it is displayed.
+    credit: ItemKey,
+    sort_name: ItemKey,
+    mbid: ItemKey,
+}
+
+const SONG_ARTIST_KEYS: ArtistKeys = ArtistKeys {
+    list: ItemKey::TrackArtists,
+    credit: ItemKey::TrackArtist,
+    sort_name: ItemKey::TrackArtistSortOrder,
+    mbid: ItemKey::MusicBrainzArtistId,
+};
+
+const ALBUM_ARTIST_KEYS: ArtistKeys = ArtistKeys {
+    list: ItemKey::AlbumArtists,
+    credit: ItemKey::AlbumArtist,
+    sort_name: ItemKey::AlbumArtistSortOrder,
+    mbid: ItemKey::MusicBrainzReleaseArtistId,
+};
 
 impl Details {
     /// Adds the other fields to `tags`. Each comes from the first of `fields` that has it.
     pub(crate) fn of(tags: Tags, fields: &[Fields]) -> Self {
         use ItemKey as Key;
+
         let text = |keys: &[Key]| values(fields, keys).into_iter().next().unwrap_or_default();
-        let (artist, album_artist) =
-            (tags.artist.unwrap_or_default(), tags.album_artist.unwrap_or_default());
-        let dates = [Key::RecordingDate, Key::Year, Key::ReleaseDate, Key::OriginalReleaseDate];
-        let of_song = [
-            Key::TrackArtists,
-            Key::TrackArtist,
-            Key::TrackArtistSortOrder,
-            Key::MusicBrainzArtistId,
-        ];
-        let of_album = [
-            Key::AlbumArtists,
-            Key::AlbumArtist,
-            Key::AlbumArtistSortOrder,
-            Key::MusicBrainzReleaseArtistId,
-        ];
+        let artist = tags.artist.unwrap_or_default();
+        let album_artist = tags.album_artist.unwrap_or_default();
+        let date_keys = [Key::RecordingDate, Key::Year, Key::ReleaseDate, Key::OriginalReleaseDate];
+        let compilation = text(&[Key::FlagCompilation]).to_lowercase();
+        let advisory = text(&[Key::ParentalAdvisory]).to_lowercase();
+
         Self {
             title: tags.title.unwrap_or_default(),
-            artists: artists(&artist, fields, of_song),
+            artists: artists(&artist, fields, &SONG_ARTIST_KEYS),
             artist,
             album: tags.album.unwrap_or_default(),
-            album_artists: artists(&album_artist, fields, of_album),
+            album_artists: artists(&album_artist, fields, &ALBUM_ARTIST_KEYS),
             album_artist,
             genres: values(fields, &[Key::Genre]),
             disc: tags.disc_number.unwrap_or(0),
             number: tags.track_number.unwrap_or(0),
-            date: Self::date_in(&text(&dates)),
-            compilation: matches!(
-                &*text(&[Key::FlagCompilation]).to_lowercase(),
-                "1" | "true" | "yes"
-            ),
-            explicit: matches!(
-                &*text(&[Key::ParentalAdvisory]).to_lowercase(),
-                "1" | "4" | "true" | "yes" | "explicit"
-            ),
+            date: Self::date_in(&text(&date_keys)),
+            compilation: matches!(compilation.as_str(), "1" | "true" | "yes"),
+            explicit: matches!(advisory.as_str(), "1" | "4" | "true" | "yes" | "explicit"),
             sort_title: text(&[Key::TrackTitleSortOrder]),
             sort_album: text(&[Key::AlbumTitleSortOrder]),
             isrc: text(&[Key::Isrc]).replace(['-', ' '], "").to_ascii_uppercase(),
@@ -143,66 +156,95 @@ impl Details {
         }
     }
 
-    /// A date as people write it, in the form of [`Details::date`]. Only a month and day that
-    /// follow the year are kept.
+    /// Finds a date in free-form text and formats it as [`Details::date`]. The month and day are
+    /// kept only if they follow the year.
     pub fn date_in(text: &str) -> String {
+        const LAST_MONTH: u8 = 12;
+        const LAST_DAY: u8 = 31;
+
+        // The year stands alone or starts a compact `YYYYMMDD`.
         let mut parts = text.split(|c: char| !c.is_ascii_digit());
         let year = parts.find(|part| matches!(part.len(), 4 | 8) && !part.starts_with('0'));
         let Some(year) = year else { return String::new() };
-        let rest = match year.len() {
+        let month_and_day = match year.len() {
             8 => [year.get(4..6), year.get(6..)],
             _ => [parts.next(), parts.next()],
         };
-        let valid = rest.into_iter().zip([12, 31]).map_while(|(part, last)| {
-            part?.parse::<u8>().ok().filter(|number| (1..=last).contains(number))
-        });
-        valid.fold(year[..4].to_owned(), |date, number| format!("{date}-{number:02}"))
+
+        let mut date = year[..4].to_owned();
+        for (part, last) in month_and_day.into_iter().zip([LAST_MONTH, LAST_DAY]) {
+            match part.and_then(|part| part.parse::<u8>().ok()) {
+                Some(number) if (1..=last).contains(&number) => date += &format!("-{number:02}"),
+                _ => break,
+            }
+        }
+        date
     }
 }
 
-/// Also `127,96` and `128 BPM`.
-fn bpm(text: &str) -> Option<u32> {
+/// Converts an R128 gain tag, which counts in 1/256 dB, to a ReplayGain value in dB.
+fn r128_as_replay_gain(text: &str) -> Option<String> {
+    let gain: i16 = text.parse().ok()?;
+    Some((f32::from(gain) / 256.0 + R128_TO_REPLAY_GAIN_DB).to_string())
+}
+
+/// Parses a tempo such as `128`, `127,96` or `128 BPM`.
+fn parse_bpm(text: &str) -> Option<u32> {
+    const PLAUSIBLE_BPM: std::ops::Range<f32> = 1.0..1000.0;
+
     let number: f32 = text.split_whitespace().next()?.replace(',', ".").parse().ok()?;
-    (1.0..1000.0).contains(&number).then_some(number.round() as u32)
+    PLAUSIBLE_BPM.contains(&number).then_some(number.round() as u32)
 }
 
 /// The distinct values of the first of `keys` in the first tag that has one of them.
 fn values(fields: &[Fields], keys: &[ItemKey]) -> Vec<String> {
-    let mut found = Vec::new();
-    for values in fields.iter().flat_map(|tag| keys.iter().map(|key| tag.values(*key))) {
-        for value in values.map(clean) {
-            if !value.is_empty() && !found.contains(&value) {
-                found.push(value);
+    for tag in fields {
+        for key in keys {
+            let mut distinct = Vec::new();
+            for value in tag.values(*key).map(clean) {
+                if !value.is_empty() && !distinct.contains(&value) {
+                    distinct.push(value);
+                }
+            }
+            if !distinct.is_empty() {
+                return distinct;
             }
         }
-        if !found.is_empty() {
-            break;
-        }
     }
-    found
+    Vec::new()
 }
 
-fn artists(
-    credited: &str,
-    fields: &[Fields],
-    [list, credit, sort, id]: [ItemKey; 4],
-) -> Vec<Artist> {
-    let mut names = values(fields, &[list]);
-    if names.is_empty() {
-        names = values(fields, &[credit]);
-        if names.len() < 2 {
-            names = Vec::from_iter((!credited.is_empty()).then(|| credited.to_owned()));
-        }
-    }
-    // Sort names and ids belong to names only if there is one for each.
-    let matched = |key| {
-        let found = Some(values(fields, &[key])).filter(|found| found.len() == names.len());
-        found.unwrap_or_else(|| vec![String::new(); names.len()])
+/// The individual artists behind a credit.
+fn artists(credited: &str, fields: &[Fields], keys: &ArtistKeys) -> Vec<Artist> {
+    let names = artist_names(credited, fields, keys);
+
+    // Sort names and ids can be matched to the names only if there is one for each.
+    let one_per_name = |key| {
+        let found = values(fields, &[key]);
+        if found.len() == names.len() { found } else { vec![String::new(); names.len()] }
     };
-    let extras = matched(sort).into_iter().zip(matched(id));
-    names
-        .into_iter()
-        .zip(extras)
-        .map(|(name, (sort_name, mbid))| Artist { name, sort_name, mbid })
-        .collect()
+    let sort_names = one_per_name(keys.sort_name);
+    let mbids = one_per_name(keys.mbid);
+
+    let mut artists = Vec::new();
+    for ((name, sort_name), mbid) in names.into_iter().zip(sort_names).zip(mbids) {
+        artists.push(Artist { name, sort_name, mbid });
+    }
+    artists
+}
+
+/// Takes the names from the list of artists, or else from a credit with several values. Without
+/// either, the whole credit is the only name.
+fn artist_names(credited: &str, fields: &[Fields], keys: &ArtistKeys) -> Vec<String> {
+    let listed = values(fields, &[keys.list]);
+    if !listed.is_empty() {
+        return listed;
+    }
+
+    let credits = values(fields, &[keys.credit]);
+    if credits.len() > 1 {
+        return credits;
+    }
+
+    if credited.is_empty() { Vec::new() } else { vec![credited.to_owned()] }
 }

@@ -1,52 +1,56 @@
-//! Any number of channels to two.
+//! Mixes any number of channels to stereo.
 
 use symphonia::core::audio::{Channels, Position};
 
-/// How loud each channel of the original is on the left and on the right.
+/// The gain of each input channel in the left and the right output channel.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Downmix {
     gains: Vec<[f32; 2]>,
 }
 
-/// -3 dB: what is in the middle sounds from both sides and stays as loud as it was
-/// (ITU-R BS.775-3, annex 4).
+/// -3 dB. A centre channel that is played from both sides at this gain keeps its loudness (ITU-R
+/// BS.775-3, annex 4).
 const HALF_POWER: f32 = std::f32::consts::FRAC_1_SQRT_2;
 
 impl Downmix {
-    /// For a layout. `gain` is applied to everything.
+    /// Creates the downmix for a channel layout. `gain` is applied to all channels.
     pub(crate) fn new(channels: &Channels, gain: f32) -> Self {
         let mut gains = match channels {
             _ if channels.count() == 1 => vec![[1.0, 1.0]],
             _ if channels.count() == 2 => vec![[1.0, 0.0], [0.0, 1.0]],
-            Channels::Positioned(positions) => positions.iter().map(side).collect(),
+            Channels::Positioned(positions) => positions.iter().map(stereo_gains).collect(),
             _ => vec![[HALF_POWER, HALF_POWER]; channels.count()],
         };
-        // Loud in all channels at once must not clip.
-        let sum = |of: usize| gains.iter().map(|pair| pair[of]).sum::<f32>();
+
+        // The gains are normalized so that full scale in all channels at once does not clip.
+        let sum = |side: usize| gains.iter().map(|pair| pair[side]).sum::<f32>();
         let scale = if gains.len() > 1 { gain / sum(0).max(sum(1)).max(1.0) } else { gain };
-        for side in gains.iter_mut().flatten() {
-            *side *= scale;
+        for channel_gain in gains.iter_mut().flatten() {
+            *channel_gain *= scale;
         }
         Self { gains }
     }
 
-    /// Appends the interleaved frames of `from` to `to`, as interleaved stereo.
-    pub(crate) fn mix(&self, from: &[f32], to: &mut Vec<f32>) {
+    /// Mixes the interleaved frames of `input`, and appends them to `stereo`.
+    pub(crate) fn mix(&self, input: &[f32], stereo: &mut Vec<f32>) {
         if self.gains == [[1.0, 0.0], [0.0, 1.0]] {
-            return to.extend_from_slice(from);
+            stereo.extend_from_slice(input);
+            return;
         }
-        for frame in from.chunks_exact(self.gains.len().max(1)) {
+
+        for frame in input.chunks_exact(self.gains.len().max(1)) {
             let mut out = [0.0; 2];
             for (sample, [left, right]) in frame.iter().zip(&self.gains) {
                 out[0] += sample * left;
                 out[1] += sample * right;
             }
-            to.extend_from_slice(&out);
+            stereo.extend_from_slice(&out);
         }
     }
 }
 
-fn side(position: Position) -> [f32; 2] {
+/// The left and right gain for the channel of one loudspeaker.
+fn stereo_gains(position: Position) -> [f32; 2] {
     let left = Position::FRONT_LEFT
         | Position::FRONT_LEFT_CENTER
         | Position::FRONT_LEFT_WIDE
@@ -57,24 +61,25 @@ fn side(position: Position) -> [f32; 2] {
         | Position::FRONT_RIGHT_WIDE
         | Position::TOP_FRONT_RIGHT
         | Position::BOTTOM_FRONT_RIGHT;
-    let behind_left = Position::REAR_LEFT
+    let rear_left = Position::REAR_LEFT
         | Position::SIDE_LEFT
         | Position::TOP_REAR_LEFT
         | Position::TOP_SIDE_LEFT;
-    let behind_right = Position::REAR_RIGHT
+    let rear_right = Position::REAR_RIGHT
         | Position::SIDE_RIGHT
         | Position::TOP_REAR_RIGHT
         | Position::TOP_SIDE_RIGHT;
+
     if left.contains(position) {
         [1.0, 0.0]
     } else if right.contains(position) {
         [0.0, 1.0]
-    } else if behind_left.contains(position) {
+    } else if rear_left.contains(position) {
         [HALF_POWER, 0.0]
-    } else if behind_right.contains(position) {
+    } else if rear_right.contains(position) {
         [0.0, HALF_POWER]
     } else if (Position::LFE1 | Position::LFE2).contains(position) {
-        // Left out, as BS.775 has it: it is made for one loudspeaker that stereo does not have.
+        // BS.775 omits the LFE channel, which is meant for a loudspeaker that stereo lacks.
         [0.0, 0.0]
     } else {
         [HALF_POWER, HALF_POWER]
@@ -106,6 +111,7 @@ mod tests {
             | Position::LFE1
             | Position::REAR_LEFT
             | Position::REAR_RIGHT;
+
         let left_only = mixed(surround.into(), &[1.0, 0.0, 0.0, 0.0, 1.0, 0.0]);
         assert!(left_only[0] > 0.5 && left_only[1] == 0.0);
         let all = mixed(surround.into(), &[1.0; 6]);

@@ -1,42 +1,49 @@
-//! Whether a song that ends before its promise is still that song.
+//! Decides whether a song that is shorter than its headers declare is still accepted.
 //!
-//! Rips, cutters and some encoders leave half a frame at the end. Every player plays what is before
-//! it, and nobody misses a few milliseconds. Half a song is another thing: whoever adds it has a
-//! bad copy and wants to know. So there is one rule for all formats: what lacks more than a second,
-//! or more than a tenth of what it promises, is cut off.
+//! Rippers, cutters and some encoders leave half a frame at the end. Every player plays the audio
+//! before it, and nobody misses a few milliseconds. But a user who adds half a song has a bad copy
+//! and wants to know. So one rule applies to all formats: a file is refused as truncated if it
+//! lacks more than a second, or more than a tenth of its declared length.
 
 use crate::Refusal;
 
-/// A song's end.
+/// A song may lack at most one in this many of its declared frames.
+const DECLARED_PER_MISSING_FRAME: u64 = 10;
+
+/// Where a song ends, and where its headers say that it should.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Ending {
-    /// Frames that are there.
+    /// The frames that are present.
     pub(crate) found: u64,
-    /// Frames that its headers promise; none: they promise nothing.
-    pub(crate) promised: Option<u64>,
-    /// Frames of a last packet that is not whole.
-    pub(crate) broken: u64,
-    /// Frames per second.
+    /// The frames that the headers declare, if they declare a length.
+    pub(crate) declared: Option<u64>,
+    /// The frames of an incomplete last packet, or 0 if there is none.
+    pub(crate) partial: u64,
+    /// The sample rate.
     pub(crate) rate: u32,
 }
 
 impl Ending {
-    /// How many frames are missing.
+    /// The number of missing frames.
     ///
     /// # Errors
-    /// If these are too many.
+    /// If too many are missing.
     pub(crate) fn missing(&self) -> Result<u64, Refusal> {
-        let promised = self.promised.unwrap_or(0);
-        let lacking = promised.saturating_sub(self.found);
-        if lacking > u64::from(self.rate) || lacking.saturating_mul(10) > promised {
+        let declared = self.declared.unwrap_or(0);
+        let lacking = declared.saturating_sub(self.found);
+
+        let exceeds_a_second = lacking > u64::from(self.rate);
+        let exceeds_a_tenth = lacking.saturating_mul(DECLARED_PER_MISSING_FRAME) > declared;
+        if exceeds_a_second || exceeds_a_tenth {
             let secs = |frames: u64| frames as f64 / f64::from(self.rate);
             return Err(Refusal::Truncated(format!(
                 "it has {:.1} of {:.1} seconds",
                 secs(self.found),
-                secs(promised)
+                secs(declared)
             )));
         }
-        Ok(lacking.max(self.broken))
+
+        Ok(lacking.max(self.partial))
     }
 }
 
@@ -45,9 +52,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_second_and_a_tenth_are_the_limits() {
+    fn at_most_a_second_and_a_tenth_may_be_missing() {
         let missing =
-            |found, promised| Ending { found, promised, broken: 0, rate: 1000 }.missing().ok();
+            |found, declared| Ending { found, declared, partial: 0, rate: 1000 }.missing().ok();
         assert_eq!(missing(60_000, Some(60_000)), Some(0));
         assert_eq!(missing(59_000, Some(60_000)), Some(1000));
         assert_eq!(missing(58_999, Some(60_000)), None);
@@ -55,7 +62,8 @@ mod tests {
         assert_eq!(missing(899, Some(1000)), None);
         assert_eq!(missing(61_000, Some(60_000)), Some(0), "more than was promised");
         assert_eq!(missing(10, None), Some(0), "nothing was promised");
-        let broken = Ending { found: 10, promised: None, broken: 5, rate: 1000 };
-        assert_eq!(broken.missing(), Ok(5));
+
+        let partial = Ending { found: 10, declared: None, partial: 5, rate: 1000 };
+        assert_eq!(partial.missing(), Ok(5));
     }
 }

@@ -1,7 +1,8 @@
 //! The text fields of a file's tags, under lofty's format-independent keys.
 //!
-//! Lofty parses ID3v2 and MP4 tags, where the demuxer loses bytes of old code pages, frames and
-//! repeated values. Other tags are plain names and values, which the demuxer has read already.
+//! ID3v2 and MP4 tags are parsed with lofty, because the demuxer loses legacy code page bytes,
+//! whole frames and repeated values in them. Other tags are plain names and values, which the
+//! demuxer has already read.
 
 use std::collections::BTreeSet;
 use std::io::{self, Cursor, Read, Seek, SeekFrom};
@@ -20,26 +21,35 @@ use symphonia::core::meta::{self, MetadataRevision, RawValue};
 use crate::text::CodePage;
 use crate::{Source, aiff, id3, riff};
 
-/// Fields that are kept of one tag.
+/// The most fields that are kept from one tag.
 const FIELDS_MAX: usize = 500;
-/// Calls to `read` that lofty may make. It bounds the time that a tag of millions of frames takes.
+/// The most calls to `read` that lofty may make. It bounds the time spent on a tag with millions of
+/// frames.
 const READS_MAX: u32 = 30_000;
 
-/// The fields of one tag, in their order.
+/// The fields of one tag, in their original order.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Fields(Vec<(ItemKey, String)>);
+pub(crate) struct Fields(Vec<Field>);
+
+#[derive(Clone, Debug)]
+struct Field {
+    key: ItemKey,
+    text: String,
+}
 
 impl Fields {
     /// All values of a field.
     pub(crate) fn values(&self, key: ItemKey) -> impl Iterator<Item = &str> {
-        self.0.iter().filter(move |field| field.0 == key).map(|field| field.1.as_str())
+        self.0.iter().filter(move |field| field.key == key).map(|field| field.text.as_str())
     }
 
-    /// The file's ID3v2 tag; empty if it has none that can be read.
+    /// Reads the file's ID3v2 tag. The result is empty if there is no readable one.
     pub(crate) fn of_id3(source: &mut Source) -> Self {
-        guarded(|| {
+        empty_on_failure(|| {
             let tag = read_id3(source)?;
-            let legacy: BTreeSet<String> = (&tag)
+
+            // Text that is marked as Latin-1 is often in another code page.
+            let legacy_texts: BTreeSet<String> = (&tag)
                 .into_iter()
                 .filter_map(latin1_text)
                 .flat_map(|text| text.split('\0'))
@@ -47,58 +57,72 @@ impl Fields {
                 .take(FIELDS_MAX)
                 .map(str::to_owned)
                 .collect();
-            let page = CodePage::of(legacy.iter().map(String::as_str));
+            let code_page = CodePage::of(legacy_texts.iter().map(String::as_str));
+
             let mut fields = Self::of_tag(&tag.into());
-            for (_, text) in fields.0.iter_mut().filter(|(_, text)| !text.is_ascii()) {
-                *text =
-                    if legacy.contains(text) { page.repair(text) } else { id3::unswapped(text) };
+            for field in fields.0.iter_mut().filter(|field| !field.text.is_ascii()) {
+                field.text = if legacy_texts.contains(&field.text) {
+                    code_page.repair(&field.text)
+                } else {
+                    id3::fix_byte_order(&field.text)
+                };
             }
             Some(fields)
         })
     }
 
-    /// The tag of an MP4 file.
+    /// Reads the tag of an MP4 file. The result is empty if there is no readable one.
     pub(crate) fn of_mp4(source: &mut Source) -> Self {
-        guarded(|| {
+        empty_on_failure(|| {
             let tag = parse::<Mp4File>(source)?.remove_ilst()?;
             let bpm = mp4_bpm(&tag);
+
             let mut fields = Self::of_tag(&tag.into());
-            fields.0.extend(bpm.map(|bpm| (ItemKey::IntegerBpm, bpm)));
+            if let Some(text) = bpm {
+                fields.0.push(Field { key: ItemKey::IntegerBpm, text });
+            }
             Some(fields)
         })
     }
 
-    /// A tag that the demuxer has read.
+    /// Converts a tag that the demuxer has read.
     pub(crate) fn of_revision(revision: &MetadataRevision) -> Self {
         let per_track = revision.per_track.iter().flat_map(|track| &track.metadata.tags);
         let tags = revision.media.tags.iter().chain(per_track);
-        let fields = tags.filter_map(|tag| Some((key_of(tag)?, tag))).flat_map(|(key, tag)| {
+        let known_tags = tags.filter_map(|tag| Some((key_of(tag)?, tag)));
+
+        let fields = known_tags.flat_map(|(key, tag)| {
             let values = match &tag.raw.value {
                 RawValue::String(text) => std::slice::from_ref(&**text),
                 RawValue::StringList(list) => list.as_slice(),
                 _ => &[],
             };
-            values.iter().map(move |value| (key, value.clone()))
+            values.iter().map(move |value| Field { key, text: value.clone() })
         });
         Self(fields.take(FIELDS_MAX).collect())
     }
 
-    /// Decodes the fields again, if they were read as Latin-1.
+    /// Detects the real encoding of fields that were read as Latin-1, and decodes them again.
     pub(crate) fn repaired(mut self) -> Self {
-        let page = CodePage::of(self.0.iter().map(|field| field.1.as_str()));
-        self.0.iter_mut().for_each(|field| field.1 = page.repair(&field.1));
+        let code_page = CodePage::of(self.0.iter().map(|field| field.text.as_str()));
+        for field in &mut self.0 {
+            field.text = code_page.repair(&field.text);
+        }
         self
     }
 
+    /// Converts a tag that lofty has read. Zero bytes separate the values of one field.
     fn of_tag(tag: &Tag) -> Self {
         let texts = tag.items().filter_map(|item| Some((item.key(), item.value().text()?)));
-        let values = texts
-            .flat_map(|(key, text)| text.split('\0').map(move |value| (key, value.to_owned())));
-        Self(values.take(FIELDS_MAX).collect())
+        let fields = texts.flat_map(|(key, text)| {
+            text.split('\0').map(move |value| Field { key, text: value.to_owned() })
+        });
+        Self(fields.take(FIELDS_MAX).collect())
     }
 }
 
-/// Lofty's format-independent tag leaves out integers. Taggers write 0 for an unknown tempo.
+/// Reads the tempo, which lofty's format-independent tag omits because it is an integer. Taggers
+/// write 0 for an unknown tempo.
 fn mp4_bpm(tag: &Ilst) -> Option<String> {
     match tag.get(&AtomIdent::Fourcc(*b"tmpo"))?.data().next()? {
         AtomData::SignedInteger(bpm @ 1..) => Some(bpm.to_string()),
@@ -107,14 +131,16 @@ fn mp4_bpm(tag: &Ilst) -> Option<String> {
     }
 }
 
-/// Converters carry names from one tag format into another, so all formats' names are tried.
+/// Maps a field's name to lofty's key. Converters carry names from one tag format into another, so
+/// the names of all formats are tried.
 fn key_of(tag: &meta::Tag) -> Option<ItemKey> {
     let name = match (tag.raw.key.as_str(), tag.raw.sub_fields.as_deref()) {
         ("TXXX" | "TXX", Some([description, ..])) => &description.value.to_string(),
         (name, _) => name.rsplit([':', '@']).next()?,
     };
+
     match name {
-        // These also hold the totals, which is what lofty maps them to.
+        // These fields may also hold the total, which is what lofty would map them to.
         "TRCK" | "TRK" | "Track" | "TRACK" | "PART_NUMBER" => Some(ItemKey::TrackNumber),
         "TPOS" | "TPA" | "Disc" | "DISC" => Some(ItemKey::DiscNumber),
         "DATE_RELEASED" | "DATE_RECORDED" | "WM/Year" | "TYER" => Some(ItemKey::RecordingDate),
@@ -126,13 +152,14 @@ fn key_of(tag: &meta::Tag) -> Option<ItemKey> {
     }
 }
 
-/// Also with the language that ffmpeg appends, as in `lyrics-eng`.
+/// Whether a field holds lyrics. ffmpeg may append a language to the name, as in `lyrics-eng`.
 fn is_lyrics(name: &str) -> bool {
     let name = name.split('-').next().unwrap_or_default();
     let known = ["LYRICS", "SYNCEDLYRICS", "UNSYNCED LYRICS", "WM/Lyrics"];
     known.iter().any(|known| name.eq_ignore_ascii_case(known))
 }
 
+/// The text of an ID3 frame, if it is marked as Latin-1.
 fn latin1_text<'a>(frame: &'a Frame<'static>) -> Option<&'a str> {
     match frame {
         Frame::Text(frame) if frame.encoding == TextEncoding::Latin1 => Some(&frame.value),
@@ -141,24 +168,34 @@ fn latin1_text<'a>(frame: &'a Frame<'static>) -> Option<&'a str> {
     }
 }
 
+/// Parses the ID3v2 tag at the start of a file, or in a chunk of a WAV or AIFF file.
+///
+/// Errors give `None`. Tags are optional, and the reading of the audio runs into I/O errors too.
 pub(crate) fn read_id3(source: &mut Source) -> Option<Id3v2Tag> {
+    const FILLER_BYTES: usize = 256;
+
     let mut head = [0; 12];
-    source.rewind().and_then(|()| source.read_exact(&mut head)).ok()?;
+    source.rewind().ok()?;
+    source.read_exact(&mut head).ok()?;
     if riff::is_wave(&head) {
         return parse::<WavFile>(source)?.remove_id3v2();
     }
     if aiff::is_aiff(&head) {
         return parse::<AiffFile>(source)?.remove_id3v2();
     }
-    // Lofty gets the tag and filler, so that nothing behind the tag can make it fail.
-    const FILLER_BYTES: usize = 256;
+
+    // Lofty is given only the tag and some filler, so that nothing after the tag can make it fail.
     let size = id3::tag_bytes(head.first_chunk()?).filter(|size| *size <= id3::TAG_BYTES_MAX)?;
     let mut tag = vec![1; size as usize + FILLER_BYTES];
-    source.rewind().and_then(|()| source.read_exact(&mut tag[..size as usize])).ok()?;
+    source.rewind().ok()?;
+    source.read_exact(&mut tag[..size as usize]).ok()?;
+
     let length = tag.len() as u64;
-    parse::<MpegFile>(&mut crate::source(Cursor::new(tag), length))?.remove_id3v2()
+    let mut tag_alone = crate::source(Cursor::new(tag), length);
+    parse::<MpegFile>(&mut tag_alone)?.remove_id3v2()
 }
 
+/// Has lofty parse a file's tags, without its pictures. A file that lofty rejects gives `None`.
 fn parse<F: AudioFile>(source: &mut Source) -> Option<F> {
     let options = ParseOptions::new()
         .read_properties(false)
@@ -168,11 +205,15 @@ fn parse<F: AudioFile>(source: &mut Source) -> Option<F> {
     F::read_from(&mut Bounded { source, reads_left: READS_MAX }, options).ok()
 }
 
-/// A tag that makes the parser panic does not make the song unplayable.
-fn guarded(read: impl FnOnce() -> Option<Fields>) -> Fields {
-    catch_unwind(AssertUnwindSafe(read)).ok().flatten().unwrap_or_default()
+/// Runs a tag parser. A tag on which it fails or panics does not make the song unplayable.
+fn empty_on_failure(read: impl FnOnce() -> Option<Fields>) -> Fields {
+    match catch_unwind(AssertUnwindSafe(read)) {
+        Ok(Some(fields)) => fields,
+        Ok(None) | Err(_) => Fields::default(),
+    }
 }
 
+/// A source that fails after a number of reads.
 struct Bounded<'a> {
     source: &'a mut Source,
     reads_left: u32,

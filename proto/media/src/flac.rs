@@ -1,5 +1,5 @@
-//! FLAC streams with blocks of varying size that predate the flag for it, as Flake 0.11 writes
-//! them.
+//! Reads FLAC streams that have a variable block size but predate the flag for it, as Flake 0.11
+//! writes them.
 //!
 //! The demuxer rejects frames without the flag unless the smallest and the largest block size in
 //! STREAMINFO are equal. With equal sizes it reads them, but computes wrong positions, so the
@@ -10,31 +10,46 @@ use std::io::{self, Read, Seek, SeekFrom};
 use crate::patch::Patch;
 use crate::{Source, id3};
 
-/// Metadata blocks before the sound. Real files have a few.
+/// The most metadata blocks that may precede the audio. Real files have a few.
 const BLOCKS_MAX: usize = 1000;
+/// The offset of the smallest and the largest block size from the start of the stream.
+const BLOCK_SIZES_OFFSET: u64 = 8;
+/// The start of a frame that lacks the flag for variable block sizes.
+const FIXED_SIZE_SYNC: [u8; 2] = [0xff, 0xf8];
 
-/// The change that makes such a stream readable; `None` for any other file.
-pub(crate) fn old_blocking(source: &mut Source, length: u64) -> io::Result<Option<Patch>> {
+/// Returns a patch that makes such a stream readable, by setting its smallest block size to its
+/// largest. Returns `None` for any other file.
+pub(crate) fn legacy_block_size_patch(
+    source: &mut Source,
+    length: u64,
+) -> io::Result<Option<Patch>> {
     let start = id3::end_of_tags(source, length)?;
-    let mut word = |at: u64| -> io::Result<[u8; 4]> {
+    let mut word_at = |offset: u64| -> io::Result<[u8; 4]> {
         let mut bytes = [0; 4];
-        if at + 4 <= length {
-            source.seek(SeekFrom::Start(at))?;
+        if offset + 4 <= length {
+            source.seek(SeekFrom::Start(offset))?;
             source.read_exact(&mut bytes)?;
         }
         Ok(bytes)
     };
-    let sizes = word(start + 8)?;
-    if &word(start)? != b"fLaC" || sizes[..2] == sizes[2..] {
+
+    let sizes = word_at(start + BLOCK_SIZES_OFFSET)?;
+    let (smallest, largest) = sizes.split_at(2);
+    if &word_at(start)? != b"fLaC" || smallest == largest {
         return Ok(None);
     }
-    let mut at = start + 4;
+
+    // The first frame follows the last metadata block.
+    let mut offset = start + 4;
     for _ in 0..BLOCKS_MAX {
-        let header = u32::from_be_bytes(word(at)?);
-        at += 4 + u64::from(header & 0xff_ffff);
-        if header >> 31 == 1 {
-            let lacks_flag = word(at)?.starts_with(&[0xff, 0xf8]);
-            return Ok(lacks_flag.then(|| Patch { at: start + 8, bytes: sizes[2..].to_vec() }));
+        let header = u32::from_be_bytes(word_at(offset)?);
+        let is_last_block = header >> 31 == 1;
+        offset += 4 + u64::from(header & 0xff_ffff);
+
+        if is_last_block {
+            let lacks_flag = word_at(offset)?.starts_with(&FIXED_SIZE_SYNC);
+            return Ok(lacks_flag
+                .then(|| Patch { offset: start + BLOCK_SIZES_OFFSET, bytes: largest.to_vec() }));
         }
     }
     Ok(None)

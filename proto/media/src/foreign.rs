@@ -1,5 +1,5 @@
-//! Files that other programs play and Jam does not: each is told by its name, since "not a song"
-//! about a song is a riddle.
+//! Recognizes "foreign" formats: those that other programs play but Jam does not. Their refusals
+//! name the format, because "not a song" would confuse somebody who is adding a song.
 
 use crate::Refusal;
 
@@ -7,6 +7,9 @@ const WMA: &str = "a Windows Media file (WMA)";
 const APE: &str = "a Monkey's Audio file (APE)";
 const WAVPACK: &str = "a WavPack file";
 const DSF: &str = "a DSD file";
+
+/// The value of the layer bits in the header of an MPEG layer I frame.
+const MPEG_LAYER_1: u8 = 3;
 
 /// A format that Jam does not decode, but converts where ffmpeg is installed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,24 +40,27 @@ impl Convertible {
     }
 }
 
-/// As [`name`], but only where the first kilobyte leaves no doubt that Jam does not play the file.
+/// Like [`name`], but only if the first kilobyte proves that Jam does not play the file.
 pub(crate) fn by_signature(head: &[u8]) -> Option<&'static str> {
     let start = head.first_chunk::<12>()?;
-    // Two bytes prove nothing alone: FF FE also starts UTF-16 text. A stream repeats them with its
-    // next frame.
+    // Two bytes alone prove nothing: FF FE also starts UTF-16 text. A real stream repeats them at
+    // the start of its next frame.
     let repeats = |step| head.chunks_exact(step).skip(1).any(|next| next[..2] == start[..2]);
+
     match start {
         [b'O', b'g', b'g', b'S', ..] => (head.get(28..33)? == b"Speex").then_some("a Speex file"),
+        // Whether a Matroska or CAF file is played depends on its codec.
         [0x1a, ..] | [b'c', ..] => None,
-        [0xff, second, ..] => name(start).filter(|_| second >> 1 & 3 == 3 && repeats(4)),
-        [0x0b, ..] => name(start).filter(|_| repeats(2)),
+        // These may be MPEG layer I and AC-3.
+        [0xff, second, ..] if mpeg_layer(*second) == MPEG_LAYER_1 && repeats(4) => name(start),
+        [0x0b, ..] if repeats(2) => name(start),
+        [0xff | 0x0b, ..] => None,
         _ => name(start),
     }
 }
 
-/// What a file is by its first bytes, in the words of the people who have it.
+/// Names a file's format from its first bytes, in words that users know.
 pub(crate) fn name(head: &[u8; 12]) -> Option<&'static str> {
-    let [first, second, third, ..] = *head;
     Some(match head {
         [0x1a, 0x45, 0xdf, 0xa3, ..] => "a WebM or Matroska file",
         [b'c', b'a', b'f', b'f', ..] => "a Core Audio file (CAF)",
@@ -77,23 +83,39 @@ pub(crate) fn name(head: &[u8; 12]) -> Option<&'static str> {
         [b'R', b'I', b'F', b'F', _, _, _, _, b'A', b'V', b'I', b' '] => "an AVI file",
         [b'r', b'i', b'f', b'f', 0x2e, 0x91, ..] => "a Wave64 file (W64)",
         [b'.', b's', b'n', b'd', ..] => "a Sun or NeXT sound file (AU)",
-        _ if first == 0xff && second & 0xe0 == 0xe0 && is_mpeg(second, third) => {
-            match second >> 1 & 3 {
-                3 => "MPEG layer I sound (MP1)",
-                _ if third >> 4 == 0 => "free-format MPEG sound",
-                _ => return None,
-            }
-        }
+        // MPEG audio has no signature, only the sync bits of its first frame.
+        [0xff, second, third, ..] => return name_mpeg(*second, *third),
         _ => return None,
     })
 }
 
-/// Whether a frame's header may go on so: a version, a layer and a sample rate that exist.
-fn is_mpeg(second: u8, third: u8) -> bool {
-    second >> 3 & 3 != 1 && second >> 1 & 3 != 0 && third >> 4 != 15 && third >> 2 & 3 != 3
+/// Names the kinds of MPEG audio that Jam does not play, from bytes 2 and 3 of a frame header.
+fn name_mpeg(second: u8, third: u8) -> Option<&'static str> {
+    let has_sync = second & 0xe0 == 0xe0;
+    let version = second >> 3 & 3;
+    let layer = mpeg_layer(second);
+    let bitrate_index = third >> 4;
+    let rate_index = third >> 2 & 3;
+
+    // Each of these fields has one value that is reserved.
+    let is_valid = version != 1 && layer != 0 && bitrate_index != 15 && rate_index != 3;
+    if !has_sync || !is_valid {
+        None
+    } else if layer == MPEG_LAYER_1 {
+        Some("MPEG layer I sound (MP1)")
+    } else if bitrate_index == 0 {
+        Some("free-format MPEG sound")
+    } else {
+        None
+    }
 }
 
-/// What a WAV holds if that is no PCM, by the number in its format chunk (RFC 2361).
+/// The layer bits in the second byte of an MPEG frame header.
+fn mpeg_layer(second: u8) -> u8 {
+    second >> 1 & 3
+}
+
+/// Names a codec that Jam does not play in a WAV file, from its format tag (RFC 2361).
 pub(crate) fn in_wave(format: u16) -> Option<&'static str> {
     Some(match format {
         0x0002 | 0x0011 | 0x0064 => "ADPCM in a RIFF file",
@@ -105,7 +127,7 @@ pub(crate) fn in_wave(format: u16) -> Option<&'static str> {
     })
 }
 
-/// What an MP4 holds if that is no sound that is played, by the kind of its first packets
+/// Names a codec that Jam does not play in an MP4 file, from the type of its first sample entry
 /// (<https://mp4ra.org/registered-types/sampleentries>).
 pub(crate) fn in_mp4(kind: &[u8; 4]) -> Option<&'static str> {
     Some(match kind {

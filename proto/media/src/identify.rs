@@ -1,8 +1,8 @@
 //! Opens a file that has not been accepted as a song yet.
 //!
-//! The demuxer searches the first megabyte for anything that it knows. It would find the WAV header
-//! that a lossless compressor stores, or an MP3 in an archive, so the first bytes decide before it
-//! runs.
+//! The demuxer searches the first megabyte for any format that it knows. It would find the WAV
+//! header that a lossless compressor stores, or an MP3 inside an archive. So the file's first bytes
+//! are checked before the demuxer runs.
 
 use std::io::{self, Read, Seek, SeekFrom};
 
@@ -13,50 +13,56 @@ use crate::fields::Fields;
 use crate::refusal::unreadable;
 use crate::{Refusal, Source, aiff, foreign, id3, picture_type, riff};
 
-/// More than the longest frame of MPEG layer I, and than a tar header.
+/// This is more than the longest MPEG layer I frame, and more than a tar header.
 const HEAD_BYTES: usize = 1024;
 
-/// The first bytes behind a file's ID3v2 tags.
+/// The first bytes after a file's ID3v2 tags.
 pub(crate) struct Head {
     /// Their offset in the file.
-    pub(crate) at: u64,
-    /// Filled up with zeros.
+    pub(crate) offset: u64,
+    /// They are padded with zeros if the file is shorter.
     pub(crate) bytes: [u8; HEAD_BYTES],
 }
 
 impl Head {
     pub(crate) fn read(source: &mut Source) -> io::Result<Self> {
         let length = source.seek(SeekFrom::End(0))?;
-        let at = id3::end_of_tags(source, length)?.min(length);
+        let offset = id3::end_of_tags(source, length)?.min(length);
+        let available = (length - offset).min(HEAD_BYTES as u64) as usize;
+
         let mut bytes = [0; HEAD_BYTES];
-        source.seek(SeekFrom::Start(at))?;
-        source.read_exact(&mut bytes[..(length - at).min(HEAD_BYTES as u64) as usize])?;
-        Ok(Self { at, bytes })
+        source.seek(SeekFrom::Start(offset))?;
+        source.read_exact(&mut bytes[..available])?;
+        Ok(Self { offset, bytes })
     }
 }
 
-/// Opens the file, with its tags as well as they can be read.
+/// Opens a file unless its first bytes rule it out, and reads its tags as completely as possible.
 pub(crate) fn open(mut source: Source) -> Result<Demux, Refusal> {
     let head = Head::read(&mut source).map_err(unreadable)?.bytes;
-    if let Some(what) = foreign::by_signature(&head) {
-        return Err(Refusal::Foreign(what));
+    if let Some(description) = foreign::by_signature(&head) {
+        return Err(Refusal::Foreign(description));
     }
-    if archive_type(&head).or(picture_type(&head)).is_some() || is_document(&head) {
+    if archive_type(&head).is_some() || picture_type(&head).is_some() || is_document(&head) {
         return Err(Refusal::NotAudio);
     }
+
     let id3 = Fields::of_id3(&mut source);
     let mut demux = Demux::open(source)?;
-    // Some taggers write more padding than their tag's size says.
+
+    // A WAV or AIFF header counts only at the start of the file. Zeros may precede it, because some
+    // taggers write more padding than their tag's size says.
     let padding = head.iter().take_while(|byte| **byte == 0).count();
     let start = head[padding..].first_chunk();
-    let is_wrapped = match demux.format {
+    let is_false_match = match demux.format {
         FORMAT_ID_WAVE => !start.is_none_or(riff::is_wave),
         FORMAT_ID_AIFF => !start.is_none_or(aiff::is_aiff),
         format => format == FORMAT_ID_MP1,
     };
-    if is_wrapped {
+    if is_false_match {
         return Err(Refusal::NotAudio);
     }
+
     demux.tags.correct(&id3);
     demux.fields.insert(0, id3);
     Ok(demux)
@@ -77,7 +83,8 @@ pub fn archive_type(head: &[u8]) -> Option<&'static str> {
     })
 }
 
+/// Whether a file is UTF-16 text, a PDF, an ELF executable or an old Microsoft Office document.
 fn is_document(head: &[u8]) -> bool {
-    let marks: [&[u8]; 4] = [b"\xff\xfe", b"%PDF-", b"\x7fELF", b"\xd0\xcf\x11\xe0"];
-    marks.iter().any(|mark| head.starts_with(mark))
+    let signatures: [&[u8]; 4] = [b"\xff\xfe", b"%PDF-", b"\x7fELF", b"\xd0\xcf\x11\xe0"];
+    signatures.iter().any(|signature| head.starts_with(signature))
 }

@@ -1,9 +1,9 @@
-//! Integrated loudness of stereo (ITU-R BS.1770-5, annex 1): the mean power behind the K filter,
-//! without the quiet parts.
+//! The integrated loudness of stereo (ITU-R BS.1770-5, annex 1): the mean power after the K filter,
+//! with the quiet parts gated out.
 //!
-//! It finds what the `ebur128` crate finds, which the tests hold it to. That crate filters one
-//! channel after the other and squares each sample four times, which took as long as decoding the
-//! song. Here both channels go side by side, and each sample is squared once.
+//! The tests check that the result matches the `ebur128` crate. That crate filters one channel
+//! after the other and squares each sample four times, which takes as long as decoding the song.
+//! This module filters both channels in parallel and squares each sample once.
 
 use std::array::from_fn;
 use std::f64::consts::PI;
@@ -11,21 +11,21 @@ use std::f64::consts::PI;
 /// A value for the left channel and one for the right.
 type Pair = [f64; 2];
 
-/// A gating block has 400 ms, and one begins every 100 ms.
+/// A gating block lasts 400 ms, and a new one starts at every step of 100 ms.
 const STEPS_PER_BLOCK: usize = 4;
 const STEPS_PER_SECOND: u32 = 10;
-/// Makes up for the filter's gain at 997 Hz, dB.
+/// Compensates for the filter's gain at 997 Hz, in dB.
 const OFFSET: f64 = -0.691;
-/// Blocks below this count for nothing, LUFS.
+/// Blocks below this loudness are ignored, in LUFS.
 const ABSOLUTE_GATE: f64 = -70.0;
-/// Nor do those that are this much below the loudness of the rest, LU.
+/// Blocks that are this far below the loudness of the rest are ignored too, in LU.
 const RELATIVE_GATE: f64 = 10.0;
-/// What rings in a filter is over below this. Else it would become subnormal, which processors are
-/// slow with.
-const RUNG_OUT: f64 = 1e-30;
+/// Filter state below this is set to zero. It would otherwise decay into subnormal numbers, which
+/// are slow to compute with.
+const FLUSH_THRESHOLD: f64 = 1e-30;
 
-// The standard gives the two stages for 48 kHz only. These are their analogue forms, from B. De
-// Man, "Evaluation of Implementations of the EBU R128 Loudness Measurement", AES Convention 145,
+// The standard gives the two filter stages only for 48 kHz. These are their analogue forms, from B.
+// De Man, "Evaluation of Implementations of the EBU R128 Loudness Measurement", AES Convention 145,
 // 2018.
 const SHELF_HZ: f64 = 1_681.974_450_955_533;
 const SHELF_Q: f64 = 0.707_175_236_955_419_6;
@@ -34,50 +34,56 @@ const SHELF_MIDDLE: f64 = 0.499_666_774_154_541_6;
 const HIGH_PASS_HZ: f64 = 38.135_470_876_024_44;
 const HIGH_PASS_Q: f64 = 0.500_327_037_323_877_3;
 
-/// Listens to stereo from its first sample to its last.
+/// Measures the loudness of stereo samples that are added in order.
 pub(crate) struct KWeighted {
     stages: [Biquad; 2],
     step_frames: usize,
-    /// Frames of the current step so far, and the sum of their squares.
-    held: usize,
+    /// The frames in the current step so far.
+    frames_in_step: usize,
+    /// The sum of their squares.
     squares: Pair,
-    /// The power of each whole step.
+    /// The power of each complete step.
     steps: Vec<f64>,
 }
 
 impl KWeighted {
-    /// For sound of this rate. `None`: the rate is too low for the filter.
+    /// Returns `None` if the sample rate is too low for the filter.
     pub(crate) fn new(rate: u32) -> Option<Self> {
         (f64::from(rate) > 2.0 * SHELF_HZ).then(|| Self {
             stages: [Biquad::shelf(rate), Biquad::high_pass(rate)],
             step_frames: ((rate + STEPS_PER_SECOND / 2) / STEPS_PER_SECOND) as usize,
-            held: 0,
+            frames_in_step: 0,
             squares: [0.0; 2],
             steps: Vec::new(),
         })
     }
 
-    /// Hears interleaved stereo.
-    pub(crate) fn hear(&mut self, samples: &[f32]) {
+    /// Adds interleaved stereo samples.
+    pub(crate) fn add_samples(&mut self, samples: &[f32]) {
         let mut frames = samples.as_chunks::<2>().0;
         while !frames.is_empty() {
-            let (now, later) = frames.split_at(frames.len().min(self.step_frames - self.held));
-            // As copies they stay in registers.
-            let ([mut shelf, mut high_pass], mut squares) = (self.stages, self.squares);
+            let left_in_step = self.step_frames - self.frames_in_step;
+            let (now, later) = frames.split_at(frames.len().min(left_in_step));
+
+            // Local copies stay in registers.
+            let [mut shelf, mut high_pass] = self.stages;
+            let mut squares = self.squares;
             for [left, right] in now {
                 let out = high_pass.next(shelf.next([f64::from(*left), f64::from(*right)]));
                 squares = from_fn(|side| squares[side] + out[side] * out[side]);
             }
-            (self.stages, self.squares) = ([shelf, high_pass], squares);
-            self.held += now.len();
+            self.stages = [shelf, high_pass];
+            self.squares = squares;
+
+            self.frames_in_step += now.len();
             frames = later;
-            if self.held == self.step_frames {
+            if self.frames_in_step == self.step_frames {
                 self.end_step();
             }
         }
     }
 
-    /// The integrated loudness, LUFS. `None`: no block is loud enough.
+    /// The integrated loudness in LUFS, or `None` if no block is loud enough.
     pub(crate) fn loudness(&self) -> Option<f64> {
         let ungated = self.loudness_above(ABSOLUTE_GATE)?;
         self.loudness_above(ABSOLUTE_GATE.max(ungated - RELATIVE_GATE))
@@ -85,32 +91,45 @@ impl KWeighted {
 
     fn end_step(&mut self) {
         self.steps.push((self.squares[0] + self.squares[1]) / self.step_frames as f64);
-        (self.held, self.squares) = (0, [0.0; 2]);
-        let rings = self.stages.iter_mut().flat_map(|stage| stage.state.as_flattened_mut());
-        rings.filter(|value| value.abs() < RUNG_OUT).for_each(|value| *value = 0.0);
+        self.frames_in_step = 0;
+        self.squares = [0.0; 2];
+
+        for stage in &mut self.stages {
+            for value in stage.state.as_flattened_mut() {
+                if value.abs() < FLUSH_THRESHOLD {
+                    *value = 0.0;
+                }
+            }
+        }
     }
 
-    /// That of all blocks together that are louder than `gate`.
+    /// The combined loudness of all blocks that are louder than `gate`.
     fn loudness_above(&self, gate: f64) -> Option<f64> {
         let lufs = |power: f64| OFFSET + 10.0 * power.log10();
-        let blocks = self.steps.windows(STEPS_PER_BLOCK);
-        let powers = blocks.map(|steps| steps.iter().sum::<f64>() / STEPS_PER_BLOCK as f64);
-        let loud = powers.filter(|power| lufs(*power) > gate);
-        let (sum, count) = loud.fold((0.0, 0), |(sum, count), power| (sum + power, count + 1));
-        (count > 0).then(|| lufs(sum / f64::from(count)))
+
+        let mut total_power = 0.0;
+        let mut blocks = 0_i32;
+        for steps in self.steps.windows(STEPS_PER_BLOCK) {
+            let power = steps.iter().sum::<f64>() / STEPS_PER_BLOCK as f64;
+            if lufs(power) > gate {
+                total_power += power;
+                blocks += 1;
+            }
+        }
+        (blocks > 0).then(|| lufs(total_power / f64::from(blocks)))
     }
 }
 
-/// A filter of the second order, in transposed direct form II.
+/// A second-order filter in transposed direct form II.
 #[derive(Clone, Copy)]
 struct Biquad {
-    forward: [f64; 3],
-    back: [f64; 2],
+    feedforward: [f64; 3],
+    feedback: [f64; 2],
     state: [Pair; 2],
 }
 
 impl Biquad {
-    /// Stands for a listener's head.
+    /// The first stage, which models the acoustic effect of a listener's head.
     fn shelf(rate: u32) -> Self {
         let high = 10f64.powf(SHELF_DB / 20.0);
         let zeros = bilinear([high, high.powf(SHELF_MIDDLE) / SHELF_Q, 1.0], SHELF_HZ, rate);
@@ -118,22 +137,23 @@ impl Biquad {
         Self::new(zeros.map(|zero| zero / poles[0]), poles)
     }
 
-    /// Takes out the deep bass.
+    /// The second stage, which removes the deep bass.
     fn high_pass(rate: u32) -> Self {
         Self::new([1.0, -2.0, 1.0], bilinear([1.0, 1.0 / HIGH_PASS_Q, 1.0], HIGH_PASS_HZ, rate))
     }
 
-    fn new(forward: [f64; 3], [scale, first, second]: [f64; 3]) -> Self {
-        Self { forward, back: [first / scale, second / scale], state: [[0.0; 2]; 2] }
+    /// Takes the coefficients of the numerator and the denominator, and normalizes the latter.
+    fn new(feedforward: [f64; 3], [scale, first, second]: [f64; 3]) -> Self {
+        Self { feedforward, feedback: [first / scale, second / scale], state: [[0.0; 2]; 2] }
     }
 
     #[inline]
     fn next(&mut self, input: Pair) -> Pair {
-        let Self { forward, back, state: [near, far] } = *self;
-        let out: Pair = from_fn(|side| forward[0] * input[side] + near[side]);
+        let Self { feedforward, feedback, state: [near, far] } = *self;
+        let out: Pair = from_fn(|side| feedforward[0] * input[side] + near[side]);
         self.state = [
-            from_fn(|side| forward[1] * input[side] + far[side] - back[0] * out[side]),
-            from_fn(|side| forward[2] * input[side] - back[1] * out[side]),
+            from_fn(|side| feedforward[1] * input[side] + far[side] - feedback[0] * out[side]),
+            from_fn(|side| feedforward[2] * input[side] - feedback[1] * out[side]),
         ];
         out
     }
@@ -142,7 +162,8 @@ impl Biquad {
 /// The bilinear transform of `a s² + b s + c`, where `s` is 1 at `hz`.
 fn bilinear([a, b, c]: [f64; 3], hz: f64, rate: u32) -> [f64; 3] {
     let warped = (PI * hz / f64::from(rate)).tan();
-    let (b, c) = (b * warped, c * warped * warped);
+    let b = b * warped;
+    let c = c * warped * warped;
     [a + b + c, 2.0 * (c - a), a - b + c]
 }
 
@@ -162,15 +183,18 @@ mod tests {
     }
 
     #[test]
-    fn it_is_what_ebur128_finds() {
+    fn loudness_matches_the_ebur128_crate() {
         for rate in [8000, 11_025, 44_100, 48_000, 192_000] {
             for levels in [&[0.5][..], &[0.9, 0.0, 0.1, 0.3, 1e-4], &[6e-4, 3e-4, 1e-4]] {
                 let samples = music(rate, levels);
                 let mut theirs = EbuR128::new(2, rate, Mode::I).expect("a rate");
                 theirs.add_frames_f32(&samples).expect("samples");
                 let expected = theirs.loudness_global().expect("it was measured");
+
                 let mut ours = KWeighted::new(rate).expect("a rate");
-                samples.chunks(2 * 1009).for_each(|samples| ours.hear(samples));
+                for chunk in samples.chunks(2 * 1009) {
+                    ours.add_samples(chunk);
+                }
                 let found = ours.loudness().expect("it sounds");
                 assert!((found - expected).abs() < 1e-3, "{rate} Hz: {found}, not {expected}");
             }

@@ -1,10 +1,11 @@
-//! How many frames a packet has, by its own header: known without decoding it.
+//! Reads the number of frames in a packet from its own header, without decoding it.
 
-/// Frames of an AAC-LC packet.
+/// The frames in an AAC-LC packet.
 pub(crate) const AAC: u64 = 1024;
 
-/// Of MPEG sound: 1152, but of layer III in MPEG-2 and 2.5 one granule of 576 instead of two. The
-/// demuxer's own durations leave out what it believes to be padding.
+/// The frames in an MPEG audio packet. Layer III of MPEG-2 and 2.5 has one granule of 576 frames,
+/// and all others have 1152. The demuxer's durations are not used, because they omit what it
+/// believes to be padding.
 pub(crate) fn mpeg(packet: &[u8]) -> u64 {
     match packet.get(1) {
         Some(byte) if byte & 0x0e == 0x02 => 576,
@@ -12,11 +13,14 @@ pub(crate) fn mpeg(packet: &[u8]) -> u64 {
     }
 }
 
-/// Of Opus, at 48 kHz: RFC 6716, 3.1 and 3.2. 0 for what is no packet.
+/// The frames in an Opus packet, at 48 kHz (RFC 6716, 3.1 and 3.2). An invalid packet gives 0.
 pub(crate) fn opus(packet: &[u8]) -> u64 {
-    const LONGEST: u64 = 48 * 120;
+    /// A packet lasts at most 120 ms.
+    const FRAMES_MAX: u64 = 48 * 120;
+
+    // A packet holds one or more Opus frames of equal duration. Its first byte describes them.
     let Some(toc) = packet.first() else { return 0 };
-    let frame = match toc >> 3 {
+    let duration = match toc >> 3 {
         config @ 0..12 => [480, 960, 1920, 2880][usize::from(config & 3)],
         config @ 12..16 => [480, 960][usize::from(config & 1)],
         config => [120, 240, 480, 960][usize::from(config & 3)],
@@ -26,20 +30,23 @@ pub(crate) fn opus(packet: &[u8]) -> u64 {
         1 | 2 => 2,
         _ => u64::from(packet.get(1).map_or(0, |count| count & 0x3f)),
     };
-    Some(frame * count).filter(|frames| *frames <= LONGEST).unwrap_or(0)
+
+    let frames = duration * count;
+    if frames <= FRAMES_MAX { frames } else { 0 }
 }
 
-/// Of ALAC. A packet with fewer frames than the others, mostly the last one of a song, says so
-/// itself (`PartialFrame` of Apple's reference encoder); how many the others have stands in the
-/// codec's headers, which may have boxes around them.
+/// The frames in an ALAC packet. A packet that is shorter than the others, usually the last one,
+/// states its own length (`PartialFrame` in Apple's reference encoder). The length of the others is
+/// in the codec's headers, which may be wrapped in boxes.
 pub(crate) fn alac(packet: &[u8], mut headers: &[u8]) -> Option<u64> {
     const PARTIAL_BIT: u64 = 1 << (63 - 19);
+
     let head = u64::from_be_bytes(*packet.first_chunk()?);
     if head & PARTIAL_BIT != 0 {
-        // Behind three and four bits of the element, twelve that are not used, the mark, and three
-        // more.
+        // The 32-bit length follows 23 bits: 7 for the element, 12 unused, the flag, and 3 more.
         return Some(head << 23 >> 32);
     }
+
     for name in [b"frma", b"alac"] {
         if headers.get(4..8).is_some_and(|kind| kind == name) {
             headers = headers.get(12..)?;
@@ -48,14 +55,14 @@ pub(crate) fn alac(packet: &[u8], mut headers: &[u8]) -> Option<u64> {
     Some(u64::from(u32::from_be_bytes(*headers.first_chunk()?)))
 }
 
-/// Of FLAC (RFC 9639, 9.1.1 and 9.1.6).
+/// The frames in a FLAC packet (RFC 9639, 9.1.1 and 9.1.6).
 pub(crate) fn flac(packet: &[u8]) -> Option<u64> {
     Some(match packet.get(2)? >> 4 {
         0 => return None,
         1 => 192,
         code @ 2..=5 => 144 << code,
         code @ 6..=7 => {
-            // Behind a number that is coded as a letter in UTF-8 is.
+            // The length follows the frame number, which is encoded like a UTF-8 character.
             let number_bytes = packet.get(4)?.leading_ones().max(1) as usize;
             let size = packet.get(4 + number_bytes..)?;
             match code {
@@ -72,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn packets_say_how_long_they_are() {
+    fn lengths_are_read_from_packet_headers() {
         for (packet, frames) in [
             (&[0xfc, 0][..], 960),
             (&[0xfd, 0], 1920),
@@ -87,10 +94,12 @@ mod tests {
         ] {
             assert_eq!(opus(packet), frames, "{packet:x?}");
         }
+
         assert_eq!(
             (mpeg(&[0xff, 0xfb]), mpeg(&[0xff, 0xf3]), mpeg(&[0xff, 0xe3])),
             (1152, 576, 576)
         );
+
         for (packet, frames) in [
             (&[0xff, 0xf8, 0xc9, 0xa8, 0][..], Some(4096)),
             (&[0xff, 0xf8, 0x19, 0xa8, 0], Some(192)),
@@ -103,7 +112,9 @@ mod tests {
         ] {
             assert_eq!(flac(packet), frames, "{packet:x?}");
         }
+
         assert_eq!((mpeg(&[0xff, 0xfd]), mpeg(&[0xff, 0xf5])), (1152, 1152));
+
         let headers = &[0, 0, 0x10, 0, 0][..];
         assert_eq!(alac(&[0x20, 0, 0x10, 0, 0, 2, 2, 0], headers), Some(257));
         assert_eq!(alac(&[0x20, 0, 0, 0, 0, 2, 2, 0], headers), Some(4096));

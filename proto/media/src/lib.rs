@@ -1,25 +1,26 @@
-//! What a song's bytes mean: its exact length, its tags and picture, and its samples, the same on
+//! Derives a song's exact length, tags, cover and samples from its bytes, with the same result on
 //! every node and in every player.
 //!
-//! Symphonia demuxes and decodes. What it leaves open is decided here, once, since a node that
-//! counts a song's frames and a player that plays them must agree to the frame:
+//! Symphonia demuxes and decodes. Everything that it leaves open is decided in this crate, because
+//! a node that counts a song's frames and a player that plays them must agree exactly:
 //!
-//! * **One line of frames.** The packets of a song, in order, each of a length that is known
-//!   without decoding it, make the *raw line*. The encoder's delay is dropped at its start, and the
-//!   committed length ends it. A packet that does not decode is silence of its length.
-//! * **One reading.** [`inspect()`] counts by walking that line to its end; [`Decoder`] walks the
-//!   very same line. So a length can't disagree with what is played.
-//! * **One cut.** [`cut`] takes segments from that line, and [`SegmentDecoder`] decodes each by
-//!   itself.
-//! * **Any rendition of it.** [`render`] makes Opus of it, which lies on the same line.
-//! * **The bytes alone decide.** File names and extensions are never looked at, since a player
-//!   knows a song by its hash only.
+//! * **The raw timeline.** Each packet has a length that is known without decoding it. In order,
+//!   the packets form the *raw timeline*. The song starts on it after the encoder's delay, and ends
+//!   at the committed length. A packet that does not decode becomes silence of the same length.
+//! * **Counting and playing.** [`inspect()`] finds the length by walking that timeline to its end.
+//!   [`Decoder`] walks the same timeline, so the length always matches what is played.
+//! * **Segments.** [`cut`] splits the timeline into segments, and [`SegmentDecoder`] decodes each
+//!   of them independently.
+//! * **Renditions.** [`render`] transcodes a song to Opus, aligned with the same timeline.
+//! * **Only the bytes count.** File names and extensions are never used, since a player knows a
+//!   song only by its hash.
 //!
-//! Nothing here touches the network or a clock. Bytes come from a [`Source`], which is a file
-//! today; whatever can read and seek may take its place.
+//! This crate uses neither the network nor a clock. Bytes come from a [`Source`], which is a file
+//! or anything else that can read and seek.
 
 mod aiff;
 mod allowance;
+mod block;
 mod cached;
 mod caf;
 mod chapters;
@@ -55,6 +56,7 @@ mod packet_decoder;
 mod part;
 mod patch;
 mod picture;
+mod prepare;
 mod preroll;
 mod probe;
 mod refusal;
@@ -64,6 +66,7 @@ mod runs;
 mod sampling;
 mod sbr;
 mod segments;
+mod song_length;
 #[doc(hidden)]
 pub mod stream;
 mod tags;
@@ -71,7 +74,6 @@ mod text;
 mod trailer;
 mod true_peak;
 mod types;
-mod prepare;
 mod vorbis;
 mod waveform;
 
@@ -107,29 +109,30 @@ pub use types::{HEAD_BYTES, picture_type, song_type};
 /// Where a song's bytes come from.
 pub type Source = Box<dyn MediaSource>;
 
-/// So many bytes of whatever can be read and sought in.
+/// Makes a source of a seekable reader that holds `length` bytes.
 pub fn source(bytes: impl Read + Seek + Send + Sync + 'static, length: u64) -> Source {
-    Box::new(Sized { bytes, length })
+    Box::new(KnownLength { bytes, length })
 }
 
-struct Sized<B> {
+/// A reader whose length is known.
+struct KnownLength<B> {
     bytes: B,
     length: u64,
 }
 
-impl<B: Read> Read for Sized<B> {
+impl<B: Read> Read for KnownLength<B> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.bytes.read(buffer)
     }
 }
 
-impl<B: Seek> Seek for Sized<B> {
+impl<B: Seek> Seek for KnownLength<B> {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
         self.bytes.seek(to)
     }
 }
 
-impl<B: Read + Seek + Send + Sync> MediaSource for Sized<B> {
+impl<B: Read + Seek + Send + Sync> MediaSource for KnownLength<B> {
     fn is_seekable(&self) -> bool {
         true
     }
@@ -139,22 +142,22 @@ impl<B: Read + Seek + Send + Sync> MediaSource for Sized<B> {
     }
 }
 
-/// The bytes of a file.
+/// Opens a file as a source.
 pub fn file(path: &Path) -> io::Result<Source> {
     Ok(Box::new(File::open(path)?))
 }
 
-/// Reads the tags of a file, without decoding it: cheap enough to sort a folder by them.
+/// Reads the tags of a file without decoding it. This is fast enough to sort a folder by them.
 pub fn tags(path: &Path) -> Result<Tags, Refusal> {
     let source = file(path).map_err(refusal::unreadable)?;
     Ok(identify::open(source)?.tags)
 }
 
-/// Reads the cover of a file, without decoding its sound.
+/// Reads the cover of a file without decoding its audio.
 ///
 /// # Errors
-/// If it is no song.
+/// If it is not a song.
 pub fn cover(path: &Path) -> Result<Option<Cover>, Refusal> {
     let source = file(path).map_err(refusal::unreadable)?;
-    Ok(demux::Demux::open(source)?.pictures.cover())
+    Ok(demux::Demux::open(source)?.pictures.into_cover())
 }

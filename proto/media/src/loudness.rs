@@ -1,53 +1,58 @@
-//! How loud a song is, by EBU R128, measured on the stereo that is played.
+//! Measures a song's loudness according to EBU R128, on the stereo mix that is played.
 
 use crate::k_weighted::KWeighted;
 use crate::true_peak::TruePeak;
 
-/// How loud a song is.
+/// A song's loudness and true peak.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Loudness {
-    /// Integrated loudness, hundredths of a LUFS.
+    /// The integrated loudness, in hundredths of a LUFS.
     pub integrated: i32,
-    /// The highest true peak of either channel, hundredths of a dBTP.
+    /// The highest true peak of either channel, in hundredths of a dBTP.
     pub true_peak: i32,
 }
 
-/// Listens to a song from its first frame to its last. Keeps 8 bytes for each tenth of a second.
+/// Measures a song whose samples are added in order. It stores 8 bytes per tenth of a second.
 pub(crate) struct Meter {
-    /// None: at no such rate.
+    /// This is `None` if the sample rate is too low for the K filter.
     weighted: Option<KWeighted>,
     true_peak: TruePeak,
-    /// Samples that are still to come and are not the song's.
-    early: u64,
+    /// The samples of encoder delay that have yet to be skipped.
+    samples_to_skip: u64,
 }
 
 impl Meter {
-    /// For sound of this rate whose first `skip` frames are not the song's.
-    pub(crate) fn new(sample_rate: u32, skip: u64) -> Self {
-        let (weighted, true_peak) = (KWeighted::new(sample_rate), TruePeak::new(sample_rate));
-        Self { weighted, true_peak, early: skip.saturating_mul(2) }
-    }
-
-    /// Hears stereo samples.
-    pub(crate) fn hear(&mut self, samples: &[f32]) {
-        let skipped = usize::try_from(self.early).map_or(samples.len(), |n| n.min(samples.len()));
-        self.early -= skipped as u64;
-        self.true_peak.hear(&samples[skipped..]);
-        if let Some(weighted) = &mut self.weighted {
-            weighted.hear(&samples[skipped..]);
+    /// Creates a meter that ignores the first `delay` frames.
+    pub(crate) fn new(sample_rate: u32, delay: u64) -> Self {
+        Self {
+            weighted: KWeighted::new(sample_rate),
+            true_peak: TruePeak::new(sample_rate),
+            samples_to_skip: delay.saturating_mul(2),
         }
     }
 
-    /// Of what it has heard; none if that is silent, or shorter than the 0.4 s that a loudness
-    /// takes.
+    /// Adds interleaved stereo samples.
+    pub(crate) fn add_samples(&mut self, samples: &[f32]) {
+        let skipped =
+            usize::try_from(self.samples_to_skip).unwrap_or(usize::MAX).min(samples.len());
+        self.samples_to_skip -= skipped as u64;
+
+        self.true_peak.add_samples(&samples[skipped..]);
+        if let Some(weighted) = &mut self.weighted {
+            weighted.add_samples(&samples[skipped..]);
+        }
+    }
+
+    /// Returns `None` if the audio is silent, or shorter than one gating block of 0.4 s.
     pub(crate) fn loudness(self) -> Option<Loudness> {
-        Some(Loudness {
-            integrated: hundredths(self.weighted?.loudness()?)?,
-            true_peak: hundredths(20.0 * f64::from(self.true_peak.peak()).log10())?,
-        })
+        let integrated = hundredths(self.weighted?.loudness()?)?;
+        let peak = f64::from(self.true_peak.peak());
+        let true_peak = hundredths(20.0 * peak.log10())?;
+        Some(Loudness { integrated, true_peak })
     }
 }
 
+/// Converts to hundredths of a dB. Returns `None` if the value is not finite.
 fn hundredths(decibels: f64) -> Option<i32> {
     decibels.is_finite().then(|| (decibels * 100.0).round() as i32)
 }
@@ -62,10 +67,10 @@ mod tests {
         (0..72_000).flat_map(|frame| [at(frame) * level; 2]).collect()
     }
 
-    fn heard(skip: u64, parts: &[&[f32]]) -> Option<Loudness> {
+    fn measure(skip: u64, parts: &[&[f32]]) -> Option<Loudness> {
         let mut meter = Meter::new(48_000, skip);
         for samples in parts.iter().flat_map(|part| part.chunks(1000)) {
-            meter.hear(samples);
+            meter.add_samples(samples);
         }
         meter.loudness()
     }
@@ -74,17 +79,18 @@ mod tests {
     fn a_tone_is_as_loud_as_the_standard_says() {
         // ITU-R BS.1770: 0 dBFS of 997 Hz in one channel is -3.01 LKFS, so in both 0.
         for (level, decibels) in [(1.0, 0), (0.1, -2000)] {
-            let heard = heard(0, &[&tone(level)]).expect("it sounds");
-            assert!((heard.integrated - decibels).abs() <= 3, "{heard:?}");
-            assert!((heard.true_peak - decibels).abs() <= 10, "{heard:?}");
+            let loudness = measure(0, &[&tone(level)]).expect("it sounds");
+            assert!((loudness.integrated - decibels).abs() <= 3, "{loudness:?}");
+            assert!((loudness.true_peak - decibels).abs() <= 10, "{loudness:?}");
         }
     }
 
     #[test]
-    fn silence_and_what_is_skipped_count_for_nothing() {
-        let heard = |then: &[f32]| heard(72_000, &[&tone(1.0), &vec![0.0; 96_000], then]);
-        assert_eq!(heard(&[]), None);
-        let heard = heard(&tone(0.1)).expect("it sounds");
-        assert!((heard.integrated + 2000).abs() <= 60, "{heard:?}");
+    fn silence_and_skipped_frames_are_not_measured() {
+        let measure_with = |tail: &[f32]| measure(72_000, &[&tone(1.0), &vec![0.0; 96_000], tail]);
+        assert_eq!(measure_with(&[]), None);
+
+        let loudness = measure_with(&tone(0.1)).expect("it sounds");
+        assert!((loudness.integrated + 2000).abs() <= 60, "{loudness:?}");
     }
 }

@@ -1,4 +1,4 @@
-//! The lyrics in a song's tags.
+//! Reads the lyrics in a song's tags.
 
 use lofty::TextEncoding;
 use lofty::id3::v2::{
@@ -13,9 +13,11 @@ use crate::text::CodePage;
 use crate::{Refusal, Source, identify};
 
 const NEWLINES: [char; 2] = ['\r', '\n'];
+/// The lowest sample rate of MPEG-1. MP3 frames at lower rates have half as many samples.
+const MPEG_1_RATE_MIN: u32 = 32_000;
 
-/// Each version of the lyrics in a song's tags as LRC or plain text, the most trusted first. The
-/// text is not cleaned.
+/// Returns each version of the lyrics in a song's tags as LRC or plain text, the most trusted
+/// first. The text is not cleaned.
 ///
 /// # Errors
 /// If it is not a song, or if reading fails.
@@ -25,9 +27,13 @@ pub fn read_lyrics(source: Source) -> Result<Vec<String>, Refusal> {
         if demux.format == FORMAT_ID_ISOMP4 {
             demux.fields.insert(0, Fields::of_mp4(&mut file.open()));
         }
+
         let id3 = read_id3(&mut file.open()).unwrap_or_default();
-        let mut texts: Vec<_> =
-            (&id3).into_iter().filter_map(|frame| of_frame(frame, demux.sample_rate())).collect();
+        let mut texts: Vec<_> = (&id3)
+            .into_iter()
+            .filter_map(|frame| lyrics_in_frame(frame, demux.sample_rate()))
+            .collect();
+
         for fields in &demux.fields {
             for key in [ItemKey::Lyrics, ItemKey::UnsyncLyrics] {
                 let values: Vec<_> = fields.values(key).map(str::to_owned).collect();
@@ -43,7 +49,8 @@ pub fn read_lyrics(source: Source) -> Result<Vec<String>, Refusal> {
     })
 }
 
-fn of_frame(frame: &Frame<'_>, sample_rate: u32) -> Option<String> {
+/// The lyrics in an ID3 frame, if it is a `USLT` frame (plain) or a `SYLT` frame (synchronized).
+fn lyrics_in_frame(frame: &Frame<'_>, sample_rate: u32) -> Option<String> {
     let (encoding, text) = match frame {
         Frame::UnsynchronizedText(uslt) => (uslt.encoding, uslt.content.to_string()),
         Frame::Binary(binary) if frame.id_str() == "SYLT" => {
@@ -55,20 +62,24 @@ fn of_frame(frame: &Frame<'_>, sample_rate: u32) -> Option<String> {
         }
         _ => return None,
     };
+
     Some(match encoding {
         TextEncoding::Latin1 => CodePage::of(std::iter::once(text.as_str())).repair(&text),
         _ => text,
     })
 }
 
-/// The entries are syllables if newlines mark where lines begin, and otherwise lines.
+/// Converts synchronized lyrics to LRC. If newlines mark where lines begin, the entries are
+/// syllables. Otherwise each entry is a line.
 fn to_lrc(sylt: &SynchronizedTextFrame<'_>, sample_rate: u32) -> Option<String> {
     use SyncTextContentType::{Lyrics, Other, TextTranscription};
     if !matches!(sylt.content_type, Lyrics | Other | TextTranscription) {
         return None;
     }
+
     let has_syllables = sylt.content.iter().any(|(_, text)| text.trim_matches(NEWLINES) != text);
-    let frame_samples = if sample_rate < 32_000 { 576 } else { 1152 };
+    let frame_samples = if sample_rate < MPEG_1_RATE_MIN { 576 } else { 1152 };
+
     let mut lrc = String::new();
     for (time, text) in &sylt.content {
         let ms = match sylt.timestamp_format {
@@ -77,11 +88,17 @@ fn to_lrc(sylt: &SynchronizedTextFrame<'_>, sample_rate: u32) -> Option<String> 
                 u64::from(*time) * frame_samples * 1000 / u64::from(sample_rate.max(1))
             }
         };
-        if !has_syllables || lrc.is_empty() || lrc.ends_with(NEWLINES) || text.starts_with(NEWLINES)
-        {
+
+        let starts_line = !has_syllables
+            || lrc.is_empty()
+            || lrc.ends_with(NEWLINES)
+            || text.starts_with(NEWLINES);
+        if starts_line {
             lrc += &format!("\n[{}:{:02}.{:03}]", ms / 60_000, ms / 1000 % 60, ms % 1000);
         }
-        // A newline alone ends a line; the next syllable has the time of the next one.
+
+        // An entry that is only a newline is kept, so that the next syllable starts a line with its
+        // own time.
         let words = text.trim_start_matches(NEWLINES);
         lrc += if words.is_empty() { text.as_str() } else { words };
     }

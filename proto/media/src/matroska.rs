@@ -1,9 +1,10 @@
-//! What symphonia does not tell of a WebM or Matroska file: how much of the last packet is padding,
-//! and whether all of the file is there ([RFC 9559](https://www.rfc-editor.org/rfc/rfc9559),
-//! 5.1.3).
+//! Reads what symphonia does not report about a WebM or Matroska file: how much of the last packet
+//! is padding, and whether the file is complete ([RFC
+//! 9559](https://www.rfc-editor.org/rfc/rfc9559), 5.1.3).
 
 use std::collections::BTreeMap;
 use std::io::{self, BufReader, Read, Seek, SeekFrom};
+use std::ops::Range;
 
 use symphonia::core::codecs::audio::AudioCodecId;
 use symphonia::core::codecs::audio::well_known as id;
@@ -12,6 +13,7 @@ use symphonia::core::io::MediaSource;
 use crate::Source;
 use crate::patch::Patch;
 
+// Element ids.
 const SEGMENT: u64 = 0x1853_8067;
 const CLUSTER: u64 = 0x1f43_b675;
 const BLOCK_GROUP: u64 = 0xa0;
@@ -27,56 +29,69 @@ const CHAPTERS: u64 = 0x1043_a770;
 const SEEK_HEAD: u64 = 0x114d_9b74;
 const SEEK: u64 = 0x4dbb;
 const SEEK_ID: u64 = 0x53ab;
-/// Mentions of chapters that are hidden. A file has the element, and one or two indexes.
-const CHAPTER_IDS_MAX: usize = 8;
-/// A longer title is none.
-const TITLE_BYTES_MAX: u64 = 4096;
-/// Elements that are looked at. Six hours of the shortest packets have 9 million.
-const ELEMENTS_MAX: u64 = 20_000_000;
-/// Tracks that are told apart.
-const TRACKS_MAX: usize = 128;
 
-/// What a file's elements say.
+/// Replaces the last byte of the chapters' id, which turns it into an unknown one.
+const UNKNOWN_ID_LAST_BYTE: u8 = 0x71;
+/// The most occurrences of the chapters' id that are hidden. A file has the element itself, and one
+/// or two indexes that refer to it.
+const CHAPTER_IDS_MAX: usize = 8;
+/// Longer titles are ignored.
+const TITLE_BYTES_MAX: u64 = 4096;
+/// The most elements that are examined. Six hours of the shortest packets have 9 million.
+const ELEMENTS_MAX: u64 = 20_000_000;
+/// The most tracks whose padding is recorded.
+const TRACKS_MAX: usize = 128;
+/// The longest encodings of an element's id and of its size.
+const ID_BYTES_MAX: u32 = 4;
+const SIZE_BYTES_MAX: u32 = 8;
+const READ_BUFFER_BYTES: usize = 1 << 16;
+
+/// What a walk over a file's elements found.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Facts {
-    /// Of the last packet of each track, in nanoseconds.
+    /// The padding in the last packet of each track, in nanoseconds.
     discarded_ns: BTreeMap<u64, u64>,
-    /// It ends before one of its elements does.
-    pub(crate) is_cut: bool,
+    /// The file ends in the middle of an element.
+    pub(crate) is_truncated: bool,
     title: Option<String>,
     track_name: Option<String>,
     tracks: u32,
-    /// The offsets behind each id of the chapters.
-    chapter_ids: Vec<u64>,
+    /// The offset after each occurrence of the chapters' id.
+    chapter_id_ends: Vec<u64>,
 }
 
 impl Facts {
     /// Gives the chapters an unknown id, so that symphonia skips them. It rejects those that ffmpeg
     /// writes.
-    pub(crate) fn without_chapters(&self, source: Source) -> Source {
-        let patches = self.chapter_ids.iter().map(|end| Patch { at: end - 1, bytes: vec![0x71] });
-        patches.fold(source, |source, patch| patch.over(source))
+    pub(crate) fn without_chapters(&self, mut source: Source) -> Source {
+        for id_end in &self.chapter_id_ends {
+            let patch = Patch { offset: id_end - 1, bytes: vec![UNKNOWN_ID_LAST_BYTE] };
+            source = patch.apply(source);
+        }
+        source
     }
 
-    /// What the whole is called, or its only track.
+    /// The file's title, or else the name of its only track.
     pub(crate) fn title(&self) -> Option<&str> {
-        let only = self.track_name.as_ref().filter(|_| self.tracks == 1);
-        self.title.as_ref().or(only).map(String::as_str)
+        if self.title.is_none() && self.tracks == 1 {
+            return self.track_name.as_deref();
+        }
+        self.title.as_deref()
     }
 
-    /// Nanoseconds at the end of a track's last packet that are not heard.
+    /// The padding at the end of a track's last packet, in nanoseconds.
     pub(crate) fn discarded_ns(&self, track: u32) -> u64 {
         self.discarded_ns.get(&u64::from(track)).copied().unwrap_or(0)
     }
 }
 
-/// Whether a file begins so.
+/// Whether these are the first bytes of a WebM or Matroska file.
 pub(crate) fn is_matroska(head: &[u8; 12]) -> bool {
     head.starts_with(&[0x1a, 0x45, 0xdf, 0xa3])
 }
 
-/// What a file of this kind holds if that is not played.
-pub(crate) fn foreign(codec: AudioCodecId) -> Option<&'static str> {
+/// Describes a codec that Jam does not play in a Matroska file, which is any but Opus.
+pub(crate) fn describe_unsupported(codec: AudioCodecId) -> Option<&'static str> {
     Some(match codec {
         id::CODEC_ID_OPUS => return None,
         id::CODEC_ID_VORBIS => "Vorbis in a WebM or Matroska file",
@@ -88,177 +103,220 @@ pub(crate) fn foreign(codec: AudioCodecId) -> Option<&'static str> {
     })
 }
 
-/// A file that is cut, for a reader that would seek to what it lacks.
-pub(crate) struct InOrder(pub(crate) Source);
+/// Presents a truncated file as an unseekable stream, so that symphonia does not seek to the
+/// missing part.
+pub(crate) struct Sequential(pub(crate) Source);
 
-impl Read for InOrder {
+impl Read for Sequential {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.0.read(buffer)
     }
 }
 
-impl Seek for InOrder {
+impl Seek for Sequential {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
         self.0.seek(to)
     }
 }
 
-impl MediaSource for InOrder {
+impl MediaSource for Sequential {
     fn is_seekable(&self) -> bool {
         false
     }
 
-    // An element that is larger than the file would be passed over.
+    // With a known length, symphonia would skip an element that extends past the end of the file.
     fn byte_len(&self) -> Option<u64> {
         None
     }
 }
 
-/// Walks the elements of a file of `length` bytes. Only the last of its clusters is looked into,
-/// unless they don't say where they end.
+/// Walks the elements of a file of `length` bytes. Only the last cluster is entered, except for
+/// clusters of unknown size, which can't be skipped.
 pub(crate) fn read(file: &mut (impl Read + Seek), length: u64) -> io::Result<Facts> {
     file.seek(SeekFrom::Start(0))?;
-    let file = BufReader::with_capacity(1 << 16, file);
-    let mut walk = Walk { file, at: 0, length, elements: 0, track: 0, facts: Facts::default() };
-    let mut last = None;
-    while let Some((kind, size)) = walk.element()? {
-        match (kind, size) {
-            (CLUSTER, Some(size)) => {
-                last = Some((walk.at, size));
-                walk.pass(size)?;
-            }
-            _ => walk.look_at(kind, size, &mut last)?,
+    let mut walk = Walk {
+        file: BufReader::with_capacity(READ_BUFFER_BYTES, file),
+        offset: 0,
+        length,
+        elements: 0,
+        track: 0,
+        last_cluster: None,
+        facts: Facts::default(),
+    };
+
+    while let Some(element) = walk.next_element()? {
+        if element.id == CLUSTER
+            && let Some(size) = element.size
+        {
+            walk.last_cluster = Some(walk.offset..walk.offset.saturating_add(size));
+            walk.skip(size)?;
+        } else {
+            walk.visit(element)?;
         }
     }
-    if let Some((from, size)) = last {
-        walk.to(from)?;
-        let end = from.saturating_add(size);
-        while walk.at < end
-            && let Some((kind, size)) = walk.element()?
+
+    if let Some(cluster) = walk.last_cluster.take() {
+        walk.seek_to(cluster.start)?;
+        while walk.offset < cluster.end
+            && let Some(element) = walk.next_element()?
         {
-            walk.look_at(kind, size, &mut None)?;
+            walk.visit(element)?;
         }
     }
     Ok(walk.facts)
 }
 
+/// The header of an element.
+#[derive(Clone, Copy)]
+struct Element {
+    id: u64,
+    /// The size of its contents, or `None` if it is unknown.
+    size: Option<u64>,
+}
+
+/// A variable-length integer. Its leading zeros and a marker bit say how many bytes it has.
+struct VarInt {
+    /// All of its bits, which is how ids are written.
+    with_marker: u64,
+    value: u64,
+    /// All bits of the value are set. In a size, that means unknown.
+    is_all_ones: bool,
+}
+
 struct Walk<F> {
     file: F,
-    at: u64,
+    offset: u64,
     length: u64,
     elements: u64,
-    /// Of the last block.
+    /// The track of the most recent block.
     track: u64,
+    /// The contents of the last cluster that was skipped, unless a block was seen after it.
+    last_cluster: Option<Range<u64>>,
     facts: Facts,
 }
 
 impl<F: Read + Seek> Walk<BufReader<F>> {
-    /// The next element's kind, and its size if that is known; none at the end, or where no element
-    /// can be.
-    fn element(&mut self) -> io::Result<Option<(u64, Option<u64>)>> {
+    /// Reads the next element's header. Returns `None` at the end of the file or at invalid bytes.
+    fn next_element(&mut self) -> io::Result<Option<Element>> {
         self.elements += 1;
-        if self.at >= self.length || self.elements > ELEMENTS_MAX {
+        if self.offset >= self.length || self.elements > ELEMENTS_MAX {
             return Ok(None);
         }
-        let Some((kind, _)) = self.number(4, true)? else { return Ok(None) };
-        self.note_chapters(kind);
-        let Some((size, is_unknown)) = self.number(8, false)? else { return Ok(None) };
-        let is_whole = is_unknown || self.length - self.at >= size;
-        self.facts.is_cut |= !is_whole;
-        Ok(Some((kind, (!is_unknown).then_some(size))))
+
+        let Some(id) = self.read_varint(ID_BYTES_MAX)? else { return Ok(None) };
+        let id = id.with_marker;
+        self.note_chapter_id(id);
+
+        let Some(size) = self.read_varint(SIZE_BYTES_MAX)? else { return Ok(None) };
+        let size = if size.is_all_ones { None } else { Some(size.value) };
+        if size.is_some_and(|size| size > self.length - self.offset) {
+            self.facts.is_truncated = true;
+        }
+        Ok(Some(Element { id, size }))
     }
 
-    fn note_chapters(&mut self, id: u64) {
-        if id == CHAPTERS && self.facts.chapter_ids.len() < CHAPTER_IDS_MAX {
-            self.facts.chapter_ids.push(self.at);
+    /// Records the current offset if the id that was just read is that of the chapters.
+    fn note_chapter_id(&mut self, id: u64) {
+        if id == CHAPTERS && self.facts.chapter_id_ends.len() < CHAPTER_IDS_MAX {
+            self.facts.chapter_id_ends.push(self.offset);
         }
     }
 
-    /// `last`: the last cluster that was passed over; a later block makes it the last no more.
-    fn look_at(
-        &mut self,
-        kind: u64,
-        size: Option<u64>,
-        last: &mut Option<(u64, u64)>,
-    ) -> io::Result<()> {
-        match (kind, size) {
+    /// Reads or skips the contents of an element whose header was just read.
+    fn visit(&mut self, element: Element) -> io::Result<()> {
+        match (element.id, element.size) {
+            // These hold other elements, which the walk reaches next.
             (SEGMENT | INFO | TRACKS | CLUSTER | BLOCK_GROUP | SEEK_HEAD | SEEK, _) => {}
+            (TRACK, _) => self.facts.tracks = self.facts.tracks.saturating_add(1),
             (SEEK_ID, Some(4)) => {
                 let mut id = [0; 4];
-                self.bytes(&mut id)?;
-                self.note_chapters(u32::from_be_bytes(id).into());
+                self.read_bytes(&mut id)?;
+                self.note_chapter_id(u32::from_be_bytes(id).into());
             }
-            (TRACK, _) => self.facts.tracks = self.facts.tracks.saturating_add(1),
-            (TITLE, Some(size @ 0..=TITLE_BYTES_MAX)) => self.facts.title = self.text(size)?,
+            (TITLE, Some(size @ 0..=TITLE_BYTES_MAX)) => self.facts.title = self.read_text(size)?,
             (TRACK_NAME, Some(size @ 0..=TITLE_BYTES_MAX)) => {
-                self.facts.track_name = self.text(size)?;
+                self.facts.track_name = self.read_text(size)?;
             }
-            (BLOCK | SIMPLE_BLOCK, Some(size)) => {
-                *last = None;
-                let from = self.at;
-                if let Some((track, _)) = self.number(8, false)? {
-                    self.track = track;
-                    self.facts.discarded_ns.remove(&track);
-                }
-                self.pass((from + size).saturating_sub(self.at))?;
-            }
-            (DISCARD_PADDING, Some(size @ 1..=8)) => {
-                let mut bytes = [0; 8];
-                self.bytes(&mut bytes[8 - size as usize..])?;
-                // What is below zero is to be dropped in front.
-                let ns = i64::from_be_bytes(bytes) << (64 - size * 8) >> (64 - size * 8);
-                if let Ok(ns) = u64::try_from(ns)
-                    && self.facts.discarded_ns.len() < TRACKS_MAX
-                {
-                    self.facts.discarded_ns.insert(self.track, ns);
-                }
-            }
-            (_, Some(size)) => self.pass(size)?,
-            // Nothing else may be of an unknown size.
-            (_, None) => self.at = self.length,
+            (BLOCK | SIMPLE_BLOCK, Some(size)) => self.visit_block(size)?,
+            (DISCARD_PADDING, Some(size @ 1..=8)) => self.visit_padding(size)?,
+            (_, Some(size)) => self.skip(size)?,
+            // No other element may have an unknown size, so the walk ends.
+            (_, None) => self.offset = self.length,
         }
         Ok(())
     }
 
-    /// A number of as many bytes as its first one says, with or without the bits that say so; and
-    /// whether all others are ones.
-    fn number(&mut self, bytes_max: u32, marked: bool) -> io::Result<Option<(u64, bool)>> {
+    fn visit_block(&mut self, size: u64) -> io::Result<()> {
+        self.last_cluster = None;
+
+        let end = self.offset + size;
+        if let Some(track) = self.read_varint(SIZE_BYTES_MAX)? {
+            self.track = track.value;
+            // Only the padding of a track's last block counts.
+            self.facts.discarded_ns.remove(&track.value);
+        }
+        self.skip(end.saturating_sub(self.offset))
+    }
+
+    /// Reads the padding of the most recent block, which is a signed integer of `size` bytes.
+    fn visit_padding(&mut self, size: u64) -> io::Result<()> {
+        let mut bytes = [0; 8];
+        self.read_bytes(&mut bytes[8 - size as usize..])?;
+        let unused_bits = 64 - size * 8;
+        let sign_extended = i64::from_be_bytes(bytes) << unused_bits >> unused_bits;
+
+        // A negative value is padding at the start of the block, and is ignored.
+        if let Ok(ns) = u64::try_from(sign_extended)
+            && self.facts.discarded_ns.len() < TRACKS_MAX
+        {
+            self.facts.discarded_ns.insert(self.track, ns);
+        }
+        Ok(())
+    }
+
+    /// Returns `None` if the integer has more than `bytes_max` bytes or is truncated.
+    fn read_varint(&mut self, bytes_max: u32) -> io::Result<Option<VarInt>> {
         let mut first = [0];
-        self.bytes(&mut first)?;
-        let more = first[0].leading_zeros();
-        if more >= bytes_max || self.length - self.at < u64::from(more) {
+        self.read_bytes(&mut first)?;
+        let more_bytes = first[0].leading_zeros();
+        if more_bytes >= bytes_max || self.length - self.offset < u64::from(more_bytes) {
             return Ok(None);
         }
+
         let mut rest = [0; 8];
-        self.bytes(&mut rest[8 - more as usize..])?;
-        let all = 1u64 << (7 * (more + 1));
-        let number = u64::from(first[0]) << (8 * more) | u64::from_be_bytes(rest);
-        let bare = number & (all - 1);
-        Ok(Some((if marked { number } else { bare }, bare == all - 1)))
+        self.read_bytes(&mut rest[8 - more_bytes as usize..])?;
+        let with_marker = u64::from(first[0]) << (8 * more_bytes) | u64::from_be_bytes(rest);
+
+        let value_mask = (1u64 << (7 * (more_bytes + 1))) - 1;
+        let value = with_marker & value_mask;
+        Ok(Some(VarInt { with_marker, value, is_all_ones: value == value_mask }))
     }
 
-    fn bytes(&mut self, bytes: &mut [u8]) -> io::Result<()> {
-        let held = bytes.len().min(usize::try_from(self.length - self.at).unwrap_or(usize::MAX));
-        self.file.read_exact(&mut bytes[..held])?;
-        self.at += held as u64;
+    /// Fills as much of `bytes` as the file has left.
+    fn read_bytes(&mut self, bytes: &mut [u8]) -> io::Result<()> {
+        let left = usize::try_from(self.length - self.offset).unwrap_or(usize::MAX);
+        let available = bytes.len().min(left);
+        self.file.read_exact(&mut bytes[..available])?;
+        self.offset += available as u64;
         Ok(())
     }
 
-    fn text(&mut self, size: u64) -> io::Result<Option<String>> {
+    /// Returns `None` if the text is not valid UTF-8.
+    fn read_text(&mut self, size: u64) -> io::Result<Option<String>> {
         let mut text = vec![0; size as usize];
-        self.bytes(&mut text)?;
+        self.read_bytes(&mut text)?;
         Ok(String::from_utf8(text).ok())
     }
 
-    fn pass(&mut self, size: u64) -> io::Result<()> {
-        let size = size.min(self.length - self.at);
+    fn skip(&mut self, size: u64) -> io::Result<()> {
+        let size = size.min(self.length - self.offset);
         self.file.seek_relative(i64::try_from(size).map_err(io::Error::other)?)?;
-        self.at += size;
+        self.offset += size;
         Ok(())
     }
 
-    fn to(&mut self, at: u64) -> io::Result<()> {
-        self.at = self.file.seek(SeekFrom::Start(at))?;
+    fn seek_to(&mut self, offset: u64) -> io::Result<()> {
+        self.offset = self.file.seek(SeekFrom::Start(offset))?;
         Ok(())
     }
 }

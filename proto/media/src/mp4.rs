@@ -1,7 +1,7 @@
-//! What symphonia does not tell of an MP4: its edit lists, and whether all of it is there.
+//! Reads what symphonia does not report about an MP4: its edit lists, and whether it is complete.
 //!
-//! Edit lists say which part of a track is heard (ISO 14496-12, 8.6.6); encoders use them to mark
-//! their own delay. Only the boxes on the way to `elst` are read.
+//! An edit list says which part of a track is played (ISO 14496-12, 8.6.6). Encoders use it to mark
+//! their own delay. Only the headers that are needed for these two questions are read.
 
 mod walk;
 
@@ -12,111 +12,118 @@ use crate::patch::Patch;
 use crate::refusal::unreadable;
 use crate::{Refusal, Source};
 
-/// What a file's boxes say.
+/// What a walk over a file's boxes found.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Facts {
     movie_timescale: u32,
     is_fragmented: bool,
-    /// It ends within a box, and what there is of it can be played.
-    cut: Option<Cut>,
-    /// Sound that is not played, and whether there is any that is.
-    foreign: Option<&'static str>,
-    has_played: bool,
+    /// This is set if the file ends in the middle of a box but can still be played.
+    truncation: Option<Truncation>,
+    /// A description of the first track in a codec that Jam does not play.
+    unsupported: Option<&'static str>,
+    has_playable_track: bool,
     tracks: Vec<TrackFacts>,
 }
 
-/// What makes a file that is cut one that was meant to end there.
+/// The changes that make a truncated file look complete.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Cut {
-    /// True sizes for the boxes that it ends within, the outermost first.
+struct Truncation {
+    /// The true sizes of the truncated boxes, the outermost first.
     patches: Vec<Patch>,
-    /// Where its last whole box ends.
+    /// The offset at which the repaired file ends.
     end: u64,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct TrackFacts {
     id: u32,
-    /// In its own units, as its `mdhd` says.
+    /// The duration in its `mdhd` box, in the track's time base.
     duration: Option<u64>,
     edits: Vec<Edit>,
-    /// Entries of its table of durations, and of its table of sizes.
-    durations: u32,
+    /// The number of entries in its table of durations.
+    duration_entries: u32,
+    /// The number of entries in its table of sizes.
     packets: u32,
-    /// How many of its tables are there that tell where its packets are.
+    /// How many of the tables that locate its packets were found.
     tables: usize,
-    /// Packets that its fragments promise.
+    /// The number of packets that its fragments declare.
     fragment_packets: u64,
 }
 
-/// A part of a track that is heard.
+/// An entry of an edit list: a part of a track that is played.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Edit {
-    /// How long, in the movie's units; 0: to the end.
+    /// Its length in the movie's time base. 0 means up to the end.
     pub(crate) duration: u64,
-    /// Where it starts, in the track's units.
+    /// Its start in the track's time base.
     pub(crate) media_time: u64,
 }
 
 impl Facts {
-    /// The one part of the track that is heard; `None`: all of it.
+    /// The first edit of a track. `None` means that the whole track is played.
     pub(crate) fn edit_of(&self, track: u32) -> Option<Edit> {
         self.edits_of(track).first().copied()
     }
 
-    /// All of them. An empty edit at the start, which shifts sound against a picture, is left out.
+    /// All edits of a track, except for empty ones, which only shift the audio against a video.
     pub(crate) fn edits_of(&self, track: u32) -> &[Edit] {
-        self.tracks.iter().find(|facts| facts.id == track).map_or(&[], |facts| &facts.edits)
+        self.track(track).map_or(&[], |facts| &facts.edits)
     }
 
-    /// Its packets lie in fragments, of each of which only the fragment itself tells.
+    /// Whether the packets are stored in fragments, each of which has its own tables.
     pub(crate) fn is_fragmented(&self) -> bool {
         self.is_fragmented
     }
 
-    /// What it holds that is not played, in the words of the people who have it.
-    pub(crate) fn foreign(&self) -> Option<&'static str> {
-        self.foreign.filter(|_| !self.has_played)
+    /// Describes the file's codec in words that users know, if Jam can play none of its tracks.
+    pub(crate) fn unsupported(&self) -> Option<&'static str> {
+        if self.has_playable_track { None } else { self.unsupported }
     }
 
-    /// Whether its last packets are missing.
-    pub(crate) fn is_cut(&self) -> bool {
-        self.cut.is_some()
+    /// Whether the end of the file is missing.
+    pub(crate) fn is_truncated(&self) -> bool {
+        self.truncation.is_some()
     }
 
-    /// How many packets of a track its fragments promise.
+    /// The number of packets that a track's fragments declare.
     pub(crate) fn fragment_packets(&self, track: u32) -> u64 {
-        let found = self.tracks.iter().find(|facts| facts.id == track);
-        found.map_or(0, |facts| facts.fragment_packets)
+        self.track(track).map_or(0, |facts| facts.fragment_packets)
     }
 
-    /// How long a track says it is, in its own units.
+    /// The duration that a track declares, in its own time base.
     pub(crate) fn duration_of(&self, track: u32) -> Option<u64> {
-        self.tracks.iter().find(|facts| facts.id == track)?.duration
+        self.track(track)?.duration
     }
 
-    /// The movie's units per second; 0 if it does not say.
+    /// The ticks per second of the movie's time base, or 0 if the file does not say.
     pub(crate) fn movie_timescale(&self) -> u32 {
         self.movie_timescale
     }
+
+    fn track(&self, id: u32) -> Option<&TrackFacts> {
+        self.tracks.iter().find(|facts| facts.id == id)
+    }
 }
 
-/// What the boxes of a file say, if it is an MP4. One that is cut is given back as if it were meant
-/// to end there: symphonia reads no box that is larger than its file.
+/// Reads the boxes of a file, if it is an MP4. A truncated one is returned with corrected sizes,
+/// because symphonia rejects a box that extends past the end of the file.
 pub(crate) fn open(mut source: Source) -> Result<(Source, Option<Facts>), Refusal> {
     let length = source.seek(SeekFrom::End(0)).map_err(unreadable)?;
     source.seek(SeekFrom::Start(0)).map_err(unreadable)?;
     let mut head = [0; 8];
-    if length >= 8 {
+    if length >= head.len() as u64 {
         source.read_exact(&mut head).map_err(unreadable)?;
     }
-    let facts = if &head[4..] == b"ftyp" { Some(walk::read(&mut source, length)?) } else { None };
+
+    let is_mp4 = &head[4..] == b"ftyp";
+    let facts = if is_mp4 { Some(walk::read(&mut source, length)?) } else { None };
     source.seek(SeekFrom::Start(0)).map_err(unreadable)?;
-    match facts.as_ref().and_then(|facts| facts.cut.clone()) {
-        Some(Cut { patches, end }) => {
-            let patched = patches.into_iter().fold(source, |source, patch| patch.over(source));
-            Ok((Part::of(patched, 0, end), facts))
+
+    if let Some(truncation) = facts.as_ref().and_then(|facts| facts.truncation.clone()) {
+        for patch in truncation.patches {
+            source = patch.apply(source);
         }
-        None => Ok((source, facts)),
+        source = Part::of(source, 0, truncation.end);
     }
+    Ok((source, facts))
 }

@@ -1,4 +1,4 @@
-//! A file with some of its bytes changed.
+//! Presents a file with some of its bytes replaced, without changing the file.
 
 use std::io::{self, Read, Seek, SeekFrom};
 
@@ -6,45 +6,50 @@ use symphonia::core::io::MediaSource;
 
 use crate::Source;
 
-/// Other bytes for those from `at` on.
+/// A replacement for the bytes from `offset` on.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Patch {
-    pub(crate) at: u64,
+    pub(crate) offset: u64,
     pub(crate) bytes: Vec<u8>,
 }
 
 impl Patch {
-    /// The source, so changed.
-    pub(crate) fn over(self, source: Source) -> Source {
-        Box::new(Patched { patch: self, source, at: 0 })
+    /// Returns a view of `source` with these bytes replaced. `source` must be at its start.
+    pub(crate) fn apply(self, source: Source) -> Source {
+        Box::new(Patched { patch: self, source, position: 0 })
     }
 }
 
 struct Patched {
     patch: Patch,
     source: Source,
-    at: u64,
+    position: u64,
 }
 
 impl Read for Patched {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.source.read(buffer)?;
-        let Patch { at, bytes } = &self.patch;
-        // From where on, of what was read and of the patch.
-        let skip =
+
+        // Where the overlap starts within the bytes that were read, and within the patch.
+        let distance =
             |from: u64, to: u64| usize::try_from(to.saturating_sub(from)).unwrap_or(usize::MAX);
-        let to = buffer[..read].get_mut(skip(self.at, *at)..).unwrap_or_default();
-        let from = bytes.get(skip(*at, self.at)..).unwrap_or_default();
-        to.iter_mut().zip(from).for_each(|(to, from)| *to = *from);
-        self.at += read as u64;
+        let start_in_buffer = distance(self.position, self.patch.offset);
+        let start_in_patch = distance(self.patch.offset, self.position);
+
+        let original = buffer[..read].get_mut(start_in_buffer..).unwrap_or_default();
+        let replacement = self.patch.bytes.get(start_in_patch..).unwrap_or_default();
+        let overlap = original.len().min(replacement.len());
+        original[..overlap].copy_from_slice(&replacement[..overlap]);
+
+        self.position += read as u64;
         Ok(read)
     }
 }
 
 impl Seek for Patched {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
-        self.at = self.source.seek(to)?;
-        Ok(self.at)
+        self.position = self.source.seek(to)?;
+        Ok(self.position)
     }
 }
 
@@ -64,12 +69,13 @@ mod tests {
     use std::io::Cursor;
 
     #[test]
-    fn only_those_bytes_are_others() {
+    fn only_the_patched_bytes_change() {
         let source = crate::source(Cursor::new(b"0123456789".to_vec()), 10);
-        let mut patched = Patch { at: 3, bytes: b"abc".to_vec() }.over(source);
+        let mut patched = Patch { offset: 3, bytes: b"abc".to_vec() }.apply(source);
         let mut all = String::new();
         patched.read_to_string(&mut all).expect("memory can be read");
         assert_eq!(all, "012abc6789");
+
         for (from, expected) in [(2, "2a"), (4, "bc"), (5, "c6"), (6, "67"), (9, "9")] {
             patched.seek(SeekFrom::Start(from)).expect("memory can be sought in");
             let mut two = [0; 2];

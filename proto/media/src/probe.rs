@@ -1,4 +1,4 @@
-//! Finds out which container it is.
+//! Has symphonia detect a file's container format.
 
 use symphonia::core::errors::Error;
 use symphonia::core::formats::probe::Hint;
@@ -7,16 +7,16 @@ use symphonia::core::io::MediaSourceStream;
 use symphonia::core::meta::MetadataOptions;
 
 use crate::Refusal;
-use crate::allowance::{AT_ONCE_MIB_MAX, Allowance};
+use crate::allowance::{ALLOWANCE_MIB, Allowance};
 use crate::refusal::unreadable;
 
-/// Opens a container, and reads no more than it may.
+/// Opens a container, unless its headers exceed the allowance.
 pub(crate) fn probe_within(
     allowance: &Allowance,
     stream: MediaSourceStream<'static>,
 ) -> Result<Box<dyn FormatReader>, Refusal> {
     allowance.within(|| probe(stream)).unwrap_or_else(|| {
-        Err(Refusal::OutOfBounds(format!("more than {AT_ONCE_MIB_MAX} MiB of headers and tags")))
+        Err(Refusal::OutOfBounds(format!("more than {ALLOWANCE_MIB} MiB of headers and tags")))
     })
 }
 
@@ -31,14 +31,16 @@ fn probe(stream: MediaSourceStream<'static>) -> Result<Box<dyn FormatReader>, Re
         })
 }
 
-/// Whether a WAV or AIFF states a length that the file does not have. Cut in the wrong place, these
-/// can't be opened at all.
-pub(crate) fn promises_more(head: &[u8; 12], length: u64) -> bool {
+/// Whether a WAV or AIFF header declares more than the file's `length`. Depending on where such a
+/// file was truncated, it may not open at all.
+pub(crate) fn declares_more_than(head: &[u8; 12], length: u64) -> bool {
     let size = [head[4], head[5], head[6], head[7]];
-    let stated = match (&head[..4], &head[8..]) {
+    let declared = match (&head[..4], &head[8..]) {
         (b"RIFF", b"WAVE") => u32::from_le_bytes(size),
         (b"FORM", b"AIFF" | b"AIFC") => u32::from_be_bytes(size),
         _ => return false,
     };
-    stated != u32::MAX && u64::from(stated) + 8 > length
+
+    // All ones is a placeholder. The size excludes the first 8 bytes of the file.
+    declared != u32::MAX && u64::from(declared) + 8 > length
 }

@@ -1,85 +1,88 @@
-//! Why a file is not taken.
+//! The reasons why a file is refused.
 
 use std::io::{self, ErrorKind};
 
 use symphonia::core::errors::Error;
 
-/// Why a file is not a song that Jam can play right. Each has a stable code and says, in one
-/// sentence, what is wrong and what helps.
+/// Why a file is not a song that Jam can play correctly. Each reason has a stable code, and a
+/// one-sentence message that says what is wrong and what to do.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// No bytes at all.
+    /// The file has no bytes.
     #[error("the file is empty")]
     EmptyFile,
-    /// Text, a picture, an archive, or a container that is not known.
+    /// The file is text, a picture, an archive, or an unknown container.
     #[error(
         "this is not a song in a format that Jam knows: MP3, FLAC, Ogg Vorbis, Opus, WAV, AIFF, AAC/M4A or ALAC"
     )]
     NotAudio,
-    /// A song, but in a container or codec that is not played.
+    /// The file is a song, but in a container or codec that Jam does not play.
     #[error("this is {0}, which Jam does not play; convert it to FLAC or Opus")]
     Foreign(&'static str),
-    /// A container without sound, such as a silent film.
+    /// The container has no audio track, as in a silent film.
     #[error("the file has no sound track")]
     NoAudioTrack,
-    /// Sound, but no frame of it.
+    /// The audio track has no frames.
     #[error("the song is 0 seconds long")]
     NoSound,
     /// The file ends before the song does.
     #[error("the file is cut off: {0}; get a complete copy of it")]
     Truncated(String),
-    /// Too much of it does not decode.
+    /// Too much of the file does not decode.
     #[error("the file is damaged: {0}; get an intact copy of it")]
     Damaged(String),
-    /// A known container around a codec that is not.
+    /// The container is known, but there is no decoder for its codec.
     #[error("the sound in this file can't be decoded here ({0}); convert it to FLAC or Opus")]
     UnsupportedCodec(String),
-    /// A layout of channels whose sound would be wrong.
+    /// The channel layout would not be played correctly.
     #[error(
         "this is {codec} of {channels} channels, of which Jam plays mono and stereo; convert it to stereo, or to FLAC"
     )]
     Channels {
-        /// Of what kind.
+        /// The name of the codec or format.
         codec: &'static str,
-        /// How many there are.
+        /// The number of channels.
         channels: usize,
     },
-    /// AAC with spectral band replication: half of its sound would be missing.
+    /// The codec is AAC with spectral band replication, so the upper half of the spectrum would be
+    /// missing.
     #[error(
         "this is HE-AAC, which Jam does not play correctly; convert it to AAC-LC, Opus or FLAC"
     )]
     HeAac,
-    /// Several songs in one Ogg file.
+    /// One Ogg file holds several songs.
     #[error(
         "this Ogg file is a chain of several streams, which Jam does not play correctly; split it into one file per song"
     )]
     ChainedOgg,
-    /// Another sample rate or number of channels from some point on.
+    /// The sample rate or the number of channels changes within the file.
     #[error("the sound changes in mid-file ({0}), which Jam does not play correctly; convert it")]
     FormatChanges(String),
-    /// An edit list that does more than to trim.
+    /// An MP4's edit list does more than trim the track.
     #[error(
         "the file's edit list rearranges the sound, which Jam does not play correctly; convert it"
     )]
     EditList,
-    /// More of something than any song has: it would take a node's memory or its time.
+    /// The file exceeds a limit that no real song reaches, and would use too much of a node's
+    /// memory or time.
     #[error("the file has {0}, which Jam does not play; {advice}", advice = advice(.0))]
     OutOfBounds(String),
-    /// Nothing wrong with it, but no piece of it is small enough to be fetched by itself.
+    /// The song is intact, but can't be split into segments within the limits for their size and
+    /// number.
     #[error("the song can't be cut into segments ({0}); convert it to FLAC or Opus")]
     Unsegmentable(String),
-    /// Longer than the limit.
+    /// The song is longer than the limit.
     #[error("the song is longer than {limit_secs} seconds, the limit")]
     TooLong {
-        /// The limit.
+        /// The limit, in seconds.
         limit_secs: u64,
     },
     /// The bytes do not hold the song that was committed under their hash.
     #[error("the song decodes to {found} Hz, but {committed} Hz are committed")]
     OtherRate {
-        /// Frames per second that were found.
+        /// The sample rate that was found.
         found: u32,
-        /// Frames per second that were committed.
+        /// The sample rate that was committed.
         committed: u32,
     },
     /// Reading failed; the song may be fine.
@@ -89,7 +92,8 @@ pub enum Refusal {
 
 const SAMPLE_RATE: &str = "a sample rate of";
 
-/// A conversion alone would keep a sample rate.
+/// The remedy for [`Refusal::OutOfBounds`]. Converting to another codec would not change a sample
+/// rate.
 fn advice(excess: &str) -> &'static str {
     if excess.starts_with(SAMPLE_RATE) {
         "resample it to 48000 Hz"
@@ -99,18 +103,19 @@ fn advice(excess: &str) -> &'static str {
 }
 
 impl Refusal {
-    /// Whether the file holds no sound at all, so that it is no error to find it in a folder of
-    /// songs.
+    /// Whether the file holds no audio at all. Finding such a file in a folder of songs is not an
+    /// error.
     pub fn is_not_a_song(&self) -> bool {
         matches!(self, Self::NotAudio | Self::NoAudioTrack | Self::EmptyFile)
     }
 
+    /// The refusal of a sample rate outside `min..=max`.
     pub(crate) fn sample_rate(rate: u32, min: u32, max: u32) -> Self {
         Self::OutOfBounds(format!("{SAMPLE_RATE} {rate} Hz (the limits are {min} and {max} Hz)"))
     }
 
-    /// For containers that tell at their end where the sound's packets are.
-    pub(crate) fn lacks_table() -> Self {
+    /// The refusal of a file that ends before the tables that locate its packets.
+    pub(crate) fn missing_index() -> Self {
         Self::Truncated("the index at its end is missing".to_owned())
     }
 
@@ -139,13 +144,13 @@ impl Refusal {
     }
 }
 
-/// The file can't be read.
+/// Converts an I/O error to a refusal.
 pub(crate) fn unreadable(error: io::Error) -> Refusal {
     Refusal::Unreadable(error.to_string())
 }
 
-/// What an error between two packets says about the song.
-pub(crate) fn cut_short(error: Error) -> Refusal {
+/// Converts the demuxer's failure to read a packet to a refusal.
+pub(crate) fn from_packet_error(error: Error) -> Refusal {
     match error {
         Error::ResetRequired => Refusal::ChainedOgg,
         Error::IoError(error) if error.kind() == ErrorKind::UnexpectedEof => {

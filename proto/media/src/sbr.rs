@@ -1,9 +1,9 @@
-//! Finds HE-AAC, however it is announced.
+//! Detects HE-AAC, and reads the sample rate and channels from an AAC configuration.
 //!
-//! HE-AAC is AAC-LC at half the rate and, beside it, data from which a decoder that knows how makes
-//! the upper half of the sound (SBR, ISO 14496-3, 4.6.18). A decoder that doesn't know plays a dull
-//! song, without any error. It is announced in the codec's configuration, or not at all: then only
-//! the packets tell.
+//! HE-AAC is AAC-LC at half the sample rate, plus data from which a decoder reconstructs the upper
+//! half of the spectrum (SBR, ISO 14496-3, 4.6.18). A decoder without SBR plays a dull version and
+//! reports no error. SBR may be signaled in the codec's configuration. If it is not, only the
+//! packets reveal it.
 
 use symphonia::core::codecs::audio::AudioCodecParameters;
 use symphonia::core::codecs::audio::well_known::CODEC_ID_AAC;
@@ -14,128 +14,176 @@ const RATES: [u32; 13] = [
     7_350,
 ];
 
+/// The rate index that is followed by an explicit rate of 24 bits.
+const EXPLICIT_RATE: u32 = 15;
+
+// Audio object types, which fill the first five bits of a configuration.
 const OBJECT_SBR: u32 = 5;
 const OBJECT_PS: u32 = 29;
+/// The real type follows in further bits, which shifts all later fields.
+const OBJECT_ESCAPE: u32 = 31;
 
-/// Whether an AudioSpecificConfig announces SBR or parametric stereo.
-pub(crate) fn announced(config: &[u8]) -> bool {
+/// The 11 bits that start an extension at the end of a configuration.
+const EXTENSION_SYNC: u32 = 0x2b7;
+
+// The three-bit ids of the elements in a packet.
+const ELEMENT_PROGRAM_CONFIG: u32 = 5;
+const ELEMENT_FILL: u32 = 6;
+const ELEMENT_END: u32 = 7;
+
+// The payload types of a fill element that holds SBR data.
+const EXT_SBR_DATA: u32 = 13;
+const EXT_SBR_DATA_CRC: u32 = 14;
+
+/// Whether an AudioSpecificConfig signals SBR or parametric stereo.
+pub(crate) fn is_signaled(config: &[u8]) -> bool {
     let bits = Bits(config);
     if matches!(bits.at(0, 5), Some(OBJECT_SBR | OBJECT_PS)) {
         return true;
     }
-    // Announced in a way that old decoders skip: after the rest, sync word 0x2b7, object type 5, a
-    // set bit.
-    (16..config.len() * 8).any(|at| {
-        bits.at(at, 11) == Some(0x2b7)
-            && bits.at(at + 11, 5) == Some(OBJECT_SBR)
-            && bits.at(at + 16, 1) == Some(1)
+
+    // The backward-compatible form is an extension, which old decoders skip: the sync word, the
+    // object type, and a flag that SBR is present.
+    (16..config.len() * 8).any(|offset| {
+        bits.at(offset, 11) == Some(EXTENSION_SYNC)
+            && bits.at(offset + 11, 5) == Some(OBJECT_SBR)
+            && bits.at(offset + 16, 1) == Some(1)
     })
 }
 
-/// The frames per second that an AAC track's configuration states; the header of the container
-/// around it has no room for some rates.
-pub(crate) fn rate_of(params: &AudioCodecParameters) -> Option<u32> {
-    let config = params.extra_data.as_deref().filter(|_| params.codec == CODEC_ID_AAC)?;
-    let bits = Bits(config);
-    if bits.at(0, 5)? == 31 {
+/// The sample rate in an AAC track's configuration. The container's header can't hold every rate.
+pub(crate) fn configured_rate(params: &AudioCodecParameters) -> Option<u32> {
+    if params.codec != CODEC_ID_AAC {
+        return None;
+    }
+
+    let bits = Bits(params.extra_data.as_deref()?);
+    if bits.at(0, 5)? == OBJECT_ESCAPE {
         return None;
     }
     match bits.at(5, 4)? {
-        15 => bits.at(9, 24),
+        EXPLICIT_RATE => bits.at(9, 24),
         index => RATES.get(index as usize).copied(),
     }
 }
 
-/// The channels of an AAC track whose configuration, or else its first packet, lists them one by
-/// one (ISO 14496-3, 4.5.1.1), since they are none of the usual layouts.
+/// The number of channels in an AAC track without one of the standard layouts. Its channels are
+/// listed individually in a program configuration (ISO 14496-3, 4.5.1.1), which is part of the
+/// track's configuration or else of its first packet.
 pub(crate) fn listed_channels(config: &[u8], first_packet: &[u8]) -> Option<usize> {
-    const LIST: u32 = 5;
     if config.is_empty() {
         let packet = Bits(first_packet);
-        return packet.at(0, 3).filter(|element| *element == LIST).and_then(|_| packet.list(3));
+        if packet.at(0, 3)? != ELEMENT_PROGRAM_CONFIG {
+            return None;
+        }
+        return packet.program_channels(3);
     }
+
     let bits = Bits(config);
-    if bits.at(0, 5)? == 31 {
+    if bits.at(0, 5)? == OBJECT_ESCAPE {
         return None;
     }
-    let rate = if bits.at(5, 4)? == 15 { 24 } else { 0 };
-    let (layout, flags) = (9 + rate, 13 + rate);
-    let core = if bits.at(flags + 1, 1)? == 1 { 14 } else { 0 };
-    (bits.at(layout, 4)? == 0).then(|| bits.list(flags + core + 3)).flatten()
+
+    // Layout 0 means that a program configuration follows.
+    let explicit_rate_bits = if bits.at(5, 4)? == EXPLICIT_RATE { 24 } else { 0 };
+    let layout_offset = 9 + explicit_rate_bits;
+    if bits.at(layout_offset, 4)? != 0 {
+        return None;
+    }
+
+    // It comes after three flags, the second of which announces a core coder delay.
+    let flags_offset = layout_offset + 4;
+    let core_delay_bits = if bits.at(flags_offset + 1, 1)? == 1 { 14 } else { 0 };
+    bits.program_channels(flags_offset + core_delay_bits + 3)
 }
 
-/// Watches the packets of an AAC track for SBR data that nothing announced.
+/// Looks for SBR data in the packets of an AAC track whose configuration does not signal it.
 ///
-/// Where the elements of a packet begin is known only to who decodes them, so each bit near the end
-/// is tried: from there to the packet's end there must be nothing but fill and data elements, one
-/// with SBR data, and the end mark. Chance does that about once in ten packets, an encoder in each.
+/// Only a decoder knows where the elements of a packet begin, so every bit near the end is tried.
+/// From that bit on, the packet must hold only fill elements, the first with SBR data, and the end
+/// marker. About one in ten packets matches by chance, but every packet of HE-AAC does.
 #[derive(Default)]
-pub(crate) struct Watch {
+pub(crate) struct Detector {
     packets: u32,
     with_sbr: u32,
 }
 
-impl Watch {
-    /// Packets to look at: enough that chance is out of the question.
-    const ENOUGH: u32 = 64;
+impl Detector {
+    /// The most packets that are examined. With this many, chance is ruled out.
+    const PACKETS_MAX: u32 = 64;
+    /// The fewest packets from which HE-AAC is concluded.
+    const PACKETS_MIN: u32 = 4;
+    /// Smaller packets are not examined.
+    const PACKET_BYTES_MIN: usize = 9;
 
-    /// Takes a packet.
-    pub(crate) fn see(&mut self, packet: &[u8]) {
-        if self.packets < Self::ENOUGH && packet.len() > 8 {
-            self.packets += 1;
-            self.with_sbr += u32::from(has_sbr(packet));
+    pub(crate) fn add_packet(&mut self, packet: &[u8]) {
+        if self.packets >= Self::PACKETS_MAX || packet.len() < Self::PACKET_BYTES_MIN {
+            return;
+        }
+
+        self.packets += 1;
+        if has_sbr(packet) {
+            self.with_sbr += 1;
         }
     }
 
     /// Whether so many packets had no SBR data that further ones can't change the result.
     pub(crate) fn is_ruled_out(&self) -> bool {
-        (self.packets - self.with_sbr) * 10 > Self::ENOUGH
+        (self.packets - self.with_sbr) * 10 > Self::PACKETS_MAX
     }
 
-    /// Whether this is HE-AAC.
-    pub(crate) fn found(&self) -> bool {
-        self.packets >= 4 && self.with_sbr * 10 >= self.packets * 9
+    /// Whether at least nine in ten packets had SBR data.
+    pub(crate) fn is_he_aac(&self) -> bool {
+        self.packets >= Self::PACKETS_MIN && self.with_sbr * 10 >= self.packets * 9
     }
 }
 
-/// Bytes of a fill element at most: 14 + 255 of payload, and some more of padding after it.
+/// The bytes at the end of a packet that are searched. A fill element has at most 14 + 255 bytes of
+/// payload, and some padding may follow it.
 const TAIL_BYTES: usize = 300;
 
 fn has_sbr(packet: &[u8]) -> bool {
     let bits = Bits(packet);
     let end = packet.len() * 8;
-    (end.saturating_sub(TAIL_BYTES * 8)..end).any(|at| elements_to_end(bits, at, end))
+    (end.saturating_sub(TAIL_BYTES * 8)..end).any(|offset| is_sbr_tail(bits, offset, end))
 }
 
-/// Whether from `at` on there is an SBR fill element, then only such as may follow it, then the
-/// end.
-fn elements_to_end(bits: Bits<'_>, mut at: usize, end: usize) -> bool {
-    const FILL: u32 = 6;
-    const END: u32 = 7;
-    let mut sbr = false;
-    // An encoder puts one or two fill elements there; a longer chain of them is chance.
-    for _ in 0..4 {
-        match bits.at(at, 3) {
-            Some(END) => {
-                let rest = end - (at + 3);
-                return sbr && rest < 8 && bits.at(at + 3, rest) == Some(0);
+/// Whether the bits from `offset` up to `end` are a fill element with SBR data, any further fill
+/// elements, and the end marker.
+fn is_sbr_tail(bits: Bits<'_>, mut offset: usize, end: usize) -> bool {
+    /// An encoder writes one or two fill elements there, so a longer chain is a chance match.
+    const ELEMENTS_MAX: usize = 4;
+    /// This byte count of a fill element is followed by eight bits that add to it.
+    const EXTENDED_COUNT: u32 = 15;
+
+    let mut has_sbr_data = false;
+    for _ in 0..ELEMENTS_MAX {
+        match bits.at(offset, 3) {
+            Some(ELEMENT_END) => {
+                // Only zeros up to the next byte boundary may follow.
+                let padding_bits = end - (offset + 3);
+                return has_sbr_data
+                    && padding_bits < 8
+                    && bits.at(offset + 3, padding_bits) == Some(0);
             }
-            Some(FILL) => {
-                let Some(mut count) = bits.at(at + 3, 4) else { return false };
-                at += 7;
-                if count == 15 {
-                    let Some(more) = bits.at(at, 8) else { return false };
-                    count += more.saturating_sub(1);
-                    at += 8;
+            Some(ELEMENT_FILL) => {
+                let Some(mut payload_bytes) = bits.at(offset + 3, 4) else { return false };
+                offset += 7;
+                if payload_bytes == EXTENDED_COUNT {
+                    let Some(more) = bits.at(offset, 8) else { return false };
+                    payload_bytes += more.saturating_sub(1);
+                    offset += 8;
                 }
-                if !sbr {
-                    // EXT_SBR_DATA and EXT_SBR_DATA_CRC.
-                    if count == 0 || !matches!(bits.at(at, 4), Some(13 | 14)) {
+
+                if !has_sbr_data {
+                    let is_sbr =
+                        matches!(bits.at(offset, 4), Some(EXT_SBR_DATA | EXT_SBR_DATA_CRC));
+                    if payload_bytes == 0 || !is_sbr {
                         return false;
                     }
-                    sbr = true;
+                    has_sbr_data = true;
                 }
-                at += count as usize * 8;
+                offset += payload_bytes as usize * 8;
             }
             _ => return false,
         }
@@ -143,32 +191,45 @@ fn elements_to_end(bits: Bits<'_>, mut at: usize, end: usize) -> bool {
     false
 }
 
+/// Reads bit fields, with the most significant bit of each byte first.
 #[derive(Clone, Copy)]
 struct Bits<'a>(&'a [u8]);
 
 impl Bits<'_> {
-    /// How many channels a program configuration has whose fields begin at bit `at`.
-    fn list(self, at: usize) -> Option<usize> {
-        let count = |offset, bits| self.at(at + offset, bits);
-        let single_or_pair = count(10, 4)? + count(14, 4)? + count(18, 4)?;
-        let low = count(22, 2)? as usize;
-        let mut at = at + 31;
-        // Two ways of mixing down, and a matrix, each with its own field if there is one.
-        for bits in [4, 4, 3] {
-            at += 1 + if self.at(at, 1)? == 1 { bits } else { 0 };
+    /// The number of channels in the program configuration whose fields start at bit `start`.
+    fn program_channels(self, start: usize) -> Option<usize> {
+        // Each front, side and back element is either a single channel or a pair.
+        let field = |offset, bits| self.at(start + offset, bits);
+        let elements = field(10, 4)? + field(14, 4)? + field(18, 4)?;
+        let lfe_channels = field(22, 2)? as usize;
+
+        // The mono, stereo and matrix downmix each have a flag, and a field if the flag is set.
+        let mut offset = start + 31;
+        for field_bits in [4, 4, 3] {
+            let is_present = self.at(offset, 1)? == 1;
+            offset += 1;
+            if is_present {
+                offset += field_bits;
+            }
         }
-        let pairs = (0..single_or_pair as usize).map(|n| self.at(at + n * 5, 1));
-        let pairs: u32 = pairs.sum::<Option<u32>>()?;
-        Some((single_or_pair + pairs) as usize + low)
+
+        // Each element is described by five bits, the first of which marks a pair.
+        let mut channels = lfe_channels;
+        for element in 0..elements as usize {
+            let is_pair = self.at(offset + element * 5, 1)? == 1;
+            channels += if is_pair { 2 } else { 1 };
+        }
+        Some(channels)
     }
 
-    /// `count` (at most 32) bits from bit `at` on.
-    fn at(self, at: usize, count: usize) -> Option<u32> {
-        if at + count > self.0.len() * 8 {
+    /// Reads `count` bits, at most 32, from bit `offset` on. Returns `None` if they extend past the
+    /// end.
+    fn at(self, offset: usize, count: usize) -> Option<u32> {
+        if offset + count > self.0.len() * 8 {
             return None;
         }
-        let bit = |n: usize| u32::from(self.0[n / 8] >> (7 - n % 8) & 1);
-        Some((at..at + count).fold(0, |value, n| value << 1 | bit(n)))
+        let bit = |index: usize| u32::from(self.0[index / 8] >> (7 - index % 8) & 1);
+        Some((offset..offset + count).fold(0, |value, index| value << 1 | bit(index)))
     }
 }
 
@@ -177,13 +238,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn configurations_are_told_apart() {
-        // AAC-LC 44.1 kHz stereo; HE-AAC 22.05 kHz; the same announced for old decoders; HE-AAC v2.
-        assert!(!announced(&[0x12, 0x10]));
-        assert!(announced(&[0x2b, 0x92, 0x08, 0x00]));
-        assert!(announced(&[0x13, 0x90, 0x56, 0xe5, 0xa0]));
-        assert!(announced(&[0xeb, 0x8a, 0x08, 0x00]));
-        // Announced as absent.
-        assert!(!announced(&[0x13, 0x90, 0x56, 0xe5, 0x00]));
+    fn sbr_is_recognized_in_a_configuration() {
+        // In order: AAC-LC, HE-AAC, HE-AAC in the backward-compatible form, and HE-AAC v2.
+        assert!(!is_signaled(&[0x12, 0x10]));
+        assert!(is_signaled(&[0x2b, 0x92, 0x08, 0x00]));
+        assert!(is_signaled(&[0x13, 0x90, 0x56, 0xe5, 0xa0]));
+        assert!(is_signaled(&[0xeb, 0x8a, 0x08, 0x00]));
+
+        // The extension is there, and says that SBR is absent.
+        assert!(!is_signaled(&[0x13, 0x90, 0x56, 0xe5, 0x00]));
     }
 }

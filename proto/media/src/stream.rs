@@ -20,8 +20,8 @@ use frames::Frames;
 /// The bytes of a stream. Reads may block.
 pub type Bytes = Box<dyn Read + Send + Sync>;
 
-/// The length of an Ogg page's header with one segment, and of as much of that segment as names the
-/// codec and its channels.
+/// The bytes that are read to detect the format: an Ogg page's header with one segment, and enough
+/// of that segment to name the codec and its channels.
 const HEAD_BYTES: u64 = 38;
 
 /// Why a stream is not decoded any further.
@@ -38,12 +38,12 @@ pub enum StreamError {
     Read(#[from] io::Error),
 }
 
-/// A container in which a stream has a codec that only ffmpeg decodes.
+/// The container of a stream whose codec only ffmpeg decodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Foreign {
-    /// HE-AAC, another profile than AAC-LC, or more than two channels.
+    /// The codec is HE-AAC or another profile than AAC-LC, or there are more than two channels.
     Adts,
-    /// Speex, or Opus with more than two channels.
+    /// The codec is Speex, or Opus with more than two channels.
     Ogg,
 }
 
@@ -64,6 +64,8 @@ pub fn open(mut bytes: Bytes) -> Result<Opened, StreamError> {
     bytes.by_ref().take(HEAD_BYTES).read_to_end(&mut head)?;
     let is_ogg = head.starts_with(b"OggS\0");
     let has_decoder = chain::has_decoder(&head);
+
+    // The bytes that were examined are put back in front.
     let bytes: Bytes = Box::new(Cursor::new(head).chain(bytes));
     let packets = if is_ogg {
         if !has_decoder {
@@ -77,6 +79,7 @@ pub fn open(mut bytes: Bytes) -> Result<Opened, StreamError> {
         }
         Packets::Frames(frames)
     };
+
     let decoder = StreamDecoder { packets, codec: None, title: None, samples: Vec::new() };
     Ok(Opened::Decoder(Box::new(decoder)))
 }
@@ -86,15 +89,17 @@ pub struct StreamDecoder {
     packets: Packets,
     codec: Option<Codec>,
     title: Option<String>,
+    /// A reused buffer for the samples before the downmix.
     samples: Vec<f32>,
 }
 
+/// The reader for the stream's container.
 enum Packets {
     Chain(Box<Chain>),
     Frames(Frames),
 }
 
-/// What a container yields.
+/// What the reader of a container returns next.
 enum Item {
     /// The following packets need a new decoder.
     Format {
@@ -111,18 +116,20 @@ struct Codec {
 }
 
 impl StreamDecoder {
-    /// Replaces `stereo` with the next packet's interleaved samples, and returns their rate. `None`
-    /// is the end.
+    /// Replaces `stereo` with the next packet's interleaved samples, and returns their rate.
+    /// Returns `None` at the end of the stream.
     ///
     /// # Errors
     /// If the stream turns into something else, or reading fails.
     pub fn read(&mut self, stereo: &mut Vec<f32>) -> Result<Option<u32>, StreamError> {
         stereo.clear();
+
         loop {
             let item = match &mut self.packets {
                 Packets::Chain(chain) => chain.read()?,
                 Packets::Frames(frames) => frames.read()?,
             };
+
             match item {
                 Item::End => return Ok(None),
                 Item::Format { params, title } => {
@@ -145,11 +152,17 @@ impl StreamDecoder {
         self.title.take()
     }
 
+    /// Decodes a packet into `stereo`, and returns its rate. Returns `None` if the packet is
+    /// damaged or has no frames, so that the stream plays on without it.
     fn decode(&mut self, packet: &Packet, stereo: &mut Vec<f32>) -> Option<u32> {
         let codec = self.codec.as_mut()?;
-        let sound = codec.decoder.decode(packet).ok().filter(|sound| sound.frames() > 0)?;
-        sound.copy_to_vec_interleaved(&mut self.samples);
-        Downmix::new(sound.spec().channels(), codec.gain).mix(&self.samples, stereo);
-        Some(sound.spec().rate())
+        let audio = codec.decoder.decode(packet).ok()?;
+        if audio.frames() == 0 {
+            return None;
+        }
+
+        audio.copy_to_vec_interleaved(&mut self.samples);
+        Downmix::new(audio.spec().channels(), codec.gain).mix(&self.samples, stereo);
+        Some(audio.spec().rate())
     }
 }

@@ -1,4 +1,4 @@
-//! What a file says about itself.
+//! Merges a file's tags into the few fields that Jam displays and sorts by.
 
 use lofty::tag::ItemKey;
 use symphonia::core::formats::{FormatReader, Track};
@@ -9,41 +9,52 @@ use symphonia::core::meta::{MetadataId, MetadataRevision, RawValue, StandardTag,
 
 use crate::cover::Pictures;
 use crate::fields::Fields;
-use crate::id3::unswapped;
+use crate::id3::fix_byte_order;
 
-/// A song's tags, as far as Jam shows or sorts by them.
+/// The tags of a song that Jam displays or sorts by.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tags {
-    /// Title.
+    /// The title.
     pub title: Option<String>,
-    /// Artist.
+    /// The artist.
     pub artist: Option<String>,
-    /// Who made the album, where that is another than the artist of each song.
+    /// The album's artist, which may differ from the artist of each song.
     pub album_artist: Option<String>,
-    /// Album.
+    /// The album.
     pub album: Option<String>,
-    /// Number of the track on its disc.
+    /// The number of the track on its disc.
     pub track_number: Option<u32>,
-    /// Number of the disc.
+    /// The number of the disc.
     pub disc_number: Option<u32>,
     pub(crate) gapless: Option<Gapless>,
 }
 
-/// What iTunes notes about the encoder's delay, in a comment of its own named `iTunSMPB`.
+/// Everything that is read from a file's tags.
+pub(crate) struct Metadata {
+    pub(crate) tags: Tags,
+    pub(crate) pictures: Pictures,
+    /// The text fields of each tag, the most trusted tag first.
+    pub(crate) fields: Vec<Fields>,
+}
+
+/// The gapless playback information that iTunes writes into a comment named `iTunSMPB`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Gapless {
+    /// The encoder's delay, in frames.
     pub(crate) delay: u64,
-    /// The song's own frames.
+    /// The length of the song, without delay and padding.
     pub(crate) frames: u64,
 }
 
-/// Frames by which a decoder of MP3 lags. Symphonia adds them to the delay in a LAME tag, and
-/// iTunes' comment leaves them out.
+/// The delay of an MP3 decoder, in frames. Symphonia adds it to the delay in a LAME tag, but
+/// iTunes' comment leaves it out.
 const MP3_DECODER_DELAY: u64 = 529;
+/// A delay of a second or more is corrupt or malicious.
+const GAPLESS_DELAY_LIMIT: u64 = 48_000;
 
 impl Gapless {
-    /// Stands in for a LAME tag. Symphonia reports the Xing tag of another encoder as a LAME tag
-    /// with a delay and padding of 0.
+    /// Applies the delay to an MP3 track that has no LAME tag. Symphonia reports the Xing tag of
+    /// another encoder as a LAME tag with a delay and padding of 0.
     pub(crate) fn trim_mp3(self, track: &mut Track) {
         if track.delay.unwrap_or(0) == 0 {
             track.delay = u32::try_from(self.delay + MP3_DECODER_DELAY).ok();
@@ -52,32 +63,34 @@ impl Gapless {
     }
 }
 
-/// A title for a file without tags: its name without folders and extension.
+/// Derives a title for a file without tags from its name, without the folders and the extension.
 pub fn title_from_file_name(name: &str) -> String {
     let base = name.rsplit(['/', '\\']).next().unwrap_or(name);
     let stem = match base.rfind('.') {
         Some(dot) if dot > 0 => &base[..dot],
         _ => base,
     };
-    Some(clean(stem)).filter(|title| !title.is_empty()).unwrap_or_else(|| "Untitled".to_owned())
+
+    let title = clean(stem);
+    if title.is_empty() { "Untitled".to_owned() } else { title }
 }
 
-/// All that a file says about itself, and its pictures.
-pub(crate) fn read(
-    reader: &mut dyn FormatReader,
-    around: &[MetadataRevision],
-) -> (Tags, Pictures, Vec<Fields>) {
+/// Merges the tags that the demuxer has read with `outer_tags`, which it has not seen.
+pub(crate) fn read(reader: &mut dyn FormatReader, outer_tags: &[MetadataRevision]) -> Metadata {
+    // A later revision comes from a tag that is nearer to the audio. The first value of a field
+    // wins.
     let mut metadata = reader.metadata();
-    // A later revision is of a tag that lies nearer to the sound; what is set first stays.
-    let mut found: Vec<_> = std::iter::from_fn(|| metadata.pop()).collect();
-    found.extend(metadata.current().cloned());
-    found.extend_from_slice(around);
-    found.sort_by_key(|revision| rank(revision.info.metadata));
+    let mut revisions: Vec<_> = std::iter::from_fn(|| metadata.pop()).collect();
+    revisions.extend(metadata.current().cloned());
+    revisions.extend_from_slice(outer_tags);
+    revisions.sort_by_key(|revision| rank(revision.info.metadata));
+
     let mut tags = Tags::default();
     let mut pictures = Pictures::default();
     let mut all_fields = Vec::new();
-    for revision in &found {
+    for revision in &revisions {
         let mut fields = Fields::of_revision(revision);
+        // These formats do not declare their text encoding.
         if matches!(revision.info.metadata, METADATA_ID_ID3V1 | METADATA_ID_WAVE) {
             fields = fields.repaired();
             tags.take_text(&fields, |_, _| false);
@@ -85,17 +98,19 @@ pub(crate) fn read(
         tags.add(revision);
         tags.add_numbers(&fields);
         all_fields.push(fields);
-        pictures.look_at(revision);
+        pictures.add_revision(revision);
     }
+
+    // A missing artist is taken from the list of artists, or else from the album's artist.
     if tags.artist.is_none() {
         let listed = all_fields.iter().flat_map(|fields| fields.values(ItemKey::TrackArtists));
-        tags.artist = Field::Artist.joined(listed.map(clean)).or_else(|| tags.album_artist.clone());
+        tags.artist = join_distinct(listed.map(clean)).or_else(|| tags.album_artist.clone());
     }
-    (tags, pictures, all_fields)
+    Metadata { tags, pictures, fields: all_fields }
 }
 
-/// The container's own tags and ID3v2 go first. Then comes APE. ID3v1 has 30 letters of one byte,
-/// and fills in what is still missing.
+/// Orders tags by trust. The container's own tags and ID3v2 come first, then APE. ID3v1 holds only
+/// 30 single-byte characters per field, so it just fills in what is still missing.
 fn rank(kind: MetadataId) -> u8 {
     match kind {
         METADATA_ID_ID3V1 => 2,
@@ -105,27 +120,28 @@ fn rank(kind: MetadataId) -> u8 {
 }
 
 impl Tags {
-    /// Takes from a second reading of the ID3v2 tag what the demuxer lost or garbled.
+    /// Repairs what the demuxer lost or garbled, using lofty's reading of the same ID3v2 tag.
     pub(crate) fn correct(&mut self, id3: &Fields) {
-        let is_borrowed =
+        let is_artist_from_album =
             self.artist == self.album_artist && id3.values(ItemKey::TrackArtist).next().is_none();
-        // Of repeated frames, the demuxer has all and the second reading only the last.
+
+        // If a frame is repeated, the demuxer has all values and lofty only the last.
         self.take_text(id3, |old, new| !old.ends_with(&format!(", {new}")));
-        if is_borrowed {
+        if is_artist_from_album {
             self.artist.clone_from(&self.album_artist);
         }
         self.add_numbers(id3);
     }
 
-    /// Sets text that is missing, or that `replaces(old, new)` selects.
+    /// Sets each text field that is missing, or for which `replaces(old, new)` returns `true`.
     fn take_text(&mut self, fields: &Fields, replaces: impl Fn(&str, &str) -> bool) {
-        for (field, key, text) in [
-            (Field::Title, ItemKey::TrackTitle, &mut self.title),
-            (Field::Artist, ItemKey::TrackArtist, &mut self.artist),
-            (Field::AlbumArtist, ItemKey::AlbumArtist, &mut self.album_artist),
-            (Field::Album, ItemKey::AlbumTitle, &mut self.album),
+        for (key, text) in [
+            (ItemKey::TrackTitle, &mut self.title),
+            (ItemKey::TrackArtist, &mut self.artist),
+            (ItemKey::AlbumArtist, &mut self.album_artist),
+            (ItemKey::AlbumTitle, &mut self.album),
         ] {
-            if let Some(new) = field.joined(fields.values(key).map(clean))
+            if let Some(new) = join_distinct(fields.values(key).map(clean))
                 && text.as_ref().is_none_or(|old| replaces(old, &new))
             {
                 *text = Some(new);
@@ -133,33 +149,37 @@ impl Tags {
         }
     }
 
-    /// Adds numbers in the forms that the demuxer does not parse.
+    /// Adds missing track and disc numbers from forms that the demuxer does not parse.
     fn add_numbers(&mut self, fields: &Fields) {
         let text = |key| fields.values(key).next().unwrap_or_default().trim();
-        let number =
-            |key| text(key).split(['/', ' ']).next().and_then(|n| n.parse().ok()).unwrap_or(0);
+        let number = |key| {
+            text(key).split(['/', ' ']).next().and_then(|digits| digits.parse().ok()).unwrap_or(0)
+        };
         set_number(&mut self.disc_number, number(ItemKey::DiscNumber));
         set_number(&mut self.track_number, number(ItemKey::TrackNumber));
+
         if self.track_number.is_none()
             && let Some((disc, track)) =
                 vinyl_position(text(ItemKey::TrackNumber), self.disc_number)
         {
-            (self.disc_number, self.track_number) = (Some(disc), Some(track));
+            self.disc_number = Some(disc);
+            self.track_number = Some(track);
         }
     }
 
-    /// A title that stands outside of all tags, for a song that has none.
+    /// Uses a title from outside the tags, if the song has none.
     pub(crate) fn add_title(&mut self, title: Option<&str>) {
         if self.title.is_none() {
             self.title = title.map(clean).filter(|title| !title.is_empty());
         }
     }
 
-    /// Adds what is not known yet. Several values of one field are all of one tag.
+    /// Fills in the missing fields from one tag. The values of a field are never mixed across tags.
     fn add(&mut self, revision: &MetadataRevision) {
         let per_track = revision.per_track.iter().flat_map(|track| &track.metadata.tags);
         let tags = || revision.media.tags.iter().chain(per_track.clone());
         let is_id3 = revision.info.metadata == METADATA_ID_ID3V2;
+
         let fields = [
             (Field::Title, &mut self.title),
             (Field::Artist, &mut self.artist),
@@ -168,9 +188,10 @@ impl Tags {
         ];
         for (field, text) in fields {
             if text.is_none() {
-                *text = field.joined(tags().flat_map(|tag| field.values(tag, is_id3)));
+                *text = join_distinct(tags().flat_map(|tag| field.values(tag, is_id3)));
             }
         }
+
         for tag in tags() {
             match &tag.std {
                 Some(StandardTag::TrackNumber(number)) => {
@@ -180,13 +201,13 @@ impl Tags {
                 _ => {}
             }
             if self.gapless.is_none() {
-                self.gapless = gapless(tag);
+                self.gapless = parse_gapless(tag);
             }
         }
     }
 }
 
-/// A field of text.
+/// One of the text fields in [`Tags`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Field {
     Title,
@@ -196,35 +217,39 @@ enum Field {
 }
 
 impl Field {
-    /// What a tag says of it.
+    /// The values that one entry of a tag has for this field.
     fn values(self, tag: &Tag, is_id3: bool) -> Vec<String> {
         // `ARTISTS` lists the names that the credit already has.
         if tag.raw.key.to_ascii_uppercase().ends_with("ARTISTS") {
             return Vec::new();
         }
-        let unswapped = |text: &str| if is_id3 { unswapped(text) } else { text.to_owned() };
-        let one = match (&tag.std, self) {
+
+        let repaired = |text: &str| if is_id3 { clean(&fix_byte_order(text)) } else { clean(text) };
+        let standard_value = match (&tag.std, self) {
             (Some(StandardTag::TrackTitle(text)), Self::Title)
             | (Some(StandardTag::Artist(text)), Self::Artist)
             | (Some(StandardTag::AlbumArtist(text)), Self::AlbumArtist)
             | (Some(StandardTag::Album(text)), Self::Album) => Some(text),
             _ => None,
         };
-        match (&tag.raw.value, one) {
-            (_, Some(text)) => vec![clean(&unswapped(text))],
-            // Symphonia gives several values a name only if they are tags of their own.
-            (RawValue::StringList(list), None) if self.is_named(&tag.raw.key) => {
-                list.iter().map(|text| clean(&unswapped(text))).collect()
+        if let Some(text) = standard_value {
+            return vec![repaired(text)];
+        }
+
+        match &tag.raw.value {
+            // Symphonia maps several values to a standard tag only if they are separate entries.
+            RawValue::StringList(list) if self.is_named(&tag.raw.key) => {
+                list.iter().map(|text| repaired(text)).collect()
             }
-            // The author of an AIFF is no program.
-            (RawValue::String(text), None) if self == Self::Artist && tag.raw.key == "AUTH" => {
+            // The `AUTH` chunk of an AIFF file names the artist, not a program.
+            RawValue::String(text) if self == Self::Artist && tag.raw.key == "AUTH" => {
                 vec![clean(text)]
             }
-            (RawValue::String(text), None) if self == Self::AlbumArtist && is_album_artist(tag) => {
-                vec![clean(&unswapped(text))]
+            RawValue::String(text) if self == Self::AlbumArtist && is_album_artist(tag) => {
+                vec![repaired(text)]
             }
-            // In Matroska that is the title of a whole, but many write it so.
-            (RawValue::String(text), None)
+            // Matroska specifies a `TITLE` at the album's level, but many programs write `ALBUM`.
+            RawValue::String(text)
                 if self == Self::Album && tag.raw.key.rsplit('@').next() == Some("ALBUM") =>
             {
                 vec![clean(text)]
@@ -233,7 +258,7 @@ impl Field {
         }
     }
 
-    /// By the names of ID3v2.2, 2.3 and APE.
+    /// Whether `key` is this field's name in ID3v2.2, ID3v2.3 or APE.
     fn is_named(self, key: &str) -> bool {
         let names: &[&str] = match self {
             Self::Title => &["TIT2", "TT2", "Title"],
@@ -243,76 +268,92 @@ impl Field {
         };
         names.iter().any(|name| name.eq_ignore_ascii_case(key))
     }
-
-    fn joined(self, values: impl Iterator<Item = String>) -> Option<String> {
-        let mut all: Vec<String> = Vec::new();
-        for value in values.filter(|value| !value.is_empty()) {
-            if !all.contains(&value) {
-                all.push(value);
-            }
-        }
-        (!all.is_empty()).then(|| all.join(", "))
-    }
 }
 
-/// Whether a tag is that of an album's artist in one of the ways that programs write it, as a field
-/// of its own or of free text.
+/// Joins the distinct non-empty values with commas. Returns `None` if there are none.
+fn join_distinct(values: impl Iterator<Item = String>) -> Option<String> {
+    let mut distinct: Vec<String> = Vec::new();
+    for value in values.filter(|value| !value.is_empty()) {
+        if !distinct.contains(&value) {
+            distinct.push(value);
+        }
+    }
+    (!distinct.is_empty()).then(|| distinct.join(", "))
+}
+
+/// Whether an entry holds the album's artist under any spelling that programs use, either as its
+/// key or as the description of a free-text field.
 fn is_album_artist(tag: &Tag) -> bool {
-    let is_named = |name: &str| {
+    let is_match = |name: &str| {
         let letters = name.chars().filter(|c| c.is_ascii_alphabetic());
         letters.map(|c| c.to_ascii_lowercase()).eq("albumartist".chars())
     };
-    let fields = tag.raw.sub_fields.iter().flatten();
-    let mut texts = fields.filter_map(|field| match &field.value {
-        RawValue::String(text) => Some(text.as_str()),
-        _ => None,
-    });
-    is_named(tag.raw.key.rsplit([':', '@']).next().unwrap_or_default()) || texts.any(is_named)
+    let key = tag.raw.key.rsplit([':', '@']).next().unwrap_or_default();
+    is_match(key) || sub_field_texts(tag).any(is_match)
 }
 
-/// Text from a stranger, without what would garble a line: control characters, and marks that turn
-/// its direction around or end it ([Unicode Bidirectional
-/// Algorithm](https://www.unicode.org/reports/tr9/), 2).
+/// The text in an entry's sub-fields, such as the description of a comment.
+fn sub_field_texts(tag: &Tag) -> impl Iterator<Item = &str> {
+    tag.raw.sub_fields.iter().flatten().filter_map(|field| match &field.value {
+        RawValue::String(text) => Some(text.as_str()),
+        _ => None,
+    })
+}
+
+/// Makes untrusted text safe to display on one line, and trims it.
+///
+/// Control characters, line separators and marks that change the writing direction become spaces
+/// (see the [Unicode Bidirectional Algorithm](https://www.unicode.org/reports/tr9/), 2).
 pub fn clean(text: &str) -> String {
-    let unfit = |c: char| {
-        c.is_control()
-            || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
-    };
-    text.chars().map(|c| if unfit(c) { ' ' } else { c }).collect::<String>().trim().to_owned()
+    let cleaned: String = text.chars().map(|c| if disrupts_layout(c) { ' ' } else { c }).collect();
+    cleaned.trim().to_owned()
+}
+
+fn disrupts_layout(c: char) -> bool {
+    let is_direction_mark = matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}');
+    let is_separator_or_override = matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    c.is_control() || is_direction_mark || is_separator_or_override
 }
 
 /// The disc and track of a position on a record, such as `B2`. Each side counts as a disc.
 fn vinyl_position(text: &str, disc: Option<u32>) -> Option<(u32, u32)> {
     let mut letters = text.trim().split('/').next()?.chars();
+    // In base 36, A is 10, so side A becomes 1.
     let side = letters.next()?.to_digit(36)?.checked_sub(9).filter(|side| *side > 0)?;
     let track = match letters.as_str().trim_start_matches([' ', '-', '.']) {
         "" => 1,
         number => number.parse().ok()?,
     };
+
     // Some sets start each record with side A.
-    let before = if side <= 2 { disc.map_or(0, |disc| (disc - 1).saturating_mul(2)) } else { 0 };
-    Some((before.saturating_add(side), track))
+    let earlier_sides =
+        if side <= 2 { disc.map_or(0, |disc| (disc - 1).saturating_mul(2)) } else { 0 };
+    Some((earlier_sides.saturating_add(side), track))
 }
 
+/// Sets a number that is still missing, unless `number` is 0 or too large.
 fn set_number(field: &mut Option<u32>, number: u64) {
     if field.is_none() {
         *field = u32::try_from(number).ok().filter(|number| *number > 0);
     }
 }
 
-/// ` 00000000 00000840 000001C0 00000000000A1234 …`: nothing, delay, padding, frames, in hex.
-fn gapless(tag: &Tag) -> Option<Gapless> {
-    let named = tag.raw.key.ends_with("iTunSMPB")
-        || tag.raw.sub_fields.iter().flatten().any(|field| match &field.value {
-            RawValue::String(text) => text.as_str() == "iTunSMPB",
-            _ => false,
-        });
+/// Parses an `iTunSMPB` comment such as ` 00000000 00000840 000001C0 00000000000A1234 …`. Its
+/// hexadecimal numbers are an unused one, the delay, the padding and the length.
+fn parse_gapless(tag: &Tag) -> Option<Gapless> {
+    const NAME: &str = "iTunSMPB";
+
+    if !tag.raw.key.ends_with(NAME) && !sub_field_texts(tag).any(|text| text == NAME) {
+        return None;
+    }
     let RawValue::String(text) = &tag.raw.value else { return None };
-    let mut fields = text.split_ascii_whitespace().skip(1);
-    let mut next = || fields.next().and_then(|field| u64::from_str_radix(field, 16).ok());
-    let (delay, _padding, frames) = (next()?, next()?, next()?);
-    // A second of delay would be an error, or made to trip us.
-    (named && frames > 0 && delay < 48_000).then_some(Gapless { delay, frames })
+
+    let mut numbers = text.split_ascii_whitespace().skip(1);
+    let mut next_number = || u64::from_str_radix(numbers.next()?, 16).ok();
+    let delay = next_number()?;
+    let _padding = next_number()?;
+    let frames = next_number()?;
+    (frames > 0 && delay < GAPLESS_DELAY_LIMIT).then_some(Gapless { delay, frames })
 }
 
 #[cfg(test)]
@@ -320,7 +361,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_name_makes_a_title() {
+    fn a_title_is_derived_from_a_file_name() {
         assert_eq!(title_from_file_name("music/01 Morning.flac"), "01 Morning");
         assert_eq!(title_from_file_name("C:\\songs\\a.b.mp3"), "a.b");
         assert_eq!(title_from_file_name(".hidden"), ".hidden");
@@ -329,17 +370,18 @@ mod tests {
     }
 
     #[test]
-    fn text_is_turned_the_right_way() {
+    fn swapped_utf16_is_repaired_and_correct_text_is_kept() {
         for text in ["Title", "夜に駆ける", "Кино", "Ünïcode — quotes “…”", "노래", ""]
         {
-            assert_eq!(unswapped(text), text);
-            // Half of all Hangul is Han the other way around: nobody can tell.
+            assert_eq!(fix_byte_order(text), text);
+
+            // Half of all Hangul becomes Han when swapped, so the byte order can't be detected.
             if text == "노래" {
                 continue;
             }
             let swapped: Vec<u16> = text.encode_utf16().map(u16::swap_bytes).collect();
             if let Ok(swapped) = String::from_utf16(&swapped) {
-                assert_eq!(unswapped(&swapped), text);
+                assert_eq!(fix_byte_order(&swapped), text);
             }
         }
     }

@@ -1,8 +1,7 @@
-//! Tags that programs put behind the sound: ID3v1, ID3v2, APE and Lyrics3, whatever the container
-//! is.
+//! Reads the tags that programs append to a file of any format: ID3v1, ID3v2, APE and Lyrics3.
 //!
-//! None of them is a part of the container, and demuxers take them for sound, or for a file that is
-//! cut off. So they are read here, and the demuxer gets what lies before them.
+//! They are not part of the container, and demuxers mistake them for audio or for a truncated file.
+//! So they are read here, and the demuxer is given only the bytes before them.
 
 use std::io::{self, Cursor, Read, Seek, SeekFrom};
 
@@ -14,102 +13,123 @@ use symphonia::default::meta::{ApeReader, Id3v1Reader, Id3v2Reader};
 use crate::Source;
 
 const ID3V1_BYTES: u64 = 128;
-/// `TAG+`, an extension of ID3v1 that stands before it.
+/// The size of `TAG+`, an extension that precedes an ID3v1 tag.
 const ID3V1_PLUS_BYTES: u64 = 227;
 const APE_FOOTER_BYTES: u64 = 32;
 const ID3V2_FOOTER_BYTES: u64 = 10;
 const LYRICS_FOOTER_BYTES: u64 = 15;
-/// Larger APE tags are passed over: the pictures in one take less by far.
-const APE_BYTES_MAX: u64 = 16 << 20;
-const ID3V2_BYTES_MAX: u64 = 16 << 20;
+/// Larger tags are skipped without being parsed. Even with pictures, real ones are far smaller.
+const TAG_BYTES_MAX: u64 = 16 << 20;
 
-/// Where the file's own bytes end, and the tags behind them, the nearest to the end first.
+/// Returns the offset at which the trailing tags start, and the tags, the last one first.
 pub(crate) fn read(source: &mut Source, length: u64) -> io::Result<(u64, Vec<MetadataRevision>)> {
-    let (mut end, mut found) = (length, Vec::new());
+    let mut end = length;
+    let mut tags = Vec::new();
+
+    // Tags may be stacked in any order, so this repeats until a round finds none.
     loop {
-        let before = end;
-        if at::<3>(source, end, ID3V1_BYTES)? == Some(*b"TAG") {
+        let previous_end = end;
+
+        if peek_back::<3>(source, end, ID3V1_BYTES)? == Some(*b"TAG") {
             end -= ID3V1_BYTES;
-            found.extend(parsed::<Id3v1Reader<'_>>(bytes(source, end, ID3V1_BYTES)?, 0));
-            if at::<4>(source, end, ID3V1_PLUS_BYTES)? == Some(*b"TAG+") {
+            let tag = read_range(source, end, ID3V1_BYTES)?;
+            tags.extend(parse::<Id3v1Reader<'_>>(tag, 0));
+            if peek_back::<4>(source, end, ID3V1_PLUS_BYTES)? == Some(*b"TAG+") {
                 end -= ID3V1_PLUS_BYTES;
             }
         }
-        if let Some(footer) = at::<32>(source, end, APE_FOOTER_BYTES)?
+
+        if let Some(footer) = peek_back::<32>(source, end, APE_FOOTER_BYTES)?
             && let Some(size) = ape_bytes(&footer).filter(|size| *size <= end)
         {
             end -= size;
-            if size <= APE_BYTES_MAX {
-                let footer_at = size - APE_FOOTER_BYTES;
-                found.extend(parsed::<ApeReader<'_>>(bytes(source, end, size)?, footer_at));
+            if size <= TAG_BYTES_MAX {
+                let tag = read_range(source, end, size)?;
+                tags.extend(parse::<ApeReader<'_>>(tag, size - APE_FOOTER_BYTES));
             }
         }
-        if let Some(footer) = at::<10>(source, end, ID3V2_FOOTER_BYTES)?
+
+        if let Some(footer) = peek_back::<10>(source, end, ID3V2_FOOTER_BYTES)?
             && let Some(size) = id3v2_bytes(&footer).filter(|size| *size <= end)
         {
             end -= size;
-            if size <= ID3V2_BYTES_MAX {
-                found.extend(parsed::<Id3v2Reader<'_>>(bytes(source, end, size)?, 0));
+            if size <= TAG_BYTES_MAX {
+                let tag = read_range(source, end, size)?;
+                tags.extend(parse::<Id3v2Reader<'_>>(tag, 0));
             }
         }
-        if let Some(footer) = at::<15>(source, end, LYRICS_FOOTER_BYTES)?
+
+        if let Some(footer) = peek_back::<15>(source, end, LYRICS_FOOTER_BYTES)?
             && let Some(size) = lyrics_bytes(&footer).filter(|size| *size <= end)
         {
             end -= size;
         }
-        if end == before {
-            return Ok((end, found));
+
+        if end == previous_end {
+            return Ok((end, tags));
         }
     }
 }
 
-/// <https://wiki.hydrogenaudio.org/index.php?title=APE_Tags_Header>: the size is that of the items
-/// and the footer.
+/// The total size of the APE tag with this footer. Its size field counts the items and the footer,
+/// but not the optional header (<https://wiki.hydrogenaudio.org/index.php?title=APE_Tags_Header>).
 fn ape_bytes(footer: &[u8; 32]) -> Option<u64> {
+    const HAS_HEADER: u32 = 1 << 31;
+
     let word = |at: usize| {
         u32::from_le_bytes([footer[at], footer[at + 1], footer[at + 2], footer[at + 3]])
     };
-    let header = if word(20) & 1 << 31 != 0 { APE_FOOTER_BYTES } else { 0 };
     let size = u64::from(word(12));
-    (footer.starts_with(b"APETAGEX") && size >= APE_FOOTER_BYTES).then_some(size + header)
+    let flags = word(20);
+
+    let header_bytes = if flags & HAS_HEADER != 0 { APE_FOOTER_BYTES } else { 0 };
+    (footer.starts_with(b"APETAGEX") && size >= APE_FOOTER_BYTES).then_some(size + header_bytes)
 }
 
-/// <https://id3.org/id3v2.4.0-structure>, 3.4: a footer is the header once more, but for its name.
-/// The size leaves out both.
+/// The total size of the ID3v2 tag with this footer. The footer repeats the header with the
+/// signature reversed, and the size field excludes both (<https://id3.org/id3v2.4.0-structure>,
+/// 3.4).
 fn id3v2_bytes(footer: &[u8; 10]) -> Option<u64> {
     let [b'3', b'D', b'I', _, _, _, size @ ..] = footer else { return None };
     let size = size.iter().fold(0, |size, byte| size << 7 | u64::from(byte & 0x7f));
     Some(size + 2 * ID3V2_FOOTER_BYTES)
 }
 
-/// <https://id3.org/Lyrics3v2>: six digits and a mark; the size leaves out both.
+/// The total size of the Lyrics3 tag with this footer. The footer is a six-digit size and a
+/// signature, and that size excludes both (<https://id3.org/Lyrics3v2>).
 fn lyrics_bytes(footer: &[u8; 15]) -> Option<u64> {
     let digits = footer.strip_suffix(b"LYRICS200")?;
     let size = std::str::from_utf8(digits).ok()?.parse::<u64>().ok()?;
     Some(size + LYRICS_FOOTER_BYTES)
 }
 
-/// What a tag says; `from`: where its reader begins.
-fn parsed<R: for<'s> ProbeableMetadata<'s>>(tag: Vec<u8>, from: u64) -> Option<MetadataRevision> {
+/// Parses a tag with the reader `R`, which starts at offset `start` within it. An invalid tag is
+/// ignored, since the song plays without it.
+fn parse<R: for<'s> ProbeableMetadata<'s>>(tag: Vec<u8>, start: u64) -> Option<MetadataRevision> {
     let options = MediaSourceStreamOptions::default();
     let mut stream = MediaSourceStream::new(Box::new(Cursor::new(tag)), options);
-    stream.seek(SeekFrom::Start(from)).ok()?;
+    stream.seek(SeekFrom::Start(start)).ok()?;
     let mut reader = R::try_probe_new(stream, MetadataOptions::default()).ok()?;
     reader.read_all().ok().map(|read| read.revision)
 }
 
-/// The first bytes of what lies `back` bytes before `end`; none: there are not so many.
-fn at<const N: usize>(source: &mut Source, end: u64, back: u64) -> io::Result<Option<[u8; N]>> {
-    let Some(from) = end.checked_sub(back) else { return Ok(None) };
+/// Reads `N` bytes, starting `distance` bytes before `end`. Returns `None` if that is before the
+/// start of the file.
+fn peek_back<const N: usize>(
+    source: &mut Source,
+    end: u64,
+    distance: u64,
+) -> io::Result<Option<[u8; N]>> {
+    let Some(offset) = end.checked_sub(distance) else { return Ok(None) };
     let mut bytes = [0; N];
-    source.seek(SeekFrom::Start(from))?;
+    source.seek(SeekFrom::Start(offset))?;
     source.read_exact(&mut bytes)?;
     Ok(Some(bytes))
 }
 
-fn bytes(source: &mut Source, from: u64, length: u64) -> io::Result<Vec<u8>> {
+fn read_range(source: &mut Source, offset: u64, length: u64) -> io::Result<Vec<u8>> {
     let mut bytes = vec![0; usize::try_from(length).map_err(|_| io::ErrorKind::InvalidInput)?];
-    source.seek(SeekFrom::Start(from))?;
+    source.seek(SeekFrom::Start(offset))?;
     source.read_exact(&mut bytes)?;
     Ok(bytes)
 }

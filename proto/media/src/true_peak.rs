@@ -1,122 +1,136 @@
-//! The true peak of a song: how high its wave goes between the samples (ITU-R BS.1770-5, annex 2).
+//! Measures the true peak, which is the highest level that the signal reaches, even between samples
+//! (ITU-R BS.1770-5, annex 2).
 //!
-//! The filter is that of the `ebur128` crate, a sinc in a Hann window with 48 taps at four times
-//! the rate, so both find the same peak. Here the samples of a block are filtered side by side, as
-//! vector instructions do, and a block that can't hold a higher peak than the one that was found is
-//! not filtered at all.
+//! The interpolation filter is that of the `ebur128` crate, so both find the same peak: a
+//! Hann-windowed sinc with 48 taps at four times the rate. For speed, the samples of a block are
+//! filtered in parallel lanes, and a block that can't exceed the peak so far is not filtered at
+//! all.
 
 use std::f64::consts::PI;
 
 const CHANNELS: usize = 2;
-/// Taps at the higher rate.
+/// The length of the filter at the oversampled rate.
 const TAPS: usize = 48;
-/// Samples that are filtered side by side.
+/// The number of samples that are processed in parallel, so that the compiler can vectorize.
 const LANES: usize = 16;
-/// Frames that are filtered, or passed over, together.
+/// The frames that are filtered or skipped together.
 const BLOCK_FRAMES: usize = 64;
-/// Samples before a block that its filter reaches: fewer than the taps of any phase.
+/// The samples that are kept from before a block. The filter reaches back by less than the taps of
+/// one phase.
 const HISTORY: usize = 24;
 
-/// Listens to stereo from its first sample to its last.
+/// Measures the true peak of stereo samples that are added in order.
 pub(crate) struct TruePeak {
-    /// The filters for what lies between two samples, each with its newest sample last.
+    /// One filter for each position between two samples. The tap for the newest sample comes last.
     phases: Vec<Vec<f32>>,
-    /// How much higher than its highest sample the wave can go.
+    /// The largest factor by which the filtered signal can exceed its highest sample.
     gain_max: f32,
     peak: f32,
     channels: [Channel; CHANNELS],
-    /// Frames of the block so far.
-    held: usize,
+    /// The frames in the current block so far.
+    frames_in_block: usize,
 }
 
-/// A block of one channel, and what came before it.
+/// The current block of one channel, preceded by its history.
 #[derive(Clone)]
 struct Channel {
     samples: [f32; HISTORY + BLOCK_FRAMES],
-    /// The highest of the samples before the block.
-    before: f32,
+    /// The highest level in the history.
+    history_peak: f32,
 }
 
 impl TruePeak {
-    /// For sound of this rate. From 192 kHz on the samples are close enough to each other.
+    /// Creates a meter for this sample rate. From 192 kHz on, no oversampling is needed.
     pub(crate) fn new(rate: u32) -> Self {
-        let factor = match rate {
+        let oversampling = match rate {
             ..96_000 => 4,
             96_000..192_000 => 2,
             _ => 1,
         };
-        // Phase 0 is the samples themselves.
-        let phases: Vec<Vec<f32>> = (1..factor).map(|phase| taps(phase, factor)).collect();
+
+        // Phase 0 needs no filter, since it is the samples themselves.
+        let phases: Vec<Vec<f32>> =
+            (1..oversampling).map(|phase| taps(phase, oversampling)).collect();
         let gains = phases.iter().map(|taps| taps.iter().map(|tap| tap.abs()).sum::<f32>());
-        let channel = Channel { samples: [0.0; HISTORY + BLOCK_FRAMES], before: 0.0 };
+        let channel = Channel { samples: [0.0; HISTORY + BLOCK_FRAMES], history_peak: 0.0 };
         Self {
             gain_max: gains.fold(1.0, f32::max),
             phases,
             peak: 0.0,
             channels: [channel.clone(), channel],
-            held: 0,
+            frames_in_block: 0,
         }
     }
 
-    /// Hears interleaved stereo.
-    pub(crate) fn hear(&mut self, samples: &[f32]) {
+    /// Adds interleaved stereo samples.
+    pub(crate) fn add_samples(&mut self, samples: &[f32]) {
         let mut frames = samples.as_chunks::<CHANNELS>().0;
         while !frames.is_empty() {
-            let (now, later) = frames.split_at(frames.len().min(BLOCK_FRAMES - self.held));
-            for (n, channel) in self.channels.iter_mut().enumerate() {
-                let to = &mut channel.samples[HISTORY + self.held..][..now.len()];
-                to.iter_mut().zip(now).for_each(|(to, frame)| *to = frame[n]);
+            let left_in_block = BLOCK_FRAMES - self.frames_in_block;
+            let (now, later) = frames.split_at(frames.len().min(left_in_block));
+            for (side, channel) in self.channels.iter_mut().enumerate() {
+                let slots = &mut channel.samples[HISTORY + self.frames_in_block..][..now.len()];
+                for (slot, frame) in slots.iter_mut().zip(now) {
+                    *slot = frame[side];
+                }
             }
-            self.held += now.len();
+
+            self.frames_in_block += now.len();
             frames = later;
-            if self.held == BLOCK_FRAMES {
+            if self.frames_in_block == BLOCK_FRAMES {
                 self.end_block();
             }
         }
     }
 
-    /// The highest true peak of either channel, as a share of full scale.
+    /// The highest true peak of either channel, relative to full scale.
     pub(crate) fn peak(mut self) -> f32 {
-        // Silence as far as the block goes; what the filter would ring into it is not the song's.
-        let held = std::mem::take(&mut self.held);
+        // The last block is padded with silence. The filter's ringing in that padding is not
+        // measured.
+        let frames = self.frames_in_block;
         for channel in &mut self.channels {
-            channel.samples[HISTORY + held..].fill(0.0);
+            channel.samples[HISTORY + frames..].fill(0.0);
         }
-        self.filter(held);
+        self.update_peak(frames);
         self.peak
     }
 
+    /// Measures a full block, and keeps its end as the history of the next one.
     fn end_block(&mut self) {
-        self.filter(BLOCK_FRAMES);
+        self.update_peak(BLOCK_FRAMES);
         for channel in &mut self.channels {
             channel.samples.copy_within(BLOCK_FRAMES.., 0);
         }
-        self.held = 0;
+        self.frames_in_block = 0;
     }
 
     /// Looks for a higher peak in the first `frames` of the block.
-    fn filter(&mut self, frames: usize) {
+    fn update_peak(&mut self, frames: usize) {
         for channel in &mut self.channels {
-            let here = highest(&channel.samples[HISTORY..]);
-            let reached = here.max(channel.before);
-            channel.before = highest(&channel.samples[BLOCK_FRAMES..]);
-            self.peak = self.peak.max(here);
-            if reached * self.gain_max <= self.peak {
+            let block_peak = highest(&channel.samples[HISTORY..]);
+            let input_peak = block_peak.max(channel.history_peak);
+            channel.history_peak = highest(&channel.samples[BLOCK_FRAMES..]);
+            self.peak = self.peak.max(block_peak);
+
+            // Filtering is skipped if it can't produce a new peak.
+            if input_peak * self.gain_max <= self.peak {
                 continue;
             }
             for taps in &self.phases {
-                self.peak = self.peak.max(between(taps, &channel.samples, frames));
+                self.peak = self.peak.max(filtered_peak(taps, &channel.samples, frames));
             }
         }
     }
 }
 
-/// The highest of the samples, above or below zero. What is no number is passed over.
+/// The largest absolute value among the samples. NaN is ignored.
 pub(crate) fn highest(samples: &[f32]) -> f32 {
     let mut lanes = [0f32; LANES];
     let (chunks, rest) = samples.as_chunks::<LANES>();
     for chunk in chunks {
-        lanes.iter_mut().zip(chunk).for_each(|(lane, sample)| *lane = higher(*lane, *sample));
+        for (lane, sample) in lanes.iter_mut().zip(chunk) {
+            *lane = higher(*lane, *sample);
+        }
     }
     lanes.iter().chain(rest).fold(0.0, |peak, sample| higher(peak, *sample))
 }
@@ -126,8 +140,8 @@ fn higher(peak: f32, sample: f32) -> f32 {
     if level > peak { level } else { peak }
 }
 
-/// The highest that this filter makes of the first `frames` samples of a block.
-fn between(taps: &[f32], samples: &[f32; HISTORY + BLOCK_FRAMES], frames: usize) -> f32 {
+/// The largest absolute value that one phase's filter produces for the first `frames` of a block.
+fn filtered_peak(taps: &[f32], samples: &[f32; HISTORY + BLOCK_FRAMES], frames: usize) -> f32 {
     let mut peak = 0.0;
     for from in (0..frames).step_by(LANES) {
         let mut sums = [0f32; LANES];
@@ -135,15 +149,18 @@ fn between(taps: &[f32], samples: &[f32; HISTORY + BLOCK_FRAMES], frames: usize)
         for (tap, at) in taps.iter().zip(first..) {
             let samples: &[f32; LANES] =
                 samples[at..at + LANES].try_into().expect("they are as many as lanes");
-            sums.iter_mut().zip(samples).for_each(|(sum, sample)| *sum += tap * sample);
+            for (sum, sample) in sums.iter_mut().zip(samples) {
+                *sum += tap * sample;
+            }
         }
-        let whole = LANES.min(frames - from);
-        peak = sums[..whole].iter().fold(peak, |peak, sum| higher(peak, *sum));
+
+        let used_lanes = LANES.min(frames - from);
+        peak = sums[..used_lanes].iter().fold(peak, |peak, sum| higher(peak, *sum));
     }
     peak
 }
 
-/// The taps for a phase of so many, the one for the oldest sample first.
+/// The taps of one phase for oversampling by `factor`. The tap for the oldest sample comes first.
 fn taps(phase: usize, factor: usize) -> Vec<f32> {
     let tap = |j: usize| {
         let from_middle = (j as f64 - TAPS as f64 / 2.0) * PI / factor as f64;
@@ -174,23 +191,28 @@ mod tests {
         peak(0).max(peak(1))
     }
 
-    fn heard(rate: u32, samples: &[f32], part: usize) -> f64 {
+    fn measured(rate: u32, samples: &[f32], chunk_frames: usize) -> f64 {
         let mut meter = TruePeak::new(rate);
-        samples.chunks(part * CHANNELS).for_each(|samples| meter.hear(samples));
+        for chunk in samples.chunks(chunk_frames * CHANNELS) {
+            meter.add_samples(chunk);
+        }
         f64::from(meter.peak())
     }
 
-    /// Any length, any level, and a rise at any place.
+    /// The length varies, and so does the position at which the level rises.
     #[test]
-    fn it_is_what_ebur128_finds() {
+    fn true_peak_matches_the_ebur128_crate() {
         for rate in [8000, 44_100, 95_999, 96_000, 191_999, 192_000, 768_000] {
             for frames in [0, 1, 11, 63, 64, 65, 127, 5000] {
                 for rise in [0, frames / 3, frames] {
                     let mut samples = noise(frames, (frames + rise) as u32);
-                    samples[..rise * 2].iter_mut().for_each(|sample| *sample *= 0.3);
+                    for sample in &mut samples[..rise * 2] {
+                        *sample *= 0.3;
+                    }
+
                     let expected = expected(rate, &samples);
-                    for part in [1, 64, 1009] {
-                        let found = heard(rate, &samples, part);
+                    for chunk_frames in [1, 64, 1009] {
+                        let found = measured(rate, &samples, chunk_frames);
                         let off = (found - expected).abs();
                         assert!(off <= 4e-6, "{rate} Hz, {frames}: {found}, not {expected}");
                     }
@@ -200,21 +222,21 @@ mod tests {
     }
 
     #[test]
-    fn a_wave_between_two_samples_is_seen() {
-        // A quarter of the rate, and samples at 45°: the wave is higher by 3 dB.
+    fn a_peak_between_two_samples_is_found() {
+        // A tone at a quarter of the rate, sampled at 45°, peaks 3 dB above its samples.
         let samples: Vec<f32> =
             (0..2000).flat_map(|n| [[0.5, 0.5, -0.5, -0.5][n % 4]; CHANNELS]).collect();
-        let found = heard(44_100, &samples, 100);
+        let found = measured(44_100, &samples, 100);
         assert!((found - 0.5 * 2f64.sqrt()).abs() < 0.02, "{found}");
     }
 
     #[test]
-    fn what_is_no_number_is_passed_over() {
+    fn nan_samples_are_ignored() {
         let mut samples = noise(1000, 5);
-        let expected = heard(44_100, &samples, 100);
+        let expected = measured(44_100, &samples, 100);
         samples.extend([f32::NAN; 2]);
-        assert_eq!(heard(44_100, &samples, 100), expected);
+        assert_eq!(measured(44_100, &samples, 100), expected);
         samples.extend([f32::INFINITY; 2]);
-        assert_eq!(heard(44_100, &samples, 100), f64::INFINITY);
+        assert_eq!(measured(44_100, &samples, 100), f64::INFINITY);
     }
 }

@@ -1,11 +1,11 @@
-//! Media types of songs and pictures, for whoever gets their bytes over HTTP.
+//! The media types with which songs and pictures are served over HTTP.
 
-/// How many bytes of a song [`song_type`] looks at: the header of a WebM has its name within them.
+/// The number of bytes that [`song_type`] examines. A WebM file's type is named within them.
 pub const HEAD_BYTES: usize = 64;
 
-/// The media type of a song, by the first bytes of its file and its codec (as in
-/// [`SongInfo`](crate::SongInfo)): an MP3 or an ADTS file has no container, and any file may begin
-/// with a tag. `application/octet-stream` for what is neither.
+/// The media type of a song, from the first bytes of its file and its codec (as in
+/// [`SongInfo`](crate::SongInfo)). The codec is needed because MP3 and ADTS have no container, and
+/// because any file may start with a tag. An unknown format gives `application/octet-stream`.
 pub fn song_type(head: &[u8], codec: &str) -> &'static str {
     let brand = head.get(8..12).unwrap_or_default();
     match (head, codec) {
@@ -19,8 +19,8 @@ pub fn song_type(head: &[u8], codec: &str) -> &'static str {
         ([b'B', b'W', b'6', b'4', ..], _) if brand == b"WAVE" => "audio/wav",
         ([b'F', b'O', b'R', b'M', ..], _) if matches!(brand, b"AIFF" | b"AIFC") => "audio/aiff",
         ([b'c', b'a', b'f', b'f', ..], _) => "audio/x-caf",
-        ([_, _, _, _, b'f', b't', b'y', b'p', ..], _) => in_mp4(codec),
-        ([0x1a, 0x45, 0xdf, 0xa3, ..], _) => in_matroska(head),
+        ([_, _, _, _, b'f', b't', b'y', b'p', ..], _) => mp4_type(codec),
+        ([0x1a, 0x45, 0xdf, 0xa3, ..], _) => matroska_type(head),
         (_, "flac") => "audio/flac",
         (_, "mp1" | "mp2" | "mp3") => "audio/mpeg",
         (_, "aac") => "audio/aac",
@@ -28,8 +28,8 @@ pub fn song_type(head: &[u8], codec: &str) -> &'static str {
     }
 }
 
-/// Names of codecs: RFC 6381, 3.3.
-fn in_mp4(codec: &str) -> &'static str {
+/// The codecs are named as in RFC 6381, 3.3.
+fn mp4_type(codec: &str) -> &'static str {
     match codec {
         "aac" => "audio/mp4; codecs=mp4a.40.2",
         "alac" => "audio/mp4; codecs=alac",
@@ -39,13 +39,13 @@ fn in_mp4(codec: &str) -> &'static str {
     }
 }
 
-fn in_matroska(head: &[u8]) -> &'static str {
+fn matroska_type(head: &[u8]) -> &'static str {
     let is_webm = head[..head.len().min(HEAD_BYTES)].windows(4).any(|name| name == b"webm");
     if is_webm { "audio/webm" } else { "audio/x-matroska" }
 }
 
-/// The media type of a picture by its first bytes: JPEG, PNG, WebP or GIF, and none for anything
-/// else (<https://mimesniff.spec.whatwg.org/#matching-an-image-type-pattern>).
+/// The media type of a JPEG, PNG, WebP or GIF picture, from its first bytes. Anything else gives
+/// `None` (<https://mimesniff.spec.whatwg.org/#matching-an-image-type-pattern>).
 pub fn picture_type(bytes: &[u8]) -> Option<&'static str> {
     match bytes {
         [0xff, 0xd8, 0xff, ..] => Some("image/jpeg"),
@@ -102,6 +102,7 @@ mod tests {
         for (bytes, media_type) in known {
             assert_eq!(picture_type(bytes), Some(*media_type));
         }
+
         for unknown in
             [&b""[..], b"\xff\xd8", b"<svg/>", b"BM", b"RIFF\0\0\0\0WAVEfmt ", b"http://x"]
         {

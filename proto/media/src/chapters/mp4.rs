@@ -7,71 +7,111 @@ use std::ops::Range;
 use super::{CHAPTERS_MAX, Chapter};
 use crate::{Source, decode_text};
 
-/// Boxes that are looked at within one parent.
+/// The most boxes that are examined within one parent.
 const SIBLINGS_MAX: usize = 64;
-/// Bytes that are read of one table.
+/// The most bytes that are read from one table.
 const TABLE_BYTES_MAX: u64 = 128 << 10;
 const TITLE_BYTES_MAX: u64 = 1024;
+/// A `chpl` box counts time in units of 100 ns.
+const NERO_TICKS_PER_MS: u64 = 10_000;
 
-/// `None`: it is no MP4, or has no chapters.
+struct Mp4Box {
+    kind: [u8; 4],
+    /// The position of its contents in the file.
+    body: Range<u64>,
+}
+
+/// Reads the chapters of a file of `length` bytes. Returns `None` if it is not an MP4 or has none.
 pub(super) fn chapters(file: &mut Source, length: u64) -> Option<Vec<Chapter>> {
     find(file, &(0..length), &[b"ftyp"])?;
     let movie = find(file, &(0..length), &[b"moov"])?;
-    // The track comes first, since `chpl` holds 255 chapters at most.
-    let of_track = children(file, &movie, b"trak").iter().find_map(|it| of_text_track(file, it));
-    of_track.or_else(|| of_list(&contents(file, &movie, &[b"udta", b"chpl"])?))
+
+    // A text track is preferred, since `chpl` holds 255 chapters at most.
+    for track in children(file, &movie, b"trak") {
+        if let Some(chapters) = read_text_track(file, &track) {
+            return Some(chapters);
+        }
+    }
+
+    let list = contents(file, &movie, &[b"udta", b"chpl"])?;
+    parse_nero_list(&list)
 }
 
-fn of_list(list: &[u8]) -> Option<Vec<Chapter>> {
-    let (count, mut rest) = list.get(if *list.first()? == 0 { 4 } else { 8 }..)?.split_first()?;
-    let mut next = || {
-        let (head, tail) = rest.split_at_checked(9)?;
-        let (title, tail) = tail.split_at_checked(head[8].into())?;
+/// Parses a `chpl` box. Each entry is an 8-byte start time, a 1-byte length, and the title.
+fn parse_nero_list(list: &[u8]) -> Option<Vec<Chapter>> {
+    let version = *list.first()?;
+    let header_bytes = if version == 0 { 4 } else { 8 };
+    let (count, mut rest) = list.get(header_bytes..)?.split_first()?;
+
+    let mut chapters = Vec::new();
+    for _ in 0..*count {
+        let Some((entry, tail)) = rest.split_at_checked(9) else { break };
+        let Some((title, tail)) = tail.split_at_checked(entry[8].into()) else { break };
+        let start_ms = big_endian(&entry[..8]) / NERO_TICKS_PER_MS;
+        chapters.push(Chapter::new(start_ms, &decode_text(title)));
         rest = tail;
-        // In units of 100 ns.
-        Some(Chapter::new(number(&head[..8]) / 10_000, &decode_text(title)))
-    };
-    Some((0..*count).map_while(|_| next()).collect())
+    }
+    Some(chapters)
 }
 
-/// Each sample is a chapter: a length of two bytes, and the title.
-fn of_text_track(file: &mut Source, track: &Range<u64>) -> Option<Vec<Chapter>> {
+/// Reads a QuickTime text track. Each sample is a chapter: a 2-byte length and the title.
+fn read_text_track(file: &mut Source, track: &Range<u64>) -> Option<Vec<Chapter>> {
     let media = find(file, track, &[b"mdia"])?;
-    contents(file, &media, &[b"hdlr"])?.get(8..12).filter(|kind| kind == b"text")?;
+    let handler = contents(file, &media, &[b"hdlr"])?;
+    if handler.get(8..12)? != b"text" {
+        return None;
+    }
+
     let header = contents(file, &media, &[b"mdhd"])?;
-    let ticks_per_sec = number(header.get(if *header.first()? == 1 { 20..24 } else { 12..16 })?);
+    let version = *header.first()?;
+    let timescale_field = if version == 1 { 20..24 } else { 12..16 };
+    let ticks_per_sec = big_endian(header.get(timescale_field)?);
+
+    // Each entry of `stts` is a number of samples and the duration that they share.
     let tables = find(file, &media, &[b"minf", b"stbl"])?;
-    let durations = contents(file, &tables, &[b"stts"])?;
-    let durations = durations.get(8..)?.chunks_exact(8);
-    let durations = durations
-        .flat_map(|run| std::iter::repeat_n(number(&run[4..]), number(&run[..4]) as usize));
-    let (mut chapters, mut ticks) = (Vec::new(), 0u64);
+    let duration_table = contents(file, &tables, &[b"stts"])?;
+    let durations = duration_table.get(8..)?.chunks_exact(8).flat_map(|entry| {
+        std::iter::repeat_n(big_endian(&entry[4..]), big_endian(&entry[..4]) as usize)
+    });
+
+    let mut chapters = Vec::new();
+    let mut ticks = 0u64;
     for (offset, duration) in sample_offsets(file, &tables)?.into_iter().zip(durations) {
         let sample = read(file, offset, TITLE_BYTES_MAX)?;
         let (length, text) = sample.split_at_checked(2)?;
-        let title = decode_text(text.get(..number(length) as usize).unwrap_or(text));
-        chapters.push(Chapter::new((ticks * 1000).checked_div(ticks_per_sec)?, &title));
+        let title = decode_text(text.get(..big_endian(length) as usize).unwrap_or(text));
+        let start_ms = (ticks * 1000).checked_div(ticks_per_sec)?;
+        chapters.push(Chapter::new(start_ms, &title));
         ticks += duration;
     }
-    Some(chapters).filter(|chapters| !chapters.is_empty())
+
+    if chapters.is_empty() { None } else { Some(chapters) }
 }
 
+/// Computes the file offset of each sample. The samples of one chunk are stored back to back.
 fn sample_offsets(file: &mut Source, tables: &Range<u64>) -> Option<Vec<u64>> {
-    let (sizes, runs) = (contents(file, tables, &[b"stsz"])?, contents(file, tables, &[b"stsc"])?);
-    let (chunks, width) = match contents(file, tables, &[b"stco"]) {
-        Some(chunks) => (chunks, 4),
+    let size_table = contents(file, tables, &[b"stsz"])?;
+    let run_table = contents(file, tables, &[b"stsc"])?;
+    let (chunk_table, offset_bytes) = match contents(file, tables, &[b"stco"]) {
+        Some(table) => (table, 4),
         None => (contents(file, tables, &[b"co64"])?, 8),
     };
-    let common_size = std::iter::repeat(number(sizes.get(4..8)?));
-    let mut sizes =
-        sizes.get(12..)?.chunks_exact(4).map(number).chain(common_size).take(CHAPTERS_MAX);
-    let mut runs = runs.get(8..)?.chunks_exact(12).peekable();
-    let (mut offsets, mut per_chunk) = (Vec::new(), 0);
-    for (mut offset, chunk) in chunks.get(8..)?.chunks_exact(width).map(number).zip(1..) {
-        if let Some(run) = runs.next_if(|run| number(&run[..4]) <= chunk) {
-            per_chunk = number(&run[4..8]) as usize;
+
+    // `stsz` either lists each sample's size or gives one size for all.
+    let common_size = big_endian(size_table.get(4..8)?);
+    let listed_sizes = size_table.get(12..)?.chunks_exact(4).map(big_endian);
+    let mut sizes = listed_sizes.chain(std::iter::repeat(common_size)).take(CHAPTERS_MAX);
+    // Each entry of `stsc` gives the samples per chunk, from a certain chunk on.
+    let mut runs = run_table.get(8..)?.chunks_exact(12).peekable();
+    let chunk_offsets = chunk_table.get(8..)?.chunks_exact(offset_bytes).map(big_endian);
+
+    let mut offsets = Vec::new();
+    let mut samples_per_chunk = 0;
+    for (mut offset, chunk_number) in chunk_offsets.zip(1..) {
+        if let Some(run) = runs.next_if(|run| big_endian(&run[..4]) <= chunk_number) {
+            samples_per_chunk = big_endian(&run[4..8]) as usize;
         }
-        for size in sizes.by_ref().take(per_chunk) {
+        for size in sizes.by_ref().take(samples_per_chunk) {
             offsets.push(offset);
             offset = offset.checked_add(size)?;
         }
@@ -79,32 +119,53 @@ fn sample_offsets(file: &mut Source, tables: &Range<u64>) -> Option<Vec<u64>> {
     Some(offsets)
 }
 
+/// Reads the body of the box at `path` below `parent`, up to [`TABLE_BYTES_MAX`].
 fn contents(file: &mut Source, parent: &Range<u64>, path: &[&[u8; 4]]) -> Option<Vec<u8>> {
     let body = find(file, parent, path)?;
     read(file, body.start, TABLE_BYTES_MAX.min(body.end - body.start))
 }
 
+/// Finds the body of the box at `path` below `parent`, taking the first match on each level.
 fn find(file: &mut Source, parent: &Range<u64>, path: &[&[u8; 4]]) -> Option<Range<u64>> {
-    path.iter().try_fold(parent.clone(), |at, kind| children(file, &at, kind).into_iter().next())
+    let mut body = parent.clone();
+    for kind in path {
+        body = children(file, &body, kind).into_iter().next()?;
+    }
+    Some(body)
 }
 
-/// The bodies of the boxes of one kind.
+/// Finds the bodies of the boxes of one kind that are directly within `parent`.
 fn children(file: &mut Source, parent: &Range<u64>, kind: &[u8; 4]) -> Vec<Range<u64>> {
-    let mut at = parent.start;
-    let boxes = std::iter::from_fn(|| {
-        let head = read(file, at, 16)?;
-        let (header, size) = match number(head.get(..4)?) {
-            0 => (8, parent.end - at),
-            1 => (16, number(head.get(8..16)?)),
-            size => (8, size),
-        };
-        let start = at + header;
-        at = at.checked_add(size).filter(|end| (start..=parent.end).contains(end))?;
-        Some((head.get(4..8)? == kind).then_some(start..at))
-    });
-    boxes.take(SIBLINGS_MAX).flatten().collect()
+    let mut bodies = Vec::new();
+    let mut offset = parent.start;
+    for _ in 0..SIBLINGS_MAX {
+        let Some(child) = read_box(file, offset, parent.end) else { break };
+        offset = child.body.end;
+        if child.kind == *kind {
+            bodies.push(child.body);
+        }
+    }
+    bodies
 }
 
+/// Reads the header of the box at `offset`. Returns `None` unless the box ends within its parent.
+fn read_box(file: &mut Source, offset: u64, parent_end: u64) -> Option<Mp4Box> {
+    let header = read(file, offset, 16)?;
+    // Size 0 extends to the end of the parent, and size 1 announces a 64-bit size.
+    let (header_bytes, size) = match big_endian(header.get(..4)?) {
+        0 => (8, parent_end - offset),
+        1 => (16, big_endian(header.get(8..16)?)),
+        size => (8, size),
+    };
+
+    let start = offset + header_bytes;
+    let end = offset.checked_add(size).filter(|end| (start..=parent_end).contains(end))?;
+    let kind: [u8; 4] = header.get(4..8)?.try_into().ok()?;
+    Some(Mp4Box { kind, body: start..end })
+}
+
+/// Reads up to `bytes_max` bytes. An I/O error can be dropped here, because the cached file records
+/// it for [`guarded`](crate::header::guarded).
 fn read(file: &mut Source, offset: u64, bytes_max: u64) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
     file.seek(SeekFrom::Start(offset)).ok()?;
@@ -112,6 +173,6 @@ fn read(file: &mut Source, offset: u64, bytes_max: u64) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-fn number(big_endian: &[u8]) -> u64 {
-    big_endian.iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte))
+fn big_endian(bytes: &[u8]) -> u64 {
+    bytes.iter().fold(0, |value, byte| value << 8 | u64::from(*byte))
 }

@@ -1,27 +1,36 @@
-//! A walk over the boxes of an MP4 (ISO 14496-12, 4.2).
+//! Walks the boxes of an MP4 (ISO 14496-12, 4.2).
 
 use std::io::{Read, Seek, SeekFrom};
 
-use super::{Cut, Edit, Facts, TrackFacts};
+use super::{Edit, Facts, TrackFacts, Truncation};
 use crate::patch::Patch;
 use crate::refusal::unreadable;
 use crate::{Refusal, foreign};
 
-/// Boxes within boxes that are looked into. Real files need four.
+/// The deepest nesting of boxes that is followed. Real files need four levels.
 const DEPTH_MAX: usize = 8;
-/// Boxes in a file. A long fragmented film has tens of thousands.
+/// The most boxes in a file. A long fragmented film has tens of thousands.
 const BOXES_MAX: usize = 1_000_000;
-/// Fragments, of which symphonia keeps each that it passed, a kilobyte for the smallest; and the
-/// bytes of their tables. Encoders make one every second or ten; six hours have some 10 MB of
-/// tables.
+/// The most fragments in a file. Symphonia keeps every fragment that it has passed, at a kilobyte
+/// or more each. Encoders write one every 1 to 10 seconds.
 const FRAGMENTS_MAX: u64 = 1 << 16;
+/// The total size of the fragments' tables. Six hours have about 10 MB.
 const FRAGMENT_TABLES_MIB_MAX: u64 = 32;
-/// Durations in a track's table, times its packets: symphonia looks for each packet from the
-/// table's start. That is 70 minutes of AAC with a duration for each packet, and about a minute of
-/// work; nearly all files have two or three durations.
+/// The limit for a track's duration entries times its packets, because symphonia searches the table
+/// from its start for each packet. It allows 70 minutes of AAC with one entry per packet, which is
+/// about a minute of work. Nearly all files have two or three entries.
 const LOOKUPS_MAX: u64 = 1 << 35;
-/// Bytes of a header box that is read whole: the ones here are small.
-const HEADER_BYTES_MAX: u64 = 1 << 16;
+/// The most bytes that are read from a box's body. The boxes that are read here are small.
+const BODY_BYTES_MAX: u64 = 1 << 16;
+
+/// The size of a box's header, with a 32-bit and with a 64-bit size field.
+const SHORT_HEADER_BYTES: u64 = 8;
+const LONG_HEADER_BYTES: u64 = 16;
+/// The boxes that enclose the tables which locate the packets.
+const TABLE_ANCESTORS: [&[u8; 4]; 5] = [b"moov", b"trak", b"mdia", b"minf", b"stbl"];
+/// A track needs tables of its packets' types, durations, sizes, grouping into chunks, and chunk
+/// offsets (ISO 14496-12, 8.5 to 8.7).
+const REQUIRED_TABLES: usize = 5;
 
 /// Walks the boxes of a file of `length` bytes.
 pub(super) fn read(file: &mut (impl Read + Seek), length: u64) -> Result<Facts, Refusal> {
@@ -31,32 +40,72 @@ pub(super) fn read(file: &mut (impl Read + Seek), length: u64) -> Result<Facts, 
         boxes: 0,
         fragments: 0,
         table_bytes: 0,
-        track: 0,
-        has_sound: false,
+        fragment_track: 0,
+        has_media_data: false,
         has_items: false,
-        cut_boxes: Vec::new(),
-        walked_to: 0,
+        truncated_boxes: Vec::new(),
+        intact_end: 0,
     };
-    walk.boxes_within(0, length, 0)?;
-    // A picture (HEIC, AVIF) tells of its packets elsewhere.
-    if walk.has_sound && walk.facts.tracks.is_empty() && !walk.has_items {
-        return Err(Refusal::lacks_table());
+    walk.visit_boxes(0, length, 0)?;
+
+    // Media data without tracks means lost tables, except in a picture (HEIC, AVIF), which
+    // describes its data as items.
+    if walk.has_media_data && walk.facts.tracks.is_empty() && !walk.has_items {
+        return Err(Refusal::missing_index());
     }
-    let no = |what: String| Err(Refusal::OutOfBounds(what));
+
+    let out_of_bounds = |excess: String| Err(Refusal::OutOfBounds(excess));
     if walk.boxes >= BOXES_MAX {
-        return no(format!("more than {BOXES_MAX} boxes"));
+        return out_of_bounds(format!("more than {BOXES_MAX} boxes"));
     }
     if walk.fragments > FRAGMENTS_MAX || walk.table_bytes > FRAGMENT_TABLES_MIB_MAX << 20 {
         let Walk { fragments, table_bytes, .. } = walk;
-        return no(format!("{fragments} fragments, and {table_bytes} bytes of their tables"));
+        let excess = format!("{fragments} fragments, and {table_bytes} bytes of their tables");
+        return out_of_bounds(excess);
     }
-    for track in &walk.facts.tracks {
-        let TrackFacts { durations, packets, .. } = track;
-        if u64::from(*durations) * u64::from(*packets) > LOOKUPS_MAX {
-            return no(format!("{durations} durations of {packets} packets"));
+    for TrackFacts { duration_entries, packets, .. } in &walk.facts.tracks {
+        if u64::from(*duration_entries) * u64::from(*packets) > LOOKUPS_MAX {
+            return out_of_bounds(format!("{duration_entries} durations of {packets} packets"));
         }
     }
+
     Ok(walk.facts)
+}
+
+#[derive(Clone, Copy)]
+struct BoxHeader {
+    kind: [u8; 4],
+    /// The offset of the box in the file.
+    start: u64,
+    header_bytes: u64,
+    /// The declared size of the box, including its header.
+    size: u64,
+}
+
+impl BoxHeader {
+    fn body_start(self) -> u64 {
+        self.start + self.header_bytes
+    }
+
+    /// The offset after the box, or `None` if its size is impossible.
+    fn end(self) -> Option<u64> {
+        if self.size < self.header_bytes {
+            return None;
+        }
+        self.start.checked_add(self.size)
+    }
+
+    /// A patch of the size field that makes the box end at `end`.
+    fn ending_at(self, end: u64) -> Patch {
+        let size = end - self.start;
+        if self.header_bytes == LONG_HEADER_BYTES {
+            Patch { offset: self.start + SHORT_HEADER_BYTES, bytes: size.to_be_bytes().to_vec() }
+        } else {
+            // A size of 0 means that the box extends to the end of the file.
+            let size = u32::try_from(size).unwrap_or(0);
+            Patch { offset: self.start, bytes: size.to_be_bytes().to_vec() }
+        }
+    }
 }
 
 struct Walk<'a, F> {
@@ -64,184 +113,183 @@ struct Walk<'a, F> {
     facts: Facts,
     boxes: usize,
     fragments: u64,
+    /// The total size of the fragments' tables.
     table_bytes: u64,
-    /// Of the part of a fragment at hand.
-    track: u32,
-    /// There was a box of packets.
-    has_sound: bool,
-    /// There was a box that tells of what is no track.
+    /// The track that the current part of a fragment belongs to.
+    fragment_track: u32,
+    /// An `mdat` box, which holds packets, was seen.
+    has_media_data: bool,
+    /// A top-level `meta` box, which describes items rather than tracks, was seen.
     has_items: bool,
-    /// The boxes that the file ends within, as far as is known: where they begin, and the bytes of
-    /// their headers.
-    cut_boxes: Vec<(u64, u64)>,
-    /// The end of the last whole box.
-    walked_to: u64,
+    /// The truncated boxes that the walk is inside of, the outermost first.
+    truncated_boxes: Vec<BoxHeader>,
+    /// The end of the last complete box.
+    intact_end: u64,
 }
 
-/// Boxes on the way to those that tell where packets are.
-const AROUND_TABLES: [&[u8; 4]; 5] = [b"moov", b"trak", b"mdia", b"minf", b"stbl"];
-/// Kinds, durations, sizes and places of packets, and how many lie together (ISO 14496-12, 8.5 to
-/// 8.7).
-const TABLES: usize = 5;
-
 impl<F: Read + Seek> Walk<'_, F> {
-    fn boxes_within(&mut self, from: u64, to: u64, depth: usize) -> Result<(), Refusal> {
-        let mut at = from;
-        while at + 8 <= to && depth < DEPTH_MAX && self.boxes < BOXES_MAX {
+    /// Visits the boxes between the offsets `from` and `to`.
+    fn visit_boxes(&mut self, from: u64, to: u64, depth: usize) -> Result<(), Refusal> {
+        let is_top_level = depth == 0;
+        let mut offset = from;
+
+        while offset + SHORT_HEADER_BYTES <= to && depth < DEPTH_MAX && self.boxes < BOXES_MAX {
             self.boxes += 1;
-            let head = self.bytes::<16>(at, to)?;
-            let kind = [head[4], head[5], head[6], head[7]];
-            let (header, size) = match u64::from(be32(&head, 0)) {
-                0 => (8, to - at),
-                1 => (16, be64(&head, 8)),
-                size => (8, size),
-            };
-            // What lies behind a whole file is no box.
-            let is_whole = depth == 0 && self.has_sound && !self.facts.tracks.is_empty();
-            let fits = size >= header && at.checked_add(size).is_some_and(|end| end <= to);
-            if !fits && is_whole {
+            let header = self.read_header(offset, to)?;
+
+            // Once the packets and the tracks have been seen, trailing garbage is ignored.
+            let is_complete = is_top_level && self.has_media_data && !self.facts.tracks.is_empty();
+            if is_complete && header.end().is_none_or(|end| end > to) {
                 return Ok(());
             }
-            let Some(end) = at.checked_add(size).filter(|_| size >= header) else {
+            let Some(end) = header.end() else {
                 return Err(Refusal::Damaged("it has a box of an impossible size".to_owned()));
             };
-            self.has_sound |= depth == 0 && &kind == b"mdat";
-            self.has_items |= depth == 0 && &kind == b"meta";
-            // What is there of it is played, as far as its packets are whole.
-            if end > to && depth == 0 && &kind == b"mdat" && !self.facts.tracks.is_empty() {
-                self.facts.cut = Some(Cut { patches: vec![patch(at, header, to - at)], end: to });
-                return Ok(());
-            }
-            let is_cut_here = self.cut_boxes.len() == depth && (depth > 0 || self.has_sound);
-            if end > to && is_cut_here && (depth > 0 || &kind == b"moov") {
-                return self.cut_box(kind, at, header, to, depth);
-            }
+
+            self.has_media_data |= is_top_level && &header.kind == b"mdat";
+            self.has_items |= is_top_level && &header.kind == b"meta";
             if end > to {
-                return Err(match depth {
-                    0 => Refusal::Truncated(format!("{} bytes are missing at its end", end - to)),
-                    _ => Refusal::Damaged(
-                        "it has a box that is larger than the one around it".to_owned(),
-                    ),
-                });
+                return self.visit_overlong_box(header, to, end - to, depth);
             }
-            self.one_box(kind, at + header, end, depth)?;
-            at = end;
-            self.walked_to = end;
+
+            self.visit_box(header, end, depth)?;
+            offset = end;
+            self.intact_end = end;
         }
         Ok(())
     }
 
-    /// A box that the file ends within, behind its sound. Tables that are whole are enough; what
-    /// follows them are tags and the like.
-    fn cut_box(
+    /// Handles a box that extends `excess_bytes` past `to`, the end of its parent or of the file.
+    fn visit_overlong_box(
         &mut self,
-        kind: [u8; 4],
-        at: u64,
-        header: u64,
+        header: BoxHeader,
+        to: u64,
+        excess_bytes: u64,
+        depth: usize,
+    ) -> Result<(), Refusal> {
+        let is_top_level = depth == 0;
+
+        // The tables are intact and the packets are truncated. The complete packets are played.
+        if is_top_level && &header.kind == b"mdat" && !self.facts.tracks.is_empty() {
+            let patches = vec![header.ending_at(to)];
+            self.facts.truncation = Some(Truncation { patches, end: to });
+            return Ok(());
+        }
+
+        // The packets are intact, and the file ends inside the movie box that follows them.
+        let all_parents_truncated = self.truncated_boxes.len() == depth;
+        let is_in_trailing_movie =
+            !is_top_level || (self.has_media_data && &header.kind == b"moov");
+        if all_parents_truncated && is_in_trailing_movie {
+            return self.visit_truncated_box(header, to, depth);
+        }
+
+        Err(if is_top_level {
+            Refusal::Truncated(format!("{excess_bytes} bytes are missing at its end"))
+        } else {
+            Refusal::Damaged("it has a box that is larger than the one around it".to_owned())
+        })
+    }
+
+    /// Visits a truncated box that follows the packets. The song is playable if its tables are
+    /// complete, since only tags and the like come after them.
+    fn visit_truncated_box(
+        &mut self,
+        header: BoxHeader,
         to: u64,
         depth: usize,
     ) -> Result<(), Refusal> {
-        self.walked_to = at;
-        if AROUND_TABLES.contains(&&kind) {
-            self.cut_boxes.push((at, header));
-            self.walked_to = at + header;
-            self.one_box(kind, at + header, to, depth)?;
+        self.intact_end = header.start;
+        if TABLE_ANCESTORS.contains(&&header.kind) {
+            self.truncated_boxes.push(header);
+            self.intact_end = header.body_start();
+            self.visit_box(header, to, depth)?;
         }
-        if self.facts.cut.is_some() {
+
+        // A truncated box further inside has already recorded the repair.
+        if self.facts.truncation.is_some() {
             return Ok(());
         }
-        let end = self.walked_to;
-        if self.facts.tracks.is_empty() || self.facts.tracks.iter().any(|it| it.tables < TABLES) {
-            return Err(Refusal::lacks_table());
+
+        let tracks = &self.facts.tracks;
+        if tracks.is_empty() || tracks.iter().any(|track| track.tables < REQUIRED_TABLES) {
+            return Err(Refusal::missing_index());
         }
-        let patches = self.cut_boxes.iter().map(|(at, header)| patch(*at, *header, end - at));
-        self.facts.cut = Some(Cut { patches: patches.collect(), end });
+
+        let end = self.intact_end;
+        let patches = self.truncated_boxes.iter().map(|header| header.ending_at(end)).collect();
+        self.facts.truncation = Some(Truncation { patches, end });
         Ok(())
     }
 
-    fn one_box(&mut self, kind: [u8; 4], from: u64, end: u64, depth: usize) -> Result<(), Refusal> {
-        if let b"stsd" | b"stts" | b"stsc" | b"stsz" | b"stz2" | b"stco" | b"co64" = &kind
+    /// Visits the body of a box, up to `end`.
+    fn visit_box(&mut self, header: BoxHeader, end: u64, depth: usize) -> Result<(), Refusal> {
+        if let b"stsd" | b"stts" | b"stsc" | b"stsz" | b"stz2" | b"stco" | b"co64" = &header.kind
             && let Some(track) = self.facts.tracks.last_mut()
         {
             track.tables += 1;
         }
-        match &kind {
-            b"moov" | b"edts" | b"mdia" | b"minf" | b"stbl" => {
-                self.boxes_within(from, end, depth + 1)?
+
+        let from = header.body_start();
+        match &header.kind {
+            b"moov" | b"edts" | b"mdia" | b"minf" | b"stbl" | b"traf" => {
+                self.visit_boxes(from, end, depth + 1)
+            }
+            b"trak" => {
+                self.facts.tracks.push(TrackFacts::default());
+                self.visit_boxes(from, end, depth + 1)
             }
             b"moof" => {
                 self.fragments += 1;
                 self.facts.is_fragmented = true;
                 self.table_bytes += end - from;
-                self.boxes_within(from, end, depth + 1)?;
+                self.visit_boxes(from, end, depth + 1)
             }
-            b"traf" => self.boxes_within(from, end, depth + 1)?,
-            b"tfhd" => self.track = self.count_at(from + 4, end)?,
-            b"trun" => {
-                let count = self.count_at(from + 4, end)?;
-                let track = self.track;
-                let facts = self.facts.tracks.iter_mut().find(|facts| facts.id == track);
-                if let Some(facts) = facts {
-                    facts.fragment_packets += u64::from(count);
-                }
-            }
-            b"trak" => {
-                self.facts.tracks.push(TrackFacts::default());
-                self.boxes_within(from, end, depth + 1)?;
-            }
-            _ => self.header(kind, from, end)?,
+            _ => self.visit_leaf(header.kind, from, end),
         }
-        Ok(())
     }
 
-    /// A box that says something of the movie or of the track at hand.
-    fn header(&mut self, kind: [u8; 4], from: u64, end: u64) -> Result<(), Refusal> {
+    /// Records what a box without children says about the movie or the current track.
+    fn visit_leaf(&mut self, kind: [u8; 4], from: u64, end: u64) -> Result<(), Refusal> {
         match &kind {
-            b"mvhd" => {
-                let body = self.body(from, end)?;
-                let at = if body.first() == Some(&1) { 20 } else { 12 };
-                self.facts.movie_timescale = body.get(at..at + 4).map_or(0, |field| be32(field, 0));
-            }
+            // The headers of the movie, a track and its media, and the track's edit list.
+            b"mvhd" => self.facts.movie_timescale = field_after_times(&self.read_body(from, end)?),
             b"tkhd" => {
-                let body = self.body(from, end)?;
-                let at = if body.first() == Some(&1) { 20 } else { 12 };
-                let id = body.get(at..at + 4).map_or(0, |field| be32(field, 0));
-                if let Some(track) = self.facts.tracks.last_mut() {
-                    track.id = id;
-                }
+                let id = field_after_times(&self.read_body(from, end)?);
+                self.update_track(|track| track.id = id);
             }
             b"mdhd" => {
-                let body = self.body(from, end)?;
-                let duration = match body.first() {
-                    Some(&1) => body.get(24..32).map(|field| be64(field, 0)),
-                    _ => body.get(16..20).map(|field| u64::from(be32(field, 0))),
-                };
-                let unknown = [0, u64::from(u32::MAX), u64::MAX];
-                if let Some(track) = self.facts.tracks.last_mut() {
-                    track.duration = duration.filter(|duration| !unknown.contains(duration));
-                }
-            }
-            b"stsd" if end - from >= 16 => {
-                let kind = self.bytes::<4>(from + 12, end)?;
-                self.facts.foreign = self.facts.foreign.or(foreign::in_mp4(&kind));
-                self.facts.has_played |= matches!(&kind, b"mp4a" | b"alac" | b"fLaC" | b"Opus");
-            }
-            b"stts" => {
-                let count = self.count_at(from + 4, end)?;
-                if let Some(track) = self.facts.tracks.last_mut() {
-                    track.durations = count;
-                }
-            }
-            b"stsz" => {
-                let count = self.count_at(from + 8, end)?;
-                if let Some(track) = self.facts.tracks.last_mut() {
-                    track.packets = count;
-                }
+                let duration = parse_media_duration(&self.read_body(from, end)?);
+                self.update_track(|track| track.duration = duration);
             }
             b"elst" => {
-                let body = self.body(from, end)?;
-                if let Some(track) = self.facts.tracks.last_mut() {
-                    track.edits = edits(&body);
+                let edits = parse_edits(&self.read_body(from, end)?);
+                self.update_track(|track| track.edits = edits);
+            }
+
+            // The tables of the packets' types, durations and sizes.
+            b"stsd" if end - from >= 16 => {
+                let codec = self.read_bytes::<4>(from + 12, end)?;
+                self.facts.unsupported = self.facts.unsupported.or(foreign::in_mp4(&codec));
+                self.facts.has_playable_track |=
+                    matches!(&codec, b"mp4a" | b"alac" | b"fLaC" | b"Opus");
+            }
+            b"stts" => {
+                let count = self.read_u32(from + 4, end)?;
+                self.update_track(|track| track.duration_entries = count);
+            }
+            b"stsz" => {
+                let count = self.read_u32(from + 8, end)?;
+                self.update_track(|track| track.packets = count);
+            }
+
+            // Within a fragment, a track's header and a run of its packets.
+            b"tfhd" => self.fragment_track = self.read_u32(from + 4, end)?,
+            b"trun" => {
+                let count = self.read_u32(from + 4, end)?;
+                let id = self.fragment_track;
+                if let Some(track) = self.facts.tracks.iter_mut().find(|track| track.id == id) {
+                    track.fragment_packets += u64::from(count);
                 }
             }
             _ => {}
@@ -249,51 +297,90 @@ impl<F: Read + Seek> Walk<'_, F> {
         Ok(())
     }
 
-    fn count_at(&mut self, at: u64, end: u64) -> Result<u32, Refusal> {
-        if at + 4 > end {
-            return Ok(0);
+    /// Changes the facts of the track that the walk entered last, if there is one.
+    fn update_track(&mut self, update: impl FnOnce(&mut TrackFacts)) {
+        if let Some(track) = self.facts.tracks.last_mut() {
+            update(track);
         }
-        self.bytes::<4>(at, end).map(|bytes| be32(&bytes, 0))
     }
 
-    fn body(&mut self, from: u64, end: u64) -> Result<Vec<u8>, Refusal> {
-        let length = (end - from).min(HEADER_BYTES_MAX);
+    /// Reads the header of the box at `start`, whose parent ends at `to`.
+    fn read_header(&mut self, start: u64, to: u64) -> Result<BoxHeader, Refusal> {
+        let bytes = self.read_bytes::<16>(start, to)?;
+        let kind = [bytes[4], bytes[5], bytes[6], bytes[7]];
+
+        // Size 0 extends to the end of the parent, and size 1 announces a 64-bit size.
+        let (header_bytes, size) = match u64::from(be32(&bytes, 0)) {
+            0 => (SHORT_HEADER_BYTES, to - start),
+            1 => (LONG_HEADER_BYTES, be64(&bytes, 8)),
+            size => (SHORT_HEADER_BYTES, size),
+        };
+        Ok(BoxHeader { kind, start, header_bytes, size })
+    }
+
+    /// Reads a 32-bit field. One that extends past `end` is 0.
+    fn read_u32(&mut self, offset: u64, end: u64) -> Result<u32, Refusal> {
+        if offset + 4 > end {
+            return Ok(0);
+        }
+        self.read_bytes::<4>(offset, end).map(u32::from_be_bytes)
+    }
+
+    fn read_body(&mut self, from: u64, end: u64) -> Result<Vec<u8>, Refusal> {
+        let length = (end - from).min(BODY_BYTES_MAX);
         let mut body = vec![0; usize::try_from(length).expect("64 KiB fit")];
         self.file.seek(SeekFrom::Start(from)).map_err(unreadable)?;
         self.file.read_exact(&mut body).map_err(unreadable)?;
         Ok(body)
     }
 
-    /// Bytes at a place, zeros past the end.
-    fn bytes<const N: usize>(&mut self, at: u64, to: u64) -> Result<[u8; N], Refusal> {
+    /// Reads `N` bytes at `offset`, padded with zeros where they extend past `end`.
+    fn read_bytes<const N: usize>(&mut self, offset: u64, end: u64) -> Result<[u8; N], Refusal> {
         let mut bytes = [0; N];
-        let held = usize::try_from(to - at).unwrap_or(usize::MAX).min(N);
-        self.file.seek(SeekFrom::Start(at)).map_err(unreadable)?;
-        self.file.read_exact(&mut bytes[..held]).map_err(unreadable)?;
+        let available = usize::try_from(end - offset).unwrap_or(usize::MAX).min(N);
+        self.file.seek(SeekFrom::Start(offset)).map_err(unreadable)?;
+        self.file.read_exact(&mut bytes[..available]).map_err(unreadable)?;
         Ok(bytes)
     }
 }
 
-/// Makes a box at `at`, with a header of so many bytes, end after `size`.
-fn patch(at: u64, header: u64, size: u64) -> Patch {
-    match header {
-        16 => Patch { at: at + 8, bytes: size.to_be_bytes().to_vec() },
-        _ => Patch { at, bytes: u32::try_from(size).unwrap_or(0).to_be_bytes().to_vec() },
-    }
+/// The field that follows the creation and modification times, or 0 if the box is too short. It is
+/// the timescale in `mvhd` and the track's id in `tkhd`. Version 1 of these boxes has 64-bit times.
+fn field_after_times(body: &[u8]) -> u32 {
+    let offset = if body.first() == Some(&1) { 20 } else { 12 };
+    body.get(offset..offset + 4).map_or(0, |field| be32(field, 0))
 }
 
-fn edits(body: &[u8]) -> Vec<Edit> {
-    let (Some(&version), Some(count)) = (body.first(), body.get(4..8)) else { return Vec::new() };
-    let size = if version == 1 { 20 } else { 12 };
-    let rows = body[8..].chunks_exact(size).take(be32(count, 0) as usize);
-    rows.filter_map(|row| {
+/// The duration in an `mdhd` box, if it is known. Version 1 of the box has 64-bit times.
+fn parse_media_duration(body: &[u8]) -> Option<u64> {
+    const UNKNOWN: [u64; 3] = [0, u32::MAX as u64, u64::MAX];
+
+    let duration = match body.first() {
+        Some(&1) => be64(body.get(24..32)?, 0),
+        _ => u64::from(be32(body.get(16..20)?, 0)),
+    };
+    if UNKNOWN.contains(&duration) { None } else { Some(duration) }
+}
+
+/// Parses an `elst` box. Version 1 of the box has 64-bit times.
+fn parse_edits(body: &[u8]) -> Vec<Edit> {
+    let Some(count) = body.get(4..8) else { return Vec::new() };
+    let count = be32(count, 0) as usize;
+    let version = body[0];
+    let entry_bytes = if version == 1 { 20 } else { 12 };
+
+    let mut edits = Vec::new();
+    for entry in body[8..].chunks_exact(entry_bytes).take(count) {
         let (duration, media_time) = match version {
-            1 => (be64(row, 0), be64(row, 8) as i64),
-            _ => (u64::from(be32(row, 0)), i64::from(be32(row, 4) as i32)),
+            1 => (be64(entry, 0), be64(entry, 8) as i64),
+            _ => (u64::from(be32(entry, 0)), i64::from(be32(entry, 4) as i32)),
         };
-        u64::try_from(media_time).ok().map(|media_time| Edit { duration, media_time })
-    })
-    .collect()
+        // A negative time marks an empty edit, which is left out.
+        if let Ok(media_time) = u64::try_from(media_time) {
+            edits.push(Edit { duration, media_time });
+        }
+    }
+    edits
 }
 
 fn be32(bytes: &[u8], at: usize) -> u32 {

@@ -1,26 +1,28 @@
-//! Cuts a song into segments, in one walk along its line.
+//! Cuts a song into segments, in one pass over its packets.
 
 use std::collections::VecDeque;
 
-use super::timeline::{PacketWalker, SongPacket, decoded};
+use super::codec_config::CodecConfig;
 use super::framing::Writer;
-use super::codec_config::Sound;
+use super::timeline::{PacketWalker, SongPacket, stored_frames};
 use super::{Manifest, SEGMENT_BYTES_MAX, SEGMENTS_MAX, SegmentInfo, frames_max, segmenter_of};
 use crate::demux::{Demux, PositionedPacket};
 use crate::preroll::Preroll;
 use crate::{Refusal, Source};
 
-/// Cuts a song that [`inspect`](crate::inspect()) took, of the length and rate that it found, and
-/// gives each segment and its bytes to `take`, in order. Decodes nothing: reads the song once.
+/// Cuts a song into segments and returns its manifest. The length and rate must be those that
+/// [`inspect`](crate::inspect()) found. `take` is called with each segment's description and bytes,
+/// in order. The song is read once, and nothing is decoded.
 ///
-/// Holds one segment (at most 1 MiB) and the preroll of the next one, 64 bytes for each that was
-/// cut, and what symphonia keeps of the container, such as an MP4's tables. A process that does
-/// nothing else took at most 6.1 MB for two hours of MP3, AAC and Opus, and 4.9 for 70 s.
+/// Memory holds one segment of at most 1 MiB, the preroll of the next one, 64 bytes per finished
+/// segment, and whatever symphonia keeps of the container, such as an MP4's tables. A process that
+/// does nothing else was measured at up to 6.1 MB for two hours of MP3, AAC or Opus, and 4.9 MB for
+/// 70 s.
 ///
 /// # Errors
-/// Those of `take`. [`Refusal::Unsegmentable`] if a packet, with what its decoder needs before it,
-/// is larger or longer than a segment may be, or if there are too many of them; others if the bytes
-/// are not such a song.
+/// Any error of `take`. [`Refusal::Unsegmentable`] if a packet with its preroll is larger or longer
+/// than a segment may be, or if there are too many segments. Other refusals if the bytes are not
+/// such a song.
 pub fn cut<E: From<Refusal>>(
     source: Source,
     committed_frames: u64,
@@ -32,37 +34,42 @@ pub fn cut<E: From<Refusal>>(
     if found != sample_rate {
         return Err(Refusal::OtherRate { found, committed: sample_rate }.into());
     }
-    let sound = Sound::of(&demux.params, sample_rate)?;
+    let config = CodecConfig::of(&demux.params, sample_rate)?;
     if committed_frames == 0 {
         return Err(Refusal::NoSound.into());
     }
+
     let mut cutter = Cutter::new(Preroll::of(demux.params.codec), sample_rate);
-    let mut line = PacketWalker::of(demux, committed_frames);
-    while let Some(piece) = line.next()? {
-        if let Some((segment, bytes)) = cutter.push(piece)? {
-            take(&segment, bytes)?;
+    let mut packets = PacketWalker::new(demux, committed_frames);
+    while let Some(packet) = packets.next()? {
+        if let Some(Segment { info, bytes }) = cutter.push(packet)? {
+            take(&info, bytes)?;
         }
     }
-    if let Some((segment, bytes)) = cutter.finish()? {
-        take(&segment, bytes)?;
+    if let Some(Segment { info, bytes }) = cutter.finish()? {
+        take(&info, bytes)?;
     }
-    Ok(cutter.manifest(sound, committed_frames))
+
+    Ok(cutter.manifest(config, committed_frames))
 }
 
-/// Makes segments of packets, wherever they come from.
+/// Groups packets into segments. The packets come from a container or from an encoder.
 pub(crate) struct Cutter {
     preroll: Preroll,
     frames_max: u64,
-    /// What the packet to come needs before it.
+    /// The latest packets, as many as the next one needs as preroll.
     recent: VecDeque<PositionedPacket>,
     draft: Option<Draft>,
-    done: Vec<SegmentInfo>,
+    finished: Vec<SegmentInfo>,
 }
 
-/// A segment and its bytes.
-pub(crate) type Segment = (SegmentInfo, Vec<u8>);
+/// A finished segment.
+pub(crate) struct Segment {
+    pub(crate) info: SegmentInfo,
+    pub(crate) bytes: Vec<u8>,
+}
 
-/// A segment that more packets may be added to.
+/// A segment to which more packets may be added.
 struct Draft {
     writer: Writer,
     preroll_frames: u64,
@@ -76,88 +83,98 @@ impl Cutter {
             frames_max: frames_max(sample_rate),
             recent: VecDeque::new(),
             draft: None,
-            done: Vec::new(),
+            finished: Vec::new(),
         }
     }
 
-    /// Takes the line's next packet, and gives the segment before it if that is whole.
-    pub(crate) fn push(&mut self, piece: SongPacket) -> Result<Option<Segment>, Refusal> {
-        let whole = self.draft.take_if(|draft| !draft.fits(&piece, self.frames_max));
-        self.add(piece)?;
-        whole.map(|whole| self.close(whole)).transpose()
+    /// Adds the next packet. If it does not fit into the current segment, that segment is finished
+    /// and returned.
+    pub(crate) fn push(&mut self, packet: SongPacket) -> Result<Option<Segment>, Refusal> {
+        let full = self.draft.take_if(|draft| !draft.fits(&packet, self.frames_max));
+        self.add(packet)?;
+
+        let Some(full) = full else { return Ok(None) };
+        self.close(full).map(Some)
     }
 
-    /// The last segment, behind the last packet.
+    /// Returns the last segment, once all packets have been pushed.
     pub(crate) fn finish(&mut self) -> Result<Option<Segment>, Refusal> {
-        self.draft.take().map(|last| self.close(last)).transpose()
+        let Some(last) = self.draft.take() else { return Ok(None) };
+        self.close(last).map(Some)
     }
 
-    /// The list of all that were cut.
-    pub(crate) fn manifest(self, sound: Sound, frames: u64) -> Manifest {
-        Manifest { segmenter: segmenter_of(&sound), sound, frames, segments: self.done }
+    /// Returns the manifest of all finished segments.
+    pub(crate) fn manifest(self, config: CodecConfig, frames: u64) -> Manifest {
+        Manifest { segmenter: segmenter_of(&config), config, frames, segments: self.finished }
     }
 
-    fn add(&mut self, piece: SongPacket) -> Result<(), Refusal> {
-        let frames = decoded(&piece.placed);
-        if frames == 0 && piece.placed.packet.data.is_empty() {
+    fn add(&mut self, packet: SongPacket) -> Result<(), Refusal> {
+        let frames = stored_frames(&packet.positioned);
+        if frames == 0 && packet.data().is_empty() {
             return Ok(());
         }
+
         self.preroll.trim(&mut self.recent);
         if let Some(draft) = &mut self.draft {
-            draft.writer.push(&piece.placed.packet.data, frames);
-            draft.frames += piece.own;
-        } else if piece.own > 0 {
-            self.draft = Some(self.begin(&piece)?);
+            draft.writer.push(packet.data(), frames);
+            draft.frames += packet.song_frames;
+        } else if packet.song_frames > 0 {
+            self.draft = Some(self.begin(&packet)?);
         }
-        self.recent.push_back(piece.placed);
+        self.recent.push_back(packet.positioned);
         Ok(())
     }
 
-    fn begin(&self, piece: &SongPacket) -> Result<Draft, Refusal> {
+    /// Starts a segment with the preroll and the first packet.
+    fn begin(&self, first: &SongPacket) -> Result<Draft, Refusal> {
         let mut writer = Writer::new();
-        let mut preroll_frames = piece.lead;
-        for placed in &self.recent {
-            writer.push(&placed.packet.data, decoded(placed));
-            preroll_frames += decoded(placed);
+        let mut preroll_frames = first.leading_frames;
+        for positioned in &self.recent {
+            writer.push(&positioned.packet.data, stored_frames(positioned));
+            preroll_frames += stored_frames(positioned);
         }
-        let (data, frames) = (&piece.placed.packet.data, decoded(&piece.placed));
-        let bytes = writer.bytes_with(data, frames);
-        let no = |why: String| Err(Refusal::Unsegmentable(why));
+
+        let frames = stored_frames(&first.positioned);
+        let bytes = writer.bytes_with(first.data(), frames);
         if bytes > SEGMENT_BYTES_MAX {
-            return no(format!("a packet and what must be decoded before it have {bytes} bytes"));
+            let reason = format!("a packet and what must be decoded before it have {bytes} bytes");
+            return Err(Refusal::Unsegmentable(reason));
         }
         if frames > self.frames_max || preroll_frames > self.frames_max {
-            return no(format!("a packet has {frames} frames, behind {preroll_frames}"));
+            let reason = format!("a packet has {frames} frames, behind {preroll_frames}");
+            return Err(Refusal::Unsegmentable(reason));
         }
-        writer.push(data, frames);
-        Ok(Draft { writer, preroll_frames, frames: piece.own })
+
+        writer.push(first.data(), frames);
+        Ok(Draft { writer, preroll_frames, frames: first.song_frames })
     }
 
     fn close(&mut self, draft: Draft) -> Result<Segment, Refusal> {
-        if self.done.len() == SEGMENTS_MAX {
+        if self.finished.len() == SEGMENTS_MAX {
             return Err(Refusal::Unsegmentable(format!("it has more than {SEGMENTS_MAX} of them")));
         }
+
         let bytes = draft.writer.finish();
-        let segment = SegmentInfo {
+        let info = SegmentInfo {
             hash: blake3::hash(&bytes).into(),
             bytes: u32::try_from(bytes.len()).expect("a segment has at most 1 MiB"),
-            first_frame: self.done.last().map_or(0, SegmentInfo::end),
+            first_frame: self.finished.last().map_or(0, SegmentInfo::end),
             frames: draft.frames,
             preroll_frames: draft.preroll_frames,
         };
-        self.done.push(segment);
-        Ok((segment, bytes))
+        self.finished.push(info);
+        Ok(Segment { info, bytes })
     }
 }
 
 impl Draft {
-    /// Only frames that follow its own without a gap are added: where some in between are not
-    /// heard, the next segment has them as preroll.
-    fn fits(&self, piece: &SongPacket, frames_max: u64) -> bool {
-        let (data, frames) = (&piece.placed.packet.data, decoded(&piece.placed));
-        let follows = piece.lead == 0 && (piece.own > 0 || frames == 0);
-        follows
+    /// Whether a packet can be added. A segment's frames must be contiguous, so a packet with
+    /// frames that are dropped starts a new segment, where they become preroll.
+    fn fits(&self, packet: &SongPacket, frames_max: u64) -> bool {
+        let frames = stored_frames(&packet.positioned);
+        let is_contiguous = packet.leading_frames == 0 && (packet.song_frames > 0 || frames == 0);
+        is_contiguous
             && frames <= frames_max - self.frames
-            && self.writer.bytes_with(data, frames) <= SEGMENT_BYTES_MAX
+            && self.writer.bytes_with(packet.data(), frames) <= SEGMENT_BYTES_MAX
     }
 }

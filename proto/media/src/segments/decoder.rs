@@ -1,4 +1,4 @@
-//! A segment's frames as samples.
+//! Verifies segments and decodes them to samples.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -6,23 +6,24 @@ use std::sync::Arc;
 use symphonia::core::packet::Packet;
 use symphonia::core::units::{Duration, Timestamp};
 
-use super::framing::{self, Packets, Place};
+use super::framing::{self, Bookmark, Packets};
 use super::wire::Fault;
 use super::{Manifest, SegmentInfo, frames_max};
 use crate::Refusal;
 use crate::demux::PositionedPacket;
 use crate::packet_decoder::PacketDecoder;
 
-/// Decodes a song's segments, one at a time, in any order: always stereo, exactly the frames that
-/// the manifest says.
+/// Decodes a song's segments, one at a time and in any order. The output is always stereo, and has
+/// exactly the frames that the manifest lists.
 ///
-/// What is read of a segment that was taken up by itself depends on its bytes and the manifest
-/// alone. One that is taken up when the one before it was read to its end goes on with the
-/// decoder's state, as if the song had never been cut.
+/// If a segment is decoded on its own, its samples depend only on its bytes and the manifest. If
+/// the previous segment was just read to its end, the codec keeps its state, and the result is the
+/// same as if the song had never been cut.
 ///
 /// ```no_run
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let (manifest, fetch) = (std::sync::Arc::new(jam_media::Manifest::decode(&[])?), |_| Vec::new());
+/// # let manifest = std::sync::Arc::new(jam_media::Manifest::decode(&[])?);
+/// # let fetch = |_| Vec::new();
 /// let from = 220_500;
 /// let index = manifest.segment_at(from).ok_or("past the end")?;
 /// let mut song = jam_media::SegmentDecoder::new(manifest)?;
@@ -37,54 +38,54 @@ use crate::packet_decoder::PacketDecoder;
 pub struct SegmentDecoder {
     manifest: Arc<Manifest>,
     packet_decoder: PacketDecoder,
-    taken: Option<Taken>,
-    /// The song's frame that is read next.
+    current: Option<LoadedSegment>,
+    /// The frame of the song that is read next.
     position: u64,
-    /// What a packet decoded to, interleaved.
-    sound: Vec<f32>,
+    /// The interleaved samples of the packet that was decoded last.
+    buffer: Vec<f32>,
 }
 
-struct Taken {
+struct LoadedSegment {
     index: usize,
     info: SegmentInfo,
     bytes: Vec<u8>,
     /// The packet that is decoded next.
-    next: Place,
-    /// Frames of `sound`'s end, on the segment's own line: preroll first.
-    decoded: u64,
+    next: Bookmark,
+    /// The frames up to the end of the decoder's buffer, counted from the start of the preroll.
+    decoded_frames: u64,
 }
 
-/// Why bytes are not a certain segment of a song.
+/// Why some bytes are not the expected segment of a song.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SegmentError {
-    /// The song has fewer.
+    /// The song has fewer segments.
     #[error("the song has no segment {index}, only {segments}")]
     NoSuchSegment {
-        /// Which was meant, from 0 on.
+        /// The index that was asked for, counted from 0.
         index: usize,
-        /// How many there are.
+        /// The number of segments that the song has.
         segments: usize,
     },
-    /// Cut off, or another one.
+    /// The bytes are truncated, or belong to another segment.
     #[error("segment {index} has {found} bytes, but {expected} by the manifest; fetch it again")]
     WrongSize {
-        /// Which was meant.
+        /// The segment's index.
         index: usize,
-        /// Bytes that were given.
+        /// The size of the given bytes.
         found: usize,
-        /// Bytes that it has.
+        /// The size in the manifest.
         expected: u32,
     },
-    /// Damaged, or another one.
+    /// The bytes are damaged, or belong to another segment.
     #[error("segment {index} is not what the manifest says; fetch it again")]
     WrongHash {
-        /// Which was meant.
+        /// The segment's index.
         index: usize,
     },
-    /// It is what the manifest says, and makes no sense: a faulty node made both.
+    /// The bytes match the manifest but are malformed, so a faulty node made both.
     #[error("segment {index} can't be read: {why}")]
     Damaged {
-        /// Which was meant.
+        /// The segment's index.
         index: usize,
         /// What is wrong with it.
         why: &'static str,
@@ -92,18 +93,22 @@ pub enum SegmentError {
 }
 
 impl Manifest {
-    /// Whether bytes are a segment of this song: by size and hash, and by their shape.
+    /// Verifies that `bytes` are a segment of this song: their size, their hash and their
+    /// structure.
     pub fn check(&self, index: usize, bytes: &[u8]) -> Result<&SegmentInfo, SegmentError> {
         let segments = self.segments.len();
         let info =
             self.segments.get(index).ok_or(SegmentError::NoSuchSegment { index, segments })?;
-        let (found, expected) = (bytes.len(), info.bytes);
+
+        let found = bytes.len();
+        let expected = info.bytes;
         if found as u64 != u64::from(expected) {
             return Err(SegmentError::WrongSize { index, found, expected });
         }
         if blake3::hash(bytes) != info.hash {
             return Err(SegmentError::WrongHash { index });
         }
+
         let frames = info.preroll_frames + info.frames;
         framing::check(bytes, frames, frames_max(self.sample_rate()))
             .map_err(|why: Fault| SegmentError::Damaged { index, why })?;
@@ -112,145 +117,163 @@ impl Manifest {
 }
 
 impl SegmentDecoder {
-    /// A decoder for a song's segments; it has none yet.
+    /// Creates a decoder for a song's segments. It has no segment loaded yet.
     ///
     /// # Errors
     /// If there is no decoder for the manifest's codec and headers.
     pub fn new(manifest: Arc<Manifest>) -> Result<Self, Refusal> {
-        let packet_decoder = PacketDecoder::new(&manifest.sound.params())?;
-        Ok(Self { manifest, packet_decoder, taken: None, position: 0, sound: Vec::new() })
+        let packet_decoder = PacketDecoder::new(&manifest.config.params())?;
+        Ok(Self { manifest, packet_decoder, current: None, position: 0, buffer: Vec::new() })
     }
 
-    /// Takes up a segment. What is read next is its first frame.
+    /// Verifies and loads a segment. Reading continues at its first frame.
     ///
     /// # Errors
-    /// If the bytes are not that segment. The decoder stays where it was.
+    /// If the bytes are not that segment. The decoder is then unchanged.
     pub fn take(&mut self, index: usize, bytes: Vec<u8>) -> Result<(), SegmentError> {
         let info = *self.manifest.check(index, &bytes)?;
-        let goes_on = self.taken.as_ref().is_some_and(|before| {
-            before.index.checked_add(1) == Some(index) && self.position == before.info.end()
+        let is_continuation = self.current.as_ref().is_some_and(|previous| {
+            previous.index.checked_add(1) == Some(index) && self.position == previous.info.end()
         });
-        // Packets without frames may be left, which the next one needs.
-        while goes_on && self.decode_next() {}
-        let mut taken = Taken { index, info, bytes, next: Place::default(), decoded: 0 };
-        taken.next = taken.packets().place(&taken.bytes);
-        if goes_on {
-            taken.pass_preroll();
+
+        let mut segment =
+            LoadedSegment { index, info, bytes, next: Bookmark::default(), decoded_frames: 0 };
+        segment.rewind();
+        if is_continuation {
+            // The previous segment may end with packets without frames, which this one needs.
+            while self.decode_next() {}
+            segment.skip_preroll();
         } else {
-            self.packet_decoder = fresh(&self.manifest);
+            self.packet_decoder = fresh_decoder(&self.manifest);
         }
-        self.taken = Some(taken);
+
+        self.current = Some(segment);
         self.position = info.first_frame;
-        self.sound.clear();
+        self.buffer.clear();
         Ok(())
     }
 
-    /// The song's frame that [`SegmentDecoder::read`] gives next.
+    /// The frame of the song that [`SegmentDecoder::read`] returns next.
     pub fn position(&self) -> u64 {
         self.position
     }
 
-    /// Goes to a frame of the song within the segment, or to its nearest end. Decodes all that is
-    /// in between.
+    /// Seeks to a frame of the song, clamped to the loaded segment. The next read decodes all
+    /// packets up to that frame.
     pub fn seek(&mut self, frame: u64) {
-        let Some(taken) = &mut self.taken else { return };
-        let frame = frame.clamp(taken.info.first_frame, taken.info.end());
+        let Some(segment) = &mut self.current else { return };
+
+        let frame = frame.clamp(segment.info.first_frame, segment.info.end());
         if frame < self.position {
-            (taken.next, taken.decoded) = (Place::default(), 0);
-            taken.next = taken.packets().place(&taken.bytes);
-            self.packet_decoder = fresh(&self.manifest);
-            self.sound.clear();
+            segment.rewind();
+            self.packet_decoder = fresh_decoder(&self.manifest);
+            self.buffer.clear();
         }
         self.position = frame;
     }
 
-    /// Fills `out` with interleaved stereo frames and returns how many: all that fit, or all up to
-    /// the segment's end. 0 only there. What does not decode is silence.
+    /// Fills `out` with interleaved stereo frames and returns their number. It is less than `out`
+    /// holds only at the end of the segment. Packets that do not decode become silence.
     pub fn read(&mut self, out: &mut [f32]) -> usize {
-        let Some(info) = self.taken.as_ref().map(|taken| taken.info) else { return 0 };
+        let Some(info) = self.current.as_ref().map(|segment| segment.info) else { return 0 };
         let left = usize::try_from(info.end() - self.position).unwrap_or(usize::MAX);
-        let want = left.min(out.len() / 2);
+        let wanted = left.min(out.len() / 2);
+
         let mut done = 0;
-        while done < want {
-            let to = &mut out[done * 2..want * 2];
-            let held = self.held(&info);
-            let count = held.len().min(to.len());
-            to[..count].copy_from_slice(&held[..count]);
-            done += count / 2;
-            self.position += count as u64 / 2;
-            if count == 0 && !self.decode_next() {
+        while done < wanted {
+            let unfilled = &mut out[done * 2..wanted * 2];
+            let buffered = self.buffered();
+            let samples = buffered.len().min(unfilled.len());
+            unfilled[..samples].copy_from_slice(&buffered[..samples]);
+            done += samples / 2;
+            self.position += samples as u64 / 2;
+
+            if samples == 0 && !self.decode_next() {
                 unreachable!("a segment that was checked has all its frames");
             }
         }
-        want
+        wanted
     }
 
-    /// All frames up to the segment's end: interleaved stereo, 16 bits, little-endian. What exceeds
-    /// full scale is clipped.
+    /// Reads the rest of the segment as interleaved stereo with 16-bit little-endian samples.
+    /// Anything above full scale is clipped.
     pub fn read_s16(&mut self) -> Vec<u8> {
-        let left = self.taken.as_ref().map_or(0, |taken| taken.info.end() - self.position);
+        const FULL_SCALE: f32 = 32_768.0;
+
+        let left = self.current.as_ref().map_or(0, |segment| segment.info.end() - self.position);
         let mut samples = vec![0.0; 2 * left as usize];
         self.read(&mut samples);
+
         // The cast saturates.
         samples
             .iter()
-            .flat_map(|sample| ((sample * 32_768.0).round() as i16).to_le_bytes())
+            .flat_map(|sample| ((sample * FULL_SCALE).round() as i16).to_le_bytes())
             .collect()
     }
 
-    /// Samples that are there already, from the position on.
-    fn held(&self, info: &SegmentInfo) -> &[f32] {
-        let Some(taken) = &self.taken else { return &[] };
-        let at = info.preroll_frames + (self.position - info.first_frame);
-        let left = taken.decoded.saturating_sub(at);
-        let from =
-            usize::try_from(left).ok().and_then(|left| self.sound.len().checked_sub(left * 2));
-        from.map_or(&[], |from| &self.sound[from..])
+    /// The samples from the current position on that are already decoded.
+    fn buffered(&self) -> &[f32] {
+        let Some(segment) = &self.current else { return &[] };
+        let frame_in_segment =
+            segment.info.preroll_frames + (self.position - segment.info.first_frame);
+        let unread_frames = segment.decoded_frames.saturating_sub(frame_in_segment);
+        let Ok(unread_frames) = usize::try_from(unread_frames) else { return &[] };
+
+        match self.buffer.len().checked_sub(unread_frames * 2) {
+            Some(start) => &self.buffer[start..],
+            None => &[],
+        }
     }
 
-    /// Decodes a packet; `false` if there is none.
+    /// Decodes the next packet into the buffer. Returns `false` if there is none.
     fn decode_next(&mut self) -> bool {
-        let Some(taken) = &mut self.taken else { return false };
-        let mut packets = Packets::from(&taken.bytes, taken.next);
-        let Ok(Some(packet)) = packets.next() else { return false };
-        let frames = packet.frames;
-        let data = Packet::new(0, Timestamp::ZERO, Duration::new(frames), packet.data);
-        taken.next = packets.place(&taken.bytes);
-        taken.decoded += frames;
-        self.sound.clear();
-        let placed = PositionedPacket { packet: data, start: 0, frames, skip: 0, decoded: frames };
-        // A long song is accepted before all of it was decoded, so this may be the first decoder
-        // that sees the packet.
-        let decode = AssertUnwindSafe(|| self.packet_decoder.decode(&placed, &mut self.sound));
+        let Some(segment) = &mut self.current else { return false };
+        let mut packets = Packets::resume(&segment.bytes, segment.next);
+        // The segment has been verified, so parsing can't fail.
+        let Ok(Some(stored)) = packets.next() else { return false };
+
+        let frames = stored.frames;
+        let packet = Packet::new(0, Timestamp::ZERO, Duration::new(frames), stored.data);
+        let positioned = PositionedPacket { packet, start: 0, frames, skip: 0, decoded: frames };
+        segment.next = packets.bookmark(&segment.bytes);
+        segment.decoded_frames += frames;
+
+        // A long song is accepted before all of it has been decoded, so this may be the first
+        // decoder that sees the packet. If it panics, the packet becomes silence.
+        self.buffer.clear();
+        let decode = AssertUnwindSafe(|| self.packet_decoder.decode(&positioned, &mut self.buffer));
         if catch_unwind(decode).is_err() {
-            self.packet_decoder = fresh(&self.manifest);
-            self.sound = vec![0.0; 2 * frames as usize];
+            self.packet_decoder = fresh_decoder(&self.manifest);
+            self.buffer = vec![0.0; 2 * frames as usize];
         }
         true
     }
 }
 
-/// A packet decoder that has heard nothing. One that was reset may have: AAC's noise goes on.
-fn fresh(manifest: &Manifest) -> PacketDecoder {
-    PacketDecoder::new(&manifest.sound.params()).expect("one was made before")
+/// Creates a new packet decoder. Resetting the old one is not enough, since AAC's noise generator
+/// would keep its state.
+fn fresh_decoder(manifest: &Manifest) -> PacketDecoder {
+    PacketDecoder::new(&manifest.config.params()).expect("one was made before")
 }
 
-impl Taken {
-    fn packets(&self) -> Packets<'_> {
-        Packets::of(&self.bytes).expect("the segment was checked")
+impl LoadedSegment {
+    /// Goes to the first packet of the preroll.
+    fn rewind(&mut self) {
+        let packets = Packets::of(&self.bytes).expect("the segment was checked");
+        self.next = packets.bookmark(&self.bytes);
+        self.decoded_frames = 0;
     }
 
-    /// Leaves out the packets that were decoded as the end of the segment before.
-    fn pass_preroll(&mut self) {
-        let mut packets = self.packets();
-        let (mut next, mut decoded) = (self.next, 0);
+    /// Skips the packets of the preroll, which were already decoded at the end of the previous
+    /// segment.
+    fn skip_preroll(&mut self) {
+        let mut packets = Packets::resume(&self.bytes, self.next);
         while let Ok(Some(packet)) = packets.next() {
-            if decoded + packet.frames > self.info.preroll_frames {
+            if self.decoded_frames + packet.frames > self.info.preroll_frames {
                 break;
             }
-            decoded += packet.frames;
-            next = packets.place(&self.bytes);
+            self.decoded_frames += packet.frames;
+            self.next = packets.bookmark(&self.bytes);
         }
-        (self.next, self.decoded) = (next, decoded);
     }
 }

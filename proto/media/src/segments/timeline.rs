@@ -1,4 +1,4 @@
-//! The song's line: its packets in order, each with the frames of it that are heard.
+//! Determines which frames of each packet belong to the song, and fills gaps between packets.
 
 use std::ops::Range;
 
@@ -7,88 +7,107 @@ use symphonia::core::units::{Duration, Timestamp};
 
 use crate::Refusal;
 use crate::demux::{Demux, PositionedPacket};
-use crate::refusal::cut_short;
+use crate::refusal::from_packet_error;
 
-/// A packet, and what of it is the song.
+/// A packet, with the part of it that belongs to the song.
 pub(crate) struct SongPacket {
-    pub(super) placed: PositionedPacket,
-    /// Frames that its decoder puts out before the song's.
-    pub(super) lead: u64,
-    /// The song's.
-    pub(super) own: u64,
+    pub(super) positioned: PositionedPacket,
+    /// The decoded frames that precede that part.
+    pub(super) leading_frames: u64,
+    /// The frames in that part.
+    pub(super) song_frames: u64,
 }
 
-/// Frames that a packet's decoder puts out, as far as any of them may count.
-pub(super) fn decoded(placed: &PositionedPacket) -> u64 {
-    placed.skip + placed.frames
+impl SongPacket {
+    pub(super) fn data(&self) -> &[u8] {
+        &self.positioned.packet.data
+    }
 }
 
-/// Where on the raw line the song lies, and how far packets were laid on it.
-pub(crate) struct FrameLine {
+/// The frame count that a segment stores for a packet: the decoder's output up to the last frame
+/// that may be played.
+pub(super) fn stored_frames(positioned: &PositionedPacket) -> u64 {
+    positioned.skip + positioned.frames
+}
+
+/// The song's range on the raw timeline, and how far packets have covered it.
+pub(crate) struct Timeline {
     song: Range<u64>,
-    laid: u64,
+    covered_to: u64,
 }
 
-impl FrameLine {
-    /// For a song of `frames` whose decoder puts out `delay` frames before it.
+impl Timeline {
+    /// Creates the timeline of a song that is `frames` long and starts after `delay` frames.
     pub(crate) fn new(delay: u64, frames: u64) -> Self {
-        Self { song: delay..delay.saturating_add(frames), laid: 0 }
+        Self { song: delay..delay.saturating_add(frames), covered_to: 0 }
     }
 
-    /// The end of the song, if packets were not laid up to it yet; else nothing.
-    pub(crate) fn left(&self) -> Option<u64> {
-        (self.laid < self.song.end).then_some(self.song.end)
+    /// Whether the packets so far reach the end of the song.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.covered_to >= self.song.end
     }
 
-    /// Lays a packet that leaves no gap. Where two overlap the first one is heard.
-    pub(crate) fn lay(&mut self, placed: PositionedPacket) -> SongPacket {
-        let end = placed.start + placed.frames;
-        let from = self.laid.max(self.song.start);
-        let own = end.min(self.song.end).saturating_sub(from);
-        let lead = if own > 0 { placed.skip + (from - placed.start) } else { 0 };
-        self.laid = self.laid.max(end);
-        SongPacket { placed, lead, own }
+    /// Appends a packet, which must not leave a gap. Where two overlap, the first one is played.
+    pub(crate) fn append(&mut self, positioned: PositionedPacket) -> SongPacket {
+        let packet_end = positioned.start + positioned.frames;
+        let first_played = self.covered_to.max(self.song.start);
+        let song_frames = packet_end.min(self.song.end).saturating_sub(first_played);
+        let leading_frames =
+            if song_frames > 0 { positioned.skip + (first_played - positioned.start) } else { 0 };
+
+        self.covered_to = self.covered_to.max(packet_end);
+        SongPacket { positioned, leading_frames, song_frames }
     }
 }
 
-/// Walks a container, and ends at the committed length. What the container lost, or does not have
-/// up to there, is holes: packets without bytes, as [`Decoder`](crate::Decoder) has silence there.
+/// Reads a container's packets up to the committed length. Where the container has lost packets or
+/// ends too early, it inserts packets without bytes, to match the silence that
+/// [`Decoder`](crate::Decoder) produces there.
 pub(super) struct PacketWalker {
     demux: Demux,
-    line: FrameLine,
-    /// A packet behind a hole.
-    held: Option<PositionedPacket>,
-    /// The longest hole.
-    hole_max: u64,
+    timeline: Timeline,
+    /// A packet that is held back until the gap before it is filled.
+    pending: Option<PositionedPacket>,
+    /// The longest packet of silence, which is one second.
+    silence_frames_max: u64,
 }
 
 impl PacketWalker {
-    pub(super) fn of(demux: Demux, frames: u64) -> Self {
-        let line = FrameLine::new(demux.delay, frames);
-        let hole_max = u64::from(demux.sample_rate());
-        Self { demux, line, held: None, hole_max }
+    pub(super) fn new(demux: Demux, frames: u64) -> Self {
+        let timeline = Timeline::new(demux.delay, frames);
+        let silence_frames_max = u64::from(demux.sample_rate());
+        Self { demux, timeline, pending: None, silence_frames_max }
     }
 
     pub(super) fn next(&mut self) -> Result<Option<SongPacket>, Refusal> {
-        let Some(end) = self.line.left() else { return Ok(None) };
-        let placed = match self.held.take() {
-            Some(placed) => Some(placed),
-            None => self.demux.next().map_err(cut_short)?,
+        if self.timeline.is_complete() {
+            return Ok(None);
+        }
+
+        let upcoming = match self.pending.take() {
+            Some(packet) => Some(packet),
+            None => self.demux.next().map_err(from_packet_error)?,
         };
-        let placed = match placed {
-            Some(placed) if placed.start <= self.line.laid => placed,
-            late => {
-                let until = late.as_ref().map_or(end, |placed| placed.start.min(end));
-                self.held = late;
-                self.hole((until - self.line.laid).min(self.hole_max))
+        let song_end = self.timeline.song.end;
+        let packet = match upcoming {
+            Some(packet) if packet.start <= self.timeline.covered_to => packet,
+            Some(after_gap) => {
+                let silence = self.silence_up_to(after_gap.start.min(song_end));
+                self.pending = Some(after_gap);
+                silence
             }
+            None => self.silence_up_to(song_end),
         };
-        Ok(Some(self.line.lay(placed)))
+        Ok(Some(self.timeline.append(packet)))
     }
 
-    fn hole(&self, frames: u64) -> PositionedPacket {
+    /// A packet without bytes that covers as much as it may of the timeline up to `end`.
+    fn silence_up_to(&self, end: u64) -> PositionedPacket {
+        let start = self.timeline.covered_to;
+        let frames = (end - start).min(self.silence_frames_max);
+
         let data: Box<[u8]> = Box::default();
         let packet = Packet::new(self.demux.track.id, Timestamp::ZERO, Duration::new(frames), data);
-        PositionedPacket { packet, start: self.line.laid, frames, skip: 0, decoded: frames }
+        PositionedPacket { packet, start, frames, skip: 0, decoded: frames }
     }
 }

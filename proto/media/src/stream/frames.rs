@@ -2,7 +2,7 @@
 //!
 //! Icecast starts a listener at any byte, and a station's advertisements may have another sample
 //! rate. Symphonia's readers keep the format of the first header that they find, which in ADTS may
-//! be chance.
+//! be a chance match.
 
 use std::io::{self, Cursor, Read};
 
@@ -13,12 +13,12 @@ use symphonia::core::packet::Packet;
 use symphonia::core::units::{Duration, Timestamp};
 
 use super::{Bytes, Item, StreamError};
-use crate::frame_headers::{FrameKind, HEADER_BYTES, Header, parse, same};
+use crate::frame_headers::{FrameKind, HEADER_BYTES, Header, parse};
 use crate::sbr;
 
-/// So many like frames in a row are no chance, and are enough to tell HE-AAC.
+/// This many matching frames in a row are not a coincidence, and are enough to detect HE-AAC.
 const RUN_FRAMES: usize = 10;
-/// Bytes between two runs. This allows for an ID3 tag with a cover.
+/// The most bytes between two runs. This allows for an ID3 tag with a cover.
 const JUNK_BYTES_MAX: usize = 1 << 20;
 const READ_BYTES: usize = 4096;
 
@@ -26,7 +26,7 @@ pub(super) struct Frames {
     bytes: Bytes,
     buffer: Vec<u8>,
     /// Where the next frame starts in `buffer`.
-    at: usize,
+    offset: usize,
     run: Run,
     /// Whether the format of `run` is still to be reported.
     is_new: bool,
@@ -43,7 +43,7 @@ impl Frames {
     /// Skips to the first run.
     pub(super) fn open(bytes: Bytes) -> Result<Self, StreamError> {
         let run = Run { kind: FrameKind::Mp3, first: None };
-        let mut frames = Self { bytes, buffer: Vec::new(), at: 0, run, is_new: true };
+        let mut frames = Self { bytes, buffer: Vec::new(), offset: 0, run, is_new: true };
         if frames.find_run()? { Ok(frames) } else { Err(StreamError::NotAudio) }
     }
 
@@ -52,8 +52,9 @@ impl Frames {
         if self.run.kind != FrameKind::Adts {
             return false;
         }
-        let mut watch = sbr::Watch::default();
-        let mut rest = &self.buffer[self.at..];
+
+        let mut detector = sbr::Detector::default();
+        let mut rest = &self.buffer[self.offset..];
         for _ in 0..RUN_FRAMES {
             let Some(header) = parse(FrameKind::Adts, rest) else { break };
             let (frame, after) = rest.split_at(header.length);
@@ -63,15 +64,15 @@ impl Frames {
             if !is_low_complexity || !has_one_block || !matches!(header.channels, 1 | 2) {
                 return true;
             }
-            watch.see(adts_payload(frame));
+            detector.add_packet(adts_payload(frame));
             rest = after;
         }
-        watch.found()
+        detector.is_he_aac()
     }
 
-    /// The stream from the next frame on.
+    /// Returns the rest of the stream, from the next frame on.
     pub(super) fn into_bytes(mut self) -> Bytes {
-        let rest = self.buffer.split_off(self.at);
+        let rest = self.buffer.split_off(self.offset);
         Box::new(Cursor::new(rest).chain(self.bytes))
     }
 
@@ -83,14 +84,16 @@ impl Frames {
                 }
                 return Ok(Item::End);
             };
+
             if std::mem::take(&mut self.is_new) {
                 let params = Box::new(params(self.run.kind, header));
                 return Ok(Item::Format { params, title: None });
             }
-            let frame = &self.buffer[self.at..][..header.length];
+
+            let frame = &self.buffer[self.offset..][..header.length];
             let data = if self.run.kind == FrameKind::Adts { adts_payload(frame) } else { frame };
             let packet = Packet::new(0, Timestamp::ZERO, Duration::ZERO, data);
-            self.at += header.length;
+            self.offset += header.length;
             return Ok(Item::Packet(packet));
         }
     }
@@ -108,11 +111,12 @@ impl Frames {
                     return Ok(true);
                 }
             }
-            self.at += 1;
+            self.offset += 1;
         }
         Err(StreamError::NotAudio)
     }
 
+    /// Returns the run of this kind that starts at the current position, if there is one.
     fn run_here(&mut self, kind: FrameKind) -> io::Result<Option<Run>> {
         let mut run = Run { kind, first: None };
         let mut offset = 0;
@@ -124,35 +128,43 @@ impl Frames {
         Ok(Some(run))
     }
 
-    /// The header of a whole frame at `offset` from the current position, if it belongs to `run`.
+    /// The header of a complete frame at `offset` from the current position, if it belongs to
+    /// `run`.
     fn frame_at(&mut self, offset: usize, run: Run) -> io::Result<Option<Header>> {
         if !self.fill(offset + HEADER_BYTES)? {
             return Ok(None);
         }
-        let header = parse(run.kind, &self.buffer[self.at + offset..]);
-        match header.filter(|header| run.first.is_none_or(|first| same(first, *header))) {
-            Some(header) if self.fill(offset + header.length)? => Ok(Some(header)),
-            _ => Ok(None),
+
+        let Some(header) = parse(run.kind, &self.buffer[self.offset + offset..]) else {
+            return Ok(None);
+        };
+        if run.first.is_some_and(|first| !first.has_same_format(header)) {
+            return Ok(None);
         }
+
+        let is_complete = self.fill(offset + header.length)?;
+        Ok(is_complete.then_some(header))
     }
 
     /// Reads until `length` bytes follow the current position. Returns `false` if the stream ends
     /// first.
     fn fill(&mut self, length: usize) -> io::Result<bool> {
-        while self.buffer.len() - self.at < length {
+        while self.buffer.len() - self.offset < length {
             let mut block = [0; READ_BYTES];
             let count = self.bytes.read(&mut block)?;
             if count == 0 {
                 return Ok(false);
             }
-            self.buffer.drain(..self.at);
-            self.at = 0;
+
+            self.buffer.drain(..self.offset);
+            self.offset = 0;
             self.buffer.extend_from_slice(&block[..count]);
         }
         Ok(true)
     }
 }
 
+/// The AAC packet in an ADTS frame, without the header and the optional checksum.
 fn adts_payload(frame: &[u8]) -> &[u8] {
     let checksum_bytes = if frame[1] & 1 == 0 { 2 } else { 0 };
     frame.get(HEADER_BYTES + checksum_bytes..).unwrap_or_default()
@@ -165,6 +177,7 @@ fn params(kind: FrameKind, header: Header) -> AudioCodecParameters {
         FrameKind::Adts => CODEC_ID_AAC,
     };
     let channels = if header.channels == 1 { CHANNEL_LAYOUT_MONO } else { CHANNEL_LAYOUT_STEREO };
+
     let mut params = AudioCodecParameters::new();
     params.for_codec(codec).with_sample_rate(header.rate).with_channels(channels);
     params
