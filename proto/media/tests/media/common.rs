@@ -1,4 +1,4 @@
-//! Songs to test with, made on the spot by ffmpeg and lame.
+//! Generates test songs with ffmpeg and lame.
 #![allow(missing_docs, dead_code)]
 
 use std::path::{Path, PathBuf};
@@ -7,10 +7,11 @@ use std::process::Command;
 use jam_media::{Decoder, Limits, Refusal, SongInfo, file, inspect};
 use tempfile::TempDir;
 
-/// Frames of the original at 44.1 kHz: no multiple of any codec's packet.
+/// The length of the default original. It is not a multiple of any codec's packet length.
 pub const FRAMES: u64 = 132_301;
 pub const LIMITS: Limits = Limits { secs_max: 6 * 3600 };
 
+/// A temporary folder of songs.
 pub struct Songs {
     dir: TempDir,
 }
@@ -34,12 +35,13 @@ impl Songs {
         std::fs::read(self.path(name)).expect("the file was made before")
     }
 
-    /// A wide-band original, different on both sides: a glide over all of the spectrum, and noise.
+    /// Writes a wide-band WAV file of [`FRAMES`] frames: a sweep plus noise, different in the two
+    /// channels.
     pub fn original(&self, name: &str, rate: u32) -> PathBuf {
         self.original_of(name, rate, FRAMES)
     }
 
-    /// The same of another length.
+    /// Like [`Songs::original`], with another length.
     pub fn original_of(&self, name: &str, rate: u32, frames: u64) -> PathBuf {
         let path = self.path(name);
 
@@ -47,13 +49,14 @@ impl Songs {
         let mut bytes = Vec::new();
         for n in 0..frames {
             let t = n as f64 / f64::from(rate);
-            let glide = (std::f64::consts::TAU * (200.0 * t + 900.0 * t * t)).sin() * 0.3;
+            let sweep = (std::f64::consts::TAU * (200.0 * t + 900.0 * t * t)).sin() * 0.3;
             for side in [1.0, -0.7] {
                 noise = noise.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
                 let hiss = f64::from((noise >> 16) as i16) / 32768.0 * 0.1;
-                bytes.extend_from_slice(&(((glide * side + hiss) * 32767.0) as i16).to_le_bytes());
+                bytes.extend_from_slice(&(((sweep * side + hiss) * 32767.0) as i16).to_le_bytes());
             }
         }
+
         let mut wav = wav_head(rate);
         wav[4..8].copy_from_slice(&(36 + bytes.len() as u32).to_le_bytes());
         wav.extend_from_slice(&(bytes.len() as u32).to_le_bytes());
@@ -70,6 +73,7 @@ impl Songs {
         self.path(to)
     }
 
+    /// Runs lame from one file in the folder to another.
     pub fn lame(&self, options: &[&str], from: &str, to: &str) -> PathBuf {
         let mut command = Command::new("lame");
         command.arg("--quiet").args(options).args([from, to]);
@@ -89,6 +93,7 @@ impl Songs {
         inspect(file(&self.path(name)).expect("the file was made before"), LIMITS)
     }
 
+    /// Inspects a file that must be accepted.
     pub fn info(&self, name: &str) -> SongInfo {
         self.inspect(name).unwrap_or_else(|refusal| panic!("{name}: {refusal}"))
     }
@@ -104,8 +109,8 @@ pub fn open(path: &Path, info: &SongInfo) -> Decoder {
         .unwrap_or_else(|refusal| panic!("{path:?}: {refusal}"))
 }
 
-/// All of a song's samples, in reads of uneven sizes.
-pub fn all(decoder: &mut Decoder) -> Vec<f32> {
+/// Decodes the rest of a song, in reads whose size does not match any packet length.
+pub fn read_all(decoder: &mut Decoder) -> Vec<f32> {
     let mut samples = Vec::new();
     let mut chunk = [0.0; 2 * 1009];
     loop {
@@ -116,6 +121,7 @@ pub fn all(decoder: &mut Decoder) -> Vec<f32> {
     }
 }
 
+/// The header of a 16-bit stereo WAV file, up to the size of its `data` chunk.
 fn wav_head(rate: u32) -> Vec<u8> {
     let mut head = b"RIFF\0\0\0\0WAVEfmt \x10\0\0\0\x01\0\x02\0".to_vec();
     head.extend_from_slice(&rate.to_le_bytes());

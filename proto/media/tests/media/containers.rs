@@ -1,18 +1,18 @@
-//! Songs in containers that are not mainly for music: WebM, Matroska, CAF, and MPEG layers in RIFF
-//! and by themselves.
+//! Songs in less common containers: WebM, Matroska, CAF, AIFF, fragmented MP4, and MPEG audio with
+//! and without a RIFF wrapper.
 #![allow(missing_docs)]
 
 use jam_media::{Refusal, Tags};
 
-use crate::common::{FRAMES, Songs, all};
-use crate::segmented::{EXACT, OPUS, is_the_song};
+use crate::common::{FRAMES, Songs, read_all};
+use crate::segmented::{EXACT, OPUS, check_segments};
 
-/// 3 s at 48 kHz, which is no multiple of 20 ms less what the encoder adds.
+/// 3 s at 48 kHz. With the encoder's delay, this is not a multiple of Opus's 20 ms packets.
 const FRAMES_48K: u64 = 144_000;
 const LONG: u64 = 540_017;
 
 fn samples(songs: &Songs, name: &str) -> Vec<f32> {
-    all(&mut songs.open(name, &songs.info(name)))
+    read_all(&mut songs.open(name, &songs.info(name)))
 }
 
 #[test]
@@ -22,6 +22,7 @@ fn opus_in_webm_is_the_same_as_in_ogg() {
     songs.ffmpeg("original.wav", &["-b:a", "96k", "-metadata", "title=Ttl"], "a.opus");
     let expected = songs.info("a.opus");
     assert_eq!(expected.frames, FRAMES_48K);
+
     let tags = ["-metadata", "title=Ttl", "-metadata", "artist=Ann", "-metadata", "album=Alb"];
     for name in ["a.webm", "a.mkv"] {
         let options = [&["-c:a", "libopus", "-b:a", "96k"][..], &tags].concat();
@@ -35,11 +36,13 @@ fn opus_in_webm_is_the_same_as_in_ogg() {
         assert_eq!(info.loudness, expected.loudness, "{name}");
         assert!(samples(&songs, name) == samples(&songs, "a.opus"), "{name}");
     }
-    // What ffmpeg makes of a title that is of the sound in a file, not of the file.
+
+    // ffmpeg stores this title as the name of the track, not of the file.
     songs.ffmpeg("a.opus", &["-c", "copy"], "track.webm");
     assert_eq!(songs.info("track.webm").tags.title.as_deref(), Some("Ttl"));
+
     for (to, options) in [
-        // Clusters of a size that is not known, as what is recorded in a browser has.
+        // The clusters have unknown sizes, as in a recording made in a browser.
         ("live.webm", &["-c", "copy", "-live", "1"][..]),
         ("small.webm", &["-c", "copy", "-cluster_time_limit", "500"]),
     ] {
@@ -49,7 +52,7 @@ fn opus_in_webm_is_the_same_as_in_ogg() {
 }
 
 #[test]
-fn opus_in_webm_in_segments() {
+fn opus_in_webm_is_segmented_correctly() {
     let songs = Songs::new();
     songs.original_of("original.wav", 44_100, LONG);
     for (to, options) in [
@@ -58,7 +61,7 @@ fn opus_in_webm_in_segments() {
         ("long.webm", &["-b:a", "64k", "-frame_duration", "60"]),
         ("short.mkv", &["-b:a", "96k", "-frame_duration", "2.5", "-application", "lowdelay"]),
     ] {
-        is_the_song(
+        check_segments(
             &songs.ffmpeg("original.wav", &[&["-c:a", "libopus"], options].concat(), to),
             OPUS,
         );
@@ -66,7 +69,7 @@ fn opus_in_webm_in_segments() {
 }
 
 #[test]
-fn the_sound_of_a_film_is_found_beside_its_picture() {
+fn the_audio_track_of_a_video_is_found() {
     let songs = Songs::new();
     songs.original_of("original.wav", 48_000, FRAMES_48K);
     let film = ["-f", "lavfi", "-i", "color=s=64x64:r=5:d=4", "-c:v", "mpeg4", "-c:a", "libopus"];
@@ -76,21 +79,23 @@ fn the_sound_of_a_film_is_found_beside_its_picture() {
 }
 
 #[test]
-fn a_webm_that_is_cut_off() {
+fn a_truncated_webm_is_accepted_only_if_little_is_missing() {
     let songs = Songs::new();
     songs.original_of("original.wav", 48_000, FRAMES_48K);
     songs.ffmpeg("original.wav", &["-c:a", "libopus", "-b:a", "96k"], "a.webm");
     let whole = songs.bytes("a.webm");
+
     songs.put("nearly.webm", &whole[..whole.len() - 300]);
     let nearly = songs.info("nearly.webm");
     assert!((1..=2880).contains(&nearly.missing_frames), "{}", nearly.missing_frames);
     assert!(nearly.frames >= FRAMES_48K - 2880, "{}", nearly.frames);
+
     songs.put("half.webm", &whole[..whole.len() / 2]);
     assert!(matches!(songs.inspect("half.webm"), Err(Refusal::Truncated(_))));
 }
 
 #[test]
-fn other_sound_in_matroska_is_named() {
+fn unsupported_codecs_in_matroska_are_refused_by_name() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     for (to, codec, named) in [
@@ -108,7 +113,7 @@ fn other_sound_in_matroska_is_named() {
     }
 }
 
-/// Encoders fill up the last packet in CAF's table; the packet itself knows better.
+/// Encoders list the last packet at full length in CAF's table. Its own header has the true length.
 #[test]
 fn lossless_in_caf_is_exact() {
     let songs = Songs::new();
@@ -123,57 +128,64 @@ fn lossless_in_caf_is_exact() {
     ] {
         let path = songs.ffmpeg("original.wav", options, to);
         assert_eq!(songs.info(to).frames, LONG, "{to}");
-        is_the_song(&path, EXACT);
+        check_segments(&path, EXACT);
         if !to.starts_with("mono") {
             assert!(samples(&songs, to) == samples(&songs, "original.wav"), "{to}");
         }
     }
+
     songs.ffmpeg("original.wav", &["-c:a", "pcm_s16le", "-ac", "6"], "six.caf");
     assert_eq!(songs.inspect("six.caf").map_err(|refusal| refusal.code()), Err("channel_layout"));
 }
 
 #[test]
-fn a_caf_as_it_is_found() {
+fn a_caf_is_read_with_tags_placeholder_sizes_and_truncation() {
     let songs = Songs::new();
     songs.original_of("original.wav", 48_000, FRAMES_48K);
     let tags = ["title=Ttl", "artist=Ann", "album=Alb", "track=3/9"];
     let tags: Vec<_> = tags.iter().flat_map(|tag| ["-metadata", tag]).collect();
     for (name, codec) in [("a.caf", "pcm_s16le"), ("alac.caf", "alac")] {
         songs.ffmpeg("original.wav", &[&["-c:a", codec], &tags[..]].concat(), name);
-        let (info, whole) = (songs.info(name), songs.bytes(name));
+        let info = songs.info(name);
+        let whole = songs.bytes(name);
         let Tags { title, artist, album, track_number, .. } = &info.tags;
         let shown = [title, artist, album].map(|text| text.as_deref());
         assert_eq!(shown, [Some("Ttl"), Some("Ann"), Some("Alb")], "{name}");
         assert_eq!((*track_number, info.frames), (Some(3), FRAMES_48K), "{name}");
+
         let data = whole.windows(4).position(|four| four == b"data").expect("its sound");
         if codec == "alac" {
-            // The table of its packets stands behind them.
+            // The packet table follows the packets, so truncation removes it.
             songs.put("cut.caf", &whole[..whole.len() / 2]);
             let refusal = songs.inspect("cut.caf").expect_err("it can't be played");
             assert_eq!(refusal.code(), "truncated");
             continue;
         }
-        // A size that was never filled in.
+
+        // The size is a placeholder.
         let mut open = whole.clone();
         open[data + 4..data + 12].fill(0xff);
         songs.put("open.caf", &open);
         assert_eq!((songs.info("open.caf").frames, 0), (FRAMES_48K, info.missing_frames));
+
         songs.put("cut.caf", &whole[..whole.len() - 402]);
         let cut = songs.info("cut.caf");
         assert_eq!((cut.frames, cut.missing_frames), (FRAMES_48K - 101, 101));
+
         songs.put("half.caf", &whole[..whole.len() / 2]);
         assert!(matches!(songs.inspect("half.caf"), Err(Refusal::Truncated(_))));
     }
 }
 
 #[test]
-fn an_aiff_as_it_is_found() {
+fn an_aiff_is_read_with_placeholder_sizes_an_author_and_other_encodings() {
     let songs = Songs::new();
     songs.original_of("original.wav", 48_000, FRAMES_48K);
     songs.ffmpeg("original.wav", &["-metadata", "title=Ttl"], "a.aiff");
     let whole = songs.bytes("a.aiff");
     let sound = whole.windows(4).position(|four| four == b"SSND").expect("its sound") + 4;
-    // What ffmpeg and sox leave in a pipe.
+
+    // These are the sizes that ffmpeg and sox write to a pipe.
     for (form, size) in [(0u32, 0u32), (u32::MAX, u32::MAX), (0x7f00_0036, 0x7f00_0008)] {
         let mut open = whole.clone();
         open[4..8].copy_from_slice(&form.to_be_bytes());
@@ -182,13 +194,16 @@ fn an_aiff_as_it_is_found() {
         let info = songs.info("open.aiff");
         assert_eq!((info.frames, info.missing_frames), (FRAMES_48K, 0), "{size:x}");
     }
-    // Who wrote it is no program.
+
+    // The author is used as the artist.
     let author = [b"AUTH\0\0\0\x03Ann\0", &whole[12..]].concat();
     let size = (author.len() as u32 + 4).to_be_bytes();
     songs.put("author.aiff", &[b"FORM", &size[..], &whole[8..12], &author].concat());
     assert_eq!(songs.info("author.aiff").tags.artist.as_deref(), Some("Ann"));
+
     songs.ffmpeg("original.wav", &["-c:a", "pcm_s16le"], "little.aiff");
     assert_eq!(songs.info("little.aiff").frames, FRAMES_48K);
+
     songs.ffmpeg("original.wav", &["-c:a", "adpcm_ima_qt"], "adpcm.aiff");
     assert!(
         matches!(songs.inspect("adpcm.aiff"), Err(Refusal::Foreign(what)) if what.contains("ADPCM"))
@@ -196,35 +211,40 @@ fn an_aiff_as_it_is_found() {
 }
 
 #[test]
-fn opus_in_caf() {
+fn opus_in_caf_is_trimmed_as_its_packet_table_says() {
     let songs = Songs::new();
     songs.original_of("original.wav", 48_000, FRAMES_48K);
     songs.ffmpeg("original.wav", &["-c:a", "libopus"], "a.opus");
     let path = songs.ffmpeg("a.opus", &["-c", "copy"], "a.caf");
-    // ffmpeg writes neither what the encoder added in front nor what it added behind.
+    // ffmpeg records neither the encoder's delay nor its padding.
     let info = songs.info("a.caf");
     assert_eq!((info.frames, info.missing_frames), (151 * 960, 0));
-    is_the_song(&path, OPUS);
-    // With the first it is there.
+    check_segments(&path, OPUS);
+
+    // With the length and the delay in the packet table, it matches the Ogg file.
     let table = songs.bytes("a.caf").windows(4).position(|name| name == b"pakt").expect("a table");
     let mut bytes = songs.bytes("a.caf");
     bytes[table + 20..table + 28].copy_from_slice(&FRAMES_48K.to_be_bytes());
     bytes[table + 28..table + 32].copy_from_slice(&312u32.to_be_bytes());
     songs.put("primed.caf", &bytes);
-    let (primed, ogg) = (samples(&songs, "primed.caf"), samples(&songs, "a.opus"));
+    let primed = samples(&songs, "primed.caf");
+    let ogg = samples(&songs, "a.opus");
     assert_eq!(primed.len() as u64, FRAMES_48K * 2);
     assert!(primed == ogg);
 }
 
-/// ffmpeg writes no such file, so its packets are taken from ADTS.
+/// ffmpeg can't write such a file, so it is built from the packets of an ADTS file.
 #[test]
-fn aac_in_caf() {
+fn aac_in_caf_has_its_exact_length() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     songs.ffmpeg("original.wav", &["-c:a", "aac", "-aac_pns", "0"], "a.aac");
+
     let adts = songs.bytes("a.aac");
     let mut rest = &adts[..];
-    let (mut data, mut table, mut packets) = (vec![0; 4], Vec::new(), 0u64);
+    let mut data = vec![0; 4];
+    let mut table = Vec::new();
+    let mut packets = 0u64;
     while let [_, _, _, a, b, c, ..] = *rest {
         let length = usize::from(a & 3) << 11 | usize::from(b) << 3 | usize::from(c >> 5);
         data.extend(&rest[7..length]);
@@ -232,6 +252,7 @@ fn aac_in_caf() {
         packets += 1;
         rest = &rest[length..];
     }
+
     let padding = (packets * 1024 - 1024 - FRAMES) as u32;
     let mut caf = b"caff\0\x01\0\0".to_vec();
     let mut chunk = |name: &[u8; 4], body: &[u8]| {
@@ -246,17 +267,20 @@ fn aac_in_caf() {
     let trims = [1024u32.to_be_bytes(), padding.to_be_bytes()].concat();
     chunk(b"pakt", &[head, trims, table].concat());
     chunk(b"data", &data);
+
     let path = songs.put("a.caf", &caf);
     let info = songs.info("a.caf");
     assert_eq!((info.frames, info.codec.as_str()), (FRAMES, "aac"));
-    is_the_song(&path, EXACT);
+    check_segments(&path, EXACT);
+
     songs.ffmpeg("a.aac", &["-c", "copy"], "a.m4a");
-    let (caf, raw) = (samples(&songs, "a.caf"), samples(&songs, "a.aac"));
+    let caf = samples(&songs, "a.caf");
+    let raw = samples(&songs, "a.aac");
     assert!(caf[..] == raw[2048..][..caf.len()]);
 }
 
-/// What a DASH server has: in front of each fragment an index (`sidx`) that tells of this one
-/// alone.
+/// In a file for DASH, each fragment is preceded by an index (`sidx`) that covers only that
+/// fragment.
 #[test]
 fn an_mp4_is_played_to_the_end_of_its_last_fragment() {
     let songs = Songs::new();
@@ -265,13 +289,14 @@ fn an_mp4_is_played_to_the_end_of_its_last_fragment() {
     songs.ffmpeg("original.wav", &aac, "a.aac");
     let dash = ["-movflags", "+dash", "-frag_duration", "500000"];
     songs.ffmpeg("original.wav", &[&aac[..], &dash].concat(), "dash.m4a");
+
     let indices = songs.bytes("dash.m4a").windows(4).filter(|name| *name == b"sidx").count();
     assert!(indices > 2, "{indices}");
     assert!(samples(&songs, "dash.m4a") == samples(&songs, "a.aac"));
 }
 
 #[test]
-fn mpeg_layer_two() {
+fn mp2_is_decoded_and_segmented() {
     let songs = Songs::new();
     songs.original_of("original.wav", 44_100, LONG);
     for (to, options) in [
@@ -285,10 +310,12 @@ fn mpeg_layer_two() {
         assert_eq!(info.frames % 1152, 0, "{to}");
         assert!(info.frames - expected < 2 * 1152, "{to}: {}", info.frames);
         assert_eq!((info.codec.as_str(), info.missing_frames), ("mp2", 0), "{to}");
-        is_the_song(&path, EXACT);
+        check_segments(&path, EXACT);
     }
-    // Shifted by the filters of encoder and decoder, it is the original.
-    let (found, original) = (samples(&songs, "a.mp2"), samples(&songs, "original.wav"));
+
+    // Apart from the delay of the encoder's and decoder's filters, it matches the original.
+    let found = samples(&songs, "a.mp2");
+    let original = samples(&songs, "original.wav");
     let off = |shift: usize| {
         let pairs = found[shift * 2..].iter().zip(&original).skip(20_000).take(40_000);
         pairs.map(|(found, original)| (found - original).powi(2)).sum::<f32>()
@@ -299,7 +326,7 @@ fn mpeg_layer_two() {
 }
 
 #[test]
-fn mpeg_in_riff_is_what_it_is_without() {
+fn mpeg_audio_in_riff_decodes_like_the_bare_file() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     songs.lame(&["-b", "128"], "original.wav", "a.mp3");
@@ -315,8 +342,10 @@ fn mpeg_in_riff_is_what_it_is_without() {
             riff.extend((body.len() as u32).to_le_bytes());
             riff.extend(body);
         }
+
         songs.put("a.wav", &riff);
-        let (found, expected) = (songs.info("a.wav"), songs.info(bare));
+        let found = songs.info("a.wav");
+        let expected = songs.info(bare);
         assert_eq!(found.tags.title.as_deref(), Some("Ttl"));
         assert_eq!((found.frames, found.missing_frames), (expected.frames, 0), "{bare}");
         assert_eq!(found.codec, expected.codec);

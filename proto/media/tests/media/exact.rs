@@ -1,24 +1,25 @@
-//! Every format, against the original it was made from: as long to the frame, in place to the
-//! frame, and the same from wherever it is read.
+//! Compares every format with the original that it was encoded from. The length and the alignment
+//! must be exact, and a seek must give the same samples as reading from the start.
 #![allow(missing_docs)]
 
-use crate::common::{FRAMES, Songs, all};
+use crate::common::{FRAMES, Songs, read_all};
 
 struct Case {
     file: &'static str,
-    /// What ffmpeg makes it with; lame if it starts with `lame`.
+    /// The options for ffmpeg, or for lame if the first one is `lame`.
     with: &'static [&'static str],
-    /// Frames that it must have; `None`: of an encoder that does not say, so at least the
-    /// original's.
+    /// The expected length. If it is `None`, the encoder does not record its delay, so the song
+    /// only has to be at least as long as the original.
     frames: Option<u64>,
-    /// The largest difference of a sample read after a seek from the one read in passing.
+    /// The largest difference between a sample that is read after a seek and the same sample read
+    /// in order.
     seek_error: f32,
 }
 
 const EXACT: f32 = 0.0;
-/// Sums taken in the same order from the same state, save for what the overlap left behind.
+/// Allows for rounding differences that remain in the codec's overlap after a seek.
 const FLOAT_NOISE: f32 = 1e-6;
-/// Opus never forgets all it heard; 240 ms later it is down to this.
+/// Opus's state never converges exactly. After 240 ms of preroll the error is down to this.
 const OPUS: f32 = 2e-3;
 
 const fn case(
@@ -73,36 +74,38 @@ fn every_format_is_exact() {
     songs.original("original.wav", 44_100);
     let info = songs.info("original.wav");
     assert_eq!((info.frames, info.sample_rate, info.channels), (FRAMES, 44_100, 2));
-    let original = all(&mut songs.open("original.wav", &info));
+    let original = read_all(&mut songs.open("original.wav", &info));
+
     for case in CASES {
         match case.with {
             ["lame", options @ ..] => songs.lame(options, "original.wav", case.file),
             options => songs.ffmpeg("original.wav", options, case.file),
         };
-        length_is_exact(&songs, case);
+        check_length(&songs, case);
         if !case.file.ends_with("opus") && !case.file.starts_with("mono") {
-            in_place(&songs, case, &original);
+            check_alignment(&songs, case, &original);
         }
-        seeks_are_exact(&songs, case);
+        check_seeks(&songs, case);
     }
 }
 
 #[test]
-fn opus_is_in_place() {
+fn opus_is_aligned_with_its_original() {
     let songs = Songs::new();
     songs.original("original.wav", 48_000);
-    let original = all(&mut songs.open("original.wav", &songs.info("original.wav")));
+    let original = read_all(&mut songs.open("original.wav", &songs.info("original.wav")));
+
     let with = &["-c:a", "libopus", "-b:a", "256k"];
     for file in ["a.opus", "a.mp4"] {
         let case = case(file, with, Some(FRAMES), OPUS);
         songs.ffmpeg("original.wav", with, file);
-        length_is_exact(&songs, &case);
-        in_place(&songs, &case, &original);
-        seeks_are_exact(&songs, &case);
+        check_length(&songs, &case);
+        check_alignment(&songs, &case, &original);
+        check_seeks(&songs, &case);
     }
 }
 
-fn length_is_exact(songs: &Songs, case: &Case) {
+fn check_length(songs: &Songs, case: &Case) {
     let info = songs.info(case.file);
     match case.frames {
         Some(frames) => assert_eq!(info.frames, frames, "{}", case.file),
@@ -113,17 +116,17 @@ fn length_is_exact(songs: &Songs, case: &Case) {
             info.frames
         ),
     }
-    let samples = all(&mut songs.open(case.file, &info));
+    let samples = read_all(&mut songs.open(case.file, &info));
     assert_eq!(samples.len() as u64, info.frames * 2, "{}", case.file);
 }
 
-/// The lag at which the song matches its original best is the encoder's delay: none, where it is
-/// known.
-fn in_place(songs: &Songs, case: &Case, original: &[f32]) {
-    let samples = all(&mut songs.open(case.file, &songs.info(case.file)));
+/// The lag at which the song correlates best with its original is the remaining encoder delay. It
+/// must be 0 if the file records that delay.
+fn check_alignment(songs: &Songs, case: &Case, original: &[f32]) {
+    let samples = read_all(&mut songs.open(case.file, &songs.info(case.file)));
     let lags = -2400..=2400i64;
     let best = lags.max_by(|a, b| {
-        let [a, b] = [a, b].map(|lag| likeness(original, &samples, *lag));
+        let [a, b] = [a, b].map(|lag| correlation(original, &samples, *lag));
         a.total_cmp(&b)
     });
     match case.frames {
@@ -132,19 +135,19 @@ fn in_place(songs: &Songs, case: &Case, original: &[f32]) {
     }
 }
 
-fn likeness(original: &[f32], samples: &[f32], lag: i64) -> f64 {
+fn correlation(original: &[f32], samples: &[f32], lag: i64) -> f64 {
     let at = 60_000;
     let shifted = (at + lag) as usize;
     (0..2000).map(|n| f64::from(original[(at as usize + n) * 2] * samples[(shifted + n) * 2])).sum()
 }
 
-fn seeks_are_exact(songs: &Songs, case: &Case) {
+fn check_seeks(songs: &Songs, case: &Case) {
     let info = songs.info(case.file);
-    let whole = all(&mut songs.open(case.file, &info));
+    let whole = read_all(&mut songs.open(case.file, &info));
     let mut decoder = songs.open(case.file, &info);
     let end = info.frames;
-    // Far ahead, back, near, into the middle of a packet, to the very ends.
-    let places = [
+    // These seek far ahead, back, nearby, into the middle of a packet, and to both ends.
+    let targets = [
         100_000,
         50_000,
         50_001,
@@ -161,21 +164,22 @@ fn seeks_are_exact(songs: &Songs, case: &Case) {
         end,
         20_011,
     ];
+
     let mut part = vec![0.0; 2 * 3001];
-    for place in places {
-        decoder.seek(place);
-        assert_eq!(decoder.position(), place);
+    for target in targets {
+        decoder.seek(target);
+        assert_eq!(decoder.position(), target);
         let frames = decoder.read(&mut part);
-        assert_eq!(frames as u64, (end - place).min(3001), "{} at {place}", case.file);
-        let expected = &whole[place as usize * 2..][..frames * 2];
+        assert_eq!(frames as u64, (end - target).min(3001), "{} at {target}", case.file);
+        let expected = &whole[target as usize * 2..][..frames * 2];
         let error = part.iter().zip(expected).map(|(a, b)| (a - b).abs()).fold(0.0, f32::max);
-        assert!(error <= case.seek_error, "{} at {place}: off by {error}", case.file);
+        assert!(error <= case.seek_error, "{} at {target}: off by {error}", case.file);
     }
     assert_eq!(decoder.failure(), None, "{}", case.file);
 }
 
 #[test]
-fn other_rates_and_layouts() {
+fn other_rates_and_channel_layouts_have_their_exact_length() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     songs.ffmpeg("original.wav", &["-ar", "96000", "-c:a", "flac"], "hi.flac");
@@ -183,27 +187,31 @@ fn other_rates_and_layouts() {
     songs.ffmpeg("original.wav", &["-ar", "22050", "-c:a", "aac"], "lo.m4a");
     songs.ffmpeg("original.wav", &["-ac", "6", "-c:a", "flac"], "six.flac");
     songs.lame(&["-b", "8", "-m", "m", "--resample", "16"], "original.wav", "tiny.mp3");
-    let of = |name: &str| {
+
+    let properties = |name: &str| {
         let info = songs.info(name);
-        assert_eq!(all(&mut songs.open(name, &info)).len() as u64, info.frames * 2);
+        assert_eq!(read_all(&mut songs.open(name, &info)).len() as u64, info.frames * 2);
         (info.frames, info.sample_rate, info.channels)
     };
-    assert_eq!(of("hi.flac"), (288_003, 96_000, 2));
-    assert_eq!(of("hi.m4a"), (288_003, 96_000, 2));
-    assert_eq!(of("lo.m4a"), (66_151, 22_050, 2));
-    assert_eq!(of("six.flac"), (FRAMES, 44_100, 6));
-    assert_eq!(of("tiny.mp3").1, 16_000);
+    assert_eq!(properties("hi.flac"), (288_003, 96_000, 2));
+    assert_eq!(properties("hi.m4a"), (288_003, 96_000, 2));
+    assert_eq!(properties("lo.m4a"), (66_151, 22_050, 2));
+    assert_eq!(properties("six.flac"), (FRAMES, 44_100, 6));
+    let (_, sample_rate, _) = properties("tiny.mp3");
+    assert_eq!(sample_rate, 16_000);
 }
 
 #[test]
 fn a_song_is_padded_or_cut_to_its_committed_length() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
+
     let mut info = songs.info("original.wav");
     info.frames = 1000;
-    assert_eq!(all(&mut songs.open("original.wav", &info)).len(), 2000);
+    assert_eq!(read_all(&mut songs.open("original.wav", &info)).len(), 2000);
+
     info.frames = FRAMES + 500;
-    let samples = all(&mut songs.open("original.wav", &info));
+    let samples = read_all(&mut songs.open("original.wav", &info));
     assert_eq!(samples.len() as u64, info.frames * 2);
     assert!(samples[FRAMES as usize * 2..].iter().all(|sample| *sample == 0.0));
 }
@@ -224,6 +232,7 @@ fn tags_are_read() {
         "-metadata",
         "disc=2",
     ];
+
     for name in ["a.mp3", "a.flac", "a.ogg", "a.opus", "a.m4a"] {
         songs.ffmpeg("original.wav", &tags, name);
         let read = jam_media::tags(&songs.path(name)).expect(name);

@@ -1,5 +1,5 @@
-//! What is cut today is what was cut yesterday: manifests by their hashes, which cover every byte
-//! of every segment.
+//! Checks that the segmenter's output has not changed, by comparing the hashes of manifests. These
+//! cover every byte of every segment.
 #![allow(missing_docs)]
 
 use std::io::Cursor;
@@ -8,7 +8,7 @@ use std::path::Path;
 use jam_media::{Limits, Refusal, SEGMENTER, Source, cut, file, inspect, source};
 
 const LIMITS: Limits = Limits { secs_max: 3600 };
-/// The [`SEGMENTER`] that the hashes below are of.
+/// The [`SEGMENTER`] version that produced the hashes below.
 const GOLDEN_SEGMENTER: u32 = 1;
 
 fn manifest_hash(song: impl Fn() -> Source) -> String {
@@ -17,7 +17,7 @@ fn manifest_hash(song: impl Fn() -> Source) -> String {
     blake3::hash(&cut.expect("a song that was inspected").encode()).to_hex().to_string()
 }
 
-fn is_golden(name: &str, song: impl Fn() -> Source, golden: &str) {
+fn check_golden(name: &str, song: impl Fn() -> Source, golden: &str) {
     let hash = manifest_hash(song);
     assert!(
         hash == golden && SEGMENTER == GOLDEN_SEGMENTER,
@@ -29,26 +29,27 @@ fn is_golden(name: &str, song: impl Fn() -> Source, golden: &str) {
 }
 
 #[test]
-fn the_bundled_tunes() {
+fn manifests_of_the_bundled_tunes_are_unchanged() {
     let tunes = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/tunes");
     let tune = |name: &str| file(&tunes.join(name)).expect("it is bundled");
-    is_golden(
+    check_golden(
         "lantern-street.mp3",
         || tune("lantern-street.mp3"),
         "aa8c1a910a69946be4c40e7d516e672f019a8a74cc358193f627bfa1283bbb74",
     );
-    is_golden(
+    check_golden(
         "slow-tide.opus",
         || tune("slow-tide.opus"),
         "2fa569ae68a8472bf1b1482fc3b6a81c96504885b6c1912dbf4a6d4994b070b6",
     );
 }
 
-/// Twelve seconds of 24-bit stereo noise, made of whole numbers only, so that it is the same
-/// everywhere: three segments, the last of them short.
+/// The song is twelve seconds of 24-bit stereo noise. It is generated with integers only, so that
+/// it is the same on every platform. It gives three segments, the last of them short.
 #[test]
-fn a_wav() {
-    let (rate, frames) = (44_100u32, 529_201u32);
+fn the_manifest_of_a_wav_is_unchanged() {
+    let rate = 44_100u32;
+    let frames = 529_201u32;
     let mut noise = 1u32;
     let data: Vec<u8> = (0..frames * 6)
         .map(|_| {
@@ -56,6 +57,7 @@ fn a_wav() {
             (noise >> 24) as u8
         })
         .collect();
+
     let length = data.len() as u32;
     let mut wav = b"RIFF".to_vec();
     wav.extend_from_slice(&(36 + length).to_le_bytes());
@@ -65,6 +67,7 @@ fn a_wav() {
     wav.extend_from_slice(b"\x06\0\x18\0data");
     wav.extend_from_slice(&length.to_le_bytes());
     wav.extend_from_slice(&data);
+
     let song = || source(Cursor::new(wav.clone()), wav.len() as u64);
-    is_golden("a WAV", song, "a033d967eb940b943de9135662aed5c41256815a19313c52f47f732f9fdcf69f");
+    check_golden("a WAV", song, "a033d967eb940b943de9135662aed5c41256815a19313c52f47f732f9fdcf69f");
 }

@@ -1,8 +1,8 @@
-//! What a scan reads of a song, and tracks that are cut from an image.
+//! The headers that a library scan reads, and tracks that are extracted from a disc image.
 
 use jam_media::{Details, Header, Refusal, file, read_header, write_excerpt};
 
-use crate::common::{LIMITS, Songs, all};
+use crate::common::{LIMITS, Songs, read_all};
 use crate::crafted::noise;
 
 pub fn header(songs: &Songs, name: &str) -> Result<Header, Refusal> {
@@ -16,11 +16,14 @@ fn a_retag_changes_the_details_and_keeps_the_fingerprint() {
     let tags = ["title=Noon", "artist=AC/DC", "album=Days", "genre=Folk", "date=1999", "track=3/9"];
     let mut options = vec!["-c", "copy"];
     options.extend(tags.iter().flat_map(|tag| ["-metadata", tag]));
+
     let mut seen = std::collections::BTreeSet::new();
     for format in ["mp3", "flac", "ogg", "opus", "m4a", "wav"] {
-        let (plain, tagged) = (format!("plain.{format}"), format!("tagged.{format}"));
+        let plain = format!("plain.{format}");
+        let tagged = format!("tagged.{format}");
         songs.ffmpeg("original.wav", &[], &plain);
         songs.ffmpeg(&plain, &options, &tagged);
+
         let [before, after] = [plain, tagged].map(|name| header(&songs, &name).expect(format));
         let Details { title, artists, album, genres, date, number, .. } = after.details;
         let found =
@@ -42,21 +45,23 @@ fn noise_is_not_a_song() {
 }
 
 #[test]
-fn the_tracks_of_an_image_are_its_samples() {
+fn extracted_tracks_join_up_to_the_samples_of_the_image() {
     let songs = Songs::new();
     songs.original("image.wav", 44_100);
     songs.ffmpeg("image.wav", &["-ar", "96000", "-ac", "1", "-sample_fmt", "s32"], "image.flac");
-    let samples = |name: &str| all(&mut songs.open(name, &songs.info(name)));
+    let samples = |name: &str| read_all(&mut songs.open(name, &songs.info(name)));
     let details =
         Details {
             title: "Полдень".into(), number: 2, date: "1999".into(), ..Details::default()
         };
+
     for image in ["image.wav", "image.flac"] {
         let cut = |start, end| {
             let mut wav = Vec::new();
             write_excerpt(file(&songs.path(image)).expect("made"), start, end, &details, &mut wav)
                 .map(|()| wav)
         };
+
         let mut joined = Vec::new();
         for (start, end) in [(0, 77), (77, 151), (151, 0)] {
             songs.put("track.wav", &cut(start, end).expect("it is within the image"));
@@ -64,6 +69,7 @@ fn the_tracks_of_an_image_are_its_samples() {
         }
         assert!(joined == samples(image), "{image}");
         assert_eq!(header(&songs, "track.wav").expect("a song").details, details);
+
         for (start, end) in [(200, 300), (300, 0)] {
             assert!(matches!(cut(start, end), Err(Refusal::Truncated(_))), "{image}");
         }

@@ -1,34 +1,42 @@
-//! Files that lie, to take a node's memory or its time. Each is refused by name, or is the song
-//! that it is.
+//! Files that are crafted to exhaust a node's memory or time. Each must either be refused with a
+//! specific code, or be accepted with its true length.
 #![allow(missing_docs)]
 
 use std::process::Command;
 
 use jam_media::{Decoder, Refusal, cut, file, inspect};
 
-use crate::common::{FRAMES, LIMITS, Songs, all, open};
+use crate::common::{FRAMES, LIMITS, Songs, open, read_all};
 use crate::crafted::{noise, patch, picture_tag, reboxed, vorbis_bomb, wav, words};
 
-/// What a process may take for any file here but those with pictures, in MB. It takes 5 to 7 for
-/// any short song.
+/// The memory that a process may use for any file here without large pictures, in MB. A normal
+/// short song takes 5 to 7.
 const MEMORY_MB: u64 = 64;
 
-/// What becomes of a file, in a process of its own, and the memory that it takes to find out.
-fn ingested(songs: &Songs, name: &str) -> (String, u64) {
-    let own = std::env::current_exe().expect("this test's own binary");
-    let mut child = Command::new(own);
+/// The result of ingesting a file in a process of its own.
+struct Ingested {
+    /// The song's length in frames, or the code of the refusal.
+    outcome: String,
+    /// The process's peak memory.
+    mb: u64,
+}
+
+fn ingested(songs: &Songs, name: &str) -> Ingested {
+    let test_binary = std::env::current_exe().expect("this test's own binary");
+    let mut child = Command::new(test_binary);
     child.args(["--exact", "hostile::ingest_one", "--ignored", "--nocapture"]);
     let output = child.env("JAM_TEST_SONG", songs.path(name)).output().expect("it starts");
-    let told = String::from_utf8_lossy(&output.stdout).into_owned();
-    let line = told.lines().find_map(|line| line.strip_prefix("ingested "));
+
+    let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
+    let line = stdout.lines().find_map(|line| line.strip_prefix("ingested "));
     let line = line.unwrap_or_else(|| panic!("{name}: {output:?}"));
     let (outcome, mb) = line.split_once(' ').expect("two words");
-    (outcome.to_owned(), mb.parse().expect("a number"))
+    Ingested { outcome: outcome.to_owned(), mb: mb.parse().expect("a number") }
 }
 
 #[track_caller]
-fn refused(songs: &Songs, name: &str, code: &str) {
-    let (outcome, mb) = ingested(songs, name);
+fn check_refused(songs: &Songs, name: &str, code: &str) {
+    let Ingested { outcome, mb } = ingested(songs, name);
     assert_eq!(outcome, code, "{name}");
     assert!(mb <= MEMORY_MB, "{name} took {mb} MB");
 }
@@ -46,10 +54,11 @@ fn ingest_one() {
             info.frames.to_string()
         }
         Err(refusal) => {
-            // A player that is told of such a song doesn't fall over it either.
+            // A player or segmenter that is given such a song must not crash either.
             if let Ok(mut song) = Decoder::open(open(), 200_000, 44_100) {
-                assert_eq!(all(&mut song).len(), 400_000);
+                assert_eq!(read_all(&mut song).len(), 400_000);
             }
+            // Either result is fine, as long as it does not panic.
             let _ = cut(open(), 200_000, 44_100, |_, _| Ok::<_, Refusal>(()));
             refusal.code().to_owned()
         }
@@ -57,7 +66,7 @@ fn ingest_one() {
     println!("\ningested {outcome} {}", peak_mb());
 }
 
-/// The most memory that was resident, where the system tells.
+/// The peak resident memory, or 0 if the system does not report it.
 fn peak_mb() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
@@ -66,7 +75,7 @@ fn peak_mb() -> u64 {
 }
 
 #[test]
-fn headers_that_lie() {
+fn impossible_headers_are_refused_and_placeholder_sizes_are_accepted() {
     let songs = Songs::new();
     let data = noise(200_000, 1);
     let all = data.len() as u32;
@@ -80,75 +89,79 @@ fn headers_that_lie() {
     ];
     for (name, bytes, code) in cases {
         songs.put(name, &bytes);
-        refused(&songs, name, code);
+        check_refused(&songs, name, code);
     }
-    // What a program that wrote into a pipe could not know.
+
+    // A program that writes to a pipe can't know the sizes, and may leave all ones.
     let mut endless = wav(44_100, 2, 16, &data, u32::MAX);
     endless[4..8].fill(0xff);
     songs.put("endless.wav", &endless);
-    let frames: u64 = ingested(&songs, "endless.wav").0.parse().expect("it is taken");
+    let frames: u64 = ingested(&songs, "endless.wav").outcome.parse().expect("it is taken");
     assert_eq!(frames * 4, data.len() as u64);
-    // Neither does one that leaves a zero.
+
+    // Or it may leave a zero.
     songs.put("open.wav", &wav(44_100, 2, 16, &data, 0));
-    let frames: u64 = ingested(&songs, "open.wav").0.parse().expect("it is taken");
+    let frames: u64 = ingested(&songs, "open.wav").outcome.parse().expect("it is taken");
     assert_eq!(frames * 4, data.len() as u64);
 
     songs.original("original.wav", 44_100);
     songs.ffmpeg("original.wav", &[], "a.aiff");
     let mut aiff = songs.bytes("a.aiff");
     let at = aiff.windows(4).position(|name| name == b"COMM").expect("its head") + 16;
-    // 2^30 frames per second, as a number of ten bytes; and less than one.
+    // The sample rate is an 80-bit float. It is set to 2^30, and then to less than 1.
     for (exponent, name) in [(0x40, "fast.aiff"), (0x3f, "slow.aiff")] {
         aiff[at..at + 10].copy_from_slice(&[exponent, 0x1d, 0x80, 0, 0, 0, 0, 0, 0, 0]);
         songs.put(name, &aiff);
-        let (outcome, mb) = ingested(&songs, name);
+        let Ingested { outcome, mb } = ingested(&songs, name);
         assert!(outcome.parse::<u64>().is_err() && mb <= MEMORY_MB, "{name}: {outcome}, {mb} MB");
     }
 }
 
 #[test]
-fn lengths_that_nothing_backs() {
+fn declared_lengths_without_audio_are_not_believed() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     songs.ffmpeg("original.wav", &[], "a.flac");
     let mut flac = songs.bytes("a.flac");
-    // The 36 bits of its frames: 2^36 - 1.
+    // The 36-bit frame count is set to its maximum.
     flac[21] |= 0x0f;
     flac[22..26].fill(0xff);
     songs.put("long.flac", &flac);
-    refused(&songs, "long.flac", "too_long");
-    // Four hours are no more than a song may have, but they are not there.
+    check_refused(&songs, "long.flac", "too_long");
+
+    // Four hours are within the limit, but the file does not hold them.
     flac[21] &= 0xf0;
     flac[22..26].copy_from_slice(&(4 * 3600 * 44_100u32).to_be_bytes());
     songs.put("longer.flac", &flac);
-    refused(&songs, "longer.flac", "truncated");
+    check_refused(&songs, "longer.flac", "truncated");
 
     for (name, codec) in [("a.m4a", "aac"), ("alac.m4a", "alac"), ("opus.mp4", "libopus")] {
         songs.ffmpeg("original.wav", &["-c:a", codec], name);
         let mut bytes = songs.bytes(name);
-        // The last packet takes five hours, so the song is still no longer than a song may be.
+        // The last packet is declared to last five hours, which keeps the song within the limit.
         patch(&mut bytes, b"stts", 24, 5 * 3600 * 44_100);
         songs.put("slow", &bytes);
         match codec {
-            // These packets say themselves how long they are, whatever a table says.
+            // These packets state their own length, which overrides the table.
             "aac" | "alac" => {
-                let frames: u64 = ingested(&songs, "slow").0.parse().expect("it is taken");
+                let frames: u64 = ingested(&songs, "slow").outcome.parse().expect("it is taken");
                 assert!(frames.abs_diff(FRAMES) <= 1, "{frames}");
             }
-            _ => refused(&songs, "slow", "out_of_bounds"),
+            _ => check_refused(&songs, "slow", "out_of_bounds"),
         }
-        // Four billion packets.
+
+        // The table declares four billion packets.
         let mut bytes = songs.bytes(name);
         patch(&mut bytes, b"stsz", 12, u32::MAX);
         songs.put("many", &bytes);
-        let (outcome, mb) = ingested(&songs, "many");
+        let Ingested { outcome, mb } = ingested(&songs, "many");
         assert!(outcome.parse::<u64>().is_err() && mb <= MEMORY_MB, "{name}: {outcome}, {mb} MB");
     }
 }
 
-/// Megabytes of tables for next to no sound.
+/// These files have megabytes of tables for almost no audio.
 #[test]
-fn tables_that_take_for_ever() {
+fn mp4_tables_that_would_take_too_long_are_refused() {
     const PACKETS: u32 = 400_000;
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
@@ -160,81 +173,86 @@ fn tables_that_take_for_ever() {
         (b"stco", words([0, PACKETS].into_iter().chain((0..PACKETS).map(|_| 60)))),
     ];
     songs.put("tables.m4a", &reboxed(&songs.bytes("a.m4a"), &tables));
-    refused(&songs, "tables.m4a", "out_of_bounds");
+    check_refused(&songs, "tables.m4a", "out_of_bounds");
 
-    // Fragments of nothing.
+    // This file has too many empty fragments.
     songs.ffmpeg("original.wav", &["-movflags", "frag_keyframe+empty_moov"], "fragments.m4a");
     let empty = b"\0\0\0\x18moof\0\0\0\x10mfhd\0\0\0\0\0\0\0\x01";
     let song = songs.bytes("fragments.m4a");
     songs.put("dust.m4a", &[&song[..], &empty.repeat(70_000)].concat());
-    refused(&songs, "dust.m4a", "out_of_bounds");
+    check_refused(&songs, "dust.m4a", "out_of_bounds");
+
     let free = b"\0\0\0\x08free";
     songs.put("boxes.m4a", &[&song[..], &free.repeat(1_000_000)].concat());
-    refused(&songs, "boxes.m4a", "out_of_bounds");
+    check_refused(&songs, "boxes.m4a", "out_of_bounds");
 }
 
 #[test]
-fn codebooks_that_take_gigabytes() {
+fn codebooks_that_would_take_gigabytes_are_refused() {
     let songs = Songs::new();
     songs.put("bomb.ogg", &vorbis_bomb());
-    refused(&songs, "bomb.ogg", "out_of_bounds");
+    check_refused(&songs, "bomb.ogg", "out_of_bounds");
 }
 
 #[test]
-fn pictures_are_taken_up_to_a_limit() {
+fn huge_pictures_do_not_exhaust_memory() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     songs.ffmpeg("original.wav", &["-id3v2_version", "0"], "a.mp3");
     let song = songs.bytes("a.mp3");
     let picture = picture_tag(20 << 20);
     songs.put("art.mp3", &[&picture[..], &song].concat());
-    let (outcome, mb) = ingested(&songs, "art.mp3");
+    let Ingested { outcome, mb } = ingested(&songs, "art.mp3");
     assert_eq!(outcome, FRAMES.to_string());
     assert!(mb <= 100, "20 MB of picture took {mb}");
 
     songs.put("gallery.mp3", &[&picture.repeat(5)[..], &song].concat());
-    let (outcome, mb) = ingested(&songs, "gallery.mp3");
-    // Tags of more than 16 MiB are passed over.
+    let Ingested { outcome, mb } = ingested(&songs, "gallery.mp3");
+    // Tags of more than 16 MiB are skipped.
     assert_eq!(outcome, FRAMES.to_string());
     assert!(mb <= 100, "100 MiB of pictures took {mb}");
 
-    // A tag that is cut off, and one that says that it is larger than the file.
+    // The first tag is truncated, and the second claims to be larger than the file.
     songs.put("cut.mp3", &picture[..3 << 20]);
-    refused(&songs, "cut.mp3", "not_audio");
+    check_refused(&songs, "cut.mp3", "not_audio");
     let mut lying = picture_tag(1000);
     lying[6..10].fill(0x7f);
     songs.put("lying.mp3", &[&lying[..], &song].concat());
-    let (outcome, mb) = ingested(&songs, "lying.mp3");
+    let Ingested { outcome, mb } = ingested(&songs, "lying.mp3");
     assert!(outcome.parse::<u64>().is_err() && mb <= MEMORY_MB, "{outcome}, {mb} MB");
 }
 
-/// Bytes that are no sound, between frames that are: those are found again, and the length is what
-/// they have.
+/// The frames after the junk are found again, and the length is that of all frames.
 #[test]
-fn junk_in_the_middle_of_an_mp3() {
+fn junk_in_the_middle_of_an_mp3_is_skipped() {
     let songs = Songs::new();
     songs.original_of("original.wav", 44_100, 10 * 44_100);
     songs.lame(&["-b", "128"], "original.wav", "a.mp3");
     let song = songs.bytes("a.mp3");
     let whole = songs.info("a.mp3").frames;
     let middle = song.len() / 2;
+
     for seed in 0..40 {
         let junk = noise(1 + 300 * seed as usize, seed);
         songs.put("between.mp3", &[&song[..middle], &junk, &song[middle..]].concat());
-        is_taken(&songs, "between.mp3", whole);
+        check_accepted(&songs, "between.mp3", whole);
+
         let behind = (middle + junk.len()).min(song.len() - 20_000);
         songs.put("instead.mp3", &[&song[..middle], &junk, &song[behind..]].concat());
-        is_taken(&songs, "instead.mp3", whole);
+        check_accepted(&songs, "instead.mp3", whole);
     }
 }
 
-fn is_taken(songs: &Songs, name: &str, whole: u64) {
+fn check_accepted(songs: &Songs, name: &str, whole: u64) {
     let info = songs.info(name);
-    // Twenty packets of junk at most, and the padding, which is not known to be such any more.
+    // The length may be off by twenty packets of junk, and by the padding, which is no longer
+    // recognized.
     assert!(info.frames.abs_diff(whole) <= 40 * 1152, "{} of {whole}", info.frames);
+
     let mut song = open(&songs.path(name), &info);
-    assert_eq!(all(&mut song).len() as u64, info.frames * 2);
+    assert_eq!(read_all(&mut song).len() as u64, info.frames * 2);
     assert_eq!(song.failure(), None);
+
     let source = file(&songs.path(name)).expect("it was just written");
     let manifest = cut(source, info.frames, info.sample_rate, |_, _| Ok::<_, Refusal>(()));
     assert_eq!(manifest.expect("it was taken").frames(), info.frames);

@@ -3,13 +3,14 @@
 
 use jam_media::{Manifest, Refusal, cut, file};
 
-use crate::common::{FRAMES, Songs, all};
+use crate::common::{FRAMES, Songs, read_all};
 
-/// LAME's own delay. As iTunes does, the comment leaves out that of the decoder.
+/// LAME's own delay. Like iTunes' comment, the one written here leaves out the decoder's delay.
 const ENCODER_DELAY: u64 = 576;
 const DECODER_DELAY: u64 = 529;
 
-/// Puts an ID3 tag of version 2.2, which iTunes writes, or of version 2.3 before the frames.
+/// Prepends an ID3 tag with the gapless comment. iTunes writes version 2.2, and the alternative is
+/// 2.3.
 fn with_comment(version: u8, mp3: &[u8]) -> Vec<u8> {
     let text = format!("\0engiTunSMPB\0 00000000 {ENCODER_DELAY:08X} 00000000 {FRAMES:016X}");
     let length = text.len() as u8;
@@ -21,7 +22,7 @@ fn with_comment(version: u8, mp3: &[u8]) -> Vec<u8> {
     [&tag[..], head, text.as_bytes(), mp3].concat()
 }
 
-/// Leaves the Xing tag, as other encoders write it.
+/// Erases the LAME tag but keeps the Xing tag, as other encoders write it.
 fn without_lame_tag(mp3: &[u8]) -> Vec<u8> {
     let at = mp3.windows(4).position(|name| name == b"LAME").expect("a LAME tag");
     let mut bytes = mp3.to_vec();
@@ -39,11 +40,13 @@ fn the_comment_trims_as_a_lame_tag_does() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     songs.lame(&["-V2"], "original.wav", "lame.mp3");
-    let expected = all(&mut songs.open("lame.mp3", &songs.info("lame.mp3")));
+    let expected = read_all(&mut songs.open("lame.mp3", &songs.info("lame.mp3")));
+
     let tagged = songs.bytes("lame.mp3");
     // The first frame holds the tag. It has 128 kbit/s in a file of variable bitrate.
     let plain = &tagged[417..];
     assert_eq!(plain[0], 0xff, "the second frame begins here");
+
     for (name, bytes) in [
         ("plain-2.2.mp3", with_comment(2, plain)),
         ("plain-2.3.mp3", with_comment(3, plain)),
@@ -53,7 +56,7 @@ fn the_comment_trims_as_a_lame_tag_does() {
         songs.put(name, &bytes);
         let info = songs.info(name);
         assert_eq!(info.frames, FRAMES, "{name}");
-        assert!(all(&mut songs.open(name, &info)) == expected, "{name}");
+        assert!(read_all(&mut songs.open(name, &info)) == expected, "{name}");
         assert_eq!(manifest(&songs, name).leading_trim(), ENCODER_DELAY + DECODER_DELAY, "{name}");
     }
 }

@@ -1,13 +1,13 @@
-//! What is measured of a song while it is decoded in runs, several at one time, is what its samples
-//! say that are decoded in one go: the loudness by the `ebur128` crate, and the waveform. In every
-//! format, and over several runs.
+//! Inspection decodes a song in parallel runs. Its loudness and waveform must match those of the
+//! same song decoded in one pass, in every format. The reference for loudness is the `ebur128`
+//! crate.
 #![allow(missing_docs)]
 
 use ebur128::{EbuR128, Mode};
 
-use crate::common::{Songs, all};
+use crate::common::{Songs, read_all};
 
-/// Four runs and a piece.
+/// This is long enough for four full runs and part of a fifth.
 const FRAMES: u64 = 600_001;
 
 fn waveform(samples: &[f32]) -> Vec<u8> {
@@ -20,9 +20,9 @@ fn waveform(samples: &[f32]) -> Vec<u8> {
 }
 
 #[test]
-fn it_is_what_ebur128_says() {
+fn loudness_and_waveform_match_a_sequential_measurement() {
     let songs = Songs::new();
-    // Louder at its end, so that the true peak is looked for all the way.
+    // The song gets louder towards its end, so that the true peak keeps rising.
     songs.original_of("plain.wav", 44_100, FRAMES);
     songs.ffmpeg("plain.wav", &["-af", "volume='0.2+t*0.15':eval=frame"], "original.wav");
     let formats: &[(&str, &[&str])] = &[
@@ -43,24 +43,30 @@ fn it_is_what_ebur128_says() {
         ("a.webm", &["-c:a", "libopus"]),
         ("a.caf", &["-c:a", "alac"]),
     ];
+
     for (name, options) in formats {
         songs.ffmpeg("original.wav", options, name);
         let info = songs.info(name);
-        let samples = all(&mut songs.open(name, &info));
+        let samples = read_all(&mut songs.open(name, &info));
+
         let mut meter = EbuR128::new(2, info.sample_rate, Mode::I | Mode::TRUE_PEAK).expect(name);
         meter.add_frames_f32(&samples).expect(name);
         let peak = |channel| meter.true_peak(channel).expect(name);
         let integrated = meter.loudness_global().expect(name) * 100.0;
         let true_peak = peak(0).max(peak(1)).log10() * 2000.0;
+
         let found = info.loudness.unwrap_or_else(|| panic!("{name} sounds"));
-        // Hundredths of a dB. What was padded counts there, and not here.
+        // The unit is a hundredth of a dB. Inspection also measures the encoder's padding, but the
+        // reference does not.
         let off = (f64::from(found.integrated) - integrated).abs();
         assert!(off <= 10.0, "{name}: {found:?}, not {integrated}");
         let off = (f64::from(found.true_peak) - true_peak).abs();
         assert!(off <= 10.0, "{name}: {found:?}, not {true_peak}");
+
         let points = waveform(&samples);
         assert_eq!(info.waveform.len(), points.len(), "{name}");
-        // What a decoder heard before is not quite the same at the beginning of a run.
+        // At the start of a run, the decoder's state differs slightly from that of a sequential
+        // one.
         let off = info.waveform.iter().zip(&points).map(|(one, other)| one.abs_diff(*other));
         assert!(off.max() <= Some(2), "{name}");
     }

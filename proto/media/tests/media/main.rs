@@ -1,22 +1,22 @@
 //! Ingest, decoding, segments and renditions, on files that real encoders wrote.
 
-mod mutations;
 mod common;
 mod containers;
+mod crafted;
 mod early;
 mod exact;
-mod crafted;
 mod golden;
 mod headers;
 mod hostile;
 mod itunes;
 mod lossless;
 mod loudness;
+mod mutations;
 mod old_files;
 mod pictures;
-mod segmented;
 mod refusals;
 mod renditions;
+mod segmented;
 mod segments;
 mod segments_edges;
 mod tags;

@@ -3,7 +3,7 @@
 use encoding_rs::{GBK, SHIFT_JIS, UTF_8, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252};
 use jam_media::Refusal;
 
-use crate::common::{Songs, all};
+use crate::common::{Songs, read_all};
 use crate::headers::header;
 
 /// An ID3v2 tag of short text frames that are marked as Latin-1.
@@ -16,7 +16,7 @@ fn id3(version: u8, frames: &[(&str, &[u8])]) -> Vec<u8> {
         .concat()
 }
 
-/// With `a.wav` and `a.mp3`.
+/// A folder with `a.wav` and `a.mp3`, neither of which has tags.
 fn untagged() -> Songs {
     let songs = Songs::new();
     songs.original_of("a.wav", 44_100, 9000);
@@ -36,6 +36,7 @@ fn code_pages_are_detected_and_latin_1_stays() {
         (SHIFT_JIS, "さくらの歌"),
         (GBK, "我们的春天来了"),
     ];
+
     for (encoding, title) in western.map(|title| (WINDOWS_1252, title)).into_iter().chain(others) {
         let mut text = encoding.encode(title).0.into_owned();
         songs.put("v2", &[id3(3, &[("TIT2", &text)]), songs.bytes("a.mp3")].concat());
@@ -58,8 +59,10 @@ fn short_frame_names_vinyl_sides_and_lists_of_artists_are_read() {
         songs.put("song", &[id3(version, frames), songs.bytes("a.mp3")].concat());
         header(&songs, "song").expect("a song").details
     };
+
     let short = read(3, &[("TAL\0", b"Days"), ("TIT2", b"Noon")]);
     assert_eq!([short.album, short.title], ["Days", "Noon"]);
+
     let full = read(
         4,
         &[
@@ -82,7 +85,7 @@ fn short_frame_names_vinyl_sides_and_lists_of_artists_are_read() {
 }
 
 #[test]
-fn the_first_bytes_decide_whatever_follows() {
+fn a_foreign_signature_is_refused_even_if_a_song_follows() {
     let songs = untagged();
     for (start, name) in [
         (&b"wvpk"[..], "WavPack"),
@@ -97,6 +100,7 @@ fn the_first_bytes_decide_whatever_follows() {
             assert!(refusal.contains(name), "{refusal}");
         }
     }
+
     let log: Vec<u8> = "\u{feff}Extraction log".encode_utf16().flat_map(u16::to_le_bytes).collect();
     songs.put("log", &log);
     assert_eq!(songs.inspect("log"), Err(Refusal::NotAudio));
@@ -105,7 +109,7 @@ fn the_first_bytes_decide_whatever_follows() {
 #[test]
 fn chapters_and_padding_do_not_change_the_sound() {
     let songs = untagged();
-    let samples = |name: &str| all(&mut songs.open(name, &songs.info(name)));
+    let samples = |name: &str| read_all(&mut songs.open(name, &songs.info(name)));
     songs.put(
         "chapters",
         b";FFMETADATA1\n[CHAPTER]\nTIMEBASE=1/1000\nSTART=0\nEND=100\ntitle=One\n",
@@ -125,7 +129,7 @@ fn chapters_and_padding_do_not_change_the_sound() {
 }
 
 #[test]
-fn flac_with_varying_blocks_and_no_flag_for_them_plays() {
+fn flac_with_variable_block_sizes_but_without_the_flag_is_decoded() {
     let crc = |bytes: &[u8], polynomial: u16| {
         let step = |crc: u16, _| crc << 1 ^ if crc >> 15 == 1 { polynomial } else { 0 };
         bytes
@@ -133,9 +137,11 @@ fn flac_with_varying_blocks_and_no_flag_for_them_plays() {
             .fold(0, |crc, byte| (0..8).fold(crc ^ u16::from(*byte) << 8, step))
             .to_be_bytes()
     };
+
     let mut flac = b"fLaC\x80\0\0\x22\x02\0\x10\0\0\0\0\0\0\0".to_vec();
     flac.extend((44_100u64 << 44 | 15 << 36 | 28_160).to_be_bytes());
     flac.extend([0; 16]);
+
     let mut expected = Vec::new();
     for (level, size) in (1u8..).zip([4096u16, 512, 1024].repeat(5)) {
         // A frame is numbered by its first sample, coded as in UTF-8, and holds one constant value.
@@ -147,10 +153,11 @@ fn flac_with_varying_blocks_and_no_flag_for_them_plays() {
         flac.extend(frame);
         expected.extend(vec![f32::from(level) / 128.0; 2 * usize::from(size)]);
     }
+
     let songs = Songs::new();
     songs.put("old.flac", &flac);
     let mut song = songs.open("old.flac", &songs.info("old.flac"));
-    assert!(all(&mut song) == expected);
+    assert!(read_all(&mut song) == expected);
     song.seek(20_000);
-    assert!(all(&mut song) == expected[40_000..]);
+    assert!(read_all(&mut song) == expected[40_000..]);
 }

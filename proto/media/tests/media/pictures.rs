@@ -1,4 +1,4 @@
-//! What a song looks like: its waveform, and the cover that its file has.
+//! A song's waveform and its embedded cover.
 #![allow(missing_docs)]
 
 use jam_media::{COVER_BYTES_MAX, Cover, cover};
@@ -6,11 +6,13 @@ use jam_media::{COVER_BYTES_MAX, Cover, cover};
 use crate::common::Songs;
 use crate::tones::Tones;
 
-/// A song with pictures, and a picture of each kind, made by ffmpeg.
+/// A folder with a song, and with a small PNG, a small JPEG and a PNG that is too large for a
+/// cover.
 fn songs() -> Songs {
     let songs = Songs::new();
     songs.put("a.wav", &Tones::up_to(3000.0).wav(44_100, 2, 44_100));
     songs.put("black.ppm", &[&b"P6 64 64 255\n"[..], &[0; 64 * 64 * 3]].concat());
+
     let mut noise = 1u32;
     let pixels = std::iter::repeat_with(|| {
         noise = noise.wrapping_mul(1_664_525).wrapping_add(1_013_904_223);
@@ -19,6 +21,7 @@ fn songs() -> Songs {
     let large: Vec<u8> =
         b"P6 1100 1100 255\n".iter().copied().chain(pixels).take(3_630_017).collect();
     songs.put("noise.ppm", &large);
+
     songs.ffmpeg("black.ppm", &[], "front.png");
     songs.ffmpeg("black.ppm", &[], "back.jpg");
     songs.ffmpeg("noise.ppm", &[], "large.png");
@@ -28,7 +31,7 @@ fn songs() -> Songs {
 const ATTACH: &[&str] =
     &["-map", "0", "-map", "1", "-c:v", "copy", "-disposition:v:0", "attached_pic"];
 
-/// The song with a picture in it, as ffmpeg puts it there.
+/// Has ffmpeg embed a picture in the song.
 fn with_picture(songs: &Songs, picture: &str, options: &[&str], to: &str) {
     let options = [&["-i", picture][..], ATTACH, options].concat();
     songs.ffmpeg("a.wav", &options, to);
@@ -58,18 +61,20 @@ fn covers_are_read() {
             assert_eq!(found.media_type, media_type, "{name}");
             assert_eq!(*found.bytes, songs.bytes(picture), "{name}: {picture}");
         }
+
         with_picture(&songs, "large.png", options, name);
         assert!(songs.bytes("large.png").len() > COVER_BYTES_MAX);
         let found = cover_of(&songs, name).unwrap_or_else(|| panic!("{name}: a large one"));
         assert!(found.media_type == "image/jpeg" && found.bytes.starts_with(b"\xff\xd8\xff"));
         assert!(found.bytes.len() <= COVER_BYTES_MAX, "{name}");
     }
+
     songs.ffmpeg("a.wav", &[], "none.flac");
     assert_eq!(cover_of(&songs, "none.flac"), None);
     assert_eq!(cover_of(&songs, "a.wav"), None);
 }
 
-/// 17 MiB of pictures: the song is what it is without them.
+/// With a tag of 17 MiB, the song is the same as without it.
 #[test]
 fn a_huge_tag_is_not_read() {
     let songs = songs();
@@ -86,13 +91,15 @@ fn a_huge_tag_is_not_read() {
         tag.extend_from_slice(&length.to_be_bytes());
         tag.extend_from_slice(&[0; 2]);
         let tagged = [tag, picture, songs.bytes(bare)].concat();
+
         let name = format!("tagged-{bare}");
         songs.put(&name, &tagged);
-        let (info, expected) = (songs.info(&name), songs.info(bare));
+        let info = songs.info(&name);
+        let expected = songs.info(bare);
         assert_eq!(info, expected);
         let both = [(name.as_str(), &info), (bare, &expected)];
         let [tagged, bare] =
-            both.map(|(name, info)| crate::common::all(&mut songs.open(name, info)));
+            both.map(|(name, info)| crate::common::read_all(&mut songs.open(name, info)));
         assert!(tagged == bare, "{name}");
     }
 }
@@ -108,6 +115,7 @@ fn an_ogg_has_its_cover_in_a_comment() {
     block.extend_from_slice(&(png.len() as u32).to_be_bytes());
     block.extend_from_slice(&png);
     let comment = format!("METADATA_BLOCK_PICTURE={}", base64(&block));
+
     for (name, codec) in [("a.ogg", "libvorbis"), ("a.opus", "libopus")] {
         songs.ffmpeg("a.wav", &["-c:a", codec, "-metadata", &comment], name);
         let found = cover_of(&songs, name).unwrap_or_else(|| panic!("{name}"));
@@ -137,6 +145,7 @@ fn the_front_cover_is_preferred() {
         &["-metadata:s:v:1", "comment=Cover (front)"],
     ]
     .concat();
+
     for name in ["a.mp3", "a.flac"] {
         songs.ffmpeg("a.wav", &options, name);
         assert_eq!(
@@ -157,9 +166,9 @@ fn base64(bytes: &[u8]) -> String {
     bytes.chunks(3).flat_map(|group| (0..4).map(move |n| digit(group, n))).collect()
 }
 
-/// Loud, silent, half as loud: a second of each.
+/// The song has one second each at full scale, of silence, and at half scale.
 #[test]
-fn a_waveform_is_what_the_song_is_like() {
+fn the_waveform_follows_the_level_of_the_song() {
     let songs = Songs::new();
     let mut wav = Tones::silent().wav(48_000, 2, 3 * 48_000);
     for (n, sample) in wav[44..].as_chunks_mut::<2>().0.iter_mut().enumerate() {
@@ -167,12 +176,16 @@ fn a_waveform_is_what_the_song_is_like() {
         *sample = level.to_le_bytes();
     }
     songs.put("a.wav", &wav);
+
     let lossless = songs.info("a.wav").waveform;
-    // 256 frames each.
+    // Each point covers 256 frames.
     assert_eq!(lossless.len(), 563);
-    let is =
+    let has_level =
         |from: usize, to: usize, level: u8| lossless[from..to].iter().all(|peak| *peak == level);
-    assert!(is(0, 188, 255) && is(188, 375, 0) && is(375, 563, 128), "{lossless:?}");
+    assert!(
+        has_level(0, 188, 255) && has_level(188, 375, 0) && has_level(375, 563, 128),
+        "{lossless:?}"
+    );
 
     songs.ffmpeg("a.wav", &[], "a.flac");
     assert_eq!(songs.info("a.flac").waveform, lossless);
@@ -181,18 +194,19 @@ fn a_waveform_is_what_the_song_is_like() {
 }
 
 #[test]
-fn other_codecs_and_lengths_look_alike() {
+fn lossy_codecs_give_a_similar_waveform() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     let lossless = songs.info("original.wav").waveform;
     assert_eq!(lossless.len() as u64, crate::common::FRAMES.div_ceil(256));
+
     songs.lame(&["-V2"], "original.wav", "a.mp3");
     songs.ffmpeg("original.wav", &["-b:a", "192k", "-aac_pns", "0"], "a.m4a");
     songs.ffmpeg("original.wav", &["-c:a", "libvorbis", "-q", "6"], "a.ogg");
     for name in ["a.mp3", "a.m4a", "a.ogg"] {
         let waveform = songs.info(name).waveform;
         assert_eq!(waveform.len(), lossless.len(), "{name}");
-        // Encoders make noise of their own, and a peak may fall to the next point.
+        // Encoders add noise of their own, and a peak may move to the next point.
         let off = waveform.iter().zip(&lossless).map(|(found, expected)| found.abs_diff(*expected));
         let (worst, sum) =
             off.fold((0, 0), |(worst, sum), off| (off.max(worst), sum + u64::from(off)));

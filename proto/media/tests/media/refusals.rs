@@ -1,10 +1,11 @@
-//! What is not taken, and that each gets the reason that fits; and that nothing makes it panic.
+//! Files that are refused get the right reason, and damaged files cause no panic.
 #![allow(missing_docs)]
 
 use jam_media::{Decoder, Refusal, file, inspect};
 
-use crate::common::{LIMITS, Songs, all};
+use crate::common::{LIMITS, Songs, read_all};
 
+/// Inspects a file that must be refused, and returns the code of the refusal.
 fn refused(songs: &Songs, name: &str) -> &'static str {
     match songs.inspect(name) {
         Ok(info) => panic!("{name} was taken: {info:?}"),
@@ -13,7 +14,7 @@ fn refused(songs: &Songs, name: &str) -> &'static str {
 }
 
 #[test]
-fn what_is_no_song() {
+fn files_without_audio_are_refused() {
     let songs = Songs::new();
     songs.put("empty.mp3", b"");
     assert_eq!(refused(&songs, "empty.mp3"), "empty_file");
@@ -33,13 +34,14 @@ fn what_is_no_song() {
 }
 
 #[test]
-fn no_sound_or_too_much_of_it() {
+fn empty_and_overlong_songs_are_refused() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     for name in ["none.wav", "none.flac", "none.mp3", "none.ogg", "none.m4a"] {
         songs.ffmpeg("original.wav", &["-frames:a", "0"], name);
         assert!(["no_sound", "not_audio", "truncated"].contains(&refused(&songs, name)), "{name}");
     }
+
     let mut wav = songs.bytes("original.wav");
     wav.truncate(44);
     wav[40..44].fill(0);
@@ -47,7 +49,8 @@ fn no_sound_or_too_much_of_it() {
     songs.put("silent.wav", &wav);
     assert_eq!(refused(&songs, "silent.wav"), "no_sound");
 
-    // Ten hours of 8 kHz, 8-bit mono. The bytes are a hole in the file: nobody must read them all.
+    // This is ten hours of 8-bit mono at 8 kHz in a sparse file. It must be refused without being
+    // read.
     let bytes = 10 * 3600 * 8000u32;
     let mut head =
         b"RIFF\0\0\0\0WAVEfmt \x10\0\0\0\x01\0\x01\0\x40\x1f\0\0\x40\x1f\0\0\x01\0\x08\0data"
@@ -64,7 +67,7 @@ fn no_sound_or_too_much_of_it() {
 }
 
 #[test]
-fn cut_off_songs() {
+fn truncated_songs_are_accepted_only_if_little_is_known_to_be_missing() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     songs.ffmpeg(
@@ -95,6 +98,7 @@ fn cut_off_songs() {
         songs.ffmpeg("original.wav", options, name);
     }
     songs.put("a.wav", &songs.bytes("original.wav"));
+
     let names = [
         "a.wav",
         "a.aiff",
@@ -115,50 +119,60 @@ fn cut_off_songs() {
         let whole = songs.bytes(name);
         let keep = whole.len() * 6 / 10;
         songs.put("half", &whole[..keep]);
-        // These promise no length, and their packets are whole but for the last. A page of Ogg
-        // promises no more than its own end.
+        // These formats declare no total length, and only their last packet is incomplete. An Ogg
+        // page declares only its own end.
         if ["untagged.mp3", "a.aac", "a.opus"].contains(&name) {
             assert!(songs.info("half").missing_frames > 0, "{name}");
         } else {
             assert_eq!(refused(&songs, "half"), "truncated", "{name} to {keep} bytes");
         }
-        // Nobody misses the last few milliseconds. In an MP4 whose tables come last these are tags.
+
+        // Nobody misses the last few milliseconds. In an MP4 whose tables come last, these bytes
+        // are tags.
         songs.put("nearly", &whole[..whole.len() - 20]);
-        let (nearly, all) = (songs.info("nearly"), songs.info(name));
+        let nearly = songs.info("nearly");
+        let complete = songs.info(name);
         if ["a.m4a", "alac.m4a"].contains(&name) {
-            assert_eq!((nearly.frames, nearly.missing_frames), (all.frames, 0), "{name}");
+            assert_eq!((nearly.frames, nearly.missing_frames), (complete.frames, 0), "{name}");
         } else {
             assert!(nearly.missing_frames > 0, "{name}");
             assert!(nearly.missing_frames <= 8192, "{name}: {}", nearly.missing_frames);
-            assert!(all.frames - nearly.frames <= 8192 + 2048, "{name}: {}", nearly.frames);
+            assert!(complete.frames - nearly.frames <= 8192 + 2048, "{name}: {}", nearly.frames);
         }
     }
 }
 
-/// Its sound is whole, and what tells where the packets are stands behind it.
+/// The audio is complete, and the tables that locate its packets follow it.
 #[test]
-fn an_mp4_that_is_cut_within_its_tables() {
+fn a_truncated_mp4_is_accepted_if_its_tables_are_complete() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     let title = ["-metadata", "title=Ttl", "-c:a"];
     for codec in ["aac", "alac"] {
         songs.ffmpeg("original.wav", &[&title[..], &[codec]].concat(), "a.m4a");
-        let (whole, all) = (songs.bytes("a.m4a"), songs.info("a.m4a"));
-        let places = |name: &[u8; 4]| {
+        let whole = songs.bytes("a.m4a");
+        let complete = songs.info("a.m4a");
+
+        let offset_of = |name: &[u8; 4]| {
             whole.windows(4).rposition(|four| four == name).expect("it has such a box")
         };
-        let (table, tags) = (places(b"stco"), places(b"udta"));
+        let table = offset_of(b"stco");
+        let tags = offset_of(b"udta");
         let table_end = {
             let size = u32::from_be_bytes(whole[table - 4..table].try_into().expect("four"));
             table - 4 + size as usize
         };
+
         for end in [table_end, table_end + 1, table_end + 9, tags - 4, tags, tags + 30] {
             songs.put("cut.m4a", &whole[..end]);
             let cut = songs.info("cut.m4a");
-            assert_eq!((cut.frames, cut.missing_frames), (all.frames, 0), "{codec} to {end}");
-            assert_eq!(cut.loudness, all.loudness);
+            assert_eq!((cut.frames, cut.missing_frames), (complete.frames, 0), "{codec} to {end}");
+            assert_eq!(cut.loudness, complete.loudness);
         }
-        for end in [table_end - 1, table, places(b"stsz"), places(b"moov") + 4, places(b"moov")] {
+
+        for end in
+            [table_end - 1, table, offset_of(b"stsz"), offset_of(b"moov") + 4, offset_of(b"moov")]
+        {
             songs.put("cut.m4a", &whole[..end]);
             let refusal = songs.inspect("cut.m4a").expect_err("it can't be played");
             assert_eq!(refusal.code(), "truncated", "{codec} to {end}");
@@ -167,7 +181,7 @@ fn an_mp4_that_is_cut_within_its_tables() {
 }
 
 #[test]
-fn surround_that_is_not_played_is_named() {
+fn unsupported_surround_is_refused_with_its_codec_and_channels() {
     let songs = Songs::new();
     songs.original("original.wav", 48_000);
     songs.ffmpeg("original.wav", &["-ac", "6"], "six.wav");
@@ -185,13 +199,16 @@ fn surround_that_is_not_played_is_named() {
         songs.ffmpeg("six.wav", options, name);
         let refusal = songs.inspect(name).expect_err(name);
         assert_eq!(refusal.code(), "channel_layout", "{name}: {refusal}");
-        let said = refusal.to_string();
-        assert!(said.contains(named) && said.contains("mono and stereo"), "{name}: {said}");
+        let message = refusal.to_string();
+        assert!(
+            message.contains(named) && message.contains("mono and stereo"),
+            "{name}: {message}"
+        );
     }
 }
 
 #[test]
-fn a_stray_byte_behind_an_mp3_is_nothing() {
+fn a_stray_byte_after_an_mp3_is_ignored() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     songs.ffmpeg("original.wav", &["-b:a", "128k"], "a.mp3");
@@ -200,7 +217,7 @@ fn a_stray_byte_behind_an_mp3_is_nothing() {
 }
 
 #[test]
-fn what_we_would_not_play_right() {
+fn songs_that_would_play_incorrectly_are_refused() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     songs.original("other.wav", 48_000);
@@ -215,6 +232,7 @@ fn what_we_would_not_play_right() {
         songs.ffmpeg("original.wav", plain, "first");
         songs.ffmpeg("other.wav", plain, "second");
         songs.ffmpeg("original.wav", &[plain, &["-ac", "1"]].concat(), "third");
+
         songs.put("rates", &[songs.bytes("first"), songs.bytes("second")].concat());
         assert_eq!(refused(&songs, "rates"), "format_changes", "{name}");
         songs.put("channels", &[songs.bytes("first"), songs.bytes("third")].concat());
@@ -232,7 +250,7 @@ fn what_we_would_not_play_right() {
 }
 
 #[test]
-fn he_aac_is_found_without_being_told() {
+fn he_aac_is_detected_without_being_signaled() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     songs.ffmpeg("original.wav", &["-ar", "22050", "-f", "adts"], "lc.aac");
@@ -243,8 +261,8 @@ fn he_aac_is_found_without_being_told() {
     assert_eq!(songs.inspect("he.m4a"), Err(Refusal::HeAac));
 }
 
-/// Puts a fill element with SBR data before the end mark of each frame. The end mark is the last
-/// three set bits, since only zeros follow it.
+/// Inserts a fill element with SBR data before the end marker of each frame. The end marker is the
+/// last three set bits, since only zeros follow it.
 fn with_sbr(adts: &[u8]) -> Vec<u8> {
     let mut out = Vec::new();
     let mut rest = adts;
@@ -253,6 +271,7 @@ fn with_sbr(adts: &[u8]) -> Vec<u8> {
             usize::from(rest[3] & 3) << 11 | usize::from(rest[4]) << 3 | usize::from(rest[5] >> 5);
         let (frame, after) = rest.split_at(length);
         rest = after;
+
         let header = if frame[1] & 1 == 1 { 7 } else { 9 };
         let mut bits: Vec<u8> = frame[header..]
             .iter()
@@ -260,7 +279,7 @@ fn with_sbr(adts: &[u8]) -> Vec<u8> {
             .collect();
         let last = bits.iter().rposition(|bit| *bit == 1).expect("an end mark");
         bits.truncate(last - 2);
-        // Fill, nine bytes, EXT_SBR_DATA, then anything.
+        // The fill element has nine bytes of type EXT_SBR_DATA, with arbitrary contents.
         bits.extend([1, 1, 0, 1, 0, 0, 1, 1, 1, 0, 1]);
         bits.extend((0..68).map(|n| u8::from(n % 3 == 0)));
         bits.extend([1, 1, 1]);
@@ -268,6 +287,7 @@ fn with_sbr(adts: &[u8]) -> Vec<u8> {
             .chunks(8)
             .map(|byte| byte.iter().enumerate().fold(0, |b, (n, bit)| b | bit << (7 - n)))
             .collect();
+
         let mut head = frame[..header].to_vec();
         let length = header + body.len();
         head[3] = head[3] & 0xfc | (length >> 11) as u8;
@@ -279,9 +299,10 @@ fn with_sbr(adts: &[u8]) -> Vec<u8> {
     out
 }
 
-/// Damaged files are played or refused, but never make a panic or more frames than were committed.
+/// Damaged files are played or refused. They never cause a panic, and they decode to the committed
+/// length.
 #[test]
-fn damage_is_survived() {
+fn damaged_files_cause_no_panic() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     let names =
@@ -294,26 +315,31 @@ fn damage_is_survived() {
         let whole = songs.bytes(name);
         for seed in 1..15u32 {
             let mut bytes = whole.clone();
-            let places = noise(12, seed);
-            for place in places.chunks(3) {
-                // Half of the damage in the headers, where it does most.
+            let random_bytes = noise(12, seed);
+            for random in random_bytes.chunks(3) {
+                // Half of the seeds damage the headers, where it does the most harm.
                 let range = if seed % 2 == 0 { bytes.len() } else { bytes.len().min(3000) };
-                let at = (usize::from(place[0]) << 16
-                    | usize::from(place[1]) << 8
-                    | usize::from(place[2]))
-                    % range;
-                bytes[at] ^= place[0] | 1;
+                let offset =
+                    u32::from_be_bytes([0, random[0], random[1], random[2]]) as usize % range;
+                bytes[offset] ^= random[0] | 1;
             }
+
             let path = songs.put("damaged", &bytes);
-            // Whatever it is found to be, it is found again.
+            // The inspection is repeatable.
             let open = || file(&path).expect("it was just written");
             let found = inspect(open(), LIMITS);
             assert_eq!(found, inspect(open(), LIMITS), "{name}, seed {seed}");
-            // A player has what ingest took: the same bytes. But a disk may have bent them since.
+
+            // A player normally gets the bytes that ingest accepted, but a disk may have corrupted
+            // them since.
             if let Ok(mut decoder) = Decoder::open(open(), info.frames, info.sample_rate) {
                 decoder.seek(info.frames / 2);
                 decoder.seek(0);
-                assert_eq!(all(&mut decoder).len() as u64, info.frames * 2, "{name}, seed {seed}");
+                assert_eq!(
+                    read_all(&mut decoder).len() as u64,
+                    info.frames * 2,
+                    "{name}, seed {seed}"
+                );
             }
         }
     }

@@ -1,4 +1,4 @@
-//! A song, its segments, and what must be true of both.
+//! Cuts a song into segments, and checks them against the song decoded as a whole.
 #![allow(missing_docs, dead_code)]
 
 use std::path::Path;
@@ -9,23 +9,24 @@ use jam_media::{
     cut, file, inspect,
 };
 
-use crate::common::{LIMITS, all, open};
+use crate::common::{LIMITS, open, read_all};
 
+// The largest allowed differences between a segment that is decoded alone and the whole song.
 pub const EXACT: f32 = 0.0;
-/// Opus never forgets all it heard. At most 0.0015 was measured, with noise at 24 kbit/s.
+/// Opus's state never converges exactly. The largest measured error is 0.0015, with noise at 24
+/// kbit/s.
 pub const OPUS: f32 = 5e-3;
-/// Perceptual noise substitution: each decoder makes up noise of its own, of the loudness that the
-/// packet says. At most 0.17 was measured, where the noise is 0.1 loud and the limit of two such is
-/// what counts.
+/// With perceptual noise substitution, each decoder generates its own noise at the level that the
+/// packet specifies. Two such noises at a level of 0.1 were measured to differ by up to 0.17.
 pub const AAC_NOISE: f32 = 0.3;
 
-/// A song in pieces.
-pub struct Pieces {
+/// A song's manifest and segments.
+pub struct Segmented {
     pub manifest: Arc<Manifest>,
     pub segments: Vec<Vec<u8>>,
 }
 
-impl Pieces {
+impl Segmented {
     pub fn of(path: &Path, info: &SongInfo) -> Self {
         let mut segments = Vec::new();
         let source = file(path).expect("the file was made before");
@@ -42,31 +43,32 @@ impl Pieces {
         SegmentDecoder::new(self.manifest.clone()).expect("the song was decoded before")
     }
 
-    /// A segment's frames, from one of them on, by a decoder that has seen nothing else.
-    pub fn alone(&self, index: usize, from: u64) -> Vec<f32> {
+    /// Decodes one segment from the song's frame `from` on, with a new decoder.
+    pub fn decode_alone(&self, index: usize, from: u64) -> Vec<f32> {
         let mut decoder = self.decoder();
         decoder.take(index, self.segments[index].clone()).expect("it was just cut");
         decoder.seek(from);
-        rest(&mut decoder)
+        read_rest(&mut decoder)
     }
 
-    /// All of it, by one decoder.
-    pub fn in_a_row(&self) -> Vec<f32> {
+    /// Decodes all segments in order, with one decoder.
+    pub fn decode_in_order(&self) -> Vec<f32> {
         let mut decoder = self.decoder();
         let mut samples = Vec::new();
         for (index, bytes) in self.segments.iter().enumerate() {
             decoder.take(index, bytes.clone()).expect("it was just cut");
-            samples.extend(rest(&mut decoder));
+            samples.extend(read_rest(&mut decoder));
         }
         samples
     }
 
+    /// The total size of the segments and the manifest.
     fn bytes(&self) -> usize {
         self.segments.iter().map(Vec::len).sum::<usize>() + self.manifest.encode().len()
     }
 }
 
-fn rest(decoder: &mut SegmentDecoder) -> Vec<f32> {
+fn read_rest(decoder: &mut SegmentDecoder) -> Vec<f32> {
     let mut samples = Vec::new();
     let mut chunk = [0.0; 2 * 1009];
     loop {
@@ -77,53 +79,66 @@ fn rest(decoder: &mut SegmentDecoder) -> Vec<f32> {
     }
 }
 
-/// The largest difference of two samples.
+/// The largest difference between corresponding samples.
 pub fn difference(some: &[f32], expected: &[f32]) -> f32 {
     assert_eq!(some.len(), expected.len());
     some.iter().zip(expected).map(|(a, b)| (a - b).abs()).fold(0.0, f32::max)
 }
 
-/// All that must be true of any song. `bound`: how far off a segment that is decoded alone may be.
-pub fn is_the_song(path: &Path, bound: f32) -> Pieces {
+/// Cuts a song and checks everything that must hold for its segments. `bound` is the largest
+/// allowed error in a segment that is decoded alone.
+pub fn check_segments(path: &Path, bound: f32) -> Segmented {
     let info = inspect(file(path).expect("the file was made before"), LIMITS)
         .unwrap_or_else(|refusal| panic!("{path:?}: {refusal}"));
-    let pieces = Pieces::of(path, &info);
+    let segmented = Segmented::of(path, &info);
     let name = path.display();
-    is_sound(&pieces, &info);
-    let again = Pieces::of(path, &info);
-    assert!(again.manifest == pieces.manifest && again.segments == pieces.segments, "{name}");
+    check_manifest(&segmented, &info);
+    let again = Segmented::of(path, &info);
+    assert!(again.manifest == segmented.manifest && again.segments == segmented.segments, "{name}");
 
-    let whole = all(&mut open(path, &info));
-    let mut row = pieces.decoder();
+    let whole = read_all(&mut open(path, &info));
+    let mut sequential = segmented.decoder();
     let mut worst = 0f32;
-    for (index, segment) in pieces.manifest.segments().iter().enumerate() {
+    for (index, segment) in segmented.manifest.segments().iter().enumerate() {
         let expected = &whole[segment.first_frame as usize * 2..segment.end() as usize * 2];
-        row.take(index, pieces.segments[index].clone()).expect("it was just cut");
-        assert_eq!(row.position(), segment.first_frame);
-        assert_eq!(difference(&rest(&mut row), expected), 0.0, "{name}: {index} in a row");
-        let alone = pieces.alone(index, segment.first_frame);
+        sequential.take(index, segmented.segments[index].clone()).expect("it was just cut");
+        assert_eq!(sequential.position(), segment.first_frame);
+        assert_eq!(
+            difference(&read_rest(&mut sequential), expected),
+            0.0,
+            "{name}: {index} in a row"
+        );
+        let alone = segmented.decode_alone(index, segment.first_frame);
         worst = worst.max(difference(&alone, expected));
     }
-    assert_eq!(row.position(), info.frames);
-    // Prerolls and the manifest are all that comes on top; short songs have some bytes of headers.
+    assert_eq!(sequential.position(), info.frames);
+
+    // Only the prerolls and the manifest add to the size. Short songs also need some bytes for
+    // headers.
     let bytes = std::fs::metadata(path).expect("a file").len() as usize;
-    assert!(pieces.bytes() <= bytes + bytes / 16 + 4096, "{name}: {} of {bytes}", pieces.bytes());
+    assert!(
+        segmented.bytes() <= bytes + bytes / 16 + 4096,
+        "{name}: {} of {bytes}",
+        segmented.bytes()
+    );
     assert!(worst <= bound, "{name}: off by {worst}");
-    any_frame(&pieces, &whole, bound, &name.to_string());
-    pieces
+    check_seeks(&segmented, &whole, bound, &name.to_string());
+    segmented
 }
 
-/// What the manifest promises.
-pub fn is_sound(pieces: &Pieces, info: &SongInfo) {
-    let manifest = &pieces.manifest;
+/// Checks that the manifest matches the song and its segments.
+pub fn check_manifest(segmented: &Segmented, info: &SongInfo) {
+    let manifest = &segmented.manifest;
     assert_eq!(manifest.frames(), info.frames);
     assert_eq!(manifest.sample_rate(), info.sample_rate);
     assert_eq!(manifest.channels(), info.channels);
-    assert_eq!(manifest.segmenter(), SEGMENTER + u32::from(manifest.codec() == "mp3"));
+    let segmenter = if manifest.codec() == "mp3" { SEGMENTER + 1 } else { SEGMENTER };
+    assert_eq!(manifest.segmenter(), segmenter);
     assert!(manifest.codec().starts_with(&info.codec), "{} {}", manifest.codec(), info.codec);
-    assert_eq!(manifest.segments().len(), pieces.segments.len());
+    assert_eq!(manifest.segments().len(), segmented.segments.len());
+
     let mut next = 0;
-    for (segment, bytes) in manifest.segments().iter().zip(&pieces.segments) {
+    for (segment, bytes) in manifest.segments().iter().zip(&segmented.segments) {
         assert_eq!(segment.first_frame, next);
         assert!(segment.frames <= u64::from(SEGMENT_SECS_MAX * info.sample_rate));
         assert!(bytes.len() <= SEGMENT_BYTES_MAX);
@@ -131,34 +146,37 @@ pub fn is_sound(pieces: &Pieces, info: &SongInfo) {
         next = segment.end();
     }
     assert_eq!(next, info.frames);
+
     let wire = manifest.encode();
-    assert!(wire.len() <= 64 + manifest.extra_data().len() + 43 * pieces.segments.len());
+    assert!(wire.len() <= 64 + manifest.extra_data().len() + 43 * segmented.segments.len());
     assert_eq!(Manifest::decode(&wire).as_ref(), Ok(&**manifest));
-    for (frame, index) in [(0, Some(0)), (next - 1, Some(pieces.segments.len() - 1)), (next, None)]
+    for (frame, index) in
+        [(0, Some(0)), (next - 1, Some(segmented.segments.len() - 1)), (next, None)]
     {
         assert_eq!(manifest.segment_at(frame), index);
     }
 }
 
-/// The first and last frames of segments, and some in between, in no order.
-fn any_frame(pieces: &Pieces, whole: &[f32], bound: f32, name: &str) {
-    let frames = pieces.manifest.frames();
+/// Seeks back and forth between the ends and the middle of two random segments.
+fn check_seeks(segmented: &Segmented, whole: &[f32], bound: f32, name: &str) {
+    let frames = segmented.manifest.frames();
     let mut state = 12_345u64;
     for _ in 0..2 {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
         let frame = (state >> 20) % frames;
-        let index = pieces.manifest.segment_at(frame).expect("a frame of the song");
-        let segment = pieces.manifest.segments()[index];
-        let alone = pieces.alone(index, segment.first_frame);
+        let index = segmented.manifest.segment_at(frame).expect("a frame of the song");
+        let segment = segmented.manifest.segments()[index];
+        let alone = segmented.decode_alone(index, segment.first_frame);
         let expected = &whole[segment.first_frame as usize * 2..segment.end() as usize * 2];
         assert!(difference(&alone, expected) <= bound, "{name}: {index}");
-        let mut decoder = pieces.decoder();
-        decoder.take(index, pieces.segments[index].clone()).expect("it was just cut");
+
+        let mut decoder = segmented.decoder();
+        decoder.take(index, segmented.segments[index].clone()).expect("it was just cut");
         for frame in [frame, segment.end() - 1, segment.end(), segment.first_frame, frame] {
             decoder.seek(frame);
             assert_eq!(decoder.position(), frame);
             let from = (frame - segment.first_frame) as usize * 2;
-            assert!(rest(&mut decoder) == alone[from..], "{name} at {frame}");
+            assert!(read_rest(&mut decoder) == alone[from..], "{name} at {frame}");
         }
     }
 }

@@ -1,12 +1,13 @@
-//! Every format in segments: each by itself, and all in a row, against the song in one piece.
+//! Cuts every format into segments. Decoded alone and in order, they must match the song decoded as
+//! a whole.
 #![allow(missing_docs)]
 
 use std::path::{Path, PathBuf};
 
 use crate::common::Songs;
-use crate::segmented::{AAC_NOISE, EXACT, OPUS, is_the_song};
+use crate::segmented::{AAC_NOISE, EXACT, OPUS, check_segments};
 
-/// Frames of the originals: 12 s at 44.1 kHz, no multiple of any codec's packet.
+/// The length of the originals: 12 s at 44.1 kHz, and not a multiple of any codec's packet length.
 const LONG: u64 = 540_017;
 
 const LOSSLESS: &[(&str, &[&str])] = &[
@@ -28,16 +29,17 @@ const LOSSLESS: &[(&str, &[&str])] = &[
 ];
 
 #[test]
-fn lossless_is_exact() {
+fn lossless_segments_match_the_song() {
     let songs = Songs::new();
     songs.original_of("original.wav", 44_100, LONG);
     for (to, options) in LOSSLESS {
-        is_the_song(&songs.ffmpeg("original.wav", options, to), EXACT);
+        check_segments(&songs.ffmpeg("original.wav", options, to), EXACT);
     }
+
     songs.ffmpeg("original.wav", &["-ar", "192000", "-ac", "6", "-c:a", "pcm_s24le"], "hi.wav");
-    let hi = is_the_song(&songs.path("hi.wav"), EXACT);
+    let hi = check_segments(&songs.path("hi.wav"), EXACT);
     assert!(hi.segments.len() > 30, "it was split by size");
-    let hi = is_the_song(&songs.ffmpeg("hi.wav", &["-c:a", "flac"], "hi.flac"), EXACT);
+    let hi = check_segments(&songs.ffmpeg("hi.wav", &["-c:a", "flac"], "hi.flac"), EXACT);
     assert!(hi.segments.len() > 3, "it was split by size");
 }
 
@@ -59,13 +61,13 @@ const LAME: &[(&str, &[&str])] = &[
 ];
 
 #[test]
-fn mp3() {
+fn mp3_segments_match_the_song() {
     let songs = Songs::new();
     songs.original_of("original.wav", 44_100, LONG);
     for (to, options) in LAME {
-        is_the_song(&songs.lame(options, "original.wav", to), EXACT);
+        check_segments(&songs.lame(options, "original.wav", to), EXACT);
     }
-    is_the_song(&songs.ffmpeg("original.wav", &["-b:a", "192k"], "lavf.mp3"), EXACT);
+    check_segments(&songs.ffmpeg("original.wav", &["-b:a", "192k"], "lavf.mp3"), EXACT);
 }
 
 const AAC: &[(&str, &[&str])] = &[
@@ -80,14 +82,14 @@ const AAC: &[(&str, &[&str])] = &[
 ];
 
 #[test]
-fn aac() {
+fn aac_segments_match_the_song() {
     let songs = Songs::new();
     songs.original_of("original.wav", 44_100, LONG);
     for (to, options) in AAC {
-        is_the_song(&songs.ffmpeg("original.wav", options, to), EXACT);
+        check_segments(&songs.ffmpeg("original.wav", options, to), EXACT);
     }
     for to in ["noise.m4a", "noise.aac"] {
-        is_the_song(&songs.ffmpeg("original.wav", &["-b:a", "64k"], to), AAC_NOISE);
+        check_segments(&songs.ffmpeg("original.wav", &["-b:a", "64k"], to), AAC_NOISE);
     }
 }
 
@@ -100,11 +102,11 @@ const VORBIS: &[(&str, &[&str])] = &[
 ];
 
 #[test]
-fn vorbis() {
+fn vorbis_segments_match_the_song() {
     let songs = Songs::new();
     songs.original_of("original.wav", 44_100, LONG);
     for (to, options) in VORBIS {
-        is_the_song(&songs.ffmpeg("original.wav", options, to), EXACT);
+        check_segments(&songs.ffmpeg("original.wav", options, to), EXACT);
     }
 }
 
@@ -120,11 +122,11 @@ const OPUS_FILES: &[(&str, &[&str])] = &[
 ];
 
 #[test]
-fn opus() {
+fn opus_segments_match_the_song() {
     let songs = Songs::new();
     songs.original_of("original.wav", 48_000, LONG);
     for (to, options) in OPUS_FILES {
-        is_the_song(&songs.ffmpeg("original.wav", options, to), OPUS);
+        check_segments(&songs.ffmpeg("original.wav", options, to), OPUS);
     }
 }
 
@@ -133,7 +135,7 @@ fn tune(name: &str) -> PathBuf {
 }
 
 #[test]
-fn the_bundled_tunes() {
-    is_the_song(&tune("lantern-street.mp3"), EXACT);
-    is_the_song(&tune("slow-tide.opus"), OPUS);
+fn segments_of_the_bundled_tunes_match_them() {
+    check_segments(&tune("lantern-street.mp3"), EXACT);
+    check_segments(&tune("slow-tide.opus"), OPUS);
 }

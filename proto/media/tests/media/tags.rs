@@ -1,4 +1,4 @@
-//! Which of a file's tags are shown, wherever they stand, and that none of them is taken for sound.
+//! Which of a file's tags are used, wherever they are stored, and that none is mistaken for audio.
 #![allow(missing_docs)]
 
 use std::fs::File;
@@ -8,7 +8,7 @@ use jam_media::{Details, Limits, SECTORS_PER_SEC, SongInfo};
 
 use crate::common::Songs;
 
-/// An ID3v1 tag: 30 letters of one byte each.
+/// An ID3v1 tag, whose fields hold 30 single-byte characters.
 fn id3v1(title: &str, artist: &str) -> Vec<u8> {
     let field = |text: &str, length| {
         let mut field: Vec<u8> =
@@ -19,7 +19,7 @@ fn id3v1(title: &str, artist: &str) -> Vec<u8> {
     [b"TAG".to_vec(), field(title, 30), field(artist, 30), vec![0; 65]].concat()
 }
 
-/// An APEv2 tag, with its header or without.
+/// An APEv2 tag, with or without its header.
 fn ape(items: &[(&str, &str)], header: bool) -> Vec<u8> {
     let mut body = Vec::new();
     for (key, value) in items {
@@ -29,6 +29,7 @@ fn ape(items: &[(&str, &str)], header: bool) -> Vec<u8> {
         body.push(0);
         body.extend(value.as_bytes());
     }
+
     let mark = |is_header: bool| {
         let mut mark = b"APETAGEX\xd0\x07\0\0".to_vec();
         mark.extend((body.len() as u32 + 32).to_le_bytes());
@@ -44,18 +45,18 @@ fn ape(items: &[(&str, &str)], header: bool) -> Vec<u8> {
 
 /// An ID3v2 tag of text frames, each with its encoding byte.
 fn id3v2(version: u8, frames: &[(&str, &[u8])]) -> Vec<u8> {
-    let seven = |size: usize| [21, 14, 7, 0].map(|shift| (size >> shift & 0x7f) as u8);
+    let syncsafe = |size: usize| [21, 14, 7, 0].map(|shift| (size >> shift & 0x7f) as u8);
     let mut body = Vec::new();
     for (name, text) in frames {
         body.extend(name.as_bytes());
         match version {
-            4 => body.extend(seven(text.len())),
+            4 => body.extend(syncsafe(text.len())),
             _ => body.extend((text.len() as u32).to_be_bytes()),
         }
         body.extend([0, 0]);
         body.extend(*text);
     }
-    [b"ID3".to_vec(), vec![version, 0, 0], seven(body.len()).to_vec(), body].concat()
+    [b"ID3".to_vec(), vec![version, 0, 0], syncsafe(body.len()).to_vec(), body].concat()
 }
 
 fn chunk(name: &[u8; 4], body: &[u8]) -> Vec<u8> {
@@ -65,13 +66,14 @@ fn chunk(name: &[u8; 4], body: &[u8]) -> Vec<u8> {
     chunk
 }
 
+/// The title and the artist.
 fn shown(info: &SongInfo) -> (&str, &str) {
     let text = |field: &Option<String>| field.as_deref().map_or("", |text| Box::leak(text.into()));
     (text(&info.tags.title), text(&info.tags.artist))
 }
 
 #[test]
-fn what_stands_behind_the_sound_is_no_sound() {
+fn trailing_tags_are_read_and_not_decoded_as_audio() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     for name in ["a.mp3", "a.aac", "a.flac", "a.ogg", "a.opus", "a.m4a", "a.aiff", "a.wav"] {
@@ -81,6 +83,7 @@ fn what_stands_behind_the_sound_is_no_sound() {
             songs.put("a.wav", &songs.bytes("original.wav"));
         }
         let whole = songs.info(name);
+
         let last = id3v1("Old", "Old artist");
         let tails = [
             last.clone(),
@@ -99,7 +102,7 @@ fn what_stands_behind_the_sound_is_no_sound() {
 }
 
 #[test]
-fn the_tag_that_says_most_is_shown() {
+fn id3v2_overrides_id3v1() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     let options = [
@@ -116,7 +119,7 @@ fn the_tag_that_says_most_is_shown() {
 }
 
 #[test]
-fn the_artist_is_not_the_album_s() {
+fn the_album_artist_is_used_only_if_there_is_no_artist() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     let album = ["-metadata", "album_artist=Various Artists"];
@@ -129,7 +132,7 @@ fn the_artist_is_not_the_album_s() {
 }
 
 #[test]
-fn id3v2_in_all_its_ways() {
+fn id3v2_text_is_joined_repaired_and_cleaned() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     songs.ffmpeg("original.wav", &["-id3v2_version", "0"], "a.mp3");
@@ -139,20 +142,23 @@ fn id3v2_in_all_its_ways() {
         let (title, artist) = shown(&info);
         (title.to_owned(), artist.to_owned(), info.tags.album)
     };
+
     let several =
         tagged(4, &[("TIT2", b"\x03Song"), ("TPE1", b"\x03One\0Two"), ("TALB", b"\x03A\0B")]);
     assert_eq!(several, ("Song".to_owned(), "One, Two".to_owned(), Some("A, B".to_owned())));
-    // No byte order mark, and the low byte first.
+
+    // This UTF-16 text is little-endian, and has no byte order mark.
     let utf16: Vec<u8> =
         [1].into_iter().chain("Night".encode_utf16().flat_map(u16::to_le_bytes)).collect();
     assert_eq!(tagged(3, &[("TIT2", &utf16)]).0, "Night");
+
     let nasty = "A\u{202e}gnp.exe\u{2028}B\u{1b}[2J\u{7}";
     let nasty = [b"\x03".to_vec(), nasty.as_bytes().to_vec()].concat();
     assert_eq!(tagged(4, &[("TIT2", &nasty)]).0, "A gnp.exe B [2J");
 }
 
 #[test]
-fn id3v2_behind_the_sound() {
+fn a_trailing_id3v2_tag_is_read() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     songs.ffmpeg("original.wav", &["-id3v2_version", "0"], "a.mp3");
@@ -167,7 +173,7 @@ fn id3v2_behind_the_sound() {
 }
 
 #[test]
-fn tags_of_a_wav() {
+fn wav_tags_are_read_before_and_after_the_audio() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     let plain = songs.info("original.wav");
@@ -183,7 +189,8 @@ fn tags_of_a_wav() {
         .concat(),
     );
     let id3 = chunk(b"id3 ", &id3v2(4, &[("TIT2", b"\x03From ID3")]));
-    // Before the sound, and behind it.
+
+    // The tags go before the audio, after it, and after it in both formats.
     let before = [&wav[..36], &list, &wav[36..]].concat();
     let behind = [&wav[..], &list].concat();
     let both = [&wav[..], &list, &id3].concat();
@@ -201,32 +208,34 @@ fn tags_of_a_wav() {
 }
 
 #[test]
-fn sizes_that_a_wav_does_not_know() {
+fn a_wav_with_placeholder_or_64_bit_sizes_has_its_true_length() {
     let songs = Songs::new();
     songs.original("original.wav", 44_100);
     let plain = songs.info("original.wav");
     let wav = songs.bytes("original.wav");
     let data = wav.windows(4).position(|name| name == b"data").expect("its sound") + 4;
+
     for (riff, size) in [
         (u32::MAX, u32::MAX),
         (0, 0),
         (36, 0),
         (u32::MAX, 0),
         (8, u32::MAX),
-        // lame; sox and ffmpeg of old.
+        // lame writes the first of these, and sox and old versions of ffmpeg the second.
         (0x7fff_ffff, 0x7fff_ffff),
         (0x7fff_f024, 0x7fff_f000),
     ] {
         let mut open = wav.clone();
         open[4..8].copy_from_slice(&riff.to_le_bytes());
         open[data..data + 4].copy_from_slice(&size.to_le_bytes());
-        // And half a frame.
+        // Part of a frame is appended.
         open.push(0);
         songs.put("open.wav", &open);
         let info = songs.info("open.wav");
         assert_eq!((info.frames, info.missing_frames), (plain.frames, 0), "{riff}, {size}");
     }
-    // 64-bit sizes: EBU 3306 and ITU-R BS.2088.
+
+    // These have 64-bit sizes (EBU 3306 and ITU-R BS.2088).
     for name in [b"RF64", b"BW64"] {
         let sound = wav.len() as u64 - data as u64 - 4;
         let sizes = [wav.len() as u64 + 28, sound, sound / 4].map(u64::to_le_bytes).concat();
@@ -237,7 +246,8 @@ fn sizes_that_a_wav_does_not_know() {
         large[data + ds64.len()..data + ds64.len() + 4].fill(0xff);
         songs.put("large.wav", &large);
         assert_eq!(songs.info("large.wav").frames, plain.frames);
-        // Sizes at the end of all numbers.
+
+        // Sizes near the end of the range must not overflow.
         for size in [u64::MAX - 1, u64::MAX - 7, 1 << 63] {
             let at = 12 + 8 + 8;
             large[at..at + 8].copy_from_slice(&size.to_le_bytes());
