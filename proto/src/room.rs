@@ -62,7 +62,9 @@ pub struct Room {
     name: String,
     created_by: Author,
     revision: Revision,
+    /// When the last event takes effect.
     last_effective: SharedTime,
+    /// The lowest entry id that has not been issued yet.
     next_entry: u64,
     /// The last piece gives the current entry and whether the room is playing.
     timeline: Timeline,
@@ -73,6 +75,7 @@ pub struct Room {
     /// While repeat is on, the entry id reserved for the next round of the current song.
     round: Option<EntryId>,
     last_action: Option<LastAction>,
+    /// Who paused the room, while it is paused.
     stopped: Option<LastAction>,
     rules: Rules,
     live: Option<Arc<Live>>,
@@ -83,7 +86,7 @@ pub struct Room {
 struct Played {
     entry: Entry,
     /// The id under which the song was queued again, if it was.
-    again: Option<EntryId>,
+    next_round: Option<EntryId>,
 }
 
 /// The playback state of a room at one instant.
@@ -117,6 +120,7 @@ impl Room {
         let EventKind::Created { code, name } = &event.kind else { return None };
         let silence =
             Piece { from: event.effective_at, entry: None, position: Flicks::ZERO, playing: false };
+
         Some(Self {
             code: code.clone(),
             name: name.clone(),
@@ -153,40 +157,52 @@ impl Room {
         if event.revision.0.checked_sub(1) != Some(self.revision.0) {
             return Err(OutOfOrder { have: self.revision, got: event.revision });
         }
+
         let at = event.effective_at.max(self.last_effective);
         if let EventKind::EpochBumped { floor, .. } = event.kind {
             self.resume(floor.clamp(self.last_effective, at), at, turnover);
         }
         self.advance_to(at, turnover);
-        let action = self.change(event, at, turnover).filter(|_| !event.by.is_upkeep());
-        let action = action.map(|what| LastAction { by: event.by.clone(), what, at });
-        match action.as_ref().map(|action| action.what) {
-            Some(Action::Played) => self.stopped = None,
-            Some(Action::Paused | Action::PausedNobodyListening) => self.stopped = action.clone(),
-            _ => {}
+
+        // Upkeep only keeps the queue in step with its order, so it is not shown as an action.
+        if let Some(what) = self.change(event, at, turnover)
+            && !event.by.is_upkeep()
+        {
+            self.record_action(LastAction { by: event.by.clone(), what, at });
         }
-        self.last_action = action.or(self.last_action.take());
+
         self.take_turns(&event.kind);
         self.drop_past_notes();
+
         self.revision = event.revision;
         self.last_effective = at;
         self.timeline.prune(event.stamp);
         Ok(())
     }
 
+    fn record_action(&mut self, action: LastAction) {
+        match action.what {
+            Action::Played => self.stopped = None,
+            Action::Paused | Action::PausedNobodyListening => self.stopped = Some(action.clone()),
+            _ => {}
+        }
+        self.last_action = Some(action);
+    }
+
     /// Moves the songs that have ended by `time` to the history, and starts those that follow.
     fn advance_to(&mut self, time: SharedTime, turnover: &mut Turnover) {
-        let first = self.next_entry;
+        let first_new_id = self.next_entry;
         let mut ended = 0;
+
         // Without repeat, the loop ends because each iteration consumes an entry. With repeat,
         // songs have a minimum length, and all but the last rounds are skipped in one step.
         while let Some(end) = self.timeline.last().end().filter(|end| *end <= time) {
-            match self.round.filter(|_| self.repeat == Repeat::One) {
-                Some(id) => self.restart_current(id, end),
-                None => self.leave_current(end, turnover),
+            match self.round {
+                Some(id) if self.repeat == Repeat::One => self.restart_current(id, end),
+                _ => self.leave_current(end, turnover),
             }
             ended += 1;
-            self.skip_rounds(first, ended, time);
+            self.skip_rounds(first_new_id, ended, time);
         }
     }
 
@@ -194,6 +210,7 @@ impl Room {
     /// resumes at the same position.
     fn resume(&mut self, floor: SharedTime, at: SharedTime, turnover: &mut Turnover) {
         self.advance_to(floor, turnover);
+
         let Piece { entry, playing, .. } = self.timeline.last().clone();
         if playing && entry.is_some() {
             let position = self.at(floor).position;
@@ -225,8 +242,9 @@ impl Room {
                 self.retag(entry);
                 None
             }
+
             EventKind::Enqueued { entry, before } => {
-                turnover.came.push(entry.usage());
+                turnover.added.push(entry.usage());
                 self.enqueue(entry.clone(), *before, at);
                 None
             }
@@ -238,6 +256,7 @@ impl Room {
                 self.level_around(to);
                 None
             }
+
             EventKind::Cleared => Some(self.clear(turnover)),
             EventKind::Played => {
                 self.set_playing(at, true);
@@ -251,6 +270,7 @@ impl Room {
             EventKind::Skipped { entry } => self.skip(*entry, at, turnover),
             EventKind::WentBack { entry } => self.go_back(*entry, at, turnover),
             EventKind::Jumped { entry } => self.jump(*entry, at, turnover),
+
             EventKind::Shuffled { seed } => {
                 self.shuffle(*seed);
                 None
@@ -270,6 +290,7 @@ impl Room {
                 self.change_rules(event);
                 None
             }
+
             EventKind::LiveChanged { change, live, .. } => self.change_live(*change, live, at),
             EventKind::Closed => {
                 self.live = None;
@@ -279,12 +300,15 @@ impl Room {
         }
     }
 
+    /// Removes all upcoming entries. The current one stays.
     fn clear(&mut self, turnover: &mut Turnover) -> Action {
-        turnover.gone.extend(self.upcoming.iter().map(|entry| entry.usage()));
+        turnover.dropped.extend(self.upcoming.iter().map(|entry| entry.usage()));
         self.upcoming.clear();
         Action::Cleared
     }
 
+    /// Removes an entry. If it is the current one, the next one starts, and the removed one does
+    /// not enter the history.
     fn remove(
         &mut self,
         entry: EntryId,
@@ -292,12 +316,12 @@ impl Room {
         turnover: &mut Turnover,
     ) -> Option<Action> {
         if let Some(current) = self.current().filter(|current| current.id == entry) {
-            turnover.gone.push(current.usage());
+            turnover.dropped.push(current.usage());
             let next = self.upcoming.pop_front();
             self.continue_with(at, next);
         } else {
             let (index, removed) = self.upcoming.remove(entry)?;
-            turnover.gone.push(removed.usage());
+            turnover.dropped.push(removed.usage());
             self.level_around(index);
         }
         Some(Action::Removed)
@@ -307,6 +331,7 @@ impl Room {
         let Piece { entry: current, playing, .. } = self.timeline.last().clone();
         let current =
             current.filter(|current| current.id == entry && position < current.length())?;
+
         self.timeline.push(Piece { from: at, entry: Some(current), position, playing });
         Some(Action::Sought)
     }
@@ -315,10 +340,12 @@ impl Room {
         if self.current_id() != Some(entry) {
             return None;
         }
+
         self.leave_current(at, turnover);
         Some(Action::Skipped)
     }
 
+    /// Returns to `entry`, if it is the last one in the history.
     fn go_back(
         &mut self,
         entry: EntryId,
@@ -328,15 +355,18 @@ impl Room {
         if self.history.back().map(|played| played.entry.id) != Some(entry) {
             return None;
         }
+
         let played = self.take_back(turnover);
         self.continue_with(at, played);
         Some(Action::WentBack)
     }
 
+    /// Plays an upcoming entry at once. The entries before it stay in the queue.
     fn jump(&mut self, entry: EntryId, at: SharedTime, turnover: &mut Turnover) -> Option<Action> {
         let (from, next) = self.upcoming.remove(entry)?;
         self.level_around(from);
         self.retire_current(turnover);
+
         let action = if self.is_playing() { Action::Skipped } else { Action::Played };
         self.set_playing(at, true);
         self.continue_with(at, Some(next));
@@ -345,10 +375,11 @@ impl Room {
 
     fn enqueue(&mut self, entry: Entry, before: Option<EntryId>, at: SharedTime) {
         self.next_entry = self.next_entry.max(entry.id.0.saturating_add(1));
+
         if self.timeline.last().entry.is_none() {
             self.continue_with(at, Some(entry));
-        } else if let Some(at) = self.upcoming.insert(entry, before) {
-            self.level_around(at);
+        } else if let Some(index) = self.upcoming.insert(entry, before) {
+            self.level_around(index);
         }
     }
 
@@ -362,9 +393,11 @@ impl Room {
     /// Makes `entry` current, from its start.
     fn continue_with(&mut self, at: SharedTime, entry: Option<Entry>) {
         self.count_turn(at);
+        // While there is live sound, the votes are about that and not about the song.
         if self.current_live().is_none() {
             self.rules.votes = Votes::default();
         }
+
         let playing = self.timeline.last().playing;
         self.timeline.push(Piece { from: at, entry, position: Flicks::ZERO, playing });
         self.reserve_round_id();

@@ -14,7 +14,7 @@ pub struct LastAction {
     pub at: SharedTime,
 }
 
-/// What someone did to a room.
+/// A kind of action on a room's playback or queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
     /// Started playback.

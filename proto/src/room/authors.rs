@@ -32,38 +32,55 @@ impl Room {
         entries.filter(move |entry| entry.added_by == *author)
     }
 
+    /// Replaces `was` with `now` wherever the room refers to them.
     pub(super) fn change_author(&mut self, was: &Author, now: &Author) {
         let change = |author: &mut Author| {
             if author == was {
                 author.clone_from(now);
             }
         };
+
         self.change_author_in_rules(was, now);
         change(&mut self.created_by);
-        self.rules.owner.iter_mut().for_each(change);
-        self.live.iter_mut().for_each(|live| change(&mut Arc::make_mut(live).by));
+        if let Some(owner) = &mut self.rules.owner {
+            change(owner);
+        }
+        if let Some(live) = &mut self.live {
+            change(&mut Arc::make_mut(live).by);
+        }
         for action in self.last_action.iter_mut().chain(&mut self.stopped) {
             change(&mut action.by);
         }
+
         let played = self.history.iter_mut().map(|played| &mut played.entry);
-        played.chain(self.timeline.entries_mut()).for_each(|entry| change(&mut entry.added_by));
+        for entry in played.chain(self.timeline.entries_mut()) {
+            change(&mut entry.added_by);
+        }
         self.upcoming.change_authors(change);
     }
 
     /// Replaces a person in all lists. A forgotten person is removed from them instead, and their
     /// notes are deleted.
     fn change_author_in_rules(&mut self, was: &Author, now: &Author) {
-        let now = Some(now.clone()).filter(|now| !now.is_forgotten());
-        if now.is_none() {
-            let own: Vec<Entry> = self.added_by(was).collect();
-            own.iter().for_each(|entry| self.set_note(entry.id, ""));
+        let is_forgotten = now.is_forgotten();
+        if is_forgotten {
+            let own_entries: Vec<Entry> = self.added_by(was).collect();
+            for entry in own_entries {
+                self.set_note(entry.id, "");
+            }
         }
+
         let Rules { members, banned, votes, had_turn, .. } = &mut self.rules;
         for people in [banned, &mut votes.voters, had_turn] {
-            let renamed = people.remove(was).and(now.clone());
-            people.extend(renamed);
+            let was_listed = people.remove(was).is_some();
+            if was_listed && !is_forgotten {
+                people.insert(now.clone());
+            }
         }
-        let member = members.remove(was);
-        members.extend(now.zip(member));
+        if let Some(member) = members.remove(was)
+            && !is_forgotten
+        {
+            members.insert(now.clone(), member);
+        }
     }
 }

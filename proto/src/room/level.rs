@@ -13,23 +13,25 @@ use crate::loudness::Gain;
 use crate::time::SharedTime;
 
 impl Room {
-    /// Levels the album runs at and next to index `at`, after an entry was inserted or removed
-    /// there. Entries that have started playing keep their gain, and the current song's gain counts
-    /// for the run that follows it.
-    pub(super) fn level_around(&mut self, at: usize) {
+    /// Levels the album runs at and next to `index`, after an entry was inserted or removed there.
+    /// Entries that have started playing keep their gain, and the current song's gain counts for
+    /// the run that follows it.
+    pub(super) fn level_around(&mut self, index: usize) {
         let begun: BTreeSet<EntryId> =
             if self.upcoming.has_returned() { self.begun().collect() } else { BTreeSet::new() };
         let current = self.timeline.last().entry.clone();
+
         let mut levelled = 0..0;
-        for at in at.saturating_sub(1)..=at + 1 {
-            if !levelled.contains(&at) {
-                levelled = self.upcoming.level(at, current.as_ref(), &begun);
+        for nearby in index.saturating_sub(1)..=index + 1 {
+            if !levelled.contains(&nearby) {
+                levelled = self.upcoming.level(nearby, current.as_ref(), &begun);
             }
         }
     }
 
-    /// The gain of the waiting songs that continue the current song's album at `time`, if `song`
-    /// would join them behind one of them.
+    /// Returns the gain of the upcoming run that continues the current song's album at `time`.
+    /// Returns `None` unless `song` is from that album, and inserting it ahead of `before` would
+    /// put it right after a song of that run.
     pub(crate) fn gain_of_playing_run(
         &self,
         song: &Song,
@@ -40,8 +42,10 @@ impl Room {
         let room = self.advanced_to(time);
         let index = before.and_then(|id| room.upcoming.index_of(id)).unwrap_or(room.upcoming.len());
         let previous = room.upcoming.get(index.checked_sub(1)?)?;
-        let is_playing = room.current()?.from_album() == Some(album);
-        (is_playing && index <= room.upcoming.album_prefix_len(album)).then_some(previous.gain)
+
+        let is_album_playing = room.current()?.from_album() == Some(album);
+        let joins_run = is_album_playing && index <= room.upcoming.album_prefix_len(album);
+        joins_run.then_some(previous.gain)
     }
 
     /// Returns the entries that are on the timeline.

@@ -1,5 +1,5 @@
-//! A room's live sound, and what the controls do to it. It takes the place of the current song,
-//! which waits.
+//! A room's live sound, and how playback commands act on it. Live sound takes the place of the
+//! current song, which is paused in the meantime.
 
 use std::sync::Arc;
 
@@ -30,8 +30,8 @@ impl Room {
         self.is_playing() || self.live().is_some_and(|live| live.hold.is_none())
     }
 
-    /// Whether the room is paused when nobody listens, below feature level 19. From then on, a
-    /// pipe or a capture is too.
+    /// Whether the room is paused when nobody listens, by the rule below feature level 19, which
+    /// exempts pipes and captures. From that level on, they are paused too.
     pub fn needs_listeners(&self) -> bool {
         self.is_sounding() && self.live().is_none_or(|live| live.kind == Kind::Station)
     }
@@ -44,13 +44,13 @@ impl Room {
         }
     }
 
-    /// Whether a stream is known to be over. A later state of the room may yet start one that is
-    /// neither over nor live.
+    /// Whether a stream is known to be over. A stream that is neither over nor live may still start
+    /// in a later state of the room.
     pub fn has_ended(&self, stream: EntryId) -> bool {
         self.has_issued(stream) && self.live().is_none_or(|live| live.stream != stream)
     }
 
-    /// What a vote to skip is about.
+    /// The id that a vote to skip refers to: that of the live sound, or else of the current entry.
     pub(super) fn skippable_id(&self) -> Option<EntryId> {
         self.current_live().map(|live| live.stream).or(self.current_id())
     }
@@ -79,18 +79,19 @@ impl Room {
         at: SharedTime,
     ) -> Result<Option<EventKind>, Rejection> {
         match *command {
-            Command::Play { .. } => {
-                Ok(live.hold.map(|_| EventKind::of_live(Change::Resumed, live.resumed(at))))
-            }
+            Command::Play { .. } if live.hold.is_none() => Ok(None),
+            Command::Play { .. } => Ok(Some(EventKind::of_live(Change::Resumed, live.resumed(at)))),
             Command::Pause { .. } if live.hold.is_some() => Ok(None),
             Command::Pause { .. } => {
                 Ok(Some(EventKind::of_live(Change::Held, live.held(Hold::Paused, at))))
             }
+
             Command::Skip { .. } => Ok(Some(EventKind::of_live(Change::Skipped, live.clone()))),
             Command::Vote { entry, present } if entry == live.stream => {
                 Ok(self.validate_vote(level, entry, by, present))
             }
             Command::Vote { .. } => Err(Rejection::NotCurrent { current: Some(live.stream) }),
+
             Command::Back { .. } => {
                 let message = "live sound has no previous song; skip it to return to the queue";
                 Err(Rejection::other(ErrorCode::Invalid, message))
@@ -109,26 +110,30 @@ impl Room {
         live: &Arc<Live>,
         at: SharedTime,
     ) -> Option<Action> {
-        let skippable = self.skippable_id();
-        let was_interrupted = self.live().is_some_and(|it| it.hold == Some(Hold::Interrupted));
+        let skippable_before = self.skippable_id();
+        let was_interrupted = self.live().is_some_and(|old| old.hold == Some(Hold::Interrupted));
+
         self.next_entry = self.next_entry.max(live.stream.0.saturating_add(1));
         self.live = (!change.is_end()).then(|| live.clone());
-        let plays = match change.is_end() {
-            true => self.is_playing() || live.resumes_queue && live.hold.is_none(),
-            false => live.hold == Some(Hold::Interrupted),
+
+        let queue_plays = if change.is_end() {
+            self.is_playing() || (live.resumes_queue && live.hold.is_none())
+        } else {
+            live.hold == Some(Hold::Interrupted)
         };
-        if plays != self.is_playing() {
-            self.set_playing(at, plays);
+        if queue_plays != self.is_playing() {
+            self.set_playing(at, queue_plays);
         }
-        if self.skippable_id() != skippable {
+        if self.skippable_id() != skippable_before {
             self.rules.votes = Votes::default();
         }
+
         match (change, live.hold) {
             (Change::Started, _) => Some(Action::Played),
             _ if was_interrupted => None,
             (Change::SongDeferred, _) | (_, Some(Hold::Interrupted)) => None,
             (Change::Held, Some(Hold::Idle)) => Some(Action::PausedNobodyListening),
-            (Change::Skipped, _) if plays => Some(Action::Skipped),
+            (Change::Skipped, _) if queue_plays => Some(Action::Skipped),
             _ if self.is_sounding() => Some(Action::Played),
             _ => Some(Action::Paused),
         }
@@ -136,6 +141,7 @@ impl Room {
 }
 
 impl EventKind {
+    /// The event for a change of the live sound that has no problem to report.
     pub(crate) fn of_live(change: Change, live: Live) -> Self {
         Self::LiveChanged { change, live: Arc::new(live), problem: String::new() }
     }

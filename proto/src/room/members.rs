@@ -13,8 +13,8 @@ use crate::settings::Cap;
 impl Room {
     /// Returns the owner, or `None` if the owner was forgotten and no member could succeed them.
     pub fn owner(&self) -> Option<&Author> {
-        Some(self.rules.owner.as_ref().unwrap_or(&self.created_by))
-            .filter(|owner| !owner.is_forgotten())
+        let owner = self.rules.owner.as_ref().unwrap_or(&self.created_by);
+        if owner.is_forgotten() { None } else { Some(owner) }
     }
 
     /// Whether the owner is somebody who has logged in.
@@ -27,8 +27,10 @@ impl Room {
     pub fn members(&self) -> Vec<(&Author, Role)> {
         let mut members: Vec<_> = self.rules.members.iter().collect();
         members.sort_by_key(|(_, member)| (std::cmp::Reverse(member.role), member.since));
+
+        let owner = self.owner().map(|owner| (owner, Role::Owner));
         let others = members.into_iter().map(|(person, member)| (person, member.role));
-        self.owner().map(|owner| (owner, Role::Owner)).into_iter().chain(others).collect()
+        owner.into_iter().chain(others).collect()
     }
 
     /// The number of members other than the owner.
@@ -43,8 +45,10 @@ impl Room {
 
     /// Returns a person's role, or `None` if they are not a member.
     pub fn member_role(&self, person: &Author) -> Option<Role> {
-        let owns = (self.owner() == Some(person)).then_some(Role::Owner);
-        owns.or_else(|| Some(self.rules.members.get(person)?.role))
+        if self.owner() == Some(person) {
+            return Some(Role::Owner);
+        }
+        self.rules.members.get(person).map(|member| member.role)
     }
 
     /// Returns the role of somebody who knows the room code, or the reason why they may not enter.
@@ -57,7 +61,8 @@ impl Room {
         match self.settings().access {
             _ if self.rules.banned.contains(person) => Err(Denial::Banned),
             // A private room requires a login, because anybody can claim a name.
-            Access::Private => role.filter(|_| person.id().is_some()).ok_or(Denial::NotInvited),
+            Access::Private if person.id().is_none() => Err(Denial::NotInvited),
+            Access::Private => role.ok_or(Denial::NotInvited),
             Access::Open | Access::Listed => Ok(role.unwrap_or(self.settings().visitors)),
         }
     }
@@ -66,6 +71,7 @@ impl Room {
     /// longest-standing member. People who have logged in take precedence.
     pub(crate) fn successor(&self) -> Option<&Author> {
         let members = self.rules.members.iter().filter(|(person, _)| self.role_of(person).is_ok());
+        // `false` sorts before `true`.
         let heir = members.min_by_key(|(person, member)| {
             (person.id().is_none(), member.role != Role::Dj, member.since)
         });
@@ -78,6 +84,8 @@ impl Room {
         if is_full { Err(Denial::at_cap(Cap::Members, cap)) } else { Ok(()) }
     }
 
+    /// Validates a change of membership. Returns `Ok(None)` if it would change nothing. `cap` is
+    /// the most members that the room may have.
     pub(crate) fn validate_member(
         &self,
         person: &Author,
@@ -87,6 +95,7 @@ impl Room {
         let role = self.member_role(person);
         let is_banned = self.rules.banned.contains(person);
         let is_private = self.settings().access == Access::Private;
+
         let is_change = match change {
             MemberChange::Unban => is_banned,
             MemberChange::Role(new) if role == Some(new) => false,
@@ -95,7 +104,10 @@ impl Room {
             MemberChange::Role(_) if is_private && person.id().is_none() => {
                 return Err(Denial::PrivateNeedsLogins);
             }
-            MemberChange::Role(_) => self.expect_capacity_for(person, cap).map(|()| true)?,
+            MemberChange::Role(_) => {
+                self.expect_capacity_for(person, cap)?;
+                true
+            }
             MemberChange::Kick => role.is_some() || self.role_of(person).is_ok(),
             MemberChange::Ban if !is_banned && self.rules.banned.len() >= MEMBERS_MAX => {
                 return Err(Denial::Full("bans in a room", MEMBERS_MAX));
@@ -105,10 +117,12 @@ impl Room {
         Ok(is_change.then(|| EventKind::MemberChanged { person: person.clone(), change }))
     }
 
+    /// Applies a change of membership. `now` is the revision of its event.
     pub(super) fn change_member(&mut self, person: &Author, change: MemberChange, now: Revision) {
         let owner = self.owner().cloned();
         let rules = &mut self.rules;
         let since = rules.members.remove(person).map_or(now, |member| member.since);
+
         match change {
             MemberChange::Role(Role::Owner) => {
                 // The former owner inherits the new owner's seniority.
@@ -118,12 +132,16 @@ impl Room {
             MemberChange::Role(role) => {
                 rules.members.insert(person.clone(), Member { role, since });
             }
-            MemberChange::Kick => drop(rules.votes.voters.remove(person)),
+            MemberChange::Kick => {
+                rules.votes.voters.remove(person);
+            }
             MemberChange::Ban => {
                 rules.votes.voters.remove(person);
                 rules.banned.insert(person.clone());
             }
-            MemberChange::Unban => drop(rules.banned.remove(person)),
+            MemberChange::Unban => {
+                rules.banned.remove(person);
+            }
         }
     }
 }

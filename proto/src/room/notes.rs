@@ -27,16 +27,20 @@ impl Room {
         }
     }
 
+    /// Sets the note on an entry. An empty text removes it.
     pub(super) fn set_note(&mut self, entry: EntryId, text: &str) {
-        match text {
-            "" => self.rules.notes.remove(&entry),
-            _ => self.rules.notes.insert(entry, text.into()),
-        };
+        if text.is_empty() {
+            self.rules.notes.remove(&entry);
+        } else {
+            self.rules.notes.insert(entry, text.into());
+        }
     }
 
+    /// Drops the notes of entries that have left the queue.
     pub(super) fn drop_past_notes(&mut self) {
-        let past = self.rules.notes.keys().copied().filter(|entry| !self.is_queued(*entry));
-        for entry in past.collect::<Vec<_>>() {
+        let noted = self.rules.notes.keys().copied();
+        let past: Vec<EntryId> = noted.filter(|entry| !self.is_queued(*entry)).collect();
+        for entry in past {
             self.rules.notes.remove(&entry);
         }
     }

@@ -17,6 +17,7 @@ const ENTRIES_MAX: usize = 16;
 #[derive(Clone, Debug)]
 pub struct Parts {
     room: Arc<Room>,
+    /// The entries that only timeline pieces still refer to.
     leaving: Vec<Entry>,
     /// How many entries the earlier parts held, or `None` before the first part.
     next: Option<usize>,
@@ -55,34 +56,38 @@ impl Iterator for Parts {
     type Item = wire::RoomSnapshot;
 
     fn next(&mut self) -> Option<wire::RoomSnapshot> {
+        // The first part holds everything other than the lists.
         let Some(from) = self.next else {
             self.next = Some(0);
             return Some(self.room.write_without_entries(Entry::to_wire));
         };
-        let upcoming = &self.room.upcoming;
-        let history = &self.room.history;
-        let mut part = wire::RoomSnapshot::default();
-        let songs = self.songs();
         let end = self.entries().min(from + ENTRIES_MAX);
         if from >= end {
             return None;
         }
-        for at in from..end.min(songs) {
-            let past_upcoming = at.checked_sub(upcoming.len());
-            let past_history = at.checked_sub(upcoming.len() + history.len());
-            match (past_upcoming, past_history) {
-                (_, Some(at)) => part.leaving.push(self.leaving[at].to_wire()),
-                (Some(at), None) => part.history.push(history[at].write(Entry::to_wire)),
-                (None, None) => {
-                    part.upcoming.extend(upcoming.get(at).map(|entry| entry.to_wire()));
-                }
+
+        // Items are numbered in this order: upcoming, history, leaving, and then the rules.
+        let upcoming = &self.room.upcoming;
+        let history = &self.room.history;
+        let history_start = upcoming.len();
+        let leaving_start = history_start + history.len();
+        let rules_start = self.songs();
+
+        let mut part = wire::RoomSnapshot::default();
+        for index in from..end.min(rules_start) {
+            if index < history_start {
+                part.upcoming.extend(upcoming.get(index).map(|entry| entry.to_wire()));
+            } else if index < leaving_start {
+                part.history.push(history[index - history_start].write(Entry::to_wire));
+            } else {
+                part.leaving.push(self.leaving[index - leaving_start].to_wire());
             }
         }
-        if end > songs {
-            part.rules = Some(Box::new(
-                self.room.rules.write_items(from.saturating_sub(songs)..end - songs),
-            ));
+        if end > rules_start {
+            let items = from.saturating_sub(rules_start)..end - rules_start;
+            part.rules = Some(Box::new(self.room.rules.write_items(items)));
         }
+
         self.next = Some(end);
         Some(part)
     }
@@ -120,13 +125,16 @@ mod tests {
                 pieces: vec![wire::Piece { from: 5, entry: 1, position: 0, playing: false }],
                 ..Default::default()
             };
+
             // Add a song that only a timeline piece refers to.
             whole.leaving.push(entry(ids + 1));
             whole.next_entry += 1;
             whole.pieces.insert(0, wire::Piece { from: 4, entry: ids + 1, ..Default::default() });
+
             let room = Arc::new(Room::from_wire(&whole).expect("a room"));
             let whole = room.to_wire();
             assert_eq!(whole.leaving.len(), 1);
+
             let parts = Parts::new(room);
             let entries = parts.entries();
             let bytes = parts.encoded_len();
@@ -136,6 +144,7 @@ mod tests {
                 assert!(part.upcoming.len() + part.history.len() <= ENTRIES_MAX);
                 part.encode(&mut joined).expect("there is room");
             }
+
             assert_eq!(parts.part(parts.clone().count()), None);
             assert_eq!((entries as u64, bytes), (upcoming + history + 1, joined.len()));
             assert_eq!(wire::RoomSnapshot::decode(joined.as_slice()), Ok(whole));

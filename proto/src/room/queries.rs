@@ -32,10 +32,13 @@ impl Room {
         if lead <= Flicks::ZERO {
             return heard;
         }
+
+        // The pending events make no difference if the same song just keeps playing through them.
         let settled = self.at(self.last_effective);
+        let entry_id = |state: &Sounding| state.entry.as_ref().map(|entry| entry.id);
         let plays_on = heard.playing
             && settled.playing
-            && heard.entry.as_ref().map(|it| it.id) == settled.entry.as_ref().map(|it| it.id)
+            && entry_id(&heard) == entry_id(&settled)
             && heard.position + lead == settled.position;
         if plays_on { heard } else { settled }
     }
@@ -50,8 +53,9 @@ impl Room {
     /// start times (`None` while paused). With repeat on, it always returns `count` entries.
     pub fn next_after(&self, time: SharedTime, count: usize) -> Vec<(Option<SharedTime>, Entry)> {
         let mut spans = self.spans(time);
-        let mut before = spans.next().and_then(|span| span.entry).map(|entry| entry.id);
+        let mut previous_id = spans.next().and_then(|span| span.entry).map(|entry| entry.id);
         let mut starts: Vec<(Option<SharedTime>, Entry)> = Vec::new();
+
         for span in spans {
             let start = span.playing.then_some(span.from);
             let id = span.entry.as_ref().map(|entry| entry.id);
@@ -62,7 +66,7 @@ impl Room {
                 {
                     *listed_start = start
                 }
-                (Some(entry), _) if id != before => {
+                (Some(entry), _) if id != previous_id => {
                     if starts.len() == count {
                         return starts;
                     }
@@ -70,14 +74,16 @@ impl Room {
                 }
                 _ => {}
             }
-            before = id;
+            previous_id = id;
         }
+
         if !self.is_playing() {
             // The spans of a paused room end before the queue, so list its entries without start
             // times.
-            let left = count.saturating_sub(starts.len());
+            let missing = count.saturating_sub(starts.len());
             let following = self.following();
-            starts.extend((0..left).map_while(|at| following.get(at)).map(|entry| (None, entry)));
+            let entries = (0..missing).map_while(|index| following.get(index));
+            starts.extend(entries.map(|entry| (None, entry)));
         }
         starts
     }
@@ -92,16 +98,13 @@ impl Room {
         let room = self.advanced_to(time);
         let announced = room.timeline.pieces().filter(|piece| piece.from > time);
         let announced = announced.filter_map(|piece| piece.entry.clone());
-        let mut listed = BTreeSet::new();
+
+        let current = self.at(time).entry;
+        let entries = current.into_iter().chain(announced).chain(room.upcoming.iter());
+
         // A scheduled `back` can make an entry appear twice.
-        self.at(time)
-            .entry
-            .into_iter()
-            .chain(announced)
-            .chain(room.upcoming.iter())
-            .filter(|entry| listed.insert(entry.id))
-            .take(count)
-            .collect()
+        let mut listed = BTreeSet::new();
+        entries.filter(|entry| listed.insert(entry.id)).take(count).collect()
     }
 
     /// The number of entries in the queue at `time`, including the current one. If the last event
@@ -129,13 +132,19 @@ impl Room {
     /// Looks up an entry in the queue, on the timeline, in the history, or among the future rounds
     /// of repeated songs.
     pub fn entry(&self, id: EntryId) -> Option<Entry> {
-        let pieces = self.timeline.pieces().filter_map(|piece| piece.entry.as_ref());
-        let upcoming = self.upcoming.index_of(id).and_then(|index| self.upcoming.get(index));
-        let known = || pieces.chain(self.history()).find(|entry| entry.id == id).cloned();
-        upcoming.or_else(known).or_else(|| {
-            let following = self.following();
-            following.get(following.index_of(id)?)
-        })
+        if let Some(upcoming) =
+            self.upcoming.index_of(id).and_then(|index| self.upcoming.get(index))
+        {
+            return Some(upcoming);
+        }
+
+        let on_timeline = self.timeline.pieces().filter_map(|piece| piece.entry.as_ref());
+        if let Some(started) = on_timeline.chain(self.history()).find(|entry| entry.id == id) {
+            return Some(started.clone());
+        }
+
+        let following = self.following();
+        following.get(following.index_of(id)?)
     }
 
     /// The played entries, oldest first, as of the last event. Only the last round of a repeated
@@ -157,14 +166,19 @@ impl Room {
         is_hidden: impl Fn(EntryId) -> bool,
     ) -> Option<Self> {
         let room = self.advanced_to(time);
-        let is_earlier = self.timeline.pieces().nth(1).is_some_and(|next| next.from <= time);
-        let has_removed = is_earlier && room.leaving().next().is_some();
-        (has_removed || room.history().any(|entry| is_hidden(entry.id))).then(|| {
-            let mut room = room.into_owned();
-            room.history.retain(|played| !is_hidden(played.entry.id));
-            room.timeline.prune(time + Flicks::from_secs(PIECE_KEPT_SECS));
-            room
-        })
+        let has_past_piece = self.timeline.pieces().nth(1).is_some_and(|next| next.from <= time);
+        let shows_removed_entry = has_past_piece && room.leaving().next().is_some();
+        let has_something_to_hide =
+            shows_removed_entry || room.history().any(|entry| is_hidden(entry.id));
+        if !has_something_to_hide {
+            return None;
+        }
+
+        let mut room = room.into_owned();
+        room.history.retain(|played| !is_hidden(played.entry.id));
+        // `prune` keeps the pieces of the last seconds, so this drops all that ended by `time`.
+        room.timeline.prune(time + Flicks::from_secs(PIECE_KEPT_SECS));
+        Some(room)
     }
 
     /// The repeat mode, once all events have taken effect.
@@ -177,7 +191,7 @@ impl Room {
         &self.code
     }
 
-    /// A copy for a listener who must not learn the code, and knows the room by this one.
+    /// Returns a copy with another code, for a listener who must not learn the real one.
     #[doc(hidden)]
     pub fn with_code(&self, code: RoomCode) -> Self {
         Self { code, ..self.clone() }
@@ -212,7 +226,8 @@ impl Room {
     /// The number of current and upcoming entries as of the last event. Songs that have ended since
     /// then are still counted.
     pub fn entries(&self) -> usize {
-        self.upcoming.len() + usize::from(self.timeline.last().entry.is_some())
+        let upcoming = self.upcoming.len();
+        if self.current().is_some() { upcoming + 1 } else { upcoming }
     }
 
     /// The number of entries that the room stores: upcoming, current, in the history, or only on
@@ -229,10 +244,9 @@ impl Room {
     /// The size of the rules, plus the bytes that the stored entries do not share with their
     /// tracks.
     pub(crate) fn own_bytes(&self) -> u64 {
-        let known = self.history().chain(self.current()).chain(self.leaving());
-        known.map(|entry| entry.own_bytes()).sum::<u64>()
-            + self.upcoming.own_bytes()
-            + self.rules.bytes()
+        let outside_queue = self.history().chain(self.current()).chain(self.leaving());
+        let outside_queue_bytes: u64 = outside_queue.map(|entry| entry.own_bytes()).sum();
+        outside_queue_bytes + self.upcoming.own_bytes() + self.rules.bytes()
     }
 
     /// Who last changed playback, and how.

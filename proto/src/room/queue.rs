@@ -29,6 +29,7 @@ const LABEL_SPACING: i128 = 1 << 100;
 #[derive(Clone, Default)]
 pub(crate) struct Queue {
     tree: Tree,
+    /// The label of each entry, by which the tree finds its index.
     labels: OrdMap<EntryId, i128>,
     /// Entries that were current and then returned to the queue. Only these can also be on the
     /// timeline. Some may have been removed since.
@@ -74,8 +75,8 @@ impl Queue {
 
     /// Returns the index and start offset of the song that plays `offset` after the first one
     /// started. Past the end, it returns the number of entries and their total duration.
-    pub fn sounding(&self, offset: Flicks) -> (usize, Flicks) {
-        self.tree.sounding(offset)
+    pub fn locate(&self, offset: Flicks) -> (usize, Flicks) {
+        self.tree.locate(offset)
     }
 
     pub fn pop_front(&mut self) -> Option<Entry> {
@@ -116,9 +117,11 @@ impl Queue {
         *self = Self::default();
     }
 
-    /// Changes an entry in its place, if it is in the queue.
+    /// Changes an entry in place, if it is in the queue.
     pub fn change(&mut self, id: EntryId, change: impl FnOnce(&mut Entry)) {
-        if let Some((index, mut slot)) = self.labels.get(&id).and_then(|it| self.tree.find(*it)) {
+        if let Some(&label) = self.labels.get(&id)
+            && let Some((index, mut slot)) = self.tree.find(label)
+        {
             change(&mut slot.entry);
             self.tree.replace(index, slot);
         }
@@ -153,29 +156,35 @@ impl Queue {
     ) -> Range<usize> {
         let Some(Slot { entry, .. }) = self.tree.get(at) else { return at..at };
         let album = entry.from_album();
-        let (before, rest) = std::mem::take(&mut self.tree).split(at);
-        // A song without an album is a run of its own.
-        let (first, end) = match album {
-            None => (at, at + 1),
-            Some(album) => (at - before.album_suffix_len(album), at + rest.album_prefix_len(album)),
-        };
-        let (before, run) = before.split(first);
-        let (rest, after) = rest.split(end - at);
-        let mut run = run.followed_by(rest);
 
-        let is_followed =
-            |current: &&Entry| first == 0 && album.is_some() && current.from_album() == album;
-        let followed = current.filter(is_followed);
-        let known = followed.map(|current| current.gain).into_iter().chain(run.min_gain());
+        // Cut the run out of the tree. A song without an album is a run of its own.
+        let (before, rest) = std::mem::take(&mut self.tree).split(at);
+        let Range { start, end } = match album {
+            None => at..at + 1,
+            Some(album) => at - before.album_suffix_len(album)..at + rest.album_prefix_len(album),
+        };
+        let (before, run_head) = before.split(start);
+        let (run_tail, after) = rest.split(end - at);
+        let mut run = run_head.followed_by(run_tail);
+
+        // The loudest song has the lowest gain.
+        let precedes_run =
+            |current: &&Entry| start == 0 && album.is_some() && current.from_album() == album;
+        let current_gain = current.filter(precedes_run).map(|current| current.gain);
+        let gain = current_gain.into_iter().chain(run.min_gain()).min().unwrap_or_default();
+
+        // The gain is set for the whole run at once, so the entries that have begun are saved first
+        // and put back afterwards.
         self.returned = self.returned.iter().filter(|id| begun.contains(id)).copied().collect();
         let labels = self.returned.iter().filter_map(|id| self.labels.get(id));
         let kept: Vec<_> = labels.filter_map(|label| run.find(*label)).collect();
-        run.set_gain(known.min().unwrap_or_default());
+        run.set_gain(gain);
         for (index, slot) in kept {
             run.replace(index, slot);
         }
+
         self.tree = before.followed_by(run).followed_by(after);
-        first..end
+        start..end
     }
 
     /// Inserts an entry and returns true, unless it is already in the queue.
@@ -183,14 +192,24 @@ impl Queue {
         if self.contains(entry.id) {
             return false;
         }
-        let label = self.label_at(index).unwrap_or_else(|| {
-            *self = Self { returned: self.returned.clone(), ..self.iter().collect() };
-            self.label_at(index).expect("labels were given out anew")
-        });
+
+        let label = match self.label_at(index) {
+            Some(label) => label,
+            None => {
+                self.relabel();
+                self.label_at(index).expect("labels were given out anew")
+            }
+        };
         self.labels.insert(entry.id, label);
+
         let (before, after) = std::mem::take(&mut self.tree).split(index);
         self.tree = before.linked(Slot { label, entry }, after);
         true
+    }
+
+    /// Spaces the labels of all entries evenly again.
+    fn relabel(&mut self) {
+        *self = Self { returned: self.returned.clone(), ..self.iter().collect() };
     }
 
     /// Returns a label for a new entry at `index`, or `None` if none is free there.
@@ -231,9 +250,10 @@ impl fmt::Debug for Queue {
 /// The entries must have unique ids.
 impl FromIterator<Entry> for Queue {
     fn from_iter<I: IntoIterator<Item = Entry>>(entries: I) -> Self {
-        let labels = (0..).map(|number: i128| number * LABEL_SPACING);
+        let spaced_labels = (0..).map(|number: i128| number * LABEL_SPACING);
         let slots: Vec<Slot> =
-            labels.zip(entries).map(|(label, entry)| Slot { label, entry }).collect();
+            spaced_labels.zip(entries).map(|(label, entry)| Slot { label, entry }).collect();
+
         let labels = slots.iter().map(|slot| (slot.entry.id, slot.label)).collect();
         let count = slots.len();
         let tree = Tree::from_slots(&mut slots.into_iter(), count);
@@ -258,6 +278,6 @@ mod steps {
 #[cfg(test)]
 pub(crate) fn steps_of<T>(work: impl FnOnce() -> T) -> (usize, T) {
     let before = steps::TAKEN.get();
-    let done = work();
-    (steps::TAKEN.get() - before, done)
+    let result = work();
+    (steps::TAKEN.get() - before, result)
 }

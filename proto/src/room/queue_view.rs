@@ -51,26 +51,28 @@ impl QueueView<'_> {
 
     /// The number of upcoming entries.
     pub fn waiting(&self) -> usize {
-        let waited = self.room.upcoming.len();
+        let upcoming = self.room.upcoming.len();
         match self.room.repeat {
-            Repeat::Off => waited.saturating_sub(self.ended),
+            Repeat::Off => upcoming.saturating_sub(self.ended),
             // Each song that ended has its next round in the queue, or is still current.
-            Repeat::All | Repeat::One => waited,
+            Repeat::All | Repeat::One => upcoming,
         }
     }
 
     /// How many entries there are, the current one included.
     pub fn entries(&self) -> usize {
-        self.waiting() + usize::from(self.current.is_some())
+        if self.current.is_some() { self.waiting() + 1 } else { self.waiting() }
     }
 
     /// The entry that comes next.
     pub fn first(&self) -> Option<Entry> {
-        let first = match self.room.repeat {
+        if self.waiting() == 0 {
+            return None;
+        }
+        match self.room.repeat {
             Repeat::One => self.room.upcoming.get(0),
             Repeat::Off | Repeat::All => self.following.get(self.ended),
-        };
-        first.filter(|_| self.waiting() > 0)
+        }
     }
 
     /// The index of an entry among the upcoming ones.
@@ -93,9 +95,11 @@ impl QueueView<'_> {
         if self.room.repeat == Repeat::Off {
             return self.upcoming().filter(is_own).count();
         }
+
         // With repeat on, the set of songs stays the same, and one of them is current.
         let all = self.room.current().cloned().into_iter().chain(self.room.upcoming.iter());
-        all.filter(is_own).count() - usize::from(self.current.as_ref().is_some_and(is_own))
+        let own_count = all.filter(is_own).count();
+        if self.current.as_ref().is_some_and(is_own) { own_count - 1 } else { own_count }
     }
 
     /// The id that an entry would get if it were added at the view's instant.
@@ -109,9 +113,11 @@ impl QueueView<'_> {
         let room = self.room;
         // With `Repeat::One`, finished rounds do not enter the history.
         if self.ended == 0 || room.repeat == Repeat::One {
-            let Played { entry, again } = room.history.back()?;
-            return Some((entry.clone(), again.is_some_and(|id| room.is_queued(id))));
+            let Played { entry, next_round } = room.history.back()?;
+            return Some((entry.clone(), next_round.is_some_and(|id| room.is_queued(id))));
         }
+
+        // The first song to end was the room's current one, and the following songs come after it.
         let played = match self.ended.checked_sub(2) {
             None => room.current().cloned(),
             Some(index) => self.following.get(index),

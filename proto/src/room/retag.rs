@@ -1,4 +1,4 @@
-//! New tags for an entry that is playing or waiting.
+//! Updates the tags of an entry that is playing or waiting.
 
 use std::sync::Arc;
 
@@ -6,7 +6,8 @@ use super::Room;
 use crate::event::{Entry, Song};
 
 impl Room {
-    /// Takes only the tags, so that no event can change the timeline in this way.
+    /// Copies the tags of `new` to the entry with its id. Nothing else is copied, so that no event
+    /// can change the timeline in this way.
     pub(super) fn retag(&mut self, new: &Entry) {
         let retag = |entry: &mut Entry| {
             entry.song = Arc::new(Song {
@@ -18,7 +19,10 @@ impl Room {
                 ..Song::clone(&entry.song)
             });
         };
-        self.timeline.entries_mut().filter(|entry| entry.id == new.id).for_each(retag);
+
+        for entry in self.timeline.entries_mut().filter(|entry| entry.id == new.id) {
+            retag(entry);
+        }
         self.upcoming.change(new.id, retag);
     }
 }

@@ -21,8 +21,29 @@ pub fn may(
     room: &Room,
     at: SharedTime,
 ) -> Result<(), Denial> {
+    let needed = needed_role(person, settings, command, room, at)?;
+    if role < needed {
+        return Err(Denial::NeedsRole(needed));
+    }
+
+    if let Command::Enqueue { .. } = command {
+        settings.may_add(role, || room.view(at).waiting_of(person))?;
+    }
+    Ok(())
+}
+
+/// Returns the lowest role with which `person` may send a command, or an error if no role is
+/// enough.
+fn needed_role(
+    person: &Author,
+    settings: &Settings,
+    command: &Command,
+    room: &Room,
+    at: SharedTime,
+) -> Result<Role, Denial> {
     let is_own = |entry| room.entry(entry).is_some_and(|entry| entry.added_by == *person);
     let guests_if = |switch| if settings.is_on(switch) { Role::Guest } else { Role::Dj };
+
     let needed = match *command {
         // The room already exists, so this changes nothing.
         Command::Create { .. } => Role::Listener,
@@ -30,6 +51,7 @@ pub fn may(
         Command::Enqueue { next: true, .. } => {
             guests_if(Switch::GuestsAdd).max(guests_if(Switch::GuestsAddNext))
         }
+
         Command::Remove { entry }
         | Command::Skip { entry }
         | Command::Vote { entry, .. }
@@ -44,6 +66,7 @@ pub fn may(
         {
             Role::FOR_OWN_SONGS
         }
+
         // Removing the current song also skips it.
         Command::Remove { entry } if room.view(at).current_id() == Some(entry) => {
             guests_if(Switch::GuestsRemove).max(guests_if(Switch::GuestsSkip))
@@ -56,12 +79,14 @@ pub fn may(
         Command::Back { .. } | Command::Jump { .. } | Command::Clear | Command::Repeat { .. } => {
             Role::Dj
         }
+
         Command::Vote { .. } if settings.is_on(Switch::ListenersVote) => Role::Listener,
         Command::Vote { .. } => Role::Guest,
         Command::Note { ref text, .. } if text.is_empty() => Role::Dj,
         Command::Note { .. } => return Err(Denial::NotOwnSong),
-        Command::Member { person: ref whom, change: MemberChange::Kick } => {
-            needed_to_kick(person, whom, settings, room)
+
+        Command::Member { person: ref target, change: MemberChange::Kick } => {
+            needed_to_kick(person, target, settings, room)
         }
         // Without logins, anybody could use the owner's name anyway.
         Command::Rename { .. } if person.id().is_none() && !room.has_verified_owner() => Role::Dj,
@@ -70,13 +95,7 @@ pub fn may(
         | Command::Member { .. }
         | Command::Close => Role::Owner,
     };
-    if role < needed {
-        return Err(Denial::NeedsRole(needed));
-    }
-    if let Command::Enqueue { .. } = command {
-        settings.may_add(role, || room.view(at).waiting_of(person))?;
-    }
-    Ok(())
+    Ok(needed)
 }
 
 impl Role {
@@ -89,14 +108,15 @@ impl Role {
 
 impl Settings {
     /// Returns how many more songs a person may add, given how many of theirs are `waiting`. It
-    /// returns an error instead of 0.
+    /// returns an error instead of 0, and `usize::MAX` if no limit applies.
     pub(crate) fn may_add(
         &self,
         role: Role,
         waiting: impl FnOnce() -> usize,
     ) -> Result<usize, Denial> {
-        let Some(limit) = self.waiting.filter(|_| role == Role::Guest) else {
-            return Ok(usize::MAX);
+        let limit = match self.waiting {
+            Some(limit) if role == Role::Guest => limit,
+            _ => return Ok(usize::MAX),
         };
         match usize::from(limit).saturating_sub(waiting()) {
             0 => Err(Denial::TooManyWaiting(limit)),
@@ -105,16 +125,20 @@ impl Settings {
     }
 }
 
-/// Returns the role that `person` needs to kick `whom`. A DJ may kick lower roles, and people may
+/// Returns the role that `person` needs to kick `target`. A DJ may kick lower roles, and people may
 /// normally remove themselves.
-fn needed_to_kick(person: &Author, whom: &Author, settings: &Settings, room: &Room) -> Role {
-    let role = room.role_of(whom).unwrap_or(Role::Listener);
+fn needed_to_kick(person: &Author, target: &Author, settings: &Settings, room: &Room) -> Role {
+    // Somebody who may not enter counts as the lowest role.
+    let role = room.role_of(target).unwrap_or(Role::Listener);
     // After leaving, they could rejoin with the room code and get a higher role than they were
     // given.
     let would_rise = settings.access != Access::Private && role < settings.visitors;
-    match whom == person {
-        true if !would_rise => Role::Listener,
-        _ if role < Role::Dj => Role::Dj,
-        _ => Role::Owner,
+
+    if target == person && !would_rise {
+        Role::Listener
+    } else if role < Role::Dj {
+        Role::Dj
+    } else {
+        Role::Owner
     }
 }

@@ -35,6 +35,7 @@ impl Room {
         if self.timeline.last().end().is_none_or(|end| end > time) {
             return Cow::Borrowed(self);
         }
+
         let mut room = self.clone();
         room.advance_to(time, &mut Turnover::default());
         Cow::Owned(room)
@@ -63,8 +64,10 @@ impl Room {
     pub(super) fn restart_current(&mut self, id: EntryId, at: SharedTime) {
         let Some(current) = self.current().cloned() else { return };
         // If the history has an earlier round of this song, link it to the new entry.
-        let before = self.history.iter_mut().find(|played| played.again == Some(current.id));
-        before.into_iter().for_each(|played| played.again = Some(id));
+        let earlier = self.history.iter_mut().find(|played| played.next_round == Some(current.id));
+        if let Some(earlier) = earlier {
+            earlier.next_round = Some(id);
+        }
         self.continue_with(at, Some(Entry { id, ..current }));
     }
 
@@ -72,20 +75,26 @@ impl Room {
     /// same gain, because listeners could not be told of a new gain in time.
     pub(super) fn retire_current(&mut self, turnover: &mut Turnover) {
         let Some(entry) = self.current().cloned() else { return };
+
         // The history keeps only the last round of an entry.
-        let before = self.history.iter().position(|played| played.again == Some(entry.id));
-        turnover.gone.extend(
-            before.and_then(|index| self.history.remove(index)).map(|played| played.entry.usage()),
-        );
-        let again = self.round.filter(|_| self.repeat == Repeat::All);
-        if let Some(id) = again {
-            self.upcoming.insert(Entry { id, ..entry.clone() }, None);
-            turnover.came.push(entry.usage());
+        let earlier = self.history.iter().position(|played| played.next_round == Some(entry.id));
+        if let Some(index) = earlier
+            && let Some(removed) = self.history.remove(index)
+        {
+            turnover.dropped.push(removed.entry.usage());
         }
-        self.history.push_back(Played { entry, again });
-        if self.history.len() > limits::HISTORY_ENTRIES_MAX {
-            let forgotten = self.history.pop_front();
-            turnover.gone.extend(forgotten.map(|played| played.entry.usage()));
+
+        let next_round = if self.repeat == Repeat::All { self.round } else { None };
+        if let Some(id) = next_round {
+            self.upcoming.insert(Entry { id, ..entry.clone() }, None);
+            turnover.added.push(entry.usage());
+        }
+
+        self.history.push_back(Played { entry, next_round });
+        if self.history.len() > limits::HISTORY_ENTRIES_MAX
+            && let Some(oldest) = self.history.pop_front()
+        {
+            turnover.dropped.push(oldest.entry.usage());
         }
     }
 
@@ -93,13 +102,18 @@ impl Room {
     /// song back to the queue. The played song's next round is dropped, so that the song is not
     /// queued twice.
     pub(super) fn take_back(&mut self, turnover: &mut Turnover) -> Option<Entry> {
-        let Played { entry, again } = self.history.pop_back()?;
-        if let Some((at, round)) = again.and_then(|round| self.upcoming.remove(round)) {
-            turnover.gone.push(round.usage());
-            self.level_around(at);
+        let Played { entry, next_round } = self.history.pop_back()?;
+        if let Some(id) = next_round
+            && let Some((index, round)) = self.upcoming.remove(id)
+        {
+            turnover.dropped.push(round.usage());
+            self.level_around(index);
         }
+
         match self.current().cloned() {
-            Some(current) if again == Some(current.id) => turnover.gone.push(current.usage()),
+            Some(current) if next_round == Some(current.id) => {
+                turnover.dropped.push(current.usage())
+            }
             Some(current) => self.upcoming.push_front(current),
             None => {}
         }
@@ -108,43 +122,51 @@ impl Room {
 
     /// Skips whole rounds in one step while the room advances to `time`. The last rounds are left
     /// to be played song by song, so the resulting state is the same as without this shortcut.
-    /// `first` is the first id issued during this advance, and `ended` is the number of songs that
-    /// have ended during it.
-    pub(super) fn skip_rounds(&mut self, first: u64, ended: u64, time: SharedTime) {
+    /// `first_new_id` is the first id issued during this advance, and `ended` is the number of
+    /// songs that have ended during it.
+    pub(super) fn skip_rounds(&mut self, first_new_id: u64, ended: u64, time: SharedTime) {
         if self.repeat == Repeat::Off {
             return;
         }
-        let once = self.following().once();
-        let songs = once as u64 + 1;
+        let queued = self.following().before_first_round();
+        let songs_per_round = queued as u64 + 1;
         // After two rounds and one song, all queued entries and all rounds in the history were
         // created during this advance.
-        if ended <= 2 * songs {
+        if ended <= 2 * songs_per_round {
             return;
         }
         let Piece { from, entry: Some(current), position, playing } = self.timeline.last().clone()
         else {
             return;
         };
-        let others = if once == 0 { Flicks::ZERO } else { self.upcoming.length() };
-        let length = current.length() + others;
-        let kept = (limits::PIECES_MAX as u64 / songs + 1) as i64;
-        let passed = time.since(from).0 / length.0 - kept;
-        if passed <= 0 {
+
+        // Enough rounds are left over to fill the timeline with pieces.
+        let queue_length = if queued == 0 { Flicks::ZERO } else { self.upcoming.length() };
+        let round_length = current.length() + queue_length;
+        let kept_rounds = (limits::PIECES_MAX as u64 / songs_per_round + 1) as i64;
+        let skipped_rounds = time.since(from).0 / round_length.0 - kept_rounds;
+        if skipped_rounds <= 0 {
             return;
         }
-        let ids = passed as u64 * songs;
-        let later = |id: EntryId| if id.0 < first { id } else { EntryId(id.0.saturating_add(ids)) };
-        let again = |entry: Entry| Entry { id: later(entry.id), ..entry };
-        if once > 0 {
-            self.upcoming = self.upcoming.iter().map(again).collect();
+
+        // The skipped rounds would have used up ids, so all ids of this advance move up by that
+        // many.
+        let skipped_ids = skipped_rounds as u64 * songs_per_round;
+        let shift_id = |id: EntryId| {
+            if id.0 < first_new_id { id } else { EntryId(id.0.saturating_add(skipped_ids)) }
+        };
+        let shift_entry = |entry: Entry| Entry { id: shift_id(entry.id), ..entry };
+        if queued > 0 {
+            self.upcoming = self.upcoming.iter().map(shift_entry).collect();
         }
         for played in &mut self.history {
-            played.entry.id = later(played.entry.id);
-            played.again = played.again.map(later);
+            played.entry.id = shift_id(played.entry.id);
+            played.next_round = played.next_round.map(shift_id);
         }
-        self.round = self.round.map(later);
-        self.next_entry = self.next_entry.saturating_add(ids);
-        let from = from + Flicks(passed * length.0);
-        self.timeline.push(Piece { from, entry: Some(again(current)), position, playing });
+        self.round = self.round.map(shift_id);
+        self.next_entry = self.next_entry.saturating_add(skipped_ids);
+
+        let from = from + Flicks(skipped_rounds * round_length.0);
+        self.timeline.push(Piece { from, entry: Some(shift_entry(current)), position, playing });
     }
 }

@@ -74,11 +74,12 @@ impl Rules {
 
     /// The bytes that the rules add to the accounted size of a room.
     pub fn bytes(&self) -> u64 {
-        let is_set = self.settings != Settings::default() || self.owner.is_some();
+        let is_customized = self.settings != Settings::default() || self.owner.is_some();
+        let settings = if is_customized { SETTINGS_BYTES } else { 0 };
         let lists = self.items() * ITEM_BYTES
             + self.notes.len() * NOTE_TEXT_BYTES
             + self.pinned.len() * PIN_BYTES;
-        (usize::from(is_set) * SETTINGS_BYTES + lists) as u64
+        (settings + lists) as u64
     }
 
     /// Encodes the rules with only their first `items` items. Returns `None` if the result would be
@@ -107,6 +108,7 @@ impl Rules {
             entry: entry.0,
             text: text.to_string(),
         };
+
         wire::RoomRules {
             members: write_list(&mut range, self.members.iter(), member),
             banned: write_list(&mut range, self.banned.iter(), Author::to_ref),
@@ -117,38 +119,38 @@ impl Rules {
         }
     }
 
+    /// Decodes the rules of a snapshot.
     pub fn read(wire: &wire::RoomRules) -> Result<Self, Malformed> {
         let person = |person: &wire::PersonRef| Author::from_ref(Some(person));
         let people =
             |all: &[wire::PersonRef]| all.iter().map(person).collect::<Result<OrdSet<Author>, _>>();
+
+        let notes = wire.notes.iter().map(|note| (EntryId(note.entry), note.text.as_str()));
+
         let mut rules = Self {
             owner: wire.owner.as_ref().map(person).transpose()?,
             banned: people(&wire.banned)?,
             votes: Votes { voters: people(&wire.voters)?, needed: wire.votes_needed },
             had_turn: people(&wire.had_turn)?,
             pinned: wire.pinned.iter().copied().map(EntryId).collect(),
-            notes: wire
-                .notes
-                .iter()
-                .map(|note| (EntryId(note.entry), note.text.as_str()))
-                .collect(),
+            notes: notes.collect(),
             ..Self::default()
         };
+
         for setting in &wire.settings {
             rules.settings = rules.settings.with(Setting::from_wire(setting)?);
         }
         for wire::RoomMember { person, role, since } in &wire.members {
             let role = Role::parse(role).ok_or(Malformed::Missing("the role of a member"))?;
-            rules.members.insert(
-                Author::from_ref(person.as_ref())?,
-                Member { role, since: Revision(*since) },
-            );
+            let person = Author::from_ref(person.as_ref())?;
+            rules.members.insert(person, Member { role, since: Revision(*since) });
         }
         Ok(rules)
     }
 }
 
-/// Writes the items of a list that lie in `range`, and moves the range on to the next list.
+/// Encodes the items of a list whose indexes are in `range`, and shifts the range so that it
+/// applies to the next list.
 fn write_list<T, W>(
     range: &mut Range<usize>,
     list: impl ExactSizeIterator<Item = T>,

@@ -22,14 +22,17 @@ impl Room {
         let mut current = self.current();
         for run in entries.chunk_by_mut(is_one_album) {
             // Only the first run directly follows the current song.
-            let followed = current.take().filter(|current| is_one_album(current, &run[0]));
-            let own = run.iter().filter_map(|entry| entry.own_gain);
-            let known = followed.map(|current| current.gain).into_iter().chain(own);
-            let gain = known.min().unwrap_or_default();
+            let preceding = current.take().filter(|current| is_one_album(current, &run[0]));
+            let current_gain = preceding.map(|current| current.gain);
+            let own_gains = run.iter().filter_map(|entry| entry.own_gain);
+            // The loudest song has the lowest gain.
+            let gain = current_gain.into_iter().chain(own_gains).min().unwrap_or_default();
+
             for entry in run.iter_mut().filter(|entry| !begun.contains(&entry.id)) {
                 entry.gain = gain;
             }
         }
+
         self.upcoming = entries.into_iter().collect();
         self.upcoming.set_returned(begun.into_iter());
     }

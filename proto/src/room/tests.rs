@@ -1,11 +1,11 @@
 //! Property tests of one room. They compare its computed state with a model that steps flick by
 //! flick, and check that the number of steps in which a room advances makes no difference.
 
-mod counting;
+mod model;
 
 use std::sync::Arc;
 
-use counting::Counting;
+use model::Model;
 use proptest::prelude::*;
 
 use super::*;
@@ -116,6 +116,7 @@ impl Tick {
     ) -> Option<EventKind> {
         let queue = room.queue_at(at);
         let current = room.at(at).entry.map(|entry| entry.id);
+
         // An index past the end of the queue gives an id that may have been in it earlier.
         let id =
             |index: usize| queue.get(index).map_or(EntryId(1 + index as u64), |entry| entry.id);
@@ -156,17 +157,20 @@ impl Tick {
                 return Some(EventKind::EpochBumped { epoch: 2, floor });
             }
         };
+
         let validate = |room: &Room| {
             room.judge(FeatureLevel::CURRENT, &command, &"ann".into(), song.clone(), at)
         };
-        let verdict = validate(room);
+        let result = validate(room);
         assert_eq!(
-            verdict,
+            result,
             validate(&room.advanced_to(at)),
             "advancing the room first gives the same result"
         );
+
         if room.repeat == Repeat::Off {
-            return verdict.ok().flatten();
+            // A rejected edit causes no event.
+            return result.ok().flatten();
         }
         // These songs are too short to be repeated, so validate with repeat off to avoid that rule.
         let mut lenient = room.advanced_to(at).into_owned();
@@ -202,40 +206,44 @@ proptest! {
             EventKind::EpochBumped { floor, .. } => Some(floor.max(pair[0].effective_at)..pair[1].effective_at),
             _ => None,
         }).collect();
-        let mut counting = Counting::default();
-        let mut to_come = events.iter().peekable();
+
+        let mut model = Model::default();
+        let mut pending = events.iter().peekable();
         for tick in 0..room.last_effective().0 + 150 {
             let time = SharedTime(tick);
-            while let Some(event) = to_come.next_if(|event| event.effective_at == time) {
-                counting.apply(&event.kind);
+            while let Some(event) = pending.next_if(|event| event.effective_at == time) {
+                model.apply(&event.kind);
             }
-            let is_interrupted = stops.iter().any(|stop| stop.contains(&time)) && counting.current.is_some();
+
+            let is_interrupted = stops.iter().any(|stop| stop.contains(&time)) && model.current.is_some();
             let sounding = room.at(time);
-            let current = counting.current.map(|(id, _)| id);
+            let current = model.current.map(|entry| entry.id);
             prop_assert_eq!(sounding.entry.map(|entry| entry.id), current, "at {}", tick);
-            prop_assert_eq!(sounding.position.0, counting.position, "at {}", tick);
-            prop_assert_eq!(sounding.playing, counting.playing && !is_interrupted, "at {}", tick);
+            prop_assert_eq!(sounding.position.0, model.position, "at {}", tick);
+            prop_assert_eq!(sounding.playing, model.playing && !is_interrupted, "at {}", tick);
             prop_assert!(sounding.until.is_none_or(|until| until > time));
             if time >= room.last_effective() {
-                let upcoming = counting.upcoming.iter().map(|(id, _)| *id);
+                let upcoming = model.upcoming.iter().map(|entry| entry.id);
                 let queue: Vec<_> = current.into_iter().chain(upcoming).collect();
                 let actual: Vec<_> = room.queue_at(time).iter().map(|entry| entry.id).collect();
                 prop_assert_eq!(actual, queue, "at {}", tick);
             }
-            counting.step(is_interrupted);
+
+            model.step(is_interrupted);
         }
     }
 
     #[test]
     fn spans_are_contiguous_and_agree_with_at(attempts in attempts(), from in 0..200i64) {
         let (room, _) = FLICK.run(&attempts);
-        let mut joint = None;
+        let mut previous_end = None;
         // With repeat on, the spans may never end.
         let ends = room.repeat == Repeat::Off;
         for span in room.spans(SharedTime(from)).take(if ends { usize::MAX } else { 100 }) {
             let begin = span.from.max(SharedTime(from));
-            prop_assert!(joint.is_none_or(|joint| joint == span.from));
+            prop_assert!(previous_end.is_none_or(|previous_end| previous_end == span.from));
             prop_assert!(span.until.is_none_or(|until| until > begin));
+
             // `at` agrees with the span at its first and last instants.
             for time in [Some(begin), span.until.map(|until| until - Flicks(1))].into_iter().flatten() {
                 let sounding = room.at(time);
@@ -243,9 +251,9 @@ proptest! {
                 prop_assert_eq!(sounding.position, span.position_at(time));
                 prop_assert_eq!((sounding.playing, sounding.until), (span.playing, span.until));
             }
-            joint = span.until;
+            previous_end = span.until;
         }
-        prop_assert!(joint.is_none() || !ends);
+        prop_assert!(previous_end.is_none() || !ends);
     }
 
     #[test]
@@ -255,6 +263,7 @@ proptest! {
         let mut at_once = Room::begin(&events[0]).expect("a Created event");
         let mut in_steps = at_once.clone();
         let advances: Vec<_> = attempts.iter().map(|attempt| attempt.advances.clone()).collect();
+
         for (event, mut advances) in events[1..].iter().zip(advances) {
             // Advance no further than the event's first effect, which is an epoch's floor or else
             // `effective_at`.
@@ -267,6 +276,7 @@ proptest! {
             for eighths in advances {
                 in_steps.advance_to(begin + Flicks(end.since(begin).0 * eighths / 8), &mut Turnover::default());
             }
+
             at_once.fold(event).expect("in order");
             in_steps.fold(event).expect("in order");
             prop_assert_eq!(&at_once, &in_steps);
@@ -287,7 +297,7 @@ proptest! {
 }
 
 #[test]
-fn the_history_keeps_the_last_hundred() {
+fn the_history_keeps_the_last_hundred_entries() {
     let (mut room, _) = FLICK.run(&[]);
     for _ in 0..150 {
         let kind = FLICK
@@ -295,16 +305,18 @@ fn the_history_keeps_the_last_hundred() {
             .expect("the queue is not full");
         room.append(kind, &"ann".into(), SharedTime(0), SharedTime(2), &mut Turnover::default());
     }
+
     for (kind, at) in [(EventKind::Played, 2), (EventKind::Cleared, 1000)] {
         room.append(kind, &"ann".into(), SharedTime(0), SharedTime(at), &mut Turnover::default());
     }
+
     let history: Vec<_> = room.history().map(|entry| entry.id.0).collect();
     assert_eq!(history, Vec::from_iter(51..=150));
     assert_eq!(room.at(SharedTime(1000)).entry, None);
 }
 
 #[test]
-fn an_event_that_was_missed_or_came_twice_is_refused() {
+fn an_event_that_skips_or_repeats_a_revision_is_rejected() {
     let (mut room, events) = FLICK.run(&[]);
     let have = room.revision();
     assert_eq!(room.fold(&events[0]), Err(OutOfOrder { have, got: Revision(1) }));

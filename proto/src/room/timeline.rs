@@ -29,7 +29,10 @@ pub(super) struct Piece {
 impl Piece {
     /// Returns when the song ends if no further event occurs, or `None` if no song is playing.
     pub fn end(&self) -> Option<SharedTime> {
-        let entry = self.entry.as_ref().filter(|_| self.playing)?;
+        if !self.playing {
+            return None;
+        }
+        let entry = self.entry.as_ref()?;
         Some(self.from + (entry.length() - self.position))
     }
 }
@@ -66,9 +69,9 @@ impl Timeline {
 
     /// Appends a piece. It replaces the last piece if both start at the same instant.
     pub fn push(&mut self, piece: Piece) {
-        let before = std::mem::replace(&mut self.last, piece);
-        if before.from < self.last.from {
-            self.past.push_back(before);
+        let previous = std::mem::replace(&mut self.last, piece);
+        if previous.from < self.last.from {
+            self.past.push_back(previous);
             if self.past.len() > limits::PIECES_MAX {
                 self.drop_shortest();
             }
@@ -79,12 +82,13 @@ impl Timeline {
     /// predecessor's song is long enough to cover it. The last piece is never dropped, so the final
     /// state does not change.
     fn drop_shortest(&mut self) {
-        let ends = |index: usize| self.piece(index + 1).map(|next| next.from);
+        let end_of = |index: usize| self.piece(index + 1).map(|next| next.from);
+        let duration_of = |index: usize| end_of(index).map(|end| end.since(self.past[index].from));
         let can_extend_previous =
-            |index: usize| self.past[index - 1].end().is_none_or(|end| Some(end) >= ends(index));
+            |index: usize| self.past[index - 1].end().is_none_or(|end| Some(end) >= end_of(index));
+
         let droppable = (1..self.past.len()).filter(|index| can_extend_previous(*index));
-        let shortest =
-            droppable.min_by_key(|index| ends(*index).map(|end| end.since(self.past[*index].from)));
+        let shortest = droppable.min_by_key(|index| duration_of(*index));
         // With songs of a few frames each, no piece may qualify. The oldest one is dropped then.
         self.past.remove(shortest.unwrap_or(0));
     }
@@ -99,30 +103,36 @@ impl Timeline {
 
     /// Whether the retained pieces show that another entry replaced `entry` before its end.
     pub fn was_cut_short(&self, entry: EntryId) -> bool {
-        let is = |piece: &Piece| piece.entry.as_ref().is_some_and(|its| its.id == entry);
+        let has_entry = |piece: &Piece| piece.entry.as_ref().is_some_and(|own| own.id == entry);
         let pairs = self.pieces().zip(self.pieces().skip(1));
         pairs
-            .filter(|(piece, next)| is(piece) && !is(next))
+            .filter(|(piece, next)| has_entry(piece) && !has_entry(next))
             .any(|(piece, next)| piece.end().is_none_or(|end| next.from < end))
     }
 
     fn piece(&self, index: usize) -> Option<&Piece> {
-        self.past.get(index).or((index == self.past.len()).then_some(&self.last))
+        if index == self.past.len() { Some(&self.last) } else { self.past.get(index) }
     }
 
     /// Returns the spans from `time` on. `following` holds the songs after that of the last piece.
     pub fn spans<'a>(&'a self, following: Following<'a>, time: SharedTime) -> Spans<'a> {
-        let begun = self.past.partition_point(|piece| piece.from <= time)
-            + usize::from(self.last.from <= time);
-        let at = begun.checked_sub(1).map_or(At::Before, At::Piece);
-        let mut spans = Spans { timeline: self, following, at };
-        // Skip the songs that played to their end before `time`.
-        let last = begun == self.past.len() + 1;
-        if let Some(end) = self.last.end().filter(|end| last && *end <= time) {
-            let (index, begin) = following.sounding(time.since(end));
-            spans.at = At::Queue { from: end + begin, index };
+        // Find the last piece that starts at or before `time`.
+        let mut started = self.past.partition_point(|piece| piece.from <= time);
+        if self.last.from <= time {
+            started += 1;
         }
-        spans
+        let mut cursor = started.checked_sub(1).map_or(Cursor::Before, Cursor::Piece);
+
+        // Skip the songs that played to their end before `time`.
+        let is_in_last_piece = started == self.past.len() + 1;
+        if is_in_last_piece
+            && let Some(end) = self.last.end()
+            && end <= time
+        {
+            let (index, start) = following.locate(time.since(end));
+            cursor = Cursor::Queue { from: end + start, index };
+        }
+        Spans { timeline: self, following, cursor }
     }
 }
 
@@ -157,11 +167,12 @@ impl Span {
 pub struct Spans<'a> {
     timeline: &'a Timeline,
     following: Following<'a>,
-    at: At,
+    cursor: Cursor,
 }
 
+/// Where the next span of a [`Spans`] comes from.
 #[derive(Clone, Copy, Debug)]
-enum At {
+enum Cursor {
     /// Before the first piece.
     Before,
     /// In the piece of this index.
@@ -177,9 +188,9 @@ impl Spans<'_> {
     /// Returns how many of the following entries have started as of the next span. This is also how
     /// many songs have played to their end, including that of the last piece.
     pub(crate) fn begun(&self) -> usize {
-        match self.at {
-            At::Queue { index, .. } => index + 1,
-            At::Before | At::Piece(_) | At::End => 0,
+        match self.cursor {
+            Cursor::Queue { index, .. } => index + 1,
+            Cursor::Before | Cursor::Piece(_) | Cursor::End => 0,
         }
     }
 }
@@ -188,8 +199,8 @@ impl Iterator for Spans<'_> {
     type Item = Span;
 
     fn next(&mut self) -> Option<Span> {
-        let span = match self.at {
-            At::Before => {
+        let span = match self.cursor {
+            Cursor::Before => {
                 let first = self.timeline.piece(0).map(|piece| piece.from);
                 Span {
                     from: SharedTime(i64::MIN),
@@ -199,7 +210,7 @@ impl Iterator for Spans<'_> {
                     playing: false,
                 }
             }
-            At::Piece(index) => {
+            Cursor::Piece(index) => {
                 let piece = self.timeline.piece(index)?;
                 let until = match self.timeline.piece(index + 1) {
                     Some(next) => Some(next.from),
@@ -208,7 +219,7 @@ impl Iterator for Spans<'_> {
                 let Piece { from, position, playing, .. } = *piece;
                 Span { from, until, entry: piece.entry.clone(), position, playing }
             }
-            At::Queue { from, index } => {
+            Cursor::Queue { from, index } => {
                 let entry = self.following.get(index);
                 Span {
                     from,
@@ -218,14 +229,19 @@ impl Iterator for Spans<'_> {
                     playing: true,
                 }
             }
-            At::End => return None,
+            Cursor::End => return None,
         };
-        self.at = match (self.at, span.until) {
-            (_, None) => At::End,
-            (At::Before, _) => At::Piece(0),
-            (At::Piece(index), _) if index < self.timeline.past.len() => At::Piece(index + 1),
-            (At::Queue { index, .. }, Some(end)) => At::Queue { from: end, index: index + 1 },
-            (_, Some(end)) => At::Queue { from: end, index: 0 },
+
+        self.cursor = match (self.cursor, span.until) {
+            (_, None) => Cursor::End,
+            (Cursor::Before, _) => Cursor::Piece(0),
+            (Cursor::Piece(index), _) if index < self.timeline.past.len() => {
+                Cursor::Piece(index + 1)
+            }
+            (Cursor::Queue { index, .. }, Some(end)) => {
+                Cursor::Queue { from: end, index: index + 1 }
+            }
+            (_, Some(end)) => Cursor::Queue { from: end, index: 0 },
         };
         Some(span)
     }
@@ -250,12 +266,14 @@ mod tests {
         Entry { id: EntryId(frames), song, added_by: "".into(), gain: Gain(0) }
     }
 
-    /// Seeks and pauses from 1 ms to 100 ms apart, in songs of 5 s and of 2 ms.
+    /// Seeks and pauses from 1 ms to 100 ms apart, in songs of 5 s and of 2 ms. The values are the
+    /// wait in ms, whether the song is the long one, the position in ms, and whether it plays.
     fn piece() -> impl Strategy<Value = (i64, bool, i64, bool)> {
         (1..100i64, prop::bool::weighted(0.9), 0..5000i64, prop::bool::weighted(0.9))
     }
 
-    fn sounding(timeline: &Timeline, time: SharedTime) -> Option<(Option<EntryId>, Flicks, bool)> {
+    /// The entry and the position at `time`, and whether the room is playing then.
+    fn state_at(timeline: &Timeline, time: SharedTime) -> Option<(Option<EntryId>, Flicks, bool)> {
         let queue = Queue::default();
         let repeat = Repeat::Off;
         let following =
@@ -275,6 +293,7 @@ mod tests {
             let mut all = vec![silence];
             let long = entry(5 * 48_000);
             let short = entry(96);
+
             for (wait, is_long, position, playing) in pieces {
                 let last = timeline.last();
                 // As in a real room, the next piece starts no later than the end of the song.
@@ -289,10 +308,11 @@ mod tests {
                 prop_assert!(timeline.past.len() <= limits::PIECES_MAX);
                 prop_assert!(timeline.pieces().is_sorted_by(|one, next| one.from < next.from));
             }
+
             let last = all.last().expect("there is the silence");
             for later in later {
                 let time = last.from + Flicks::from_millis(later);
-                prop_assert_eq!(sounding(&timeline, time), sounding(&Timeline::new(last.clone()), time));
+                prop_assert_eq!(state_at(&timeline, time), state_at(&Timeline::new(last.clone()), time));
             }
             for (piece, next) in timeline.pieces().zip(timeline.pieces().skip(1)) {
                 prop_assert!(all.contains(piece));

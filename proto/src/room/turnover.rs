@@ -8,8 +8,8 @@ use crate::ids::{PersonId, TrackId};
 /// The entries that were added to a room, and those that are no longer in its queue or history.
 #[derive(Debug, Default)]
 pub(crate) struct Turnover {
-    pub came: Vec<Usage>,
-    pub gone: Vec<Usage>,
+    pub added: Vec<Usage>,
+    pub dropped: Vec<Usage>,
 }
 
 /// The properties of an entry that the shard counts.
@@ -29,7 +29,7 @@ impl Entry {
 impl Room {
     /// Returns the usage of the current entry and of each entry in the history and the queue.
     pub(crate) fn usages(&self) -> impl Iterator<Item = Usage> {
-        let known = self.history().chain(self.current()).map(Entry::usage);
-        known.chain(self.upcoming.iter().map(|entry| entry.usage()))
+        let outside_queue = self.history().chain(self.current()).map(Entry::usage);
+        outside_queue.chain(self.upcoming.iter().map(|entry| entry.usage()))
     }
 }

@@ -40,7 +40,8 @@ impl Turn {
     pub fn lap(self) -> Option<usize> {
         match self {
             Self::Pinned => None,
-            Self::InLap { had_turn, behind_own } => Some(usize::from(had_turn) + behind_own),
+            Self::InLap { had_turn: false, behind_own } => Some(behind_own),
+            Self::InLap { had_turn: true, behind_own } => Some(behind_own + 1),
         }
     }
 }
@@ -49,7 +50,10 @@ impl Room {
     /// Returns the turn of each entry that is upcoming at `time`. The map is empty without fair
     /// turns, and omits automatically added songs.
     pub fn turns_at(&self, time: SharedTime) -> BTreeMap<EntryId, Turn> {
-        let turns = if self.is_fair() { self.advanced_to(time).turns() } else { Vec::new() };
+        if !self.is_fair() {
+            return BTreeMap::new();
+        }
+        let turns = self.advanced_to(time).turns();
         let chosen = turns.into_iter().filter(|(entry, _)| !entry.added_by.is_automatic());
         chosen.map(|(entry, turn)| (entry.id, turn)).collect()
     }
@@ -68,27 +72,37 @@ impl Room {
         self.settings().is_on(Switch::FairTurns) && self.repeat == Repeat::Off
     }
 
+    /// Returns the upcoming entries in order, each with its turn.
     fn turns(&self) -> Vec<(Entry, Turn)> {
         let had_turn = self.had_turn_after_current();
-        let mut waiting = BTreeMap::<Author, usize>::new();
-        let turn = |entry: Entry| {
-            if self.rules.pinned.contains(&entry.id) {
-                return (entry, Turn::Pinned);
+        let mut counts_by_author = BTreeMap::<Author, usize>::new();
+
+        let mut turns = Vec::new();
+        for entry in self.upcoming.iter() {
+            if self.is_pinned(entry.id) {
+                turns.push((entry, Turn::Pinned));
+                continue;
             }
-            let own = waiting.entry(entry.added_by.clone()).or_default();
-            let turn =
-                Turn::InLap { had_turn: had_turn.contains(&entry.added_by), behind_own: *own };
-            *own += 1;
-            (entry, turn)
-        };
-        self.upcoming.iter().map(turn).collect()
+            let own_count = counts_by_author.entry(entry.added_by.clone()).or_default();
+            let turn = Turn::InLap {
+                had_turn: had_turn.contains(&entry.added_by),
+                behind_own: *own_count,
+            };
+            *own_count += 1;
+            turns.push((entry, turn));
+        }
+        turns
     }
 
+    /// Who has had a turn in this lap once the current song counts as one.
     fn had_turn_after_current(&self) -> OrdSet<Author> {
         let mut had_turn = self.rules.had_turn.clone();
-        if let Some(current) = self.current().filter(|entry| !self.rules.pinned.contains(&entry.id))
+        if let Some(current) = self.current()
+            && !self.is_pinned(current.id)
         {
-            if had_turn.contains(&current.added_by) || had_turn.len() >= COUNTED_ENTRIES_MAX {
+            let begins_lap =
+                had_turn.contains(&current.added_by) || had_turn.len() >= COUNTED_ENTRIES_MAX;
+            if begins_lap {
                 had_turn.clear();
             }
             had_turn.insert(current.added_by.clone());
@@ -112,6 +126,13 @@ impl Room {
             self.rules.pinned.clear();
             return;
         }
+
+        self.update_pins(kind);
+        self.sort_by_lap();
+    }
+
+    /// Pins the entry that an event has placed manually, and unpins those that have left the queue.
+    fn update_pins(&mut self, kind: &EventKind) {
         let placed = match *kind {
             EventKind::Enqueued { ref entry, before: Some(_) } => Some(entry.id),
             EventKind::Moved { entry, .. }
@@ -121,20 +142,25 @@ impl Room {
         };
         let pinned = self.rules.pinned.iter().copied().chain(placed);
         self.rules.pinned = pinned.filter(|entry| self.is_queued(*entry)).collect();
+    }
 
+    /// Sorts the entries that are not pinned by their laps. Pinned entries keep their indexes.
+    fn sort_by_lap(&mut self) {
         let turns = self.turns();
-        let mut free: Vec<_> =
+        let mut unpinned: Vec<_> =
             turns.iter().filter_map(|(entry, turn)| Some((turn.lap()?, entry))).collect();
-        if free.is_sorted_by_key(|(lap, _)| *lap) {
+        if unpinned.is_sorted_by_key(|(lap, _)| *lap) {
             return;
         }
         // The sort is stable, so entries keep their order within a lap.
-        free.sort_by_key(|(lap, _)| *lap);
-        let mut free = free.into_iter().map(|(_, entry)| entry);
-        let sorted =
-            turns.iter().filter_map(
-                |(entry, turn)| if *turn == Turn::Pinned { Some(entry) } else { free.next() },
-            );
-        self.reorder(sorted.cloned().collect());
+        unpinned.sort_by_key(|(lap, _)| *lap);
+
+        let mut unpinned = unpinned.into_iter().map(|(_, entry)| entry);
+        let mut sorted: Vec<Entry> = Vec::with_capacity(turns.len());
+        for (entry, turn) in &turns {
+            let next = if *turn == Turn::Pinned { Some(entry) } else { unpinned.next() };
+            sorted.extend(next.cloned());
+        }
+        self.reorder(sorted);
     }
 }

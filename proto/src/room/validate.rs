@@ -29,9 +29,12 @@ impl Room {
         song: Option<Arc<Song>>,
         effective_at: SharedTime,
     ) -> Result<Option<EventKind>, Rejection> {
-        if let Some(live) = self.live().filter(|_| self.is_about_live(command)) {
+        if let Some(live) = self.live()
+            && self.is_about_live(command)
+        {
             return self.validate_live(live, level, command, by, effective_at);
         }
+
         let view = self.view(effective_at);
         let has_heard_level = level >= FeatureLevel::HEARD;
         match *command {
@@ -45,6 +48,7 @@ impl Room {
             }
             Command::Move { entry, before } => view.validate_move(entry, before),
             Command::Clear => Ok((view.waiting() > 0).then_some(EventKind::Cleared)),
+
             Command::Play { entry } => view.validate_play(has_heard_level, entry),
             Command::Pause { entry } => view.validate_pause(has_heard_level, entry),
             Command::Seek { entry, position } => view.validate_seek(entry, position).map(Some),
@@ -54,13 +58,14 @@ impl Room {
                 Err(Rejection::AlreadySkipped(entry))
             }
             Command::Skip { entry } => {
-                view.expect_named(entry)?;
+                view.expect_current_entry(entry)?;
                 Ok(Some(EventKind::Skipped { entry }))
             }
             Command::Back { entry } => {
                 view.expect_current(entry)?;
                 view.validate_back().map(Some)
             }
+
             Command::Rename { ref name } => {
                 Ok((*name != self.name).then(|| EventKind::Renamed { name: name.clone() }))
             }
@@ -69,8 +74,10 @@ impl Room {
                 Ok((view.waiting() > 1).then_some(EventKind::Shuffled { seed }))
             }
             Command::Repeat { repeat } => view.validate_repeat(repeat),
+
             Command::Vote { entry, present } => {
-                view.expect_named(entry).map(|_| self.validate_vote(level, entry, by, present))
+                view.expect_current_entry(entry)?;
+                Ok(self.validate_vote(level, entry, by, present))
             }
             Command::Note { entry, ref text } => {
                 view.expect_queued(entry)?;
@@ -115,12 +122,15 @@ impl Room {
 }
 
 impl QueueView<'_> {
+    /// Checks that a command's idea of the current entry is right. `None` stands for an empty
+    /// queue.
     fn expect_current(&self, entry: Option<EntryId>) -> Result<(), Rejection> {
         let current = self.current_id();
         if current == entry { Ok(()) } else { Err(Rejection::NotCurrent { current }) }
     }
 
-    fn expect_named(&self, entry: EntryId) -> Result<&Entry, Rejection> {
+    /// Returns the current entry, if it has this id.
+    fn expect_current_entry(&self, entry: EntryId) -> Result<&Entry, Rejection> {
         self.current
             .as_ref()
             .filter(|current| current.id == entry)
@@ -128,21 +138,23 @@ impl QueueView<'_> {
     }
 
     fn expect_queued(&self, entry: EntryId) -> Result<(), Rejection> {
-        if self.current_id() == Some(entry) {
-            Ok(())
-        } else {
-            self.expect_upcoming(entry).map(drop)
+        if self.current_id() != Some(entry) {
+            self.expect_upcoming(entry)?;
         }
+        Ok(())
     }
 
+    /// Checks that the queue has space for one more entry.
     fn expect_capacity(&self) -> Result<(), Rejection> {
-        let limit = match self.room.settings().counts_songs() {
-            true => limits::COUNTED_ENTRIES_MAX,
-            false => limits::QUEUE_ENTRIES_MAX,
+        let limit = if self.room.settings().counts_songs() {
+            limits::COUNTED_ENTRIES_MAX
+        } else {
+            limits::QUEUE_ENTRIES_MAX
         };
         if self.entries() < limit { Ok(()) } else { Err(Rejection::QueueFull { limit }) }
     }
 
+    /// Returns the index of an entry among the upcoming ones.
     fn expect_upcoming(&self, entry: EntryId) -> Result<usize, Rejection> {
         self.index_of(entry).ok_or(Rejection::EntryUnknown(entry))
     }
@@ -159,6 +171,7 @@ impl QueueView<'_> {
         if self.room.repeat != Repeat::Off {
             may_repeat(&song)?;
         }
+
         let gain = song.own_gain.unwrap_or_default();
         let entry = Entry { id: self.next_entry(), song, added_by: by.clone(), gain };
         let first = if next { self.first() } else { None };
@@ -206,7 +219,7 @@ impl QueueView<'_> {
     }
 
     fn validate_seek(&self, entry: EntryId, position: Flicks) -> Result<EventKind, Rejection> {
-        let length = self.expect_named(entry)?.length();
+        let length = self.expect_current_entry(entry)?.length();
         if position >= length {
             return Err(Rejection::PastEnd { length });
         }
@@ -225,8 +238,9 @@ impl QueueView<'_> {
     fn validate_repeat(&self, repeat: Repeat) -> Result<Option<EventKind>, Rejection> {
         // Songs that are added while repeat is on are checked when they are added.
         if self.room.repeat == Repeat::Off && repeat != Repeat::Off {
-            let mut queued = self.current.iter().cloned().chain(self.upcoming());
-            queued.try_for_each(|entry| may_repeat(&entry))?;
+            for entry in self.current.iter().cloned().chain(self.upcoming()) {
+                may_repeat(&entry)?;
+            }
         }
         Ok((repeat != self.room.repeat).then_some(EventKind::RepeatChanged { repeat }))
     }
@@ -247,17 +261,18 @@ impl QueueView<'_> {
         entry: EntryId,
         before: Option<EntryId>,
     ) -> Result<Option<EventKind>, Rejection> {
-        let current = self.current_id();
-        if let Some(first) =
-            [Some(entry), before].into_iter().flatten().find(|id| Some(*id) == current)
+        if let Some(current) = self.current_id()
+            && (entry == current || before == Some(current))
         {
-            return Err(Rejection::EntryCurrent(first));
+            return Err(Rejection::EntryCurrent(current));
         }
+
         let index = self.expect_upcoming(entry)?;
         let target = match before {
             Some(before) => self.expect_upcoming(before)?,
             None => self.waiting(),
         };
+
         let stays = target == index || target == index + 1;
         Ok((!stays).then_some(EventKind::Moved { entry, before }))
     }

@@ -36,11 +36,16 @@ impl Room {
     ) -> Option<EventKind> {
         let before = self.votes(entry);
         let is_new = !before.voters.contains(by);
-        let votes = before.voters.len() as u32 + u32::from(is_new);
+        let mut votes = before.voters.len() as u32;
+        if is_new {
+            votes += 1;
+        }
+
         let needed = match present {
             // A new leader does not know yet who is present. One vote must not skip the song of a
             // full room because of that.
             0 => before.needed.max(votes + 1).min(votes_needed(u32::MAX)),
+            // If two people are present, both must vote.
             2 if level >= FeatureLevel::LISTS => 2,
             _ => votes_needed(present),
         };

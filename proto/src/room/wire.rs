@@ -82,6 +82,7 @@ impl Room {
         let upcoming = read_entries(&snapshot.upcoming, &mut entries, read)?;
         let history = read_entries(&snapshot.history, &mut entries, read)?;
         read_entries(&snapshot.leaving, &mut entries, read)?;
+
         if history.len() > limits::HISTORY_ENTRIES_MAX {
             return Err(Malformed::Contradiction("the history is longer than it can be"));
         }
@@ -91,20 +92,26 @@ impl Room {
         if current.is_none() && !upcoming.is_empty() {
             return Err(Malformed::Contradiction("entries wait and none is current"));
         }
+
         let timeline = read_pieces(&snapshot.pieces, &entries)?;
         let last = timeline.last();
-        let current = current.map(|entry| entry.id);
-        if last.playing != snapshot.playing || last.entry.as_ref().map(|entry| entry.id) != current
-        {
+        let current_id = current.map(|entry| entry.id);
+        let last_id = last.entry.as_ref().map(|entry| entry.id);
+        if last.playing != snapshot.playing || last_id != current_id {
             return Err(Malformed::Contradiction("the last piece is not what is current"));
         }
+
         let repeat = Repeat::from_wire(snapshot.repeat)?;
         let round = read_round(snapshot, &entries)?;
-        if round.is_some() != (repeat != Repeat::Off && current.is_some()) {
+        if round.is_some() != (repeat != Repeat::Off && current_id.is_some()) {
             return Err(Malformed::Contradiction("what comes again is not what is repeated"));
         }
-        let again = snapshot.history.iter().map(|played| optional_id(played.again));
-        let history = history.into_iter().zip(again).map(|(entry, again)| Played { entry, again });
+
+        let next_rounds = snapshot.history.iter().map(|played| optional_id(played.again));
+        let history = history
+            .into_iter()
+            .zip(next_rounds)
+            .map(|(entry, next_round)| Played { entry, next_round });
         let mut room = Self {
             code: RoomCode::parse(&snapshot.code)?,
             name: snapshot.name.clone(),
@@ -122,6 +129,8 @@ impl Room {
             rules: snapshot.rules.as_deref().map(Rules::read).transpose()?.unwrap_or_default(),
             live: snapshot.live.as_deref().map(Live::from_wire).transpose()?.map(Arc::new),
         };
+
+        // A snapshot does not say which upcoming entries have returned, so the timeline does.
         let begun: Vec<EntryId> = room.begun().collect();
         room.upcoming.set_returned(begun.into_iter());
         Ok(room)
@@ -144,7 +153,7 @@ impl Room {
 impl Played {
     /// Encodes the entry with `write`, and adds the id of its next round.
     pub(super) fn write(&self, write: impl Fn(&Entry) -> wire::Entry) -> wire::Entry {
-        wire::Entry { again: self.again.map_or(0, |again| again.0), ..write(&self.entry) }
+        wire::Entry { again: self.next_round.map_or(0, |id| id.0), ..write(&self.entry) }
     }
 }
 
@@ -161,6 +170,7 @@ fn read_round(
     Ok(round)
 }
 
+/// On the wire, 0 stands for no entry.
 fn optional_id(id: u64) -> Option<EntryId> {
     (id != 0).then_some(EntryId(id))
 }
@@ -174,26 +184,28 @@ fn check_counter(what: &'static str, number: u64) -> Result<u64, Malformed> {
     Err(Malformed::OutOfRange { what, range, got: number.into() })
 }
 
+/// Decodes a list of entries, and also adds them to `entries`. Fails if an id is there already.
 fn read_entries<'a>(
     wire: impl IntoIterator<Item = &'a wire::Entry>,
     entries: &mut Entries,
     read: Read<'_>,
 ) -> Result<Vec<Entry>, Malformed> {
-    let read = |wire| {
-        let entry = read(wire)?;
-        match entries.insert(entry.id, entry.clone()) {
-            None => Ok(entry),
-            Some(_) => Err(Malformed::Contradiction("an entry stands twice")),
+    let mut decoded = Vec::new();
+    for encoded in wire {
+        let entry = read(encoded)?;
+        if entries.insert(entry.id, entry.clone()).is_some() {
+            return Err(Malformed::Contradiction("an entry stands twice"));
         }
-    };
-    wire.into_iter().map(read).collect()
+        decoded.push(entry);
+    }
+    Ok(decoded)
 }
 
 fn read_pieces(wire: &[wire::Piece], entries: &Entries) -> Result<Timeline, Malformed> {
-    let mut pieces = wire.iter().map(|piece| Piece::from_wire(piece, entries));
-    let mut timeline = Timeline::new(pieces.next().ok_or(Malformed::Missing("the timeline"))??);
-    for piece in pieces {
-        let piece = piece?;
+    let (first, rest) = wire.split_first().ok_or(Malformed::Missing("the timeline"))?;
+    let mut timeline = Timeline::new(Piece::from_wire(first, entries)?);
+    for encoded in rest {
+        let piece = Piece::from_wire(encoded, entries)?;
         if piece.from <= timeline.last().from {
             return Err(Malformed::Contradiction("the timeline is out of order"));
         }
@@ -204,11 +216,11 @@ fn read_pieces(wire: &[wire::Piece], entries: &Entries) -> Result<Timeline, Malf
 
 impl Piece {
     fn from_wire(piece: &wire::Piece, entries: &Entries) -> Result<Self, Malformed> {
-        let named = optional_id(piece.entry);
-        let entry = named.and_then(|id| entries.get(&id)).cloned();
+        let entry_id = optional_id(piece.entry);
+        let entry = entry_id.and_then(|id| entries.get(&id)).cloned();
         let position = convert::position(piece.position)?;
         match &entry {
-            None if named.is_some() => {
+            None if entry_id.is_some() => {
                 return Err(Malformed::Missing("an entry that a piece names"));
             }
             Some(entry) if position >= entry.length() => {
@@ -216,6 +228,7 @@ impl Piece {
             }
             _ => {}
         }
+
         Ok(Self {
             from: convert::instant("a piece's start", piece.from)?,
             entry,
@@ -271,6 +284,7 @@ mod tests {
             kind: EventKind::Created { code, name: "Kitchen".to_owned() },
         };
         let room = Room::begin(&created).expect("it begins a room").to_wire();
+
         assert!(Room::from_wire(&room).is_ok());
         assert!(
             Room::from_wire(&wire::RoomSnapshot { revision: u64::MAX, ..room.clone() }).is_err()

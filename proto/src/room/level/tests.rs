@@ -39,12 +39,14 @@ impl Naive {
         };
         let first = (0..at).rev().take_while(same).last().unwrap_or(at);
         let end = (at..self.upcoming.len()).take_while(same).last().unwrap_or(at) + 1;
+
         let current = self.current.as_ref();
         let current =
             current.filter(|current| first == 0 && !album.is_empty() && current.album == album);
         let own = self.upcoming[first..end].iter().filter_map(|entry| entry.own_gain);
         let known = current.map(|current| current.gain).into_iter().chain(own);
         let gain = known.min().unwrap_or_default();
+
         for entry in &mut self.upcoming[first..end] {
             if !self.begun.contains(&entry.id) {
                 entry.gain = gain;
@@ -95,7 +97,9 @@ impl Naive {
             EventKind::Cleared => self.upcoming.clear(),
             EventKind::Shuffled { seed } => {
                 self.upcoming.sort_by_key(|entry| sort_key(*seed, entry.id));
-                (0..self.upcoming.len()).for_each(|at| self.level(at));
+                for at in 0..self.upcoming.len() {
+                    self.level(at);
+                }
             }
             EventKind::WentBack { .. } => {
                 if let Some(current) = self.current.take() {
@@ -127,21 +131,23 @@ fn check_gains(attempts: Vec<Attempt>) -> Result<(), TestCaseError> {
         if matches!(kind, EventKind::EpochBumped { .. } | EventKind::RepeatChanged { .. }) {
             continue;
         }
+
         room.advance_to(at, &mut Turnover::default());
         let mut naive = Naive::of(&room);
         naive.change(&kind);
         room.append(kind, &"ann".into(), FLICK.instant(stamp), at, &mut Turnover::default());
         prop_assert_eq!(room.upcoming.iter().collect::<Vec<_>>(), naive.upcoming);
-        let again = Room::from_wire(&room.to_wire()).expect("its own snapshot");
-        prop_assert_eq!(&again, &room);
+
+        let restored = Room::from_wire(&room.to_wire()).expect("its own snapshot");
+        prop_assert_eq!(&restored, &room);
         // Continue with the restored room, as a node that loaded a snapshot would.
-        room = again;
+        room = restored;
     }
     Ok(())
 }
 
 #[test]
-fn what_has_begun_keeps_its_gain_when_it_is_moved() {
+fn an_entry_that_has_started_keeps_its_gain_when_it_is_moved() {
     let edits = [
         (0, Edit::Enqueue(4, false)),
         (0, Edit::Enqueue(2, false)),
@@ -180,7 +186,9 @@ impl LongQueue {
     fn steps(&mut self, kind: EventKind, secs: i64) -> usize {
         let at = SharedTime(Flicks::from_secs(secs).0);
         let at = at.max(self.room.last_effective());
-        steps_of(|| self.room.append(kind, &"ann".into(), at, at, &mut Turnover::default())).0
+        let (steps, _) =
+            steps_of(|| self.room.append(kind, &"ann".into(), at, at, &mut Turnover::default()));
+        steps
     }
 
     fn enqueue(&mut self, album: &str, before: Option<u64>) -> usize {
@@ -198,17 +206,19 @@ impl LongQueue {
         self.steps(EventKind::Enqueued { entry, before: before.map(EntryId) }, 0)
     }
 
-    /// What each kind of edit costs, by name.
+    /// Returns the name of each kind of edit, with the number of tree nodes that it visits.
     fn costs(&mut self) -> Vec<(&'static str, usize)> {
         let id = EntryId;
         let middle = self.queued / 2;
         let late = self.queued * 9 / 10;
+
         let mut costs = vec![
             ("enqueue a louder song", self.enqueue("album", None)),
             ("enqueue it next", self.enqueue("album", Some(2))),
             ("enqueue another album", self.enqueue("other", None)),
         ];
         let other = id(self.queued);
+
         // Moving another album's song into the middle splits the run in two, and moving it away
         // joins them again.
         let mut edit = |name, kind, secs| costs.push((name, self.steps(kind, secs)));
@@ -225,6 +235,7 @@ impl LongQueue {
         edit("repeat", EventKind::RepeatChanged { repeat }, 1);
         edit("jump", EventKind::Jumped { entry: id(late + 3) }, 1);
         edit("song end, and again", EventKind::Renamed { name: "three".to_owned() }, 2);
+
         let room = &self.room;
         let time = |secs: u64| SharedTime(Flicks::from_secs(secs as i64).0);
         costs.push(("look far ahead", steps_of(|| room.at(time(middle))).0));
@@ -237,7 +248,7 @@ impl LongQueue {
 }
 
 #[test]
-fn an_edit_of_ten_thousand_entries_of_one_album_is_little_work() {
+fn the_cost_of_an_edit_grows_logarithmically_with_a_long_album() {
     let few = LongQueue::new(100).costs();
     let many = LongQueue::new(10_000).costs();
     for ((name, few), (_, many)) in few.into_iter().zip(many) {

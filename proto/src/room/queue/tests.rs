@@ -44,6 +44,7 @@ proptest! {
         let mut queue = Queue::default();
         let mut list = Vec::<Entry>::new();
         let mut popped = None;
+
         for (id, step) in (1..).zip(steps) {
             let new = entry(id, 1 + id % 7);
             match step {
@@ -73,27 +74,29 @@ proptest! {
                 }
                 Step::Remove(_) | Step::PopFront => prop_assert_eq!(queue.pop_front(), None),
             }
+
             prop_assert!(queue.tree.is_balanced());
             prop_assert_eq!(queue.len(), list.len());
             prop_assert!(queue.iter().eq(list.iter().cloned()));
         }
+
         let mut begin = Flicks::ZERO;
         for (index, entry) in list.iter().enumerate() {
             prop_assert_eq!(queue.get(index), Some(entry.clone()));
             prop_assert_eq!(queue.index_of(entry.id), Some(index));
-            prop_assert_eq!(queue.sounding(begin), (index, begin));
+            prop_assert_eq!(queue.locate(begin), (index, begin));
             let end = begin + entry.length();
-            prop_assert_eq!(queue.sounding(end - Flicks(1)), (index, begin));
+            prop_assert_eq!(queue.locate(end - Flicks(1)), (index, begin));
             begin = end;
         }
-        prop_assert_eq!(queue.sounding(begin), (list.len(), begin));
+        prop_assert_eq!(queue.locate(begin), (list.len(), begin));
         prop_assert_eq!(queue.get(list.len()), None);
         prop_assert_eq!(&list.into_iter().collect::<Queue>(), &queue);
     }
 }
 
 #[test]
-fn an_entry_is_in_the_queue_once() {
+fn an_entry_that_is_already_queued_is_not_inserted_again() {
     let mut queue: Queue = [entry(1, 5), entry(2, 5)].into_iter().collect();
     assert_eq!(queue.insert(entry(1, 9), None), None);
     queue.push_front(entry(2, 9));

@@ -14,6 +14,12 @@ use crate::event::{Album, Entry};
 use crate::loudness::Gain;
 use crate::time::Flicks;
 
+/// A subtree may weigh at most this many times as much as its sibling.
+const WEIGHT_RATIO_MAX: usize = 3;
+/// A single rotation restores the balance if the inner subtree weighs less than this many times as
+/// much as the outer one. Otherwise it takes a double rotation.
+const SINGLE_ROTATION_RATIO: usize = 2;
+
 /// A sequence of entries.
 #[derive(Clone, Default)]
 pub(super) struct Tree(Option<Arc<Node>>);
@@ -30,7 +36,9 @@ struct Node {
     left: Tree,
     slot: Slot,
     right: Tree,
+    /// The number of entries in the subtree.
     len: usize,
+    /// The total duration of their songs.
     length: Flicks,
     /// The minimum of the entries' own gains, which is the gain of the loudest entry.
     min_gain: Option<Gain>,
@@ -67,6 +75,7 @@ impl Tree {
         if count == 0 {
             return Self::default();
         }
+
         let left = Self::from_slots(slots, count / 2);
         match slots.next() {
             Some(slot) => {
@@ -83,10 +92,12 @@ impl Tree {
         let mut gain = None;
         loop {
             let node = tree.node()?;
+            // A pending gain nearer to the root is newer, so it overrides those below it.
             gain = gain.or(node.gain);
+
             let left = node.left.len();
             if index == left {
-                return Some(node.slot.at(gain));
+                return Some(node.slot.with_gain(gain));
             }
             if index < left {
                 tree = &node.left;
@@ -118,33 +129,34 @@ impl Tree {
     /// The slot with this label and its index, if it is in the tree.
     pub fn find(&self, label: i128) -> Option<(usize, Slot)> {
         let index = self.index_of(label);
-        Some((index, self.get(index).filter(|slot| slot.label == label)?))
+        let slot = self.get(index)?;
+        (slot.label == label).then_some((index, slot))
     }
 
     /// Replaces the slot at `index`.
     pub fn replace(&mut self, index: usize, slot: Slot) {
         let (before, rest) = std::mem::take(self).split(index);
-        let (_, after) = rest.split_first().unwrap_or_else(|| (slot.clone(), Self::default()));
+        let after = rest.split_first().map(|(_replaced, after)| after).unwrap_or_default();
         *self = link(before, slot, after);
     }
 
     /// Returns the index and start offset of the song that plays `offset` after the first one
     /// started. Past the end, it returns the number of entries and their total duration.
-    pub fn sounding(&self, mut offset: Flicks) -> (usize, Flicks) {
+    pub fn locate(&self, mut offset: Flicks) -> (usize, Flicks) {
         let mut tree = self;
         let mut index = 0;
         let mut begin = Flicks::ZERO;
         while let Some(node) = tree.node() {
-            let left = node.left.length();
-            let own = left + node.slot.entry.length();
-            if offset < left {
+            let song_start = node.left.length();
+            let song_end = song_start + node.slot.entry.length();
+            if offset < song_start {
                 tree = &node.left;
-            } else if offset < own {
-                return (index + node.left.len(), begin + left);
+            } else if offset < song_end {
+                return (index + node.left.len(), begin + song_start);
             } else {
                 index += node.left.len() + 1;
-                begin += own;
-                offset = offset - own;
+                begin += song_end;
+                offset = offset - song_end;
                 tree = &node.right;
             }
         }
@@ -157,6 +169,7 @@ impl Tree {
         if node.is_one_album {
             return if node.slot.entry.from_album() == Some(album) { node.len } else { 0 };
         }
+
         let left = node.left.album_prefix_len(album);
         if left < node.left.len() || node.slot.entry.from_album() != Some(album) {
             return left;
@@ -170,6 +183,7 @@ impl Tree {
         if node.is_one_album {
             return if node.slot.entry.from_album() == Some(album) { node.len } else { 0 };
         }
+
         let right = node.right.album_suffix_len(album);
         if right < node.right.len() || node.slot.entry.from_album() != Some(album) {
             return right;
@@ -261,7 +275,8 @@ impl Tree {
 }
 
 impl Slot {
-    fn at(&self, gain: Option<Gain>) -> Self {
+    /// Returns a copy to which a pending gain is applied, if there is one.
+    fn with_gain(&self, gain: Option<Gain>) -> Self {
         let mut slot = self.clone();
         slot.entry.gain = gain.unwrap_or(slot.entry.gain);
         slot
@@ -270,24 +285,26 @@ impl Slot {
 
 /// Whether `one` is too heavy to be the sibling of `other`.
 fn is_heavier(one: &Tree, other: &Tree) -> bool {
-    one.weight() > 3 * other.weight()
+    one.weight() > WEIGHT_RATIO_MAX * other.weight()
 }
 
 /// Builds a node from two trees that are balanced with each other.
 fn node(left: Tree, slot: Slot, right: Tree) -> Tree {
-    let below_left = left.node();
-    let below_right = right.node();
     let album = slot.entry.from_album();
-    let is_same = |below: Option<&Node>| {
-        below.is_none_or(|node| node.is_one_album && node.slot.entry.from_album() == album)
+    let is_all_of_album = |child: Option<&Node>| {
+        child.is_none_or(|node| node.is_one_album && node.slot.entry.from_album() == album)
     };
-    let is_one_album = album.is_some() && is_same(below_left) && is_same(below_right);
+    let left_child = left.node();
+    let right_child = right.node();
+    let is_one_album =
+        album.is_some() && is_all_of_album(left_child) && is_all_of_album(right_child);
+
     let own = slot.entry.own_gain.into_iter();
     let min_gain = own.chain(left.min_gain()).chain(right.min_gain()).min();
     let length = left.length() + slot.entry.length() + right.length();
     let len = left.len() + 1 + right.len();
     let own_bytes = left.own_bytes() + slot.entry.own_bytes() + right.own_bytes();
-    let gain = None;
+
     Tree(Some(Arc::new(Node {
         left,
         slot,
@@ -297,7 +314,7 @@ fn node(left: Tree, slot: Slot, right: Tree) -> Tree {
         min_gain,
         own_bytes,
         is_one_album,
-        gain,
+        gain: None,
     })))
 }
 
@@ -321,40 +338,57 @@ fn link(left: Tree, slot: Slot, right: Tree) -> Tree {
 /// Builds a node from two trees that one link may have unbalanced, with a single or double rotation
 /// if needed.
 fn balance(left: Tree, slot: Slot, right: Tree) -> Tree {
-    let is_single = |inner: &Tree, outer: &Tree| inner.weight() < 2 * outer.weight();
     if is_heavier(&right, &left) {
-        let Some((inner, root, outer)) = right.open() else {
-            return node(left, slot, Tree::default());
-        };
-        if is_single(&inner, &outer) {
-            return node(node(left, slot, inner), root, outer);
-        }
-        match inner.open() {
-            Some((one, middle, other)) => {
-                node(node(left, slot, one), middle, node(other, root, outer))
-            }
-            None => node(node(left, slot, Tree::default()), root, outer),
-        }
+        rotate_left(left, slot, right)
     } else if is_heavier(&left, &right) {
-        let Some((outer, root, inner)) = left.open() else {
-            return node(Tree::default(), slot, right);
-        };
-        if is_single(&inner, &outer) {
-            return node(outer, root, node(inner, slot, right));
-        }
-        match inner.open() {
-            Some((one, middle, other)) => {
-                node(node(outer, root, one), middle, node(other, slot, right))
-            }
-            None => node(outer, root, node(Tree::default(), slot, right)),
-        }
+        rotate_right(left, slot, right)
     } else {
         node(left, slot, right)
     }
 }
 
+/// Builds a node whose `right` side is too heavy.
+fn rotate_left(left: Tree, slot: Slot, right: Tree) -> Tree {
+    let Some((inner, root, outer)) = right.open() else {
+        return node(left, slot, Tree::default());
+    };
+    if is_single_rotation_enough(&inner, &outer) {
+        return node(node(left, slot, inner), root, outer);
+    }
+
+    match inner.open() {
+        Some((inner_left, middle, inner_right)) => {
+            node(node(left, slot, inner_left), middle, node(inner_right, root, outer))
+        }
+        None => node(node(left, slot, Tree::default()), root, outer),
+    }
+}
+
+/// Builds a node whose `left` side is too heavy.
+fn rotate_right(left: Tree, slot: Slot, right: Tree) -> Tree {
+    let Some((outer, root, inner)) = left.open() else {
+        return node(Tree::default(), slot, right);
+    };
+    if is_single_rotation_enough(&inner, &outer) {
+        return node(outer, root, node(inner, slot, right));
+    }
+
+    match inner.open() {
+        Some((inner_left, middle, inner_right)) => {
+            node(node(outer, root, inner_left), middle, node(inner_right, slot, right))
+        }
+        None => node(outer, root, node(Tree::default(), slot, right)),
+    }
+}
+
+fn is_single_rotation_enough(inner: &Tree, outer: &Tree) -> bool {
+    inner.weight() < SINGLE_ROTATION_RATIO * outer.weight()
+}
+
 /// An in-order iterator over the slots.
 pub(super) struct Iter<'a> {
+    /// The nodes whose slots and right subtrees are still to be visited, each with the pending gain
+    /// that applies to it.
     stack: Vec<(&'a Node, Option<Gain>)>,
 }
 
@@ -374,6 +408,6 @@ impl Iterator for Iter<'_> {
     fn next(&mut self) -> Option<Slot> {
         let (node, gain) = self.stack.pop()?;
         self.descend(&node.right, gain);
-        Some(node.slot.at(gain))
+        Some(node.slot.with_gain(gain))
     }
 }

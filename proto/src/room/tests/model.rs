@@ -2,57 +2,80 @@
 
 use super::*;
 
+/// An entry of the model's queue.
+#[derive(Clone, Copy)]
+pub(super) struct ModelEntry {
+    pub(super) id: EntryId,
+    /// The length of its song, in flicks.
+    length: i64,
+}
+
+/// An entry of the model's history.
+struct PlayedEntry {
+    entry: ModelEntry,
+    next_round: Option<EntryId>,
+}
+
 /// A model that steps through time flick by flick, and uses no arithmetic other than adding one.
 #[derive(Default)]
-pub(super) struct Counting {
-    pub(super) current: Option<(EntryId, i64)>,
+pub(super) struct Model {
+    pub(super) current: Option<ModelEntry>,
     pub(super) position: i64,
     pub(super) playing: bool,
-    pub(super) upcoming: Vec<(EntryId, i64)>,
-    /// The played songs, each with the id of its next round if it has one.
-    history: Vec<((EntryId, i64), Option<EntryId>)>,
+    pub(super) upcoming: Vec<ModelEntry>,
+    history: Vec<PlayedEntry>,
     repeat: Repeat,
     /// The current song's next round.
     round: Option<EntryId>,
-    ids: u64,
+    /// The last entry id that was issued.
+    last_id: u64,
 }
 
-impl Counting {
+impl Model {
     /// Advances by one flick.
     pub(super) fn step(&mut self, is_interrupted: bool) {
-        let playing = self.current.filter(|_| self.playing && !is_interrupted);
-        let Some((id, length)) = playing else { return };
-        let current = Some(id);
+        let Some(current) = self.current else { return };
+        if !self.playing || is_interrupted {
+            return;
+        }
+
         self.position += 1;
-        match self.round.filter(|_| self.repeat == Repeat::One) {
-            Some(id) if self.position == length => {
-                let rounds = self.history.iter_mut().map(|(_, again)| again);
-                rounds.filter(|again| **again == current).for_each(|again| *again = Some(id));
-                self.begin(Some((id, length)));
+        if self.position != current.length {
+            return;
+        }
+
+        match self.round {
+            Some(id) if self.repeat == Repeat::One => {
+                for played in &mut self.history {
+                    if played.next_round == Some(current.id) {
+                        played.next_round = Some(id);
+                    }
+                }
+                self.begin(Some(ModelEntry { id, ..current }));
             }
-            _ if self.position == length => self.next(true),
-            _ => {}
+            _ => {
+                self.retire_current();
+                self.begin_next();
+            }
         }
     }
 
-    fn next(&mut self, played: bool) {
-        if played {
-            self.leave();
-        }
+    fn begin_next(&mut self) {
         let next = if self.upcoming.is_empty() { None } else { Some(self.upcoming.remove(0)) };
         self.begin(next);
     }
 
     /// Moves the current song to the history. With `Repeat::All`, it is also appended to the queue.
-    fn leave(&mut self) {
-        let Some((id, length)) = self.current else { return };
-        self.history.retain(|(_, again)| *again != Some(id));
-        let again = self.round.filter(|_| self.repeat == Repeat::All);
-        self.upcoming.extend(again.map(|round| (round, length)));
-        self.history.push(((id, length), again));
+    fn retire_current(&mut self) {
+        let Some(entry) = self.current else { return };
+        self.history.retain(|played| played.next_round != Some(entry.id));
+
+        let next_round = if self.repeat == Repeat::All { self.round } else { None };
+        self.upcoming.extend(next_round.map(|id| ModelEntry { id, ..entry }));
+        self.history.push(PlayedEntry { entry, next_round });
     }
 
-    fn begin(&mut self, entry: Option<(EntryId, i64)>) {
+    fn begin(&mut self, entry: Option<ModelEntry>) {
         self.current = entry;
         self.position = 0;
         self.reserve_round_id();
@@ -61,25 +84,24 @@ impl Counting {
     fn reserve_round_id(&mut self) {
         self.round = None;
         if self.repeat != Repeat::Off && self.current.is_some() {
-            self.ids += 1;
-            self.round = Some(EntryId(self.ids));
+            self.last_id += 1;
+            self.round = Some(EntryId(self.last_id));
         }
     }
 
-    fn take(&mut self, id: EntryId) -> (EntryId, i64) {
-        let index =
-            self.upcoming.iter().position(|(upcoming, _)| *upcoming == id).expect("it waits");
+    fn take(&mut self, id: EntryId) -> ModelEntry {
+        let index = self.upcoming.iter().position(|entry| entry.id == id).expect("it is upcoming");
         self.upcoming.remove(index)
     }
 
-    fn put(&mut self, entry: (EntryId, i64), before: Option<EntryId>) {
+    fn put(&mut self, entry: ModelEntry, before: Option<EntryId>) {
         let index =
-            before.and_then(|before| self.upcoming.iter().position(|(id, _)| *id == before));
+            before.and_then(|before| self.upcoming.iter().position(|other| other.id == before));
         self.upcoming.insert(index.unwrap_or(self.upcoming.len()), entry);
     }
 
     pub(super) fn apply(&mut self, kind: &EventKind) {
-        let current = self.current.map(|(id, _)| id);
+        let current = self.current.map(|entry| entry.id);
         match *kind {
             EventKind::Created { .. }
             | EventKind::EpochBumped { .. }
@@ -94,21 +116,25 @@ impl Counting {
             EventKind::Voted { .. } | EventKind::Configured(_) | EventKind::Closed => {
                 unreachable!("these rooms have no rules")
             }
+
             EventKind::Enqueued { ref entry, before } => {
-                assert_eq!(entry.id.0, self.ids + 1, "ids are given one by one");
-                self.ids += 1;
-                self.put((entry.id, entry.length().0), before);
+                assert_eq!(entry.id.0, self.last_id + 1, "ids are given one by one");
+                self.last_id += 1;
+                self.put(ModelEntry { id: entry.id, length: entry.length().0 }, before);
                 if self.current.is_none() {
-                    self.next(false);
+                    self.begin_next();
                 }
             }
-            EventKind::Removed { entry } if Some(entry) == current => self.next(false),
-            EventKind::Removed { entry } => drop(self.take(entry)),
+            EventKind::Removed { entry } if Some(entry) == current => self.begin_next(),
+            EventKind::Removed { entry } => {
+                self.take(entry);
+            }
             EventKind::Moved { entry, before } => {
                 let moved = self.take(entry);
                 self.put(moved, before);
             }
             EventKind::Cleared => self.upcoming.clear(),
+
             EventKind::Played => self.playing = true,
             EventKind::Paused { .. } => self.playing = false,
             EventKind::Sought { entry, position } => {
@@ -117,23 +143,25 @@ impl Counting {
             }
             EventKind::Skipped { entry } => {
                 assert_eq!(current, Some(entry));
-                self.next(true);
+                self.retire_current();
+                self.begin_next();
             }
             EventKind::WentBack { entry } => {
-                let (played, again) = self.history.pop().expect("something was played");
-                assert_eq!(played.0, entry);
+                let played = self.history.pop().expect("something was played");
+                assert_eq!(played.entry.id, entry);
                 self.upcoming.splice(0..0, self.current);
-                self.upcoming.retain(|(id, _)| Some(*id) != again);
-                self.begin(Some(played));
+                self.upcoming.retain(|queued| Some(queued.id) != played.next_round);
+                self.begin(Some(played.entry));
             }
             EventKind::Jumped { entry } => {
                 let next = self.take(entry);
-                self.leave();
+                self.retire_current();
                 self.begin(Some(next));
                 self.playing = true;
             }
+
             EventKind::Shuffled { seed } => {
-                self.upcoming.sort_by_key(|(id, _)| shuffle::sort_key(seed, *id));
+                self.upcoming.sort_by_key(|entry| shuffle::sort_key(seed, entry.id));
             }
             EventKind::RepeatChanged { repeat } => {
                 let before = std::mem::replace(&mut self.repeat, repeat);
