@@ -16,6 +16,8 @@ MAX_TABLE_STATEMENTS = 5
 
 TEST_PATH = re.compile(r"(^|/)(tests?|examples|benches|fuzz)(/|\.rs$)|_tests?\.rs$")
 TEST_MODULE = re.compile(r"^#\[cfg\(test\)\]\nmod tests \{", re.MULTILINE)
+# With an arrow, it is a branch of `select!`.
+DISCARD = re.compile(r"let _ = |_ = (?!.*=>)")
 COMMENT_OR_LITERAL = re.compile(
     r"""//[^\n]* | \bb?r(\#*)".*?"\1 | "(?:\\.|[^"\\])*" | '(?:\\.|[^'\\])'""", re.VERBOSE | re.DOTALL
 )
@@ -99,7 +101,7 @@ def unexplained_discards(source: str) -> Iterator[Finding]:
     is_explained = False
     for number, line in enumerate(source.splitlines(), start=1):
         text = line.strip()
-        if not re.match(r"(let )?_ = ", text):
+        if not DISCARD.match(text):
             is_explained = text.startswith("//")
         elif not is_explained and "; //" not in text:
             yield Finding(number, "handle this result, or say in a comment why it does not matter")

@@ -25,7 +25,7 @@
 //! | `net` | Connections to peers, their credentials, and budgets for large responses |
 //! | `metrics` | Prometheus metrics and labels for logs |
 //! | `disk` | The data folder: its identity, free space and temporary files |
-//! | `task` | Building blocks for asynchronous work: CPU accounting, batching, fairness and request ids |
+//! | `task` | Asynchronous work: CPU accounting, batching, fairness and request ids |
 //! | `error` | The errors that clients see, over gRPC and HTTP |
 #![allow(missing_docs, reason = "items are public only for the other crates of the node")]
 #![cfg_attr(test, allow(clippy::disallowed_methods))]

@@ -133,14 +133,17 @@ pub fn make_room_to_start(world: &World, data: &Path) -> io::Result<()> {
         if !jam_world::exists(disk, &folder)? {
             continue;
         }
+
         for (name, _) in disk.list(&folder)?.into_iter().filter(|(name, _)| is_removable(name)) {
             disk.remove(&folder.join(name))?;
             removed += 1;
         }
+
         if disk.free_bytes(data)? >= FLOOR_BYTES {
             break;
         }
     }
+
     if removed > 0 {
         let free = disk.free_bytes(data)?;
         tracing::warn!(

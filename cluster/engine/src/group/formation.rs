@@ -143,6 +143,7 @@ impl Local {
         if !config.peers.contains_key(&config.place) {
             return Err(StartError::Usage(format!("--peers does not name node {}", config.place)));
         }
+
         let links = RaftChannels::new(world, config.credential.clone());
         let has_seed = restore::has_seed(world, &config)?;
         let folder = Arc::new(Folder::open(world, &config.data, config.place)?);
@@ -151,6 +152,7 @@ impl Local {
         let world = world.clone();
         let disk_wait = DiskWait::default();
         let advertised = watch::Sender::new(config.addresses.clone());
+
         Ok(Self {
             world,
             config,
@@ -197,15 +199,18 @@ impl Local {
         if self.folder.identity().stage == Stage::Empty {
             self.discover().await?;
         }
+
         let own = self.folder.identity();
         self.check_role(own.node.unwrap_or(own.place))?;
         let asker = self.asker(&own);
         asker.ask_first().await?;
+
         let (handle, is_new) = self.start_raft(&own, seed, observer).await?;
         if self.running.set(handle.clone()).is_err() {
             return Err(StartError::Raft("this node was started twice".to_owned()));
         }
         let group = Group::new(handle.clone(), self.folder.clone(), stamper);
+
         if own.stage == Stage::Forming && is_new {
             let founded = self.found(&own, &handle).await;
             if let Err(error) = founded {
@@ -213,6 +218,7 @@ impl Local {
                 return Err(error);
             }
         }
+
         if !self.is_managed {
             tokio::spawn(Self::log_contradictions(self.config.clone(), group.clone()));
         }
@@ -221,6 +227,7 @@ impl Local {
         tokio::spawn(finish_changes(Arc::downgrade(&handle)));
         tokio::spawn(asker.keep_asking_with(Arc::downgrade(&handle)));
         moved::follow(self, &own, &handle);
+
         if own.node != Some(own.place) {
             let config = self.config.clone();
             let links = self.links.clone();
@@ -256,6 +263,7 @@ impl Local {
         };
         let (store, incoming) =
             self.disk_wait.retry_on_disk_fault(world, &self.config.data, open).await?;
+
         if let Some(state) = seed {
             self.found_from(state, own, &store).await?;
         }
@@ -264,6 +272,7 @@ impl Local {
             let why = "its log has disappeared".to_owned();
             return Err(StoreError::Untrusted { place: own.place, why }.into());
         }
+
         observer.joined(own.node.unwrap_or(own.place));
         let links = self.links.clone();
         let started = PacedHandle::start_paced(
@@ -328,6 +337,7 @@ impl Local {
                     Admission::Unknown => {}
                 }
             }
+
             let mut cluster_exists = false;
             let mut taken = false;
             for answer in answers.values().flatten() {
@@ -335,8 +345,13 @@ impl Local {
                 cluster_exists |= is_member;
                 taken |= is_member && answer.place_is_taken;
             }
+
             if reserved.is_none() && cluster_exists {
-                *(if taken { &mut refused } else { &mut unknown }) += 1;
+                if taken {
+                    refused += 1;
+                } else {
+                    unknown += 1;
+                }
                 if unknown >= REFUSED_ROUNDS * 5 {
                     return Err(StartError::NotInCluster { place: self.config.place });
                 }
@@ -347,6 +362,7 @@ impl Local {
                     servers: self.servers(),
                 });
             }
+
             let lowest = self.config.peers.keys().next() == Some(&self.config.place);
             let empty = |answer: &Result<HelloReply, String>| {
                 answer.as_ref().is_ok_and(|answer| answer.stage() == WireStage::Empty)
@@ -355,6 +371,7 @@ impl Local {
                 self.check_role(self.config.place)?;
                 return Ok(self.step(Stage::Forming, Id::random(), self.config.place).await?);
             }
+
             if round % LOG_EVERY_ROUNDS == LOG_FIRST_ROUND {
                 self.log_silent(&answers);
             }

@@ -118,6 +118,7 @@ impl Forwarder {
         if let Some(track) = self.group.read(|state| deferred::queued_by(&op, state)) {
             self.confirm(track, deadline).await?;
         }
+
         let _pending = self.metrics.proposing();
         let mut lost = false;
         let outcome = self
@@ -134,6 +135,7 @@ impl Forwarder {
                 }
             })
             .await;
+
         let outcome = overall_outcome(outcome, lost);
         self.metrics.proposed(outcome.as_ref().map(|_| ()));
         log_outcome(about, &outcome, began.elapsed());
@@ -177,6 +179,7 @@ impl Forwarder {
                 }
             })
             .await?;
+
         while self.group.status().applied < goal {
             if Instant::now() >= deadline || self.group.stall().is_some() {
                 let behind = "this node has not caught up with the leader; try another node";
@@ -242,6 +245,7 @@ impl Forwarder {
                 Ok(done) => return Ok(done),
                 Err(refusal) => refusal,
             };
+
             let refusal = match (refusal.kind(), kind) {
                 // This refusal says nothing about an earlier attempt that was lost.
                 (ErrorKind::Refused, _) => {
@@ -256,6 +260,7 @@ impl Forwarder {
                 }
                 (ErrorKind::Unknown | ErrorKind::Retryable, _) => refusal,
             };
+
             let now = Instant::now();
             let is_over = match &refusal {
                 ApiError::Unavailable(_) if !*lost => now >= unavailable_until,
@@ -264,6 +269,7 @@ impl Forwarder {
             if let Some(refusal) = self.final_error(refusal, *lost, is_over) {
                 return Err(refusal);
             }
+
             tokio::select! {
                 Ok(()) = statuses.changed() => {}
                 () = sleep_until(deadline.min(now + RETRY_EVERY)) => {}
@@ -291,7 +297,9 @@ impl Forwarder {
     fn leader(&self, status: &GroupStatus) -> Result<Leader, ApiError> {
         // A stalled node without contact learns of no elections, so the leader that it knows may be
         // stale.
-        if let Some(stall) = self.group.stall().filter(|_| !self.group.contact().is_live()) {
+        if let Some(stall) = self.group.stall()
+            && !self.group.contact().is_live()
+        {
             return Err(ProposeError::Stalled(stall).into());
         }
         let leader = status.leader.ok_or(ApiError::NoQuorum)?;

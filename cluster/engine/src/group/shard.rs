@@ -170,10 +170,12 @@ impl Group {
         tokio::spawn(follow_status(handle.clone(), folder.clone(), changes));
         tokio::spawn(handle.clone().beat());
         tokio::spawn(handle.clone().measure_round_trips());
+
         let leading =
             Arc::new(Leading { handle: handle.clone(), stopping: AtomicBool::new(false) });
         let proposals = Proposals::start(leading.clone(), stamper);
         let reads = Reads::new(leading.clone());
+
         Self {
             inner: Arc::new(Inner {
                 handle,
@@ -381,7 +383,10 @@ impl Group {
             return Some(untrusted(fault));
         }
         let running = self.inner.handle.raft.metrics().borrow_watched().running_state.clone();
-        let fatal = running.err().filter(|_| !self.is_stopped())?;
+        let fatal = running.err()?;
+        if self.is_stopped() {
+            return None;
+        }
         Some(untrusted(format!("Raft has stopped: {fatal}")))
     }
 

@@ -194,14 +194,17 @@ impl Asker {
         loop {
             // The jitter keeps nodes that started together from querying at the same time.
             let jittered = pause.mul_f64(rand::random_range(0.7..1.0));
-            _ = timeout(jittered, self.until_cut_off(&raft)).await;
+            // The next round is due either way: after the pause, or once this node is cut off.
+            let _ = timeout(jittered, self.until_cut_off(&raft)).await;
             let Some(addresses) = self.addresses_known_to(&raft) else { return };
             let concluded = self.round(addresses.clone(), TIMEOUT).await;
             let Some(handle) = raft.upgrade() else { return };
             if handle.heard.is_alone() {
                 // A single node has only called itself, and that connection's pings would keep it
                 // awake.
-                addresses.iter().for_each(|address| self.links.close(address, Traffic::Quick));
+                for address in &addresses {
+                    self.links.close(address, Traffic::Quick);
+                }
             }
             if let Some(unfit) = concluded {
                 tracing::error!(reason = %unfit, "this node is stopping");

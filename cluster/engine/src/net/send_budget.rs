@@ -243,7 +243,9 @@ impl Line {
         if responses.iter().any(has_ended) {
             self.close.notify_one();
         }
-        responses.iter().copied().flatten().for_each(AbortHandle::abort);
+        for response in responses.iter().copied().flatten() {
+            response.abort();
+        }
         !responses.is_empty()
     }
 

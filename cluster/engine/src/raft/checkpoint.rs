@@ -119,6 +119,7 @@ impl Checkpointer {
                 Job::Barrier { done } => drop(done.send(())),
                 Job::Close { done } => {
                     drop(self);
+                    // The caller may have stopped waiting.
                     let _ = done.send(());
                     return;
                 }

@@ -186,8 +186,7 @@ impl Handle {
         snapshots: IncomingSnapshots,
     ) -> Result<Self, String> {
         let machine = Machine::new(store.snapshots(), observer, levels.known);
-        Self::launch(own, store, links, (timing, levels), machine, snapshots, |network| network)
-            .await
+        Self::launch(own, store, links, timing, levels, machine, snapshots, |network| network).await
     }
 }
 
@@ -203,22 +202,25 @@ impl PacedHandle {
         snapshots: IncomingSnapshots,
     ) -> Result<Self, String> {
         let machine = Machine::new(store.snapshots(), observer, levels.known).retyped();
-        Self::launch(own, store, links, (timing, levels), machine, snapshots, PacedNetwork).await
+        Self::launch(own, store, links, timing, levels, machine, snapshots, PacedNetwork).await
     }
 }
 
 impl<C: TypeConfig> Handle<C> {
+    #[expect(clippy::too_many_arguments, reason = "each is a separate part of a node")]
     async fn launch<N: RaftNetworkFactory<C, Network = Peer<C>>>(
         own: Identity,
         store: Store,
         links: RaftChannels,
-        (timing, levels): (Timing, Levels),
+        timing: Timing,
+        levels: Levels,
         machine: Machine<C>,
         snapshots: IncomingSnapshots,
         adapt: fn(Network) -> N,
     ) -> Result<Self, String> {
         let config = Arc::new(timing.config(&own)?);
         let node = own.node.ok_or("this folder belongs to no cluster yet")?;
+
         let state = machine.state();
         let stored = store.clone();
         let own_term = Arc::new(move || stored.term());
@@ -232,15 +234,18 @@ impl<C: TypeConfig> Handle<C> {
             reach: reach.clone(),
             lease: lease.clone(),
         };
+
         let pace = links.pace().clone();
         pace.configure(Duration::from_millis(timing.election_ms_min), timing.lease());
         let network = adapt(network);
+
         let log = store.log().retyped();
         let started = paced(pace, openraft::Raft::new(node, config, network, log, machine)).await;
         let raft = started.map_err(|error| match state.newer() {
             Some(newer) => newer.to_owned(),
             None => format!("the log can't be continued: {error}"),
         })?;
+
         Ok(Self {
             raft,
             state,
@@ -319,8 +324,12 @@ impl<C: TypeConfig> Handle<C> {
     /// Returns the address at which to call the member `id`, whose address in the membership is
     /// `known`.
     pub(crate) fn peer_address(&self, id: u64, known: &str) -> String {
-        let own = self.address_hints.lock().own.clone().filter(|_| self.own.node == Some(id));
-        own.unwrap_or_else(|| self.links.address_of(id, known))
+        if self.own.node == Some(id)
+            && let Some(own) = self.address_hints.lock().own.clone()
+        {
+            return own;
+        }
+        self.links.address_of(id, known)
     }
 
     /// Returns whether any member has the `--id` `place`.

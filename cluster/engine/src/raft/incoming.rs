@@ -61,6 +61,7 @@ impl<C: TypeConfig> Handle<C> {
             let message = format!("a call in the name of node {place} can't come from there");
             return Err(Status::failed_precondition(message));
         }
+
         let incarnation = {
             let metrics = self.raft.metrics();
             let metrics = metrics.borrow_watched();
@@ -179,6 +180,7 @@ impl<C: TypeConfig> Handle<C> {
             });
             future::ready(request.ok())
         });
+
         let answers = self.raft.stream_append(checked);
         let answers = answers.map(|answer| -> Result<RaftMessage, Status> {
             Ok(RaftMessage { grants_lease: C::IS_PACED, ..encode(&answer.map_err(stopped)?)? })

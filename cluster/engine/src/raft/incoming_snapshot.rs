@@ -120,6 +120,7 @@ impl Incoming {
                 "a snapshot of {announced} bytes is above the limit of {SNAPSHOT_BYTES_CEILING}"
             )));
         }
+
         let (file, mut room) = self.make_file(announced).await.map_err(failed)??;
         let mut at = 0_u64;
         while let Some(part) = self.next(&mut parts).await? {
@@ -132,6 +133,7 @@ impl Incoming {
                     "the snapshot does not have its declared length",
                 ));
             }
+
             let into = file.clone();
             let writing = move || into.write_at(&bytes, at);
             self.snapshots.world.try_blocking(writing).await.map_err(failed)?;
@@ -141,6 +143,7 @@ impl Incoming {
         if at < announced {
             return Err(Status::invalid_argument("the snapshot was cut off"));
         }
+
         let disk = self.snapshots.world.disk.clone();
         let path = self.path.clone();
         let read = self.snapshots.world.try_blocking(move || disk.read(&path)).await;

@@ -111,6 +111,7 @@ pub fn read(disk: &dyn Disk, folder: &Path, done: u64) -> Result<Found, JournalE
         let why = format!("the journal can't be at generation {done}");
         return Err(JournalError::Damaged(why));
     };
+
     let damaged = |generation: u64, why: &str| {
         JournalError::Damaged(format!("generation {generation} of the journal {why}"))
     };
@@ -118,6 +119,7 @@ pub fn read(disk: &dyn Disk, folder: &Path, done: u64) -> Result<Found, JournalE
     let first = first.ok_or_else(|| damaged(generation, "is missing"))?;
     let records = first.bodies.len() as u64;
     let mut found = Found { generation, records, bodies: first.bodies };
+
     match Generation::read(disk, folder, successor)? {
         Some(second) if second.records_before != records => {
             return Err(damaged(generation, "has lost its end"));

@@ -83,7 +83,10 @@ impl RaftChannels {
 
     /// Closes the shared connection to an address, once its calls have ended.
     pub(crate) fn close(&self, address: &str, lane: Traffic) {
-        peers::parse(address).iter().for_each(|address| self.channels.forget(address, lane));
+        // An address that does not parse has no connection.
+        if let Ok(address) = peers::parse(address) {
+            self.channels.forget(&address, lane);
+        }
     }
 
     /// Updates the members' addresses.

@@ -155,12 +155,14 @@ impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
                 EntryPayload::Membership(membership) => Payload::Members(membership.to_string()),
                 EntryPayload::Normal(proposal) => Payload::Batch(proposal.bytes()),
             };
+
             let mut state = self.state.write();
             let state = &mut *state;
             state.applied = Some(entry.log_id());
             if let EntryPayload::Membership(membership) = &entry.payload {
                 state.membership = StoredMembership::new(Some(entry.log_id()), membership.clone());
             }
+
             let mut answer = Answer(Vec::with_capacity(decoded.len()));
             let mut done = AppliedEntry::new(term, index, payload);
             done.events.reserve(decoded.len());
@@ -214,6 +216,7 @@ impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
                 Shard::from_wire(&wire).map_err(io::Error::other)
             })
             .await?;
+
         self.snapshots.save(meta.clone(), snapshot).await?;
         let installed =
             State { shard, applied: meta.last_log_id, membership: meta.last_membership.clone() };
@@ -224,6 +227,7 @@ impl<C: TypeConfig> RaftStateMachine<C> for Machine<C> {
             self.observer.snapshot_installed(term, index, &state.shard);
             before
         };
+
         self.snapshots
             .blocking(move || {
                 drop(before);

@@ -98,10 +98,12 @@ pub(crate) async fn follow_status(
         {
             tracing::error!(%error, "can't record that this node is a member");
         }
+
         let next = handle.status(&latest);
         let addresses =
             next.members.iter().map(|member| (member.id, member.addresses.peers.clone()));
         handle.links.know(addresses.collect());
+
         if next.leads_with_lease {
             handle.heard.note(tokio::time::Instant::now());
             if handle.state.read().shard.epoch().term == next.term {
@@ -110,6 +112,7 @@ pub(crate) async fn follow_status(
         }
         let is_alone = next.leads_with_lease && next.members.len() == 1;
         handle.heard.set_alone(is_alone);
+
         let awaits_lease = latest.state.is_leader() && !next.leads_with_lease;
         if !awaits_lease {
             lacking_since = None;
@@ -212,6 +215,7 @@ impl<C: TypeConfig> Handle<C> {
                 ..JoinReply::default()
             });
         }
+
         let votes = membership.voter_ids().any(|id| id == request.node);
         let incarnation = self.check_joiner(request, votes)?;
         check_level(request, self.state.read().shard.level())?;
@@ -220,6 +224,7 @@ impl<C: TypeConfig> Handle<C> {
             waiting_for: waiting_for.to_owned(),
             ..JoinReply::default()
         };
+
         let is_changing = membership.membership().get_joint_config().len() > 1;
         let term = metrics.current_term;
         let last_index = metrics.last_log_index.unwrap_or(0);
@@ -231,6 +236,7 @@ impl<C: TypeConfig> Handle<C> {
             self.add_learner(request, incarnation, &membership).await?;
             return Ok(answer("the log"));
         };
+
         if known.incarnation != incarnation.0 {
             return Err(Status::failed_precondition(format!(
                 "node {} has started with another data folder, which it must not lose; run `jam --servers … cluster \
@@ -238,6 +244,7 @@ impl<C: TypeConfig> Handle<C> {
                 request.place, request.place
             )));
         }
+
         if is_changing {
             return Ok(answer("a change of members that is under way"));
         }
@@ -250,6 +257,7 @@ impl<C: TypeConfig> Handle<C> {
         if let Some(missing) = missing(&metrics, request, required) {
             return Ok(answer(&missing));
         }
+
         let is_promoted =
             if !request.keeps_voters_odd || membership.voter_ids().count().is_multiple_of(2) {
                 self.swap_vote(request, &membership).await?
@@ -266,11 +274,13 @@ impl<C: TypeConfig> Handle<C> {
     /// held the songs.
     fn partner_for(&self, request: &JoinRequest, metrics: &RaftMetrics<C>) -> Option<(u64, u64)> {
         let ready = self.admissions.ready_besides(request.node, request.holds_at);
-        self.status(metrics).members.into_iter().find_map(|it| {
+        self.status(metrics).members.into_iter().find_map(|member| {
             let state = self.state.read();
-            let has_left = state.shard.is_superseded(it.id) || state.shard.is_off_duty(it.id);
-            (!it.voter && it.alive == Some(true) && !has_left)
-                .then_some((it.id, *ready.get(&it.id)?))
+            let has_left =
+                state.shard.is_superseded(member.id) || state.shard.is_off_duty(member.id);
+            let is_candidate = !member.voter && member.alive == Some(true) && !has_left;
+            let holds_at = *ready.get(&member.id)?;
+            is_candidate.then_some((member.id, holds_at))
         })
     }
 

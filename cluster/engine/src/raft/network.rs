@@ -208,6 +208,7 @@ impl<C: TypeConfig> Peer<C> {
                 self.heartbeats = Some(self.open_heartbeats().await?);
             }
             let heartbeats = self.heartbeats.as_mut().expect("it was opened");
+
             let lease_ms = self.link.pace().wanted_lease_ms();
             let until = Instant::now() + Duration::from_millis(lease_ms.into());
             let message = RaftMessage { lease_ms, ..encode_append(request, &self.lease)? };
@@ -218,6 +219,7 @@ impl<C: TypeConfig> Peer<C> {
             }
             Ok::<_, Status>(result)
         };
+
         match tokio::time::timeout(ttl, exchange).await {
             Ok(Ok(answer)) => Ok(answer),
             Ok(Err(status)) => {

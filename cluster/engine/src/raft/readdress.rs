@@ -37,6 +37,7 @@ impl<C: TypeConfig> Handle<C> {
                 ..ReaddressReply::default()
             });
         }
+
         let known = membership.get_node(&request.node);
         let verified = known.filter(|node| {
             Id::from_wire(&request.cluster) == self.own.cluster
@@ -45,6 +46,7 @@ impl<C: TypeConfig> Handle<C> {
         let Some(known) = verified else {
             return Err(Status::failed_precondition("this is not a member of the cluster"));
         };
+
         let waits = |what: &str| {
             let waiting_for = what.to_owned();
             Ok(ReaddressReply { waiting_for, ..ReaddressReply::default() })
@@ -55,6 +57,7 @@ impl<C: TypeConfig> Handle<C> {
         if membership.get_joint_config().len() > 1 {
             return waits("a change of members that is under way");
         }
+
         let addresses = Addresses::told(&request.client_address, &request.address);
         let done = ReaddressReply { done: true, ..ReaddressReply::default() };
         if known.addresses == addresses {
@@ -63,6 +66,7 @@ impl<C: TypeConfig> Handle<C> {
         if self.own.node != Some(request.node) {
             self.check_reachable(&addresses.peers, known).await?;
         }
+
         tracing::info!(node = known.place, ?addresses, "a node's address has changed");
         let node = PeerNode { addresses, ..known.clone() };
         self.change(ChangeMembers::SetNodes(BTreeMap::from([(request.node, node)]))).await?;
@@ -84,6 +88,7 @@ impl<C: TypeConfig> Handle<C> {
                 status.message()
             ))
         })?;
+
         if answer.incarnation[..] != incarnation[..] {
             return Err(ApiError::Invalid(format!(
                 "the node at {address} does not have the data folder of node {place}; check the address"
@@ -95,6 +100,7 @@ impl<C: TypeConfig> Handle<C> {
                  {place}={address} in --peers"
             )));
         }
+
         let addresses = Addresses::told(&answer.client_address, address);
         let request = ReaddressRequest {
             cluster: answer.cluster,

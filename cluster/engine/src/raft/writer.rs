@@ -274,7 +274,9 @@ impl Writer {
             self.stall_until_resumed(error, &changes).await?;
         }
         let has_truncation = last_after_truncations(&changes).is_some();
-        changes.into_iter().for_each(|change| self.note(change));
+        for change in changes {
+            self.note(change);
+        }
         while has_truncation && let Err(error) = self.await_truncation().await {
             self.stall_until_resumed(error, &[]).await?;
         }

@@ -232,7 +232,9 @@ impl Inner {
         let last = last.revision.0;
         if events.iter().any(|event| matches!(event.kind, EventKind::AuthorChanged { .. })) {
             // The events so far have the old name.
-            self.feeds.get_mut(room).into_iter().for_each(|feed| feed.start_over(last));
+            if let Some(feed) = self.feeds.get_mut(room) {
+                feed.start_over(last);
+            }
             return;
         }
         let level = events.iter().map(|event| event.kind.watcher_level()).max().unwrap_or_default();
@@ -385,7 +387,9 @@ impl Drop for Subscription {
     fn drop(&mut self) {
         let mut inner = self.hub.lock();
         inner.watching -= 1;
-        inner.feeds.get_mut(&self.room).into_iter().for_each(|feed| feed.watching -= 1);
+        if let Some(feed) = inner.feeds.get_mut(&self.room) {
+            feed.watching -= 1;
+        }
         inner.drop_unused(&self.room);
     }
 }

@@ -69,6 +69,7 @@ pub async fn run_batches<C: BatchSink>(
         while has_slot && let Ok((sender, item)) = queue.try_recv() {
             waiting.push(sender, item, now);
         }
+
         let may_submit = in_flight.is_empty() || (has_slot && waiting.count() >= latest_items);
         let delay = if may_submit { waiting.wait(now) } else { None };
         if delay == Some(Duration::ZERO) {
@@ -85,6 +86,7 @@ pub async fn run_batches<C: BatchSink>(
             in_flight.push(submitted);
             continue;
         }
+
         tokio::select! {
             Some(()) = in_flight.next() => {}
             () = sleep(delay.unwrap_or_default()), if delay.is_some() => {}

@@ -91,12 +91,16 @@ pub fn delegated_to_thread<T>(work: impl FnOnce() -> T) -> impl FnOnce() -> T {
 /// invite, and its address is refunded the cost of a page load. The caller limits how often this
 /// happens.
 pub fn admit_guest(device: DeviceId, invite: InviteId) {
-    cpu_account().into_iter().for_each(|cpu_account| cpu_account.admit_guest(device, invite));
+    if let Some(account) = cpu_account() {
+        account.admit_guest(device, invite);
+    }
 }
 
 /// Announces that the running task is about to receive its first clock probe.
 pub fn expect_first_probe() {
-    cpu_account().into_iter().for_each(|cpu_account| cpu_account.expect_probe(false));
+    if let Some(account) = cpu_account() {
+        account.expect_probe(false);
+    }
 }
 
 /// Waits until the client is within its share. Call it between a clock probe's two stamps: the

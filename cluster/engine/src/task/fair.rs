@@ -159,6 +159,7 @@ impl<T> FairQueue<T> {
     /// taken even if it does not fit.
     pub fn take(&mut self, mut fits: impl FnMut(&T) -> bool, now: Instant) -> Vec<T> {
         self.usage.retain(|_, usage| now < usage.since + QUOTA_WINDOW);
+
         let mut taken = Vec::new();
         let mut throttled = Vec::new();
         while let Some(flow) = self.turns.pop_front() {
@@ -166,12 +167,14 @@ impl<T> FairQueue<T> {
                 throttled.push(flow);
                 continue;
             }
+
             let Some(waiting) = self.flows.get_mut(&flow) else { continue };
             let is_full = waiting.first().is_some_and(|item| !fits(item)) && !taken.is_empty();
             if is_full {
                 self.turns.push_front(flow);
                 break;
             }
+
             taken.extend(waiting.pop());
             if waiting.is_empty() {
                 self.flows.remove(&flow);
@@ -180,6 +183,7 @@ impl<T> FairQueue<T> {
             }
             self.usage.entry(flow).or_insert(Usage { since: now, count: 0 }).count += 1;
         }
+
         self.turns.extend(throttled);
         self.count -= taken.len();
         taken

@@ -67,6 +67,7 @@ impl NodeClock {
                 && samples.iter().any(|sample| !sample.slept_since(&saved.awake()))
                 && saved.raw_ns <= now.raw_ns
         });
+
         let state = match continued {
             Some(saved) => State {
                 map: SlewedMap::settled(SharedMap {
@@ -105,6 +106,7 @@ impl NodeClock {
                 bound_ns_max: CONTINUED_BOUND_NS_MAX,
             },
         };
+
         Self {
             machine,
             state: ArcSwap::from_pointee(state),
@@ -185,8 +187,8 @@ impl NodeClock {
     pub fn leads_in(&self) -> Option<u64> {
         self.notices_sleep();
         match self.state.load().role {
-            Role::Leading(term) => Some(term).filter(|_| !self.has_lapsed()),
-            Role::Following | Role::Opening => None,
+            Role::Leading(term) if !self.has_lapsed() => Some(term),
+            Role::Leading(_) | Role::Following | Role::Opening => None,
         }
     }
 

@@ -39,6 +39,7 @@ impl Follower {
         while statuses.has_changed().is_ok() {
             let status = statuses.borrow_and_update().clone();
             let Some(leader) = other_leader(&status) else {
+                // The condition of the loop notices a group that has stopped.
                 let _ = statuses.changed().await;
                 continue;
             };

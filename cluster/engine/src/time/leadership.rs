@@ -35,6 +35,7 @@ pub async fn open_leaderships(voters: Voters, presence: Arc<Presence>) {
         let status = statuses.borrow_and_update().clone();
         suspends.mark_unchanged();
         let leads = status.leader == Some(status.id);
+
         if !leads {
             clock.step_down();
             if outage.take().is_some() {

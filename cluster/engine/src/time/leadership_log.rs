@@ -27,7 +27,9 @@ pub async fn log_leadership(group: Group) {
     loop {
         let mut status = statuses.borrow_and_update().clone();
         // A partitioned node keeps naming its last leader.
-        status.leader = status.leader.filter(|_| group.contact().is_live());
+        if !group.contact().is_live() {
+            status.leader = None;
+        }
         let now = Instant::now();
         changes.observe(&status, now);
         if let Some(line) = changes.take_line(now) {
@@ -112,7 +114,9 @@ impl Changes {
         self.leader = status.leader;
         self.term = status.term;
         self.since = now;
-        self.leaders += u32::from(status.leader.is_some());
+        if status.leader.is_some() {
+            self.leaders += 1;
+        }
         if !is_still_leaderless {
             self.last_warned = None;
         }

@@ -55,7 +55,10 @@ impl Gap {
         let has_run = opened.epoch == committed || clock.has_run_on();
         let was_cut = opened.epoch > committed && since >= last_stamp + floor::AHEAD_MAX;
         let by_wall = last_led.and_then(|last| clock.by_wall_clock(last));
-        let now = by_wall.filter(|_| !has_run || was_cut).map_or(since, |time| time.max(since));
+        let now = match by_wall {
+            Some(time) if !has_run || was_cut => time.max(since),
+            _ => since,
+        };
 
         let is_long = now.since(stopped_at) > FAILOVER_MAX;
         let is_outage = is_long && shard.rooms_playing_at(stopped_at).next().is_some();
@@ -127,6 +130,7 @@ impl Outage {
         let passed = self.clock.now().since(self.stopped_at) + self.uncounted;
         let interval = Interval { from: self.stopped_at, passed, is_estimated: self.is_estimated };
         let is_due = Instant::now() >= self.due;
+
         let mut heard = Vec::new();
         for room in shard.rooms_playing_at(self.stopped_at) {
             let returns = presence.returns(room.code());
@@ -138,6 +142,7 @@ impl Outage {
             };
             heard.push(HeardRoom { room: room.code().to_string(), until: until.0 });
         }
+
         let rooms_heard = heard.len();
         for entry in entries(heard) {
             if let Err(error) = group.propose_epoch(Op::EndOutage(entry), PROPOSE_TIMEOUT).await {
@@ -145,6 +150,7 @@ impl Outage {
                 return false;
             }
         }
+
         presence.end_returns();
         let secs = passed.as_nanos() / 1_000_000_000;
         tracing::info!(secs, rooms_heard, "the rooms resume after an outage");

@@ -112,6 +112,7 @@ impl Presence {
         if inner.streams.get(&stream).is_some_and(|(before, _)| before != room) {
             inner.remove(stream, now);
         }
+
         let listener = Listener {
             user: report.user.clone(),
             device: report.device.clone(),
@@ -132,12 +133,14 @@ impl Presence {
         if let Some(returns) = &mut inner.returns {
             returns.note_stream(stream, room, &listener);
         }
+
         let before = inner.rooms.get(room).and_then(|in_room| in_room.listeners.get(&stream));
         inner.faults.note(before.map(|direct| &direct.listener), &listener);
         let mut reported = before.map_or_else(Reported::default, |direct| direct.reported);
         let seen = inner.streams.insert(stream, (room.clone(), now)).map_or(now, |(_, at)| at);
         let since = now.saturating_duration_since(seen);
         reported.take(report, i64::try_from(since.as_nanos()).unwrap_or(i64::MAX));
+
         let key = person_key(measured.person, &report.user);
         let direct = DirectListener { listener, measured, reported, key };
         inner.change(room, now, |in_room| in_room.set_listener(stream, Some(direct)));

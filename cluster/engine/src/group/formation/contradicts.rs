@@ -67,6 +67,7 @@ fn contradictions(
             }
             continue;
         }
+
         match peers.get(place) {
             Some(address) if *address != member.peers => sentences.push(format!(
                 "--peers says that node {place} is at {address}, but the cluster knows it at {}, where this node calls it: if node \
@@ -80,6 +81,7 @@ fn contradictions(
             )),
         }
     }
+
     let non_members = peers.keys().filter(|place| !members.contains_key(place));
     sentences.extend(non_members.map(|place| {
         format!("--peers names node {place}, which is not a member of the cluster: it is ignored")

@@ -42,9 +42,10 @@ impl Local {
         // Such a build can't read a membership record with two addresses either.
         let all_support_two_addresses = members.values().all(|(addresses, _)| addresses.is_some());
         let members = members.into_iter().map(|(place, (addresses, incarnation))| {
-            let addresses = addresses.filter(|_| all_support_two_addresses);
-            let addresses =
-                addresses.unwrap_or_else(|| Addresses::one(self.config.peers[&place].clone()));
+            let addresses = match addresses {
+                Some(addresses) if all_support_two_addresses => addresses,
+                _ => Addresses::one(self.config.peers[&place].clone()),
+            };
             (place, PeerNode { addresses, place, incarnation: incarnation.0 })
         });
         Ok(members.collect())
@@ -59,6 +60,7 @@ impl Local {
     ) -> Result<(Id, String), StartError> {
         let cluster = own.cluster.map(|id| id.0.to_vec().into()).unwrap_or_default();
         let request = AdoptRequest { cluster, place, founder: own.place };
+
         loop {
             let attempt = async {
                 let mut client = self.links.client(address, Traffic::Quick)?;
@@ -85,6 +87,7 @@ impl Local {
                 ),
                 Err(_) => tracing::info!(place, "waiting for a peer, to form a cluster"),
             }
+
             tokio::time::sleep(ROUND_EVERY).await;
         }
     }

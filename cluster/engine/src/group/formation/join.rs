@@ -54,6 +54,7 @@ impl Local {
     pub(super) async fn request_admission(&self, cluster: Id, node: u64) -> Admission {
         let own = Identity { cluster: Some(cluster), node: Some(node), ..self.folder.identity() };
         let request = request(&self.config, &own, None);
+
         let mut addresses: Vec<String> =
             self.others().map(|(_, address)| address.to_owned()).collect();
         let mut asked = BTreeSet::new();
@@ -61,6 +62,7 @@ impl Local {
             if !asked.insert(address.clone()) {
                 continue;
             }
+
             match ask(&self.links, &address, request.clone()).await {
                 Ok(reply) if reply.voter || !reply.waiting_for.is_empty() => {
                     return Admission::Granted;
@@ -134,6 +136,7 @@ pub(super) async fn join(
             }
             continue;
         };
+
         let request = request(&config, &own, holds_songs().await);
         let request = JoinRequest { keeps_voters_odd, ..request };
         let mut pause = ROUND_EVERY;
@@ -151,6 +154,7 @@ pub(super) async fn join(
                             config.addresses.peers
                         );
                     }
+
                     if reply.waiting_for != last_logged {
                         last_logged = reply.waiting_for;
                         tracing::info!(node = own.place, waiting_for = last_logged, "joining");

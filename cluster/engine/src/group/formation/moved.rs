@@ -89,12 +89,14 @@ impl AddressReporter {
     async fn report(&self, handle: &Arc<PacedHandle>) -> Result<(), String> {
         let mut why = "no leader is reachable".to_owned();
         let mut answer = handle.readdress(&self.request()).await;
+
         let own = &self.config.addresses.peers;
         let peers = self.config.peers.iter().filter(|(place, _)| **place != self.own.place);
         let mut addresses: Vec<String> = peers.map(|(_, address)| address.clone()).collect();
         addresses.extend(handle.address_hints.lock().hints.clone());
         let members = handle.members().into_iter();
         addresses.extend(members.map(|(id, it)| handle.peer_address(id, &it.addresses.peers)));
+
         let mut asked = BTreeSet::from([own.clone()]);
         loop {
             match answer {
@@ -108,6 +110,7 @@ impl AddressReporter {
                 Ok(_) => {}
                 Err(status) => why = status.message().to_owned(),
             }
+
             answer = loop {
                 let Some(address) = addresses.pop() else { return Err(why) };
                 if asked.insert(address.clone()) {

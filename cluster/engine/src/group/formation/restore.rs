@@ -74,6 +74,7 @@ impl Local {
                 self.seed_path().display()
             )));
         }
+
         let disk = self.world.disk.clone();
         let path = self.seed_path();
         let now_unix = self.world.clock.unix_secs();
@@ -84,6 +85,7 @@ impl Local {
             let from = hex::encode(&state.head.cluster_id);
             let index = state.head.index;
             tracing::info!(from, index, "bootstrapping a new cluster from a backup");
+
             let refounded = match state.head.keeps_logins {
                 true => state.shard.refounded_with_logins(),
                 false => state.shard.refounded(),
@@ -91,6 +93,7 @@ impl Local {
             let shard = refounded.map_err(io::Error::other)?;
             Ok(Bytes::from(shard.to_wire().encode_to_vec()))
         };
+
         let state = self.world.try_blocking(read).await;
         state.map(Some).map_err(|error| {
             let advice = match error.kind() {

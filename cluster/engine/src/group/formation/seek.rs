@@ -46,7 +46,7 @@ impl Seeker {
         while let Some(handle) = raft.upgrade() {
             let candidates = self.candidates(&handle);
             let announce_to = self.announcement_targets(&handle);
-            let own = handle.address_hints.lock().own.clone().filter(|_| self.announces);
+            let own = if self.announces { handle.address_hints.lock().own.clone() } else { None };
             let own = own.unwrap_or_default();
             let interval = POLL_INTERVAL * if handle.heard.is_alone() { 2 } else { 1 };
             drop(handle);
@@ -65,7 +65,7 @@ impl Seeker {
         let silent = handle.heard.silent_for(Instant::now()).duration();
         let lacks_leader = silent >= reach::timeout(handle.election_max());
         let candidates = handle.latest_members().into_iter().filter_map(|(id, member)| {
-            let flag = self.config.peers.get(&member.place).filter(|_| lacks_leader);
+            let flag = if lacks_leader { self.config.peers.get(&member.place) } else { None };
             let candidate = claims.get(&member.place).or(flag)?.clone();
             let current = handle.peer_address(id, &member.addresses.peers);
             (self.own.node != Some(id) && candidate != current).then_some(AddressCandidate {
@@ -97,8 +97,8 @@ impl Seeker {
         AddressCandidate { id, member, current, candidate }: &AddressCandidate,
         own: &str,
     ) {
-        let is_member = |it: Option<HelloReply>| {
-            it.is_some_and(|it| it.incarnation[..] == member.incarnation[..])
+        let is_member = |reply: Option<HelloReply>| {
+            reply.is_some_and(|reply| reply.incarnation[..] == member.incarnation[..])
         };
         let known = &member.addresses.peers;
         if !is_member(self.hello(current, "").await)

@@ -117,11 +117,13 @@ impl Peer for PeerService {
                 self.founder
             )));
         }
+
         let stepped = self.folder.take_step(move |own| {
             let free = own.stage == Stage::Empty && own.place == place;
             free.then_some(Step::Into { stage: Stage::Joining, cluster, node: place })
         });
         let own = stepped.await.map_err(|error| Status::internal(error.to_string()))?;
+
         if own.place != place {
             return Err(Status::failed_precondition(format!(
                 "this is node {}, not node {place}; check --id and --peers",
@@ -133,6 +135,7 @@ impl Peer for PeerService {
                 "the data folder of node {place} belongs to another cluster; if that one never formed, empty the folder"
             )));
         }
+
         Ok(Response::new(AdoptReply {
             incarnation: own.incarnation.0.to_vec().into(),
             client_address: self.addresses.clients.clone(),

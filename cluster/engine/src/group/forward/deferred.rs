@@ -20,6 +20,7 @@ impl Forwarder {
     /// Installs the callback that copies tracks. Only the first call has an effect.
     #[doc(hidden)]
     pub fn confirm_with(&self, confirm: Confirm) {
+        // It fails only for a later call.
         let _ = self.confirm.set(confirm);
     }
 
@@ -43,8 +44,10 @@ pub(super) fn queued_by(op: &Op, state: &Shard) -> Option<TrackId> {
         Kind::Enqueue(enqueue) => TrackId::from_wire(&enqueue.track).ok()?,
         Kind::Back(_) => {
             let code = RoomCode::parse(&command.room).ok()?;
-            let room =
-                state.room(&code).filter(|_| state.orders().stored_order(&code).is_none())?;
+            let room = state.room(&code)?;
+            if state.orders().stored_order(&code).is_some() {
+                return None;
+            }
             room.history_at(state.last_stamp().max(room.last_effective())).pop()?.track
         }
         _ => return None,

@@ -66,6 +66,7 @@ impl ForwardQueues {
         let pending = PendingProposal { op, request: request::current(), deadline, answer };
         // The queue's task runs for as long as any caller holds this handle.
         let queue = self.queue(endpoint, sender.flow());
+        // If it has ended nevertheless, the answer is dropped, and the outcome is unknown.
         let _ = queue.send((sender, pending));
         match timeout_at(deadline + REPLY_GRACE, answered).await {
             Ok(Ok(answer)) => answer,
@@ -126,11 +127,13 @@ impl BatchSink for ForwardSink {
             });
             answers.push(pending.answer);
         }
+
         let cluster_id = self.cluster_id.clone().into();
         let request = self.links.request(ProposeRequest { cluster_id, proposals });
         let mut client = ForwardClient::new(self.channel.clone())
             .max_decoding_message_size(MESSAGE_BYTES_MAX)
             .max_encoding_message_size(MESSAGE_BYTES_MAX);
+
         Box::pin(async move {
             if answers.is_empty() {
                 return;
@@ -139,11 +142,13 @@ impl BatchSink for ForwardSink {
                 Ok(Ok(reply)) => {
                     let replies = reply.into_inner().answers;
                     for (caller, answer) in answers.into_iter().zip(replies) {
+                        // The caller may have timed out.
                         let _ = caller.send(answer::from_wire(answer));
                     }
                 }
                 Ok(Err(status)) => {
                     for caller in answers {
+                        // The caller may have timed out.
                         let _ = caller.send(Err(classify(&status)));
                     }
                 }

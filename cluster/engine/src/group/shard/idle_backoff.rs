@@ -31,6 +31,7 @@ impl IdleBackoff {
                 std::mem::replace(&mut self.applied, applied) == applied
                     && rooms.all(|(nth, (_, room))| nth < ROOMS_MAX && !room.is_playing())
             });
+
         if is_idle {
             let mut metrics = handle.raft.metrics();
             let is_current = |index: Option<u64>| index <= Some(self.applied);
@@ -46,6 +47,7 @@ impl IdleBackoff {
                 () = entry => {}
             }
         }
+
         poll::pause(interval).await;
     }
 }

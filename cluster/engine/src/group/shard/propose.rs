@@ -158,18 +158,21 @@ impl Proposals {
         if bytes > OPERATION_BYTES_MAX {
             return Err(ProposeError::TooLarge { bytes });
         }
+
         let deadline = Instant::now() + timeout;
         statuses.mark_unchanged();
         self.leading.term(opening)?;
         if let Some(stall) = self.leading.handle.store.stall() {
             return Err(ProposeError::Stalled(stall));
         }
+
         let mut permit = None;
         if let Some(holders) = op_info::claimed_holders(&op) {
             let fence = &self.leading.handle.admissions.song_fence;
             let passed = timeout_at(deadline, fence.enter(holders.iter().copied().collect())).await;
             permit = Some(passed.map_err(|_| ProposeError::NoQuorum)?);
         }
+
         let claimed = Arc::<AtomicBool>::default();
         let (answer, mut answered) = oneshot::channel();
         let ended = || ProposeError::Stopped("shutdown was requested".to_owned());
@@ -177,6 +180,7 @@ impl Proposals {
         let request = request::current();
         let waiting = Waiting { op, request, opening, claimed: claimed.clone(), answer, permit };
         self.queue.send((sender, waiting)).map_err(|_| ended())?;
+
         let mut next_check = Instant::now() + POLL_INTERVAL;
         let withdrawn = loop {
             tokio::select! {
@@ -192,6 +196,7 @@ impl Proposals {
                 break ProposeError::NoQuorum;
             }
         };
+
         if !claimed.swap(true, Ordering::AcqRel) {
             return Err(withdrawn);
         }
@@ -270,8 +275,11 @@ impl BatchSink for Proposer {
             match written.await {
                 Ok(Ok(written)) => {
                     log_applied(&requests, written.log_id);
-                    permits.into_iter().for_each(|it| it.record_commit(written.log_id.index));
+                    for permit in permits {
+                        permit.record_commit(written.log_id.index);
+                    }
                     for (answer, outcome) in answers.into_iter().zip(written.data.0) {
+                        // The caller may have timed out.
                         let _ = answer.send(Ok(outcome));
                     }
                 }
@@ -397,6 +405,7 @@ impl Proposer {
 
 fn refuse(answers: Vec<Answer>, refusal: &ProposeError) {
     for answer in answers {
+        // The caller may have timed out.
         let _ = answer.send(Err(refusal.clone()));
     }
 }

@@ -54,6 +54,7 @@ impl Group {
             Instant::now() + timeout + self.distance().round_trip() * TRANSFER_ROUND_TRIPS;
         let handle = &self.inner.handle;
         let mut metrics = handle.raft.metrics();
+
         let (own, term, leader) = {
             let now = metrics.borrow_watched();
             (now.id, now.current_term, now.current_leader)
@@ -64,14 +65,18 @@ impl Group {
         if !self.acknowledges_heartbeat(to).await {
             return Err(TransferError::Silent(to));
         }
+
         handle.announce_own_transfer(to);
         let asked = handle.raft.trigger().transfer_leader(to).await;
         asked.map_err(|fatal| self.inner.leading.stopped(&fatal))?;
+
         let elected = async {
             loop {
                 {
                     let now = metrics.borrow_watched();
-                    if let Some(leader) = now.current_leader.filter(|_| now.current_term > term) {
+                    if let Some(leader) = now.current_leader
+                        && now.current_term > term
+                    {
                         return Ok::<_, ProposeError>(leader);
                     }
                 }

@@ -64,7 +64,7 @@ impl Inbox {
     pub fn take(&mut self, batch: &mut Vec<Op>) {
         let committed = {
             let commit = self.commits.borrow_and_update();
-            commit.filter(|_| commit.has_changed())
+            if commit.has_changed() { *commit } else { None }
         };
         while batch.len() < BATCH_OPS_MAX {
             match self.ops.try_recv() {

@@ -49,7 +49,9 @@ impl Waiters {
             state.version += 1;
             mem::take(&mut state.wakers)
         };
-        wakers.into_values().for_each(Waker::wake);
+        for waker in wakers.into_values() {
+            waker.wake();
+        }
     }
 }
 

@@ -46,7 +46,7 @@ impl NodeClock {
         let now_ns = self.raw_ns();
         if let Some(estimate) = known.estimate(now_ns)
             && let Some(off_ns) =
-                self.discipline(&estimate, known.bursts(), (source.term, source.epoch), now_ns)
+                self.discipline(&estimate, known.bursts(), source.term, source.epoch, now_ns)
         {
             let sigma_ns = estimate.sigma_ns;
             let rtt_ns = estimate.rtt_min_ns;
@@ -68,7 +68,10 @@ impl NodeClock {
             off_ns.saturating_abs() > bound_ns.saturating_add(STEP_NS)
         };
         let follows = state.role == Role::Following && state.epoch == epoch;
-        burst.iter().filter(|_| follows).filter(contradicts).copied().collect()
+        if !follows {
+            return Vec::new();
+        }
+        burst.iter().filter(contradicts).copied().collect()
     }
 
     /// Adjusts the map to the time of the leader in `term` and `epoch`, as estimated from `bursts`
@@ -81,7 +84,8 @@ impl NodeClock {
         &self,
         estimate: &Estimate,
         bursts: u32,
-        (term, epoch): (u64, u64),
+        term: u64,
+        epoch: u64,
         raw_ns: i64,
     ) -> Option<i64> {
         self.change(|state| {

@@ -57,10 +57,11 @@ impl NodeClock {
         &self,
         succession: &Succession,
         last_stamp: SharedTime,
-        (term, node): (u64, u64),
+        leader: (u64, u64),
         others: &[Reading],
         raw_ns: i64,
     ) -> ClockEpoch {
+        let (term, node) = leader;
         self.change(|state| {
             #[cfg(feature = "planted")]
             if jam_proto::planted::Bug::WallClockTime.is_planted() {

@@ -195,7 +195,7 @@ fn a_former_leader_takes_on_the_error_bound_of_its_successor() {
 fn the_bound_of_a_follower_is_relative_to_the_leader_that_it_measured() {
     let (_, mut log) = leader_at(0);
     let clock = resume(None, "boot", awake(0));
-    clock.discipline(&estimate(0), 1, (1, 1), SECOND);
+    clock.discipline(&estimate(0), 1, 1, 1, SECOND);
     // The bounds are 30 µs of noise plus half a round trip, and 3 ppm of noise plus 5 ppm of
     // holdover.
     let saved = clock.to_save("boot", awake(SECOND));
@@ -208,20 +208,20 @@ fn the_bound_of_a_follower_is_relative_to_the_leader_that_it_measured() {
     // It follows the next leader before applying that leader's epoch, and is 200 µs off.
     log.elect_another(4, clock.at(SECOND), Doubt::new(5_000_000, 0));
     assert_eq!(clock.bound_term(), 2);
-    clock.discipline(&estimate(200_000), 2, (4, 1), SECOND);
+    clock.discipline(&estimate(200_000), 2, 4, 1, SECOND);
     assert_eq!(clock.bound_term(), 4);
     let opened = clock.open(&log.0, SharedTime(0), (5, 1), &[], SECOND);
     assert_eq!(opened.error_bound_ns, 280_000);
     clock.step_down();
     // A late reply from the previous leader is ignored.
-    assert_eq!(clock.discipline(&estimate(0), 3, (2, 1), SECOND), None);
+    assert_eq!(clock.discipline(&estimate(0), 3, 2, 1, SECOND), None);
 }
 
 #[test]
 fn an_unmeasured_drift_widens_the_error_bound() {
     let clock = resume(None, "boot", awake(0));
     let first = Estimate { drift_sigma_ppb: 70_000, ..estimate(0) };
-    clock.discipline(&first, 1, (1, 1), SECOND);
+    clock.discipline(&first, 1, 1, 1, SECOND);
     let grown_ns = |secs: i64| clock.to_save("boot", awake(secs * SECOND)).error_bound_ns;
     assert_eq!(grown_ns(11) - grown_ns(1), 2_150_000, "10 s at 215 ppm");
     // The filter's drift differs from the map's by 50 ppm. Both may be right, so the map keeps its
@@ -230,10 +230,10 @@ fn an_unmeasured_drift_widens_the_error_bound() {
         let first = Estimate { drift_sigma_ppb: sigma, ..estimate(0) };
         Estimate { map: SharedMap { drift: 50e-6, ..first.map.anchored(SECOND) }, ..first }
     };
-    clock.discipline(&other(20_000), 2, (1, 1), SECOND);
+    clock.discipline(&other(20_000), 2, 1, 1, SECOND);
     assert_eq!(clock.drift(), 0.0);
     assert_eq!(grown_ns(11) - grown_ns(1), 1_150_000, "50 ppm, 60 ppm and 5 ppm");
-    clock.discipline(&other(10_000), 3, (1, 1), SECOND);
+    clock.discipline(&other(10_000), 3, 1, 1, SECOND);
     assert_eq!(clock.drift(), 50e-6, "the map's own can't be right");
     assert_eq!(grown_ns(11) - grown_ns(1), 350_000);
 }
@@ -241,7 +241,7 @@ fn an_unmeasured_drift_widens_the_error_bound() {
 #[test]
 fn a_clock_that_stood_still_is_contradicted_by_the_first_probe() {
     let clock = resume(None, "boot", awake(0));
-    clock.discipline(&estimate(0), 1, (1, 1), SECOND);
+    clock.discipline(&estimate(0), 1, 1, 1, SECOND);
     let probe = |late_ns: i64| {
         let shared = SharedTime(Flicks::from_nanos(2 * SECOND + late_ns).0);
         let sent_ns = 2 * SECOND - 50_000;
@@ -261,8 +261,8 @@ fn a_clock_that_stood_still_is_contradicted_by_the_first_probe() {
 fn a_new_leader_runs_at_one_rate() {
     let clock = resume(None, "boot", awake(0));
     let mut log = Log::with_epochs(1);
-    clock.discipline(&estimate(0), 1, (1, 1), SECOND);
-    clock.discipline(&estimate(900_000), 2, (1, 1), SECOND);
+    clock.discipline(&estimate(0), 1, 1, 1, SECOND);
+    clock.discipline(&estimate(900_000), 2, 1, 1, SECOND);
     let opened = log.elect(&clock, 2, 2 * SECOND);
     // The slew stops 0.6 ms short of its target.
     assert_eq!((opened.epoch, opened.error_bound_ns), (1, 980_000 + 8_000));
@@ -306,12 +306,12 @@ fn another_epochs_map_is_not_continued() {
 #[test]
 fn a_follower_steps_into_an_epoch_and_slews_within_it() {
     let clock = resume(None, "boot", awake(0));
-    clock.discipline(&estimate(50 * SECOND), 1, (1, 1), SECOND);
+    clock.discipline(&estimate(50 * SECOND), 1, 1, 1, SECOND);
     assert_eq!(clock.at(SECOND).as_nanos(), 51 * SECOND);
-    clock.discipline(&estimate(50 * SECOND + 200_000), 2, (1, 1), SECOND);
+    clock.discipline(&estimate(50 * SECOND + 200_000), 2, 1, 1, SECOND);
     assert_eq!(clock.at(SECOND).as_nanos(), 51 * SECOND, "no step");
     assert!((clock.at(9 * SECOND).as_nanos() - 59 * SECOND - 200_000).abs() < 3);
-    clock.discipline(&estimate(0), 3, (2, 2), SECOND);
+    clock.discipline(&estimate(0), 3, 2, 2, SECOND);
     assert_eq!(clock.at(SECOND).as_nanos(), SECOND, "another epoch");
 }
 
@@ -355,9 +355,9 @@ fn a_sleep_watch_detects_only_later_suspends() {
 fn set_raw_ns_changes_with_a_step_and_not_with_a_slew() {
     let clock = resume(None, "boot", awake(SECOND));
     assert_eq!(clock.set_raw_ns(), SECOND);
-    clock.discipline(&estimate(50 * SECOND), 1, (1, 1), 2 * SECOND);
+    clock.discipline(&estimate(50 * SECOND), 1, 1, 1, 2 * SECOND);
     assert_eq!(clock.set_raw_ns(), 2 * SECOND, "it stepped into an epoch");
-    clock.discipline(&estimate(50 * SECOND + 200_000), 2, (1, 1), 3 * SECOND);
+    clock.discipline(&estimate(50 * SECOND + 200_000), 2, 1, 1, 3 * SECOND);
     assert_eq!(clock.set_raw_ns(), 2 * SECOND, "it was slewed");
     // A new process that continues the clock has the same map, and one that cannot has a new one.
     let saved = clock.to_save("boot", awake(4 * SECOND));

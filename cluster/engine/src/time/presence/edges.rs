@@ -107,7 +107,9 @@ impl Inner {
     fn set_summary(&mut self, node: u64, room: &RoomCode, summary: PresenceSummary, now: Instant) {
         if let Some(returns) = &mut self.returns {
             let listeners = summary.named.iter().filter_map(|named| named.listener.as_ref());
-            listeners.for_each(|listener| returns.note(room, listener));
+            for listener in listeners {
+                returns.note(room, listener);
+            }
         }
         let old = self.rooms.get(room).and_then(|it| it.summaries.get(&node));
         self.edge_devices -= old.map_or(0, |it| u64::from(it.devices));

@@ -69,6 +69,7 @@ impl Outbox {
         let mut before = std::mem::take(&mut self.rooms);
         // Only a leader pauses rooms, so nothing else empties this on an edge.
         presence.lock().idle_since.clear();
+
         let codes: Vec<RoomCode> = presence.lock().rooms.keys().cloned().collect();
         for code in codes {
             let summary =
@@ -82,10 +83,12 @@ impl Outbox {
             }
             self.rooms.insert(code, sent.unwrap_or(summary));
         }
+
         for code in before.keys() {
             let empty = PresenceSummary { room: code.to_string(), ..PresenceSummary::default() };
             self.report(empty.encoded_len()).rooms.push(empty);
         }
+
         let before = std::mem::take(&mut self.guests);
         let guests = BTreeSet::from_iter(presence.local_guests());
         for guest in guests.difference(&before) {
@@ -95,6 +98,7 @@ impl Outbox {
             self.report(GUEST_BYTES).guests_gone.push(guest.to_wire().into());
         }
         self.guests = guests;
+
         if !(self.rooms.is_empty() && self.guests.is_empty()) {
             // An empty report keeps the earlier ones valid.
             self.report(0);

@@ -120,7 +120,9 @@ impl RoomPresence {
                 *self.people.entry(*key).or_default() += 1;
             }
         }
-        old.for_each(|gone| release(&mut self.people, gone));
+        for gone in old {
+            release(&mut self.people, gone);
+        }
     }
 
     pub fn devices(&self) -> usize {
@@ -140,11 +142,9 @@ impl RoomPresence {
     pub fn named(&self) -> impl Iterator<Item = (Option<PersonId>, &Listener)> {
         let direct = self.listeners.values().map(|it| (it.measured.person, &it.listener));
         let at_edges = self.summaries.values().flat_map(|it| &it.named);
-        direct.chain(
-            at_edges.filter_map(|it| {
-                Some((PersonId::from_wire(&it.person).ok(), it.listener.as_ref()?))
-            }),
-        )
+        direct.chain(at_edges.filter_map(|named| {
+            Some((PersonId::from_wire(&named.person).ok(), named.listener.as_ref()?))
+        }))
     }
 
     /// The highest rendition bitrate that a listener wants. A listener of an older release only
