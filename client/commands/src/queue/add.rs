@@ -1,4 +1,4 @@
-//! `jam add`: songs to the cluster, and into a room's queue.
+//! `jam add`: uploads songs to the cluster, and adds them to a room's queue.
 
 mod dry_run;
 pub(crate) mod files;
@@ -96,6 +96,7 @@ async fn add(options: &Options, mut args: AddItems, output: Output) -> Result<()
         let target = Target::find(options, args.room.as_deref()).await?;
         return items::add(options, target, &args, output).await;
     }
+
     let (target, words) = Target::find_in(options, &words, |word| word.exists()).await?;
     if words.is_empty() {
         return Err(Failure::Usage("say which files, folders or songs to add".into()));
@@ -103,7 +104,7 @@ async fn add(options: &Options, mut args: AddItems, output: Output) -> Result<()
     add_to(options, target, words, args, output).await
 }
 
-/// Adds what `words` stand for, with the flags of `args`.
+/// Adds the files, ids or search results that `words` name, with the flags of `args`.
 pub(crate) async fn add_to(
     options: &Options,
     target: Target,
@@ -112,6 +113,7 @@ pub(crate) async fn add_to(
     output: Output,
 ) -> Result<(), Failure> {
     let words = &if cfg!(windows) { wildcards::expand(words) } else { words.to_vec() };
+
     match Meaning::of(words) {
         Meaning::Files => return add_files(options, target, words, &args, output).await,
         Meaning::Ids => args.flags.item = words::texts(words),

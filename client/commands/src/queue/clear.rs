@@ -65,6 +65,7 @@ async fn clear(editor: &mut Editor<'_>) -> Result<(), Failure> {
         let current = view.room.at(view.settled()).entry.map(|entry| entry.id);
         let queue = view.room.queue_at(view.settled());
         let count = queue.iter().filter(|entry| Some(entry.id) != current).count();
+        // The queue may hold only the beginning of all that will play.
         let done = match order.as_ref().map_or(count, read::total) {
             0 => "no songs are waiting in the queue".to_owned(),
             count => format!("removed {} from the queue", text::count(count, "song")),
@@ -72,6 +73,7 @@ async fn clear(editor: &mut Editor<'_>) -> Result<(), Failure> {
         Edit::new(Command::Clear, done)
     };
     editor.edit("clear", "cleared the queue", clear).await?;
+
     if editor.order().await.is_some_and(|order| order.can_undo_clear) {
         editor.output.remark("`jam clear --undo` restores the queue");
     }
@@ -81,6 +83,7 @@ async fn clear(editor: &mut Editor<'_>) -> Result<(), Failure> {
 async fn undo(editor: &mut OrderEditor<'_>) -> Result<(), Failure> {
     let reply = editor.edit("undo_clear", "").await?;
     let mut done = format!("restored {}", text::count(reply.count as usize, "request"));
+
     let order = read::for_message(editor.options, &mut editor.target, editor.output).await;
     // A playlist may have been deleted since the clear.
     let has_songs = |order: &&OrderPage| order.list.is_none() || order.from_list > 0;

@@ -21,7 +21,7 @@ use crate::common::room_library;
 use crate::common::run::{Context, Run};
 use crate::common::view::{View, entry_json};
 
-/// A song of the list.
+/// A song of the exported list.
 struct Record {
     song: Song,
     object: Value,
@@ -56,18 +56,21 @@ async fn export(options: &Options, room: &RoomArg, output: Output) -> Result<(),
     let mut target = Target::find(options, room.word()).await?;
     let view = View::of(&mut target).await?;
     let entries = view.room.queue_at(view.settled());
+    // A cluster without lists has only its queue.
     let all = match read::until(options, &mut target, |_| false).await? {
-        Some(order) => whole(&order, &entries),
+        Some(order) => order_records(&order, &entries),
         None => {
             room_library::warn_of_unqueued(&mut target, output).await;
-            entries.iter().map(|entry| Some(queued(entry, None))).collect()
+            entries.iter().map(|entry| Some(queued_record(entry, None))).collect()
         }
     };
     let hidden = all.iter().filter(|record| record.is_none()).count();
     let records: Vec<Record> = all.into_iter().flatten().collect();
+
     let songs: Vec<Song> = records.iter().map(|record| record.song).collect();
     let base = base_url(options, &target)?;
     let locations = locations::find(options, &mut target.cluster, &base, &songs, output).await?;
+
     if !output.is_json() {
         output.line("#EXTM3U".to_owned());
     }
@@ -77,13 +80,14 @@ async fn export(options: &Options, room: &RoomArg, output: Output) -> Result<(),
         object["location"] = location.as_str().into();
         output.show(|| object, || playlist::record(&title, &artist, secs, &location));
     }
+
     if hidden > 0 {
         output.warn(&format!("left out {} that you may not see", text::count(hidden, "song")));
     }
     Ok(())
 }
 
-/// Any node that is up serves every song.
+/// The URL of a node that is up, since any such node serves every song.
 fn base_url(options: &Options, target: &Target) -> Result<String, Failure> {
     let status = target.cluster.status();
     let is_down = |address: &Address| {
@@ -92,23 +96,29 @@ fn base_url(options: &Options, target: &Target) -> Result<String, Failure> {
     let nodes = target.cluster.addresses();
     let node = nodes.iter().find(|address| !is_down(address)).or(nodes.first());
     let node = node.ok_or_else(|| malformed("a cluster without an address"))?;
+
     let scheme = if options.reach()?.tls { "https" } else { "http" };
     Ok(format!("{scheme}://{node}"))
 }
 
-/// `None` for a song that the user may not see.
-fn whole(order: &OrderPage, entries: &[Entry]) -> Vec<Option<Record>> {
+/// The current song and all that follow. A song that the user may not see is `None`.
+fn order_records(order: &OrderPage, entries: &[Entry]) -> Vec<Option<Record>> {
     let entries: BTreeMap<_, _> = entries.iter().map(|entry| (entry.id.0, entry)).collect();
-    // On repeat, the current song also ends the list.
-    let is_other = |row: &&OrderRow| order.current.as_ref().is_none_or(|it| it.row != row.row);
-    let song = |row: &OrderRow| match entries.get(&row.entry) {
-        Some(entry) => Some(queued(entry, row.song.as_ref().and_then(|it| ItemId::parse(&it.id)))),
-        None => unqueued(row),
+    let record = |row: &OrderRow| match entries.get(&row.entry) {
+        Some(entry) => {
+            let item = row.song.as_ref().and_then(|song| ItemId::parse(&song.id));
+            Some(queued_record(entry, item))
+        }
+        None => unqueued_record(row),
     };
-    order.current.iter().chain(order.rows.iter().filter(is_other)).map(song).collect()
+
+    // On repeat, the current song appears again at the end of the list.
+    let is_not_current =
+        |row: &&OrderRow| order.current.as_ref().is_none_or(|current| current.row != row.row);
+    order.current.iter().chain(order.rows.iter().filter(is_not_current)).map(record).collect()
 }
 
-fn queued(entry: &Entry, item: Option<ItemId>) -> Record {
+fn queued_record(entry: &Entry, item: Option<ItemId>) -> Record {
     Record {
         song: Song::Track(entry.track, item),
         object: entry_json(entry),
@@ -118,13 +128,15 @@ fn queued(entry: &Entry, item: Option<ItemId>) -> Record {
     }
 }
 
-fn unqueued(row: &OrderRow) -> Option<Record> {
+/// The record of a row that has no queue entry yet.
+fn unqueued_record(row: &OrderRow) -> Option<Record> {
     let listed = row.song.as_ref()?;
     let song = match Selection::parse(&listed.id)? {
         Selection::Song(item) => Song::Item(item),
         Selection::Track(track) => Song::Track(track, None),
         _ => return None,
     };
+
     let mut object = rows::json(listed);
     object["entry"] = Value::Null;
     object["added_by"] = row.by.as_str().into();

@@ -42,12 +42,15 @@ impl Run for HistoryArgs {
         if self.format.is_none() {
             // Without its origins, the history is still worth showing.
             let order = read::with_played(options, &mut listing.target).await.unwrap_or_default();
-            listing.order = order.map(|it| OrderPage { played: it.played, ..OrderPage::default() });
+            listing.order =
+                order.map(|order| OrderPage { played: order.played, ..OrderPage::default() });
         }
 
         let history = listing.view.room.history_at(listing.view.settled());
         let mut played: Vec<_> = listed(history).collect();
-        played.drain(..played.len().saturating_sub(self.limit.unwrap_or(usize::MAX)));
+        let too_old = played.len().saturating_sub(self.limit.unwrap_or(usize::MAX));
+        played.drain(..too_old);
+
         listing.show(&played, "nothing was played yet", || {
             let remarks = Remarks::of(&listing.view, listing.order.as_ref());
             text::history(&played, |entry| remarks.played_origin(entry))

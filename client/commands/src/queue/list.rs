@@ -63,11 +63,17 @@ async fn queue(options: &Options, args: &QueueArgs, output: Output) -> Result<()
     if args.format.is_none() {
         listing.order = read::queued(options, &mut listing.target, &listing.view).await;
     }
-    listing.tell_live();
+    listing.remark_on_live_sound();
     listing.show_queue();
-    if !output.is_json() && args.format.is_none() && (listing.order.is_none() || options.verbose) {
+
+    // Without an order, only the cursors show which lists feed the queue.
+    let is_table = !output.is_json() && args.format.is_none();
+    if is_table && (listing.order.is_none() || options.verbose) {
+        // The queue is worth showing without them, and a node without a library has none.
         let cursors = room_library::read(&mut listing.target).await.unwrap_or_default().cursors;
-        cursors.iter().for_each(|cursor| output.line(room_library::cursor_text(cursor)));
+        for cursor in &cursors {
+            output.line(room_library::cursor_text(cursor));
+        }
     }
     Ok(())
 }
@@ -75,26 +81,30 @@ async fn queue(options: &Options, args: &QueueArgs, output: Output) -> Result<()
 /// `jam queue --all`
 async fn all(options: &Options, args: &QueueArgs, output: Output) -> Result<(), Failure> {
     let mut listing = Listing::open(options, &args.look, args.format.as_ref(), output).await?;
-    listing.tell_live();
+    listing.remark_on_live_sound();
     let Some(order) = read::until(options, &mut listing.target, |_| false).await? else {
         listing.show_queue();
         room_library::warn_of_unqueued(&mut listing.target, output).await;
         return Ok(());
     };
-    let (shown, rows) =
-        (OrderPrinter::new(&listing.view, &order), order.current.iter().chain(&order.rows));
+
+    let printer = OrderPrinter::new(&listing.view, &order);
+    let rows = order.current.iter().chain(&order.rows);
     if let Some(format) = &args.format {
-        rows.for_each(|row| output.line(format.fill(|field| show::field(row, field))));
+        for row in rows {
+            output.line(format.fill(|field| show::field(row, field)));
+        }
     } else if output.is_json() {
-        for (at, row) in rows.enumerate() {
-            let object = shown.json(row, at == 0 && order.current.is_some());
+        for (index, row) in rows.enumerate() {
+            let is_current = index == 0 && order.current.is_some();
+            let object = printer.json(row, is_current);
             output.show(
                 || with_age(object, args.look.stale, listing.view.reply.stale_ms),
                 String::new,
             );
         }
     } else {
-        listing.show_table(&shown.all(), EMPTY);
+        listing.show_table(&printer.all(), EMPTY);
     }
     Ok(())
 }

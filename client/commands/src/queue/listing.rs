@@ -19,7 +19,7 @@ use crate::common::view::View;
 
 pub(super) const EMPTY: &str = "the queue is empty; `jam add` puts songs into it";
 
-/// Entries of a room that somebody asked for, and how they want them.
+/// A room whose entries are being listed, and the options for printing them.
 pub(super) struct Listing<'a> {
     pub target: Target,
     pub view: View,
@@ -42,7 +42,8 @@ impl<'a> Listing<'a> {
         Ok(Self { target, view, order: None, is_stale: look.stale, format, output })
     }
 
-    pub fn tell_live(&self) {
+    /// Tells the user if the queue is waiting for live sound to end.
+    pub fn remark_on_live_sound(&self) {
         let sound = self.view.playing().sound;
         if let Some((awaited, name)) = queue_waits_for(&sound).zip(name(&sound)) {
             self.output.remark(&format!("the queue goes on after {awaited}, {name}"));
@@ -50,37 +51,44 @@ impl<'a> Listing<'a> {
     }
 
     pub fn show_queue(&self) {
-        let (view, order) = (&self.view, self.order.as_ref());
+        let view = &self.view;
+        let order = self.order.as_ref();
         let entries = view.room.queue_at(view.settled());
+
         self.show(&entries, EMPTY, || match OrderPrinter::with_sections(view, order) {
-            Some(shown) => shown.entries(&entries),
+            Some(printer) => printer.entries(&entries),
             None => {
-                let (sounding, remarks) = (view.room.at(view.settled()), Remarks::of(view, order));
+                let sounding = view.room.at(view.settled());
+                let remarks = Remarks::of(view, order);
                 let current = sounding.entry.map(|entry| entry.id);
                 text::queue(&entries, current, sounding.playing, |entry| remarks.text(entry))
             }
         });
     }
 
-    /// Each entry by itself for programs and by a format, else all in a table, or a remark that
-    /// there is none.
-    pub fn show(&self, entries: &[Entry], none: &str, table: impl FnOnce() -> String) {
-        let (output, stale_ms) = (self.output, self.view.reply.stale_ms);
+    /// Prints a line for each entry with `--format` or `--json`. Otherwise it prints the table, or
+    /// the remark `if_empty`.
+    pub fn show(&self, entries: &[Entry], if_empty: &str, table: impl FnOnce() -> String) {
+        let output = self.output;
+        let stale_ms = self.view.reply.stale_ms;
+
         if let Some(format) = self.format {
-            entries.iter().for_each(|entry| output.line(format.fill(|field| field.of(entry))));
+            for entry in entries {
+                output.line(format.fill(|field| field.of(entry)));
+            }
         } else if output.is_json() {
             let remarks = Remarks::of(&self.view, self.order.as_ref());
             for entry in entries {
                 output.show(|| with_age(remarks.json(entry), self.is_stale, stale_ms), String::new);
             }
         } else {
-            self.show_table(&table(), none);
+            self.show_table(&table(), if_empty);
         }
     }
 
-    pub fn show_table(&self, table: &str, none: &str) {
+    pub fn show_table(&self, table: &str, if_empty: &str) {
         if table.is_empty() {
-            self.output.remark(none);
+            self.output.remark(if_empty);
         } else {
             self.output.show(|| Value::Null, || colour::lines(table, false));
         }

@@ -50,10 +50,10 @@ pub struct MoveArgs {
     pub next: bool,
 }
 
-/// Each row is an entry number or a row id.
+/// A move in which each row is an entry number or a row id.
 ///
-/// Its `Debug` form names the saved request id of a move whose outcome is unknown, so it must not
-/// change.
+/// Its `Debug` output is the key of the saved request id of a move whose outcome is unknown, so
+/// that output must not change.
 #[derive(Debug)]
 struct MoveRow {
     #[expect(dead_code, reason = "it is part of the `Debug` form")]
@@ -73,8 +73,8 @@ struct MoveEntry {
 
 impl MoveArgs {
     pub fn goes_next(&self) -> bool {
-        // `JAM_NEXT` may be set for `jam add`, so it gives way to another flag.
-        self.sources.is_typed("next") || self.next && !self.has_other_destination()
+        // `JAM_NEXT` may be set for `jam add`, so any other destination overrides it.
+        self.sources.is_typed("next") || (self.next && !self.has_other_destination())
     }
 
     fn has_other_destination(&self) -> bool {
@@ -121,26 +121,34 @@ async fn move_row(mut editor: OrderEditor<'_>, args: MoveRow) -> Result<(), Fail
         editor.show(&reply, json!({"row": args.row, "repeated": reply.song.is_none()}), done);
         return Ok(());
     }
+
+    // The order is read until it has all named rows, and for `--after` also the row that follows.
     let is_enough = |order: &OrderPage| {
         let mut named = args.before.iter().chain(&args.after).chain([&args.row]);
-        named.all(|word| find(order, word).is_some())
-            && !matches!(successor(order, &args), Ok(None) if args.after.is_some())
+        let lacks_successor = args.after.is_some() && matches!(successor(order, &args), Ok(None));
+        named.all(|word| find(order, word).is_some()) && !lacks_successor
     };
     let order = read::until(editor.options, &mut editor.target, is_enough).await?;
-    let is_plain = |order: &OrderPage| order.list.is_none() && read::is_all_queued(order);
-    if let Some(entries) = as_entries(&args).filter(|_| order.as_ref().is_none_or(is_plain)) {
+
+    // If the queue is all that will play, the move is an edit of the queue alone.
+    let is_only_queue =
+        order.as_ref().is_none_or(|order| order.list.is_none() && read::is_all_queued(order));
+    if is_only_queue && let Some(entries) = as_entries(&args) {
         let mut editor = Editor::of(editor.options, editor.target, editor.output);
         return move_entry(&mut editor, &entries).await;
     }
+
     let order = order.ok_or_else(needs_upgrade)?;
     let before = successor(&order, &args)?.unwrap_or_default();
-    let id = editor.request_id(&args)?;
-    let outcome = editor.send("move", &args.row, before, id.text.clone()).await;
-    let reply = id.close(outcome)?;
+    let request_id = editor.request_id(&args)?;
+    let outcome = editor.send("move", &args.row, before, request_id.text.clone()).await;
+    let reply = request_id.close(outcome)?;
+
     let mut object = json!({"row": args.row, "repeated": reply.song.is_none()});
     if editor.output.is_json() {
+        // The move has succeeded, so a failed read only leaves this field null.
         let view = View::of(&mut editor.target).await.ok();
-        object["effective_at_ns"] = json!(view.map(|it| it.room.last_effective().as_nanos()));
+        object["effective_at_ns"] = json!(view.map(|view| view.room.last_effective().as_nanos()));
     }
     let done = format!("moved {} {}", song(&reply, &args.row), destination(&order, &args));
     editor.show(&reply, object, done);
@@ -148,35 +156,40 @@ async fn move_row(mut editor: OrderEditor<'_>, args: MoveRow) -> Result<(), Fail
 }
 
 async fn move_entry(editor: &mut Editor<'_>, args: &MoveEntry) -> Result<(), Failure> {
-    let (before, after) = (args.before.map(EntryId), args.after.map(EntryId));
+    let before = args.before.map(EntryId);
+    let after = args.after.map(EntryId);
     let intent = format!("move {} {before:?} {after:?}", args.entry);
-    let shift = |view: &View| {
+
+    let to_edit = |view: &View| {
         let id = EntryId(args.entry);
         let named = |id: EntryId| song_of(id, view.room.entry(id));
-        let (before, place) = match (before, after) {
+        let (before, destination) = match (before, after) {
             (Some(before), _) => (Some(before), format!("before {}", named(before))),
-            (_, Some(after)) => (follower(view, after, id)?, format!("after {}", named(after))),
+            (_, Some(after)) => (entry_after(view, after, id)?, format!("after {}", named(after))),
             (None, None) => (None, "to the end".to_owned()),
         };
-        let is_there = follower(view, id, id).is_ok_and(|next| next == before);
-        let done = match is_there || before == Some(id) {
-            true => format!("{} is there already", named(id)),
-            false => format!("moved {} {place}", named(id)),
+
+        let is_there = entry_after(view, id, id).is_ok_and(|next| next == before);
+        let done = if is_there || before == Some(id) {
+            format!("{} is there already", named(id))
+        } else {
+            format!("moved {} {destination}", named(id))
         };
         Edit::new(Command::Move { entry: id, before }, done)
     };
-    editor.edit(&intent, "moved", shift).await
+    editor.edit(&intent, "moved", to_edit).await
 }
 
-/// What comes after `entry` in the queue if `moved` is taken out of it; `None`: nothing.
-fn follower(view: &View, entry: EntryId, moved: EntryId) -> Result<Option<EntryId>, Failure> {
+/// The entry that follows `entry` in the queue, not counting `moved`. It is `None` at the end of
+/// the queue.
+fn entry_after(view: &View, entry: EntryId, moved: EntryId) -> Result<Option<EntryId>, Failure> {
     let queue = view.room.queue_at(view.settled());
     let mut rest = queue.iter().map(|entry| entry.id).skip_while(|id| *id != entry);
     rest.next().ok_or(Rejection::EntryUnknown(entry))?;
     Ok(rest.find(|id| *id != moved))
 }
 
-/// `None`: a row is named by its id.
+/// Returns `None` unless all rows are named by entry numbers.
 fn as_entries(args: &MoveRow) -> Option<MoveEntry> {
     let number = |word: &Option<String>| word.as_deref().map(str::parse::<u64>).transpose().ok();
     Some(MoveEntry {
@@ -186,22 +199,24 @@ fn as_entries(args: &MoveRow) -> Option<MoveEntry> {
     })
 }
 
-/// The row that the moved one goes ahead of. `None`: it goes to the end.
+/// The row before which the moved one is put, or `None` if it goes to the end.
 fn successor<'a>(order: &'a OrderPage, args: &'a MoveRow) -> Result<Option<&'a str>, Failure> {
     let Some(after) = &args.after else { return Ok(args.before.as_deref()) };
     let mut rest = order.current.iter().chain(&order.rows).skip_while(|row| !is_named(row, after));
-    rest.next().ok_or_else(|| {
+    if rest.next().is_none() {
         let message = format!("song {after} is not waiting in this room; see `jam queue --all`");
-        Failure::refused(ErrorCode::EntryUnknown, message)
-    })?;
+        return Err(Failure::refused(ErrorCode::EntryUnknown, message));
+    }
     Ok(rest.find(|row| !is_named(row, &args.row)).map(|row| row.row.as_str()))
 }
 
-/// A request never goes behind a song of the list.
+/// Describes where the row went. A request never goes behind a song of the list, so it stops at the
+/// end of the requests.
 fn destination(order: &OrderPage, args: &MoveRow) -> String {
     let is_listed = find(order, &args.row).is_some_and(|row| row.section == "list");
     let other = args.before.as_ref().or(args.after.as_ref()).and_then(|word| find(order, word));
     let side = if args.before.is_some() { "before" } else { "after" };
+
     match other {
         Some(row) if is_listed || row.section == "request" || other == order.current.as_ref() => {
             format!("{side} {}", show::row_name(row))

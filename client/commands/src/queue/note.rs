@@ -32,12 +32,12 @@ impl Run for NoteArgs {
         let output = context.output();
 
         let (room, [entry, text]) = room_and_two(&self.words);
-        let wrong = |_| {
+        let not_an_entry = |_| {
             Failure::Usage(format!(
                 "'{entry}' is not an entry; give its number, and the note in quotes"
             ))
         };
-        let entry = EntryId(entry.parse().map_err(wrong)?);
+        let entry = EntryId(entry.parse().map_err(not_an_entry)?);
 
         let mut editor = Editor::open(options, room, output).await?;
         note(&mut editor, entry, text.trim()).await

@@ -1,4 +1,4 @@
-//! `jam remove`: songs out of a queue, by their numbers, row ids or titles.
+//! `jam remove`: removes songs from a queue by their numbers, row ids or titles.
 
 use std::fmt::Debug;
 
@@ -66,15 +66,17 @@ async fn remove(options: &Options, words: &[String], output: Output) -> Result<(
     if words.is_empty() {
         return Err(Failure::Usage("give the entry numbers from `jam queue`".into()));
     }
+
     let words = titles::resolve(options, &mut target, words).await?;
     let (rows, entries): (Vec<_>, Vec<_>) =
         words.iter().cloned().partition(|word| RowId::parse(word).is_some());
     let named = entries.iter().map(|word| Entries::parse(word)).collect::<Result<Vec<_>, _>>();
     let named = named.map_err(Failure::Usage)?;
+
     let mut session = claim(options, &target, &format!("remove {}", words.join(" ")))?;
     let mut removed = Ok(());
     if !named.is_empty() {
-        removed = each(&mut session, &mut target, &named, output).await;
+        removed = remove_entries(&mut session, &mut target, &named, output).await;
     }
     if removed.is_ok() && !rows.is_empty() {
         let mut editor = OrderEditor { options, target, output };
@@ -89,12 +91,14 @@ async fn remove_groups(
     mut words: Vec<String>,
     output: Output,
 ) -> Result<(), Failure> {
+    // Titles are replaced by their entry numbers or row ids. A room before them stays.
     if !words.iter().all(|word| titles::is_number(word)) {
         let typed = words.clone();
         let is_number = |word: &String| titles::is_number(word);
         let (mut target, rest) = Target::find_in(options, &typed, is_number).await?;
         words.truncate(typed.len() - rest.len());
-        words.extend(titles::resolve(options, &mut target, rest).await?);
+        let resolved = titles::resolve(options, &mut target, rest).await?;
+        words.extend(resolved);
     }
 
     let is_entry = |word: &String| word.parse::<u64>().is_ok();
@@ -106,17 +110,18 @@ async fn remove_groups(
     remove_rows(&mut OrderEditor { options, target, output }, "remove_group", rows).await
 }
 
-/// `action` is `remove` or `remove_group`.
+/// Applies `action`, which is `remove` or `remove_group`, to each row.
 async fn remove_rows(
     editor: &mut OrderEditor<'_>,
     action: &str,
     rows: &[String],
 ) -> Result<(), Failure> {
-    // One id for the whole command: a second run repeats none of its parts.
+    // All request ids derive from one for the whole command, so a second run repeats none of its
+    // parts.
     let id = editor.request_id(&(action, rows))?;
     let removing = async {
-        for (at, row) in rows.iter().enumerate() {
-            let reply = editor.send(action, row, "", format!("{}-{at}", id.text)).await?;
+        for (index, row) in rows.iter().enumerate() {
+            let reply = editor.send(action, row, "", format!("{}-{index}", id.text)).await?;
             let (count, what) = match action {
                 "remove" => (1, song(&reply, row)),
                 _ => (reply.count, text::count(reply.count as usize, "song")),
@@ -125,12 +130,14 @@ async fn remove_rows(
         }
         Ok(())
     };
+
     let outcome = removing.await;
     id.close(outcome)
 }
 
-/// Of a range go the songs that are queued; a number by itself has to be.
-async fn each(
+/// Removes entries by their numbers. A range may have gaps, but a single number must be in the
+/// queue.
+async fn remove_entries(
     session: &mut Session,
     target: &mut Target,
     named: &[Entries],
@@ -138,35 +145,36 @@ async fn each(
 ) -> Result<(), Failure> {
     let view = View::of(target).await?;
     let queue = view.room.queue_at(view.settled());
-    let mut any = false;
+
+    let mut ids: Vec<EntryId> = Vec::new();
     for entries in named {
-        let ids: Vec<EntryId> = match entries.only() {
-            Some(id) => vec![id],
-            None => queue.iter().map(|entry| entry.id).filter(|id| entries.contains(*id)).collect(),
-        };
-        any |= !ids.is_empty();
-        for id in ids {
-            let (step, room) = (format!("remove {id}"), target.room.clone());
-            let settled = match session.resume(&mut target.cluster, &step).await? {
-                Some(settled) => settled,
-                None => {
-                    let command = Command::Remove { entry: id }.to_wire();
-                    session.submit(&mut target.cluster, &step, &room, command).await?
-                }
-            };
-            let earlier = if settled.earlier { " (by the previous run)" } else { "" };
-            let song = song_of(id, view.room.entry(id));
-            let json = || {
-                let mut json = edit_json(&room, &settled);
-                json["entry"] = id.0.into();
-                json
-            };
-            output.show(json, || format!("removed {song}{earlier}"));
+        match entries.only() {
+            Some(id) => ids.push(id),
+            None => {
+                ids.extend(queue.iter().map(|entry| entry.id).filter(|id| entries.contains(*id)))
+            }
         }
     }
-    if any {
-        Ok(())
-    } else {
-        Err(Failure::refused(ErrorCode::EntryUnknown, "none of these is in the queue"))
+    if ids.is_empty() {
+        return Err(Failure::refused(ErrorCode::EntryUnknown, "none of these is in the queue"));
     }
+
+    let room = target.room.clone();
+    for id in ids {
+        let step = format!("remove {id}");
+        let settled = match session.resume(&mut target.cluster, &step).await? {
+            Some(settled) => settled,
+            None => {
+                let command = Command::Remove { entry: id }.to_wire();
+                session.submit(&mut target.cluster, &step, &room, command).await?
+            }
+        };
+
+        let earlier = if settled.earlier { " (by the previous run)" } else { "" };
+        let song = song_of(id, view.room.entry(id));
+        let mut object = edit_json(&room, &settled);
+        object["entry"] = id.0.into();
+        output.show(|| object, || format!("removed {song}{earlier}"));
+    }
+    Ok(())
 }

@@ -39,7 +39,7 @@ impl Run for ShuffleArgs {
 
         let mut room = self.room.word();
         let mut is_on = self.mode.map(|mode| mode == "on").or(self.off.then_some(false));
-        // A single word is in the room's place, even if it is the mode.
+        // A single word is parsed as the room, even if it is the mode.
         if is_on.is_none()
             && let Some(mode @ ("on" | "off")) = room
             && Target::find_if_room(options, mode, false).await?.is_none()
@@ -61,12 +61,15 @@ impl Run for ShuffleArgs {
     }
 }
 
-/// Without a mode, it mixes the songs again.
+/// Turns shuffling on or off. Without a mode, it shuffles the songs again.
 async fn shuffle(mut editor: OrderEditor<'_>, is_on: Option<bool>) -> Result<(), Failure> {
     let list = match is_on {
-        Some(_) => read::head(editor.options, &mut editor.target).await?.and_then(|it| it.list),
+        Some(_) => {
+            read::head(editor.options, &mut editor.target).await?.and_then(|order| order.list)
+        }
         None => None,
     };
+
     let (action, done) = match (is_on, list) {
         (Some(true), Some(list)) if list.shuffle => {
             ("shuffle_on", "shuffle is on already; `jam shuffle` mixes the songs again".into())
@@ -78,14 +81,15 @@ async fn shuffle(mut editor: OrderEditor<'_>, is_on: Option<bool>) -> Result<(),
         (Some(false), None) => {
             ("shuffle_off", "no list is playing, and the requests keep their order".into())
         }
-        _ => return mix(&mut Editor::of(editor.options, editor.target, editor.output)).await,
+        _ => return reshuffle(&mut Editor::of(editor.options, editor.target, editor.output)).await,
     };
+
     let reply = editor.edit(action, "").await?;
     editor.show(&reply, json!({}), done);
     Ok(())
 }
 
-async fn mix(editor: &mut Editor<'_>) -> Result<(), Failure> {
+async fn reshuffle(editor: &mut Editor<'_>) -> Result<(), Failure> {
     let shuffle = |view: &View| {
         let current = view.room.at(view.settled()).entry.map(|entry| entry.id);
         let queue = view.room.queue_at(view.settled());
@@ -93,16 +97,26 @@ async fn mix(editor: &mut Editor<'_>) -> Result<(), Failure> {
         Edit::new(Command::Shuffle { seed: rand::random() }, shuffled(waiting))
     };
     let (settled, mut done) = editor.settle("shuffle", "shuffled the queue", shuffle).await?;
-    if let Some(order) = editor.order().await.filter(|_| !settled.earlier) {
+
+    // The queue may hold only the beginning of what was shuffled, so the order gives a better
+    // message.
+    let order = editor.order().await;
+    if !settled.earlier
+        && let Some(order) = order
+    {
         let songs = text::count(order.from_list as usize, "song");
-        done = match order.list.map(|list| (text::clean(&list.title), list.shuffle)) {
-            Some((title, true)) => format!("shuffle is on: {songs} to come from {title}"),
-            Some((title, false)) => {
+        done = match order.list {
+            Some(list) if list.shuffle => {
+                format!("shuffle is on: {songs} to come from {}", text::clean(&list.title))
+            }
+            Some(list) => {
+                let title = text::clean(&list.title);
                 format!("{title} keeps its order: episodes and chapters are never shuffled")
             }
             None => shuffled(order.requests as usize),
         };
     }
+
     editor.show(&settled, done);
     warn_of_unqueued(&mut editor.target, editor.output).await;
     Ok(())

@@ -11,11 +11,11 @@ use crate::common::catalog::PAGE_ROWS;
 use crate::common::order::read;
 use crate::common::view::View;
 
-/// An error names so many candidates.
-const NAMED_MAX: usize = 5;
+/// How many candidates the error for an ambiguous title lists.
+const CANDIDATES_MAX: usize = 5;
 
-/// Of songs with the same title, the first of these is meant. A request is usually also in a
-/// shuffle of the library.
+/// Among songs with the same title, the one in the earliest of these sections is meant. This
+/// matters because a requested song is usually also in a shuffle of the library.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Section {
     Requested,
@@ -32,7 +32,8 @@ struct Song {
     section: Section,
 }
 
-/// The words are one title, or else each is a number, a range, a row id or a whole title.
+/// Resolves words to entry numbers, ranges and row ids. Either all words together are one title, or
+/// each is a number, a range, a row id or a whole title.
 pub(super) async fn resolve(
     options: &Options,
     target: &mut Target,
@@ -41,26 +42,33 @@ pub(super) async fn resolve(
     if words.iter().all(|word| is_number(word)) {
         return Ok(words.to_vec());
     }
+
     let phrase = words.join(" ");
     let songs = songs(options, target, &phrase).await?;
     if let Some(id) = choose(&songs, &phrase, options.may_guess())? {
         return Ok(vec![id]);
     }
-    let resolve_word = |word: &String| {
-        match is_number(word) {
-        true => Ok(word.clone()),
-        false => choose(&songs, word, false)?.ok_or_else(|| {
-            Failure::Usage(format!(
-                "no song of the queue is called '{}'; give its whole title, or its entry number from `jam queue`",
-                text::clean(&phrase)
-            ))
-        }),
-    }
+
+    let not_found = || {
+        Failure::Usage(format!(
+            "no song of the queue is called '{}'; give its whole title, or its entry number from `jam queue`",
+            text::clean(&phrase)
+        ))
     };
-    words.iter().map(resolve_word).collect()
+    let mut resolved = Vec::new();
+    for word in words {
+        if is_number(word) {
+            resolved.push(word.clone());
+        } else {
+            let id = choose(&songs, word, false)?;
+            resolved.push(id.ok_or_else(not_found)?);
+        }
+    }
+    Ok(resolved)
 }
 
-/// The first row follows the room on the command line.
+/// Replaces the titles among `rows` by entry numbers or row ids. The first row is the argument that
+/// follows the room on the command line.
 pub(super) async fn resolve_rows(
     options: &Options,
     room: &mut RoomArg,
@@ -70,13 +78,16 @@ pub(super) async fn resolve_rows(
     if !rows.iter().any(|row| is_title(row)) {
         return Ok(());
     }
-    // Without quotes, the first of a title's two words is in the room's place.
-    if let Some(word) = room.word().filter(|_| is_title(rows[0]))
+
+    // Without quotes, the first of a title's two words is parsed as the room.
+    if is_title(rows[0])
+        && let Some(word) = room.word()
         && Target::find_if_room(options, word, false).await?.is_none()
     {
         rows[0].insert_str(0, &format!("{word} "));
         *room = RoomArg::default();
     }
+
     let mut target = Target::find(options, room.word()).await?;
     for row in rows {
         let found = resolve(options, &mut target, std::slice::from_ref(&*row)).await?;
@@ -85,15 +96,16 @@ pub(super) async fn resolve_rows(
     Ok(())
 }
 
-/// A word without a letter is more likely a mistyped number than a title.
+/// Parses an argument that is a row or a title. A word without a letter is refused, since it is
+/// more likely a mistyped number than a title.
 pub(super) fn row_or_title(word: &str) -> Result<String, String> {
-    row(word).or_else(|why| match word.contains(char::is_alphabetic) {
-        true => Ok(word.to_owned()),
-        false => Err(why),
-    })
+    match row(word) {
+        Err(_) if word.contains(char::is_alphabetic) => Ok(word.to_owned()),
+        parsed => parsed,
+    }
 }
 
-/// An entry number or a row id, in the form that nodes print.
+/// Parses an entry number or a row id into the form that nodes print.
 pub(crate) fn row(word: &str) -> Result<String, String> {
     match (word.parse::<u64>(), RowId::parse(word)) {
         (Ok(entry @ 1..), _) => Ok(entry.to_string()),
@@ -105,11 +117,12 @@ pub(crate) fn row(word: &str) -> Result<String, String> {
     }
 }
 
+/// Whether a word is an entry number, a range or a row id.
 pub(super) fn is_number(word: &str) -> bool {
     Entries::parse(word).is_ok() || RowId::parse(word).is_some()
 }
 
-/// All that will play. A long list is read only until it has this title.
+/// Reads the songs that will play. A long list is read only until it has this title.
 async fn songs(options: &Options, target: &mut Target, title: &str) -> Result<Vec<Song>, Failure> {
     let is_enough = |order: &OrderPage| {
         let last_page = songs_of(order, order.rows.len().saturating_sub(PAGE_ROWS as usize));
@@ -119,6 +132,8 @@ async fn songs(options: &Options, target: &mut Target, title: &str) -> Result<Ve
     if let Some(order) = read::until(options, target, is_enough).await? {
         return Ok(songs_of(&order, 0));
     }
+
+    // A cluster without lists has only its queue.
     let view = View::of(target).await?;
     let queue = view.room.queue_at(view.settled());
     let songs = queue.iter().map(|entry| Song {
@@ -141,20 +156,25 @@ fn songs_of(order: &OrderPage, from: usize) -> Vec<Song> {
     current.chain(waiting).collect()
 }
 
-/// The song with this whole name. If `may_guess`, some words of the name are enough for a song that
-/// `jam queue` shows.
+/// The id of the song with this whole name. With `may_guess`, some words of the name are enough for
+/// a song that `jam queue` shows.
 fn choose(songs: &[Song], typed: &str, may_guess: bool) -> Result<Option<String>, Failure> {
     if typed.trim().is_empty() {
         return Ok(None);
     }
+
     let mut found: Vec<&Song> = songs.iter().filter(|song| song.is_named(typed)).collect();
-    let first = found.iter().map(|song| song.section).min();
-    found.retain(|song| Some(song.section) == first);
+    let best_section = found.iter().map(|song| song.section).min();
+    found.retain(|song| Some(song.section) == best_section);
     if found.is_empty() && may_guess {
-        found.extend(songs.iter().filter(|it| it.section != Section::Later && it.has_words(typed)));
+        found.extend(
+            songs.iter().filter(|song| song.section != Section::Later && song.has_words(typed)),
+        );
     }
+
     if found.len() > 1 {
-        let named = found.iter().take(NAMED_MAX).map(|it| format!("{} ({})", it.id, it.name()));
+        let named =
+            found.iter().take(CANDIDATES_MAX).map(|song| format!("{} ({})", song.id, song.name()));
         return Err(Failure::Usage(format!(
             "'{}' is ambiguous; give one of {}",
             text::clean(typed),
@@ -169,8 +189,8 @@ impl Song {
         let song = row.song.as_ref();
         Self {
             id: if row.entry == 0 { row.row.clone() } else { row.entry.to_string() },
-            title: song.map(|it| it.title.clone()).unwrap_or_default(),
-            artist: song.map(|it| it.artist.clone()).unwrap_or_default(),
+            title: song.map(|song| song.title.clone()).unwrap_or_default(),
+            artist: song.map(|song| song.artist.clone()).unwrap_or_default(),
             section,
         }
     }
@@ -187,9 +207,10 @@ impl Song {
     /// Only whole words count, so that a typo removes no other song.
     fn has_words(&self, typed: &str) -> bool {
         let words = |text: &str| -> Vec<String> {
-            let parts = text.split(|c: char| !c.is_alphanumeric());
+            let parts = text.split(|letter: char| !letter.is_alphanumeric());
             parts.filter(|word| !word.is_empty()).map(str::to_lowercase).collect()
         };
+
         let name = words(&self.name());
         let typed = words(typed);
         typed.iter().any(|word| word.contains(char::is_alphabetic))
@@ -217,6 +238,7 @@ mod tests {
             artist: "Mara".to_owned(),
             section,
         });
+
         for (typed, may_guess, expected) in [
             ("wooden orchard", false, Some("2")),
             ("BLUE HOUR", true, Some("3")),
@@ -231,6 +253,7 @@ mod tests {
             let chosen = choose(&songs, typed, may_guess).expect(typed);
             assert_eq!(chosen.as_deref(), expected, "{typed}");
         }
+
         let ambiguous = choose(&songs, "blue", true).expect_err("two songs").to_string();
         assert!(ambiguous.contains("3 (Mara — Blue Hour), 4 ("), "{ambiguous}");
     }

@@ -55,6 +55,7 @@ async fn upvote(editor: &mut OrderEditor<'_>, row: &str, undo: bool) -> Result<(
     let (action, verb) =
         if undo { ("withdraw_upvote", "no longer upvoting") } else { ("upvote", "upvoted") };
     let reply = editor.edit(action, row).await?;
+
     let count = text::count(reply.count as usize, "upvote");
     let done = format!("{verb} {}: {count}", song(&reply, row));
     editor.show(&reply, json!({"row": row, "upvotes": reply.count}), done);

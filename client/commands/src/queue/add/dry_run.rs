@@ -1,4 +1,4 @@
-//! `jam add --dry-run`: what would be added, and how much of it would be sent.
+//! `jam add --dry-run`: shows what would be added, and how much of it would be sent.
 
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
@@ -17,7 +17,7 @@ use crate::common::file_failures::report_failed;
 use crate::common::hosted::Hosted;
 use crate::common::locations::item_at;
 
-/// Looks at each file, and changes nothing.
+/// Inspects and prints each file, and changes nothing.
 pub(super) async fn show(
     options: &Options,
     target: &mut Target,
@@ -25,10 +25,11 @@ pub(super) async fn show(
     hosted: &Hosted,
     output: Output,
 ) -> Result<(), Failure> {
-    let (mut failed, mut to_send) = (0, 0);
+    let mut failed = 0;
+    let mut to_send = 0;
     let mut preparer = Preparer::default();
-    for (place, path) in plan.files.iter().enumerate() {
-        let mut song = match look(options, target, &mut preparer, plan, hosted, place).await {
+    for (index, path) in plan.files.iter().enumerate() {
+        let mut song = match inspect(options, target, &mut preparer, plan, hosted, index).await {
             Ok(song) => song,
             Err(failure) => {
                 failed += 1;
@@ -36,10 +37,11 @@ pub(super) async fn show(
                 continue;
             }
         };
-        if let Some(listed) = plan.titles.get(&place) {
+        if let Some(listed) = plan.titles.get(&index) {
             let tags = [&song.title, &song.artist, &song.album].map(String::as_str);
             song.title = playlist::new_title(listed, path, tags).unwrap_or(song.title);
         }
+
         to_send += song.missing;
         output.show(
             || {
@@ -54,6 +56,7 @@ pub(super) async fn show(
             || format!("{}  ({})", text::song(&song.title, &song.artist), song.note()),
         );
     }
+
     let songs = text::count(plan.files.len() - failed, "song");
     output.remark(&format!("{songs} would be added, and {} sent", text::bytes(to_send)));
     match failed {
@@ -62,13 +65,13 @@ pub(super) async fn show(
     }
 }
 
-/// What would be queued.
+/// A song that would be queued.
 struct Song {
     title: String,
     artist: String,
     album: String,
     bytes: u64,
-    /// Of these, what the cluster lacks.
+    /// How many of these bytes the cluster lacks.
     missing: u64,
 }
 
@@ -81,33 +84,40 @@ impl Song {
     }
 }
 
-async fn look(
+/// Describes the song at `index` of the plan. It is a file of the library, the address of a library
+/// song or of an upload, or a file to upload.
+async fn inspect(
     options: &Options,
     target: &mut Target,
     preparer: &mut Preparer,
     plan: &Plan,
     hosted: &Hosted,
-    place: usize,
+    index: usize,
 ) -> Result<Song, Failure> {
-    let path = &plan.files[place];
-    if let Some(wire::IdentifiedSong { title, artist, .. }) = hosted.get(&place).cloned() {
-        let bytes = plan.bytes(place);
+    let path = &plan.files[index];
+    if let Some(wire::IdentifiedSong { title, artist, .. }) = hosted.get(&index).cloned() {
+        let bytes = plan.bytes(index);
         return Ok(Song { title, artist, album: String::new(), bytes, missing: 0 });
     }
+
     if let Some(id) = item_at(path, target) {
         let wire::Row { title, artist, album, .. } =
             Catalog::of(options, target)?.resolve(&id.to_string(), "").await?;
         return Ok(Song { title, artist, album, bytes: 0, missing: 0 });
     }
+
     if let Some(id) = playlist::track_at(path) {
         target.cluster.extend(options.deadline);
-        let track =
-            have(&mut target.cluster, id).await?.track.ok_or_else(|| playlist::gone(path))?;
+        let reply = have(&mut target.cluster, id).await?;
+        let track = reply.track.ok_or_else(|| playlist::gone(path))?;
         let wire::Track { title, artist, album, bytes, .. } = track;
         return Ok(Song { title, artist, album, bytes, missing: 0 });
     }
-    let song = preparer.prepare(plan, place).await?;
-    let (tags, bytes) = (song.details.map_err(unsupported)?, song.file.size());
+
+    let song = preparer.prepare(plan, index).await?;
+    let tags = song.details.map_err(unsupported)?;
+    let bytes = song.file.size();
+
     target.cluster.extend(options.deadline);
     let have = have(&mut target.cluster, song.id).await?;
     let missing = if have.track.is_some() { 0 } else { bytes.saturating_sub(have.offset) };

@@ -28,7 +28,7 @@ use jam_proto::wire::v1 as wire;
 use jam_proto::wire::v1::command::Kind;
 use rand::seq::SliceRandom;
 
-use self::album::{Albums, Survey};
+use self::album::{Albums, CurrentAlbum};
 use self::downloads::Downloads;
 use self::queued::{Queued, QueuedTrack};
 use super::dry_run;
@@ -45,23 +45,24 @@ use crate::common::view::View;
 
 /// A file that the cluster holds and that waits to be queued.
 struct Ready<'a> {
-    /// Its place on the command line, which names its step.
-    place: usize,
+    /// Its index in the plan, which names its step in the session.
+    index: usize,
     path: &'a Path,
     id: TrackId,
-    /// `None`: it is a song of the library, or a list names it by its address on a node.
+    /// It is `None` for a song of the library, and for one that a list names by its address on a
+    /// node.
     file: Option<Prepared>,
     uploaded: Uploaded,
-    /// What a list calls it.
+    /// The title that a list gives it.
     listed: Option<&'a str>,
-    /// Set if it is added with other songs of its album.
+    /// The gain of its album, if it is added with other songs of that album.
     album_gain: Option<Gain>,
 }
 
 /// A song of the plan that can be queued now.
 enum Song<'a> {
     Uploaded(Box<Ready<'a>>),
-    /// An exported list names a song of the library.
+    /// A song of the library that an exported list names.
     Item(ItemId),
 }
 
@@ -81,23 +82,31 @@ pub(super) async fn add_files(
         );
         return Err(Failure::refused(ErrorCode::QueueFull, message));
     }
+
     // Reading a large folder may have taken longer than the deadline.
     target.cluster.extend(options.deadline);
-    // Whoever mistyped the room shall hear it before an album is uploaded.
-    let albums = Albums::new(files, args, &View::of(&mut target).await?);
+    // The room is read first, so that a mistyped room is reported before an album is uploaded.
+    let view = View::of(&mut target).await?;
+    let albums = Albums::new(files, args, &view);
+
     let mut downloads = Downloads::fetch(&mut plan, files, &target, output).await?;
-    if let Some(failed) = downloads.failed.first_entry().filter(|_| args.dry_run) {
-        return Err(failed.remove());
+    if args.dry_run
+        && let Some((_, failure)) = downloads.failed.pop_first()
+    {
+        return Err(failure);
     }
+
     target.cluster.extend(options.deadline);
     let hosted = hosted::resolve(options, &mut target.cluster, &mut plan, !args.dry_run).await?;
     if args.dry_run {
         return dry_run::show(options, &mut target, &plan, &hosted, output).await;
     }
+
     let verb = if args.flags.now { "play" } else { "add" };
     let intent = format!("{verb} next={} {files:?}", args.next);
     let session = claim(options, &target, &intent)?;
-    let request = RequestId::open(options, &target.cluster, &(&target.room, &intent))?;
+    let request_id = RequestId::open(options, &target.cluster, &(&target.room, &intent))?;
+
     let progress = Progress::new(&plan, !output.is_json());
     let adding = Adding {
         options,
@@ -111,12 +120,14 @@ pub(super) async fn add_files(
         hosted,
         downloads,
         failed: Vec::new(),
-        request: request.text.clone(),
+        request_id: request_id.text.clone(),
         has_items: false,
     };
-    request.close(adding.run(&plan).await)
+    let outcome = adding.run(&plan).await;
+    request_id.close(outcome)
 }
 
+/// The state of one `jam add` of files.
 struct Adding<'a> {
     options: &'a Options,
     args: &'a AddItems,
@@ -128,27 +139,33 @@ struct Adding<'a> {
     albums: Albums,
     hosted: Hosted,
     downloads: Downloads,
+    /// The failures of single files, which did not stop the others.
     failed: Vec<Failure>,
-    /// For songs of the library, which the session does not record.
-    request: String,
+    /// The prefix of the request ids for songs of the library, which the session does not record.
+    request_id: String,
+    /// Whether a song was queued by its id in the library.
     has_items: bool,
 }
 
 impl Adding<'_> {
     async fn run(mut self, plan: &Plan) -> Result<(), Failure> {
         let total = plan.files.len();
-        let first = self.add_all(plan).await.inspect_err(|failure| {
-            // What is left was not refused, it was not asked for: the command line stays
-            // unfinished, so that running it again adds the rest and nothing twice.
-            if matches!(failure, Failure::Refused { .. }) && total > 1 && !self.has_items {
-                self.output.remark("run the same command again to add the rest; what is queued already is not queued twice");
-            }
-        })?;
+        let outcome = self.add_all(plan).await;
+        // After a refusal, the remaining songs were never sent. The session stays unfinished, so
+        // that running the command again adds the rest and nothing twice.
+        if matches!(outcome, Err(Failure::Refused { .. })) && total > 1 && !self.has_items {
+            self.output.remark("run the same command again to add the rest; what is queued already is not queued twice");
+        }
+        let first = outcome?;
         self.session.finish()?;
         drop(self.progress);
-        if let Some(entry) = first.filter(|_| !self.args.flags.now) {
+
+        if !self.args.flags.now
+            && let Some(entry) = first
+        {
             report_wait(self.options, &mut self.target, entry, self.output).await;
         }
+
         match self.failed.pop() {
             None => Ok(()),
             Some(only) if total == 1 => Err(only),
@@ -156,118 +173,140 @@ impl Adding<'_> {
         }
     }
 
-    /// Returns the new entry that waits ahead of the others.
+    /// Transfers and queues all songs, and returns the new entry that plays first.
     async fn add_all(&mut self, plan: &Plan) -> Result<Option<u64>, Failure> {
-        let (mut ready, mut first) = (Vec::new(), None);
-        let mut places: Vec<usize> = (0..plan.files.len()).collect();
+        let mut indexes: Vec<usize> = (0..plan.files.len()).collect();
         if self.args.flags.shuffle {
-            places.shuffle(&mut rand::rng());
+            indexes.shuffle(&mut rand::rng());
         }
-        let mut album = Survey::default();
-        for (at, &place) in places.iter().enumerate() {
+
+        let mut deferred = Vec::new();
+        let mut first = None;
+        let mut album = CurrentAlbum::default();
+        for (position, &index) in indexes.iter().enumerate() {
             if album.is_done() {
-                album = self.survey(plan, &places[at..]).await;
+                album = self.begin_album(plan, &indexes[position..]).await;
             }
-            let song = match (album.advance(), item_at(&plan.files[place], &self.target)) {
-                (Some(brought), _) => brought.map(|song| album.levelled(song)),
-                (None, Some(item)) => Ok(Song::Item(item)),
-                (None, None) => self.bring(plan, place).await.map(|song| album.levelled(song)),
+            let song = if let Some(transferred) = album.advance() {
+                transferred.map(|song| album.with_gain(song))
+            } else if let Some(item) = item_at(&plan.files[index], &self.target) {
+                Ok(Song::Item(item))
+            } else {
+                self.transfer(plan, index).await.map(|song| album.with_gain(song))
             };
+
             match song {
                 Ok(song) if self.args.flags.now && first.is_none() => {
-                    first = self.queue_and_show(plan, place, song).await?;
+                    first = self.queue_and_show(plan, index, song).await?;
                     if let Some(entry) = first {
                         self.jump(EntryId(entry)).await?;
                     }
                 }
-                // Each goes right behind the current song, so the last one goes first; the uploads
-                // come before, lest a song ends in between.
-                Ok(song) if self.goes_next() => ready.push((place, song)),
-                Ok(song) => first = first.or(self.queue_and_show(plan, place, song).await?),
-                Err(failure) => self.note(&plan.files[place], failure, plan.files.len())?,
+                // Each of these goes right after the current song, so they are queued in reverse.
+                // All are uploaded first, so that no song ends in between.
+                Ok(song) if self.goes_next() => deferred.push((index, song)),
+                Ok(song) => {
+                    let entry = self.queue_and_show(plan, index, song).await?;
+                    first = first.or(entry);
+                }
+                Err(failure) => {
+                    self.record_failure(&plan.files[index], failure, plan.files.len())?
+                }
             }
         }
-        Ok(self.queue_backwards(plan, ready).await?.or(first))
+
+        let first_deferred = self.queue_backwards(plan, deferred).await?;
+        Ok(first_deferred.or(first))
     }
 
     fn goes_next(&self) -> bool {
         self.args.next || self.args.flags.now
     }
 
+    /// Makes an entry the current song, unless a previous run of the command has done so.
     async fn jump(&mut self, entry: EntryId) -> Result<(), Failure> {
-        let (cluster, room) = (&mut self.target.cluster, &self.target.room);
+        let Target { cluster, room, .. } = &mut self.target;
         if self.session.resume(cluster, "play").await?.is_none() {
             self.session.submit(cluster, "play", room, Command::Jump { entry }.to_wire()).await?;
         }
         Ok(())
     }
 
-    /// Has the cluster copy a song of its library, or hashes a file and uploads what the cluster
-    /// lacks of it.
-    async fn bring<'p>(&mut self, plan: &'p Plan, place: usize) -> Result<Ready<'p>, Failure> {
-        let (path, listed) =
-            (plan.files[place].as_path(), plan.titles.get(&place).map(String::as_str));
-        if let Some(failure) = self.downloads.failed.remove(&place) {
+    /// Gets a song into the cluster. The cluster copies a song of its library itself. Any other
+    /// file is hashed, and the part that the cluster lacks is uploaded.
+    async fn transfer<'p>(&mut self, plan: &'p Plan, index: usize) -> Result<Ready<'p>, Failure> {
+        let path = plan.files[index].as_path();
+        let listed = plan.titles.get(&index).map(String::as_str);
+        if let Some(failure) = self.downloads.failed.remove(&index) {
             return Err(failure);
         }
+
+        // The path may be the address of a track on a node.
         if let Some(id) = playlist::track_at(path) {
-            let uploaded =
-                known(&mut self.target.cluster, id).await?.ok_or_else(|| playlist::gone(path))?;
-            return Ok(Ready { place, path, id, file: None, uploaded, listed, album_gain: None });
+            let uploaded = known(&mut self.target.cluster, id).await?;
+            let uploaded = uploaded.ok_or_else(|| playlist::gone(path))?;
+            return Ok(Ready { index, path, id, file: None, uploaded, listed, album_gain: None });
         }
-        if !self.hosted.contains_key(&place) {
+
+        if !self.hosted.contains_key(&index) {
             expect_complete(path)?;
         }
-        let mut bar = self.progress.file(plan, place);
-        if self.hosted.contains_key(&place) {
-            let copied = self.copy_hosted(place, Some(&bar)).await;
+        let mut bar = self.progress.file(plan, index);
+        if self.hosted.contains_key(&index) {
+            let copied = self.copy_hosted(index, Some(&bar)).await;
             bar.end();
             let uploaded = copied?;
             let id = TrackId::from_wire(&uploaded.track.id)?;
-            return Ok(Ready { place, path, id, file: None, uploaded, listed, album_gain: None });
+            return Ok(Ready { index, path, id, file: None, uploaded, listed, album_gain: None });
         }
-        let sent = self.send(plan, place, &mut bar).await;
+
+        let sent = self.send(plan, index, &mut bar).await;
         bar.end();
         let (file, uploaded) = sent?;
-        Ok(Ready { place, path, id: file.id, file: Some(file), uploaded, listed, album_gain: None })
+        Ok(Ready { index, path, id: file.id, file: Some(file), uploaded, listed, album_gain: None })
     }
 
+    /// Uploads a file with its lyrics.
     async fn send(
         &mut self,
         plan: &Plan,
-        place: usize,
+        index: usize,
         bar: &mut SongBar,
     ) -> Result<(Prepared, Uploaded), Failure> {
-        let song = self.preparer.prepare(plan, place).await?;
+        let song = self.preparer.prepare(plan, index).await?;
         bar.resize(song.file.size());
-        let (bar, patience) = (bar.clone(), self.options.deadline);
-        let told = move |stage| bar.show(stage);
-        let uploaded = upload(&mut self.target.cluster, &song, patience, told).await?;
+
+        let bar = bar.clone();
+        let deadline = self.options.deadline;
+        let show_stage = move |stage| bar.show(stage);
+        let uploaded = upload(&mut self.target.cluster, &song, deadline, show_stage).await?;
+
         if let Some(lyrics) = &song.lyrics
-            && let Err(warning) = lyrics.attach(&self.target.cluster, song.id, patience).await
+            && let Err(warning) = lyrics.attach(&self.target.cluster, song.id, deadline).await
         {
             self.progress.suspend(|| self.output.remark(&warning));
         }
         Ok((song, uploaded))
     }
 
-    async fn queue_item(&mut self, place: usize, item: ItemId) -> Result<Queued, Failure> {
+    async fn queue_item(&mut self, index: usize, item: ItemId) -> Result<Queued, Failure> {
         self.has_items = true;
-        let asked = wire::QueueRequest {
+        let request = wire::QueueRequest {
             id: item.to_string(),
             when: if self.goes_next() { "next" } else { "end" }.to_owned(),
-            request: format!("{}-{place}", self.request),
+            request: format!("{}-{index}", self.request_id),
             ..Default::default()
         };
-        let reply = room_library::queue(self.options, &mut self.target, asked).await?;
+        let reply = room_library::queue(self.options, &mut self.target, request).await?;
         Ok(Queued::Item(Box::new(reply)))
     }
 
+    /// Queues a track, unless a previous run of the command has done so.
     async fn queue(&mut self, mut song: Ready<'_>) -> Result<Queued, Failure> {
-        let step = format!("{} {}", song.place, song.id);
+        let step = format!("{} {}", song.index, song.id);
         let track = TrackId::from_wire(&song.uploaded.track.id)?;
-        let hosted = self.hosted.get(&song.place).cloned();
-        let title = other_title(&song, hosted.as_ref());
+        let hosted = self.hosted.get(&song.index).cloned();
+        let title = title_override(&song, hosted.as_ref());
         let enqueue = wire::Enqueue {
             track: track.to_wire(),
             next: self.goes_next(),
@@ -275,6 +314,7 @@ impl Adding<'_> {
             album_gain: song.album_gain.map(|gain| gain.0),
         };
         let command = wire::Command { kind: Some(Kind::Enqueue(enqueue)) };
+
         self.target.cluster.extend(self.options.deadline);
         let mut queued = match self.session.resume(&mut self.target.cluster, &step).await? {
             Some(settled) => Ok(settled),
@@ -284,21 +324,24 @@ impl Adding<'_> {
                     .await
             }
         };
+
         if matches!(&queued, Err(failure) if failure.code() == ErrorCode::TrackGone)
             && (song.file.is_some() || hosted.is_some())
         {
-            // It was collected between our look and the queue: once more from the start.
-            let patience = self.options.deadline;
+            // The track was garbage-collected before it could be queued, so it is transferred
+            // again.
+            let deadline = self.options.deadline;
             song.uploaded = match &song.file {
-                Some(file) => upload(&mut self.target.cluster, file, patience, |_| {}).await?,
-                None => self.copy_hosted(song.place, None).await?,
+                Some(file) => upload(&mut self.target.cluster, file, deadline, |_| {}).await?,
+                None => self.copy_hosted(song.index, None).await?,
             };
-            self.target.cluster.extend(patience);
+            self.target.cluster.extend(deadline);
             queued = self
                 .session
                 .submit(&mut self.target.cluster, &step, &self.target.room, command)
                 .await;
         }
+
         let queued = queued?;
         if !title.is_empty() {
             song.uploaded.track.title = title;
@@ -312,8 +355,14 @@ impl Adding<'_> {
         })))
     }
 
-    /// One file that failed does not stop the others, unless they would all fail alike.
-    fn note(&mut self, path: &Path, failure: Failure, total: usize) -> Result<(), Failure> {
+    /// Records the failure of one file, so that the command can go on. A failure that the others
+    /// would have too is returned instead.
+    fn record_failure(
+        &mut self,
+        path: &Path,
+        failure: Failure,
+        total: usize,
+    ) -> Result<(), Failure> {
         if ends_command(&failure) {
             return Err(failure);
         }
@@ -325,18 +374,25 @@ impl Adding<'_> {
     }
 }
 
-/// What the song is called here, if its track has another title: as a list or the library has it,
-/// or as its file does, if the cluster had its bytes already. Else nothing.
-fn other_title(song: &Ready<'_>, hosted: Option<&wire::IdentifiedSong>) -> String {
+/// The title for a song's entry, or an empty text if the track's own title applies.
+///
+/// A list's title takes precedence. Next comes the title in the library, or that in the file if the
+/// cluster already had its bytes.
+fn title_override(song: &Ready<'_>, hosted: Option<&wire::IdentifiedSong>) -> String {
+    let own_title = if let Some(hosted) = hosted {
+        Some(cut_tag(hosted.title.clone()))
+    } else if song.uploaded.bytes_sent == 0
+        && let Some(file) = &song.file
+        && let Ok(details) = &file.details
+    {
+        Some(details.title.clone())
+    } else {
+        None
+    };
+
     let track = &song.uploaded.track;
-    let own = song.file.as_ref().and_then(|file| file.details.as_ref().ok());
-    let own = own.filter(|_| song.uploaded.bytes_sent == 0).map(|details| &details.title);
-    let cataloged = hosted.map(|song| cut_tag(song.title.clone()));
-    let own = cataloged.as_ref().or(own);
-    let tags = [own.unwrap_or(&track.title), &track.artist, &track.album].map(String::as_str);
-    let title = song
-        .listed
-        .and_then(|listed| playlist::new_title(listed, song.path, tags))
-        .or(own.cloned());
-    title.filter(|title| *title != track.title).unwrap_or_default()
+    let tags = [own_title.as_ref().unwrap_or(&track.title), &track.artist, &track.album]
+        .map(String::as_str);
+    let listed_title = song.listed.and_then(|listed| playlist::new_title(listed, song.path, tags));
+    listed_title.or(own_title).filter(|title| *title != track.title).unwrap_or_default()
 }

@@ -18,8 +18,8 @@ use crate::common::catalog::Catalog;
 use crate::common::{room_library, stations};
 use crate::podcasts::Episodes;
 
-/// An exact name in the library wins. Then come a decade, an episode's exact name, any full match,
-/// and last a close match.
+/// Search words mean the first of these that exists: an exact name in the library, a decade, an
+/// episode's exact name, any full match, and a close match.
 pub(crate) async fn add(
     options: &Options,
     mut target: Target,
@@ -35,24 +35,30 @@ pub(crate) async fn add(
         let station = stations::best(options, &mut target.cluster, id).boxed_local().await?;
         return tune_in(options, target, &station, args, output).boxed_local().await;
     }
+
     let joined = args.flags.find.join(" ");
     let words = joined.trim();
     if words.is_empty() {
         return room_library::add(options, target, args, output).boxed_local().await;
     }
+
     let mut catalog = Catalog::of(options, &target)?;
     let best = catalog.search_widely(words, "", &["genre"], 0, 1).await?.rows.pop();
     let full_match = best.filter(|row| !row.close);
-    if full_match.as_ref().is_none_or(|row| row.title.to_lowercase() != words.to_lowercase()) {
+    let is_exact =
+        full_match.as_ref().is_some_and(|row| row.title.to_lowercase() == words.to_lowercase());
+    if !is_exact {
         if let Some(songs) = DecadeSongs::find(&mut catalog, words, args.flags.shuffle).await? {
             return songs.add(options, target, args, output).boxed_local().await;
         }
+
         // Guests and older nodes have no episodes, and the library must work without them.
         if let Ok(episodes) = Episodes::load(options, output).boxed_local().await
-            && (episodes.has_name(words) || full_match.is_none() && episodes.has_match(words))
+            && (episodes.has_name(words) || (full_match.is_none() && episodes.has_match(words)))
         {
             return episodes.add(target, words, args).boxed_local().await;
         }
+
         // A station silences the queue, so only `jam play` finds one by words. Older nodes have
         // none.
         if args.flags.now
@@ -65,6 +71,7 @@ pub(crate) async fn add(
             return tune_in(options, target, station, args, output).boxed_local().await;
         }
     }
+
     room_library::add(options, target, args, output).boxed_local().await
 }
 

@@ -12,9 +12,10 @@ pub(super) fn expand(words: &[PathBuf]) -> Vec<PathBuf> {
 
 fn matches(word: &Path) -> Option<Vec<PathBuf>> {
     let text = word.to_str().filter(|text| text.contains(['*', '?']))?;
-    // Brackets are common in the names of albums, and no wildcards on Windows.
+    // Brackets are common in the names of albums, and are not wildcards on Windows.
     let pattern = Pattern::escape(text).replace("[*]", "*").replace("[?]", "?");
     let options = MatchOptions { case_sensitive: false, ..MatchOptions::new() };
+    // As in a shell, a folder that can't be read matches nothing.
     let found: Vec<_> = glob_with(&pattern, options).ok()?.flatten().collect();
     (!found.is_empty()).then_some(found)
 }
@@ -31,6 +32,7 @@ mod tests {
         for name in ["2.mp3", "1.MP3", "cover.jpg"] {
             std::fs::write(path(name), "").expect("a file");
         }
+
         let words = ["*.mp3", "cover.???", "*.flac"].map(path);
         assert_eq!(expand(&words), ["1.MP3", "2.mp3", "cover.jpg", "*.flac"].map(path));
     }

@@ -1,4 +1,4 @@
-//! What the words of `jam add` and `jam play` stand for.
+//! Decides whether the words of `jam add` and `jam play` are files, ids or search words.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -18,15 +18,15 @@ pub enum Meaning {
 
 impl Meaning {
     pub fn of(words: &[PathBuf]) -> Self {
+        // Only "not found" counts, so a file that can't be read is still taken for a file.
         let exists = |word: &PathBuf| {
             !word.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound)
         };
+        let is_any_id = |word: &String| word == LIKES || is_id(word) || stations::is_id(word);
+
         if words.iter().any(|word| exists(word) || looks_like_path(word)) {
             Self::Files
-        } else if texts(words)
-            .iter()
-            .all(|word| word == LIKES || is_id(word) || stations::is_id(word))
-        {
+        } else if texts(words).iter().all(is_any_id) {
             Self::Ids
         } else {
             Self::Search
@@ -38,9 +38,11 @@ pub(super) fn texts(words: &[PathBuf]) -> Vec<String> {
     words.iter().map(|word| word.to_string_lossy().into_owned()).collect()
 }
 
-/// The end of an error for a script, which gets no guesses.
+/// Advice on `--find` for the end of an error message. A script needs it, because its words are
+/// never searched for on a guess.
 pub fn search_advice(words: &[PathBuf], is_now: bool) -> String {
     let words = text::clean(&texts(words).join(" "));
+    // Quoting fails only for a NUL character, which `clean` has removed.
     let quoted = shlex::try_quote(&words).unwrap_or_default();
     let verb = if is_now { "play" } else { "add" };
     format!("`jam {verb} --find {quoted}` searches the library")
@@ -49,20 +51,20 @@ pub fn search_advice(words: &[PathBuf], is_now: bool) -> String {
 /// A mistyped path must not play whichever song resembles it. `AC/DC` and `R.E.M.` are not paths.
 fn looks_like_path(word: &Path) -> bool {
     let Some(text) = word.to_str() else { return true };
-    let is_extension = |it: &str| {
-        (3..=4).contains(&it.len())
-            && it.starts_with(|c: char| c.is_ascii_alphabetic())
-            && it.chars().all(|c| c.is_ascii_alphanumeric())
+    let is_extension = |suffix: &str| {
+        (3..=4).contains(&suffix.len())
+            && suffix.starts_with(|letter: char| letter.is_ascii_alphabetic())
+            && suffix.chars().all(|letter| letter.is_ascii_alphanumeric())
     };
+    let has_extension = text.rsplit_once('.').is_some_and(|(_, suffix)| is_extension(suffix));
+
     let in_folder = text.split_once('/').is_some_and(|(first, rest)| {
         first.is_empty()
             || rest.is_empty()
             || rest.contains(['/', '*'])
             || Path::new(first).is_dir()
     });
-    in_folder
-        || text.trim().is_empty()
-        || text.rsplit_once('.').is_some_and(|it| is_extension(it.1))
+    in_folder || has_extension || text.trim().is_empty()
 }
 
 #[cfg(test)]
@@ -70,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mistyped_path_is_no_search() {
+    fn a_mistyped_path_is_not_searched_for() {
         let meaning = |line: &str| Meaning::of(&Vec::from_iter(line.split('|').map(PathBuf::from)));
         for line in ["typo.mp3", "typo/", "./typo", "/typo", "typo/*", "http://a/b", "blue|.", ""] {
             assert_eq!(meaning(line), Meaning::Files, "{line}");

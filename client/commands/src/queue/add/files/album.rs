@@ -1,7 +1,7 @@
-//! The one gain at which the files of an album are queued.
+//! Finds the common gain at which the files of an album are queued.
 //!
-//! A node measures a song when it is uploaded, and the first song must have its gain before the
-//! others arrive. So as many are uploaded ahead as there is time for, and an estimate stands for
+//! A node measures a song when it is uploaded, but the first song needs its gain before the others
+//! arrive. So as many songs are uploaded ahead as there is time for, and an estimate is used for
 //! the rest.
 
 use std::collections::VecDeque;
@@ -21,129 +21,154 @@ use super::{Adding, Ready, Song};
 use crate::common::add_items::AddItems;
 use crate::common::view::View;
 
-/// For an album that plays at once. It is enough to learn that the cluster has all of its songs.
-const PATIENCE_MIN: Duration = Duration::from_secs(1);
-/// For one that waits behind others. Nobody sees it in the queue meanwhile.
-const PATIENCE_MAX: Duration = Duration::from_secs(60);
-/// Of a CD's sector, which is the unit of time in a cue sheet.
+/// The time for uploading ahead if an album plays at once. It is enough to learn that the cluster
+/// already has all of its songs.
+const AHEAD_TIME_MIN: Duration = Duration::from_secs(1);
+/// The limit of that time for an album that waits behind other songs. Nobody sees it in the queue
+/// meanwhile.
+const AHEAD_TIME_MAX: Duration = Duration::from_secs(60);
+/// The size of a CD's sector, which is the unit of time in a cue sheet.
 const SECTOR_BYTES: u64 = 2352;
 
 /// How one command finds its albums, and how long each may wait for its uploads.
 pub(super) struct Albums {
-    /// All songs are from one cue sheet, whatever their files say.
-    is_one: bool,
-    patience: Duration,
+    /// Whether all songs are from one cue sheet. They are then one album, whatever their tags say.
+    is_one_album: bool,
+    /// How long the songs of an album may be uploaded before the first is queued.
+    ahead_time: Duration,
 }
 
-/// The songs of one album that are still to be queued. A song by itself has no gain.
+/// The songs of one album that are still to be queued.
 #[derive(Default)]
-pub(super) struct Survey<'a> {
-    left: usize,
-    /// The first of them.
-    brought: VecDeque<Result<Ready<'a>, Failure>>,
+pub(super) struct CurrentAlbum<'a> {
+    songs_left: usize,
+    /// The first of those songs, which were transferred ahead.
+    transferred: VecDeque<Result<Ready<'a>, Failure>>,
+    /// It is `None` for a song that is added by itself.
     gain: Option<Gain>,
 }
 
-/// What tells one album from the next.
-struct Name {
-    /// In lower case, and without a disc.
+/// The tags that distinguish one album from the next.
+struct AlbumName {
+    /// The title in lower case, without a disc number.
     title: String,
-    /// Empty if the song does not say.
+    /// The album artist, or an empty text if the song has none.
     artist: String,
 }
 
 impl Albums {
-    pub(super) fn new(named: &[PathBuf], args: &AddItems, view: &View) -> Self {
+    /// `typed` are the paths on the command line.
+    pub(super) fn new(typed: &[PathBuf], args: &AddItems, view: &View) -> Self {
         let queue = view.room.queue_at(view.now());
         let length = queue.iter().fold(Flicks::ZERO, |sum, entry| sum + entry.length());
         let secs_left = (length - view.current().position).0 / Flicks::from_secs(1).0;
-        // Half, since an upload may take longer than expected.
+        // Only half of the remaining music is used, since an upload may take longer than expected.
         let spare = Duration::from_secs(u64::try_from(secs_left / 2).unwrap_or(0));
-        let patience = match (args.flags.now, args.next) {
-            (true, _) => PATIENCE_MIN,
-            // These are queued only once all are uploaded.
-            (false, true) => Duration::MAX,
-            (false, false) => spare.clamp(PATIENCE_MIN, PATIENCE_MAX),
+
+        let ahead_time = if args.flags.now {
+            AHEAD_TIME_MIN
+        } else if args.next {
+            // These songs are queued only after all of them are uploaded.
+            Duration::MAX
+        } else {
+            spare.clamp(AHEAD_TIME_MIN, AHEAD_TIME_MAX)
         };
-        let is_one = matches!(named, [sheet] if names::is_cue_sheet(sheet.as_os_str()));
-        Self { is_one, patience }
+        let is_one_album = matches!(typed, [sheet] if names::is_cue_sheet(sheet.as_os_str()));
+        Self { is_one_album, ahead_time }
     }
 
-    /// How many of `places` are from the album of the first one; at least 1.
-    fn first_length(&self, plan: &Plan, places: &[usize]) -> usize {
-        if self.is_one || places.len() == 1 {
-            return places.len();
+    /// How many consecutive songs at the start of `indexes` are from the same album. It is at least
+    /// 1.
+    fn first_album_len(&self, plan: &Plan, indexes: &[usize]) -> usize {
+        if self.is_one_album || indexes.len() == 1 {
+            return indexes.len();
         }
-        let mut names = places.iter().map_while(|place| Name::of(plan, *place));
+
+        let mut names = indexes.iter().map_while(|index| AlbumName::of(plan, *index));
         let Some(mut album) = names.next() else { return 1 };
-        1 + names.take_while(|name| album.admits(name)).count()
+        1 + names.take_while(|name| album.accepts(name)).count()
     }
 }
 
 impl Adding<'_> {
-    /// Begins the album that `places` start with.
-    pub(super) async fn survey<'p>(&mut self, plan: &'p Plan, places: &[usize]) -> Survey<'p> {
-        let album = &places[..self.albums.first_length(plan, places)];
-        let mut survey = Survey { left: album.len(), ..Survey::default() };
-        if album.len() == 1 {
-            return survey;
+    /// Begins the album that `indexes` start with: transfers as many of its songs as there is time
+    /// for, and chooses its gain.
+    pub(super) async fn begin_album<'p>(
+        &mut self,
+        plan: &'p Plan,
+        indexes: &[usize],
+    ) -> CurrentAlbum<'p> {
+        let indexes = &indexes[..self.albums.first_album_len(plan, indexes)];
+        let mut album = CurrentAlbum { songs_left: indexes.len(), ..CurrentAlbum::default() };
+        if indexes.len() == 1 {
+            return album;
         }
+
         let began = Instant::now();
-        let total_bytes: u64 = album.iter().map(|place| bytes(plan, *place)).sum();
+        let total_bytes: u64 = indexes.iter().map(|index| upload_bytes(plan, *index)).sum();
         let mut done_bytes = 0;
-        let mut is_known = true;
-        for &place in album {
-            let song = self.bring(plan, place).await;
-            done_bytes += bytes(plan, place);
+        let mut cluster_had_all = true;
+        for &index in indexes {
+            let song = self.transfer(plan, index).await;
+            done_bytes += upload_bytes(plan, index);
             let has_failed = song.is_err();
-            is_known &= song.as_ref().is_ok_and(|song| song.uploaded.bytes_sent == 0);
-            survey.brought.push_back(song);
+            let cluster_had_it = song.as_ref().is_ok_and(|song| song.uploaded.bytes_sent == 0);
+            cluster_had_all = cluster_had_all && cluster_had_it;
+            album.transferred.push_back(song);
+
             // Asking for songs that the cluster has is quick, so that goes on until the time is up.
-            let factor = if is_known { 1.0 } else { total_bytes as f64 / done_bytes.max(1) as f64 };
-            let expected_s = began.elapsed().as_secs_f64() * factor;
-            if has_failed || expected_s > self.albums.patience.as_secs_f64() {
+            // Uploads stop as soon as the whole album is expected to take too long.
+            let factor =
+                if cluster_had_all { 1.0 } else { total_bytes as f64 / done_bytes.max(1) as f64 };
+            let expected_secs = began.elapsed().as_secs_f64() * factor;
+            if has_failed || expected_secs > self.albums.ahead_time.as_secs_f64() {
                 break;
             }
         }
-        let songs = survey.brought.iter().flatten();
+
+        // A failed transfer stays in the list, and is reported when its turn comes.
+        let songs = album.transferred.iter().flatten();
         let measured = songs.filter_map(|song| song.uploaded.track.loudness.as_ref()).map(Gain::of);
-        let estimate = (survey.brought.len() < album.len()).then_some(Gain::ESTIMATE);
-        survey.gain = measured.chain(estimate).min();
-        survey
+        let estimate = (album.transferred.len() < indexes.len()).then_some(Gain::ESTIMATE);
+        album.gain = measured.chain(estimate).min();
+        album
     }
 }
 
-impl<'a> Survey<'a> {
+impl<'a> CurrentAlbum<'a> {
     pub(super) fn is_done(&self) -> bool {
-        self.left == 0
+        self.songs_left == 0
     }
 
-    /// Goes on to the next song, and returns it if it was brought ahead.
+    /// Goes on to the next song, and returns it if it was transferred ahead.
     pub(super) fn advance(&mut self) -> Option<Result<Ready<'a>, Failure>> {
-        self.left -= 1;
-        self.brought.pop_front()
+        self.songs_left -= 1;
+        self.transferred.pop_front()
     }
 
-    pub(super) fn levelled(&self, song: Ready<'a>) -> Song<'a> {
+    pub(super) fn with_gain(&self, song: Ready<'a>) -> Song<'a> {
         Song::Uploaded(Box::new(Ready { album_gain: self.gain, ..song }))
     }
 }
 
-impl Name {
-    /// From a song's cue sheet, its tags or its path. Reads the file's header.
-    fn of(plan: &Plan, place: usize) -> Option<Self> {
-        let path = std::path::absolute(&plan.files[place]).ok().filter(|path| path.is_file())?;
-        if let Some(track) = plan.tracks.get(&place) {
+impl AlbumName {
+    /// Takes the name from a song's cue sheet, its tags or its path. It is `None` for a song
+    /// without an album, and for a file that can't be read, which its upload reports.
+    fn of(plan: &Plan, index: usize) -> Option<Self> {
+        let path = std::path::absolute(&plan.files[index]).ok().filter(|path| path.is_file())?;
+        if let Some(track) = plan.tracks.get(&index) {
             let of_image = || Self::new(&path.to_string_lossy(), "");
             return Self::new(&track.details.album, "").or_else(of_image);
         }
+
         let limits = Limits { secs_max: u64::MAX };
         let tags = match jam_media::read_header(jam_media::file(&path).ok()?, limits) {
             Ok(header) => header.details,
             Err(refusal) if refusal.is_not_a_song() => return None,
-            // It may be converted, and then keeps its place in the album.
+            // The file may be converted, and is then still a part of its album.
             Err(_) => Details::default(),
         };
+
         Self::new(&tags.album, &tags.album_artist).or_else(|| {
             // Without track numbers, a folder may hold any songs.
             let implied = Some(Implied::by(&path)).filter(|implied| implied.number > 0)?;
@@ -157,8 +182,9 @@ impl Name {
         (!title.is_empty()).then_some(name)
     }
 
-    /// Whether the next song is from this album, whose artist it may be the first to name.
-    fn admits(&mut self, next: &Self) -> bool {
+    /// Whether the next song is from this album. If the album has no artist yet, it takes that of
+    /// the song.
+    fn accepts(&mut self, next: &Self) -> bool {
         if self.artist.is_empty() {
             self.artist.clone_from(&next.artist);
         }
@@ -166,11 +192,12 @@ impl Name {
     }
 }
 
-/// What the time of a song's upload grows with. The last track of an image counts as all of it.
-fn bytes(plan: &Plan, place: usize) -> u64 {
-    match plan.tracks.get(&place).filter(|track| track.end > track.start) {
+/// A song's size, for estimating how long its upload takes. The last track of a disc image has no
+/// known end, so it counts as the whole image.
+fn upload_bytes(plan: &Plan, index: usize) -> u64 {
+    match plan.tracks.get(&index).filter(|track| track.end > track.start) {
         Some(track) => u64::from(track.end - track.start) * SECTOR_BYTES,
-        None => std::fs::metadata(&plan.files[place]).map_or(0, |file| file.len()),
+        None => std::fs::metadata(&plan.files[index]).map_or(0, |file| file.len()),
     }
 }
 
@@ -183,12 +210,12 @@ mod tests {
 
     #[test]
     fn an_album_spans_its_discs_and_songs_that_lack_its_artist() {
-        let name = |title, artist| Name::new(title, artist).expect("a title");
+        let name = |title, artist| AlbumName::new(title, artist).expect("a title");
         let mut album = name("Night Live (Disc 1)", "");
-        assert!(album.admits(&name("Night Live (Disc 1)", "Owls")));
-        assert!(album.admits(&name("Night live (Disc 2)", "")));
-        assert!(!album.admits(&name("Night Live", "Bats")));
-        assert!(!album.admits(&name("Day", "Owls")));
+        assert!(album.accepts(&name("Night Live (Disc 1)", "Owls")));
+        assert!(album.accepts(&name("Night live (Disc 2)", "")));
+        assert!(!album.accepts(&name("Night Live", "Bats")));
+        assert!(!album.accepts(&name("Day", "Owls")));
     }
 
     #[test]
@@ -207,8 +234,12 @@ mod tests {
             std::fs::write(&path, WAV).expect("written");
             plan.files.push(path);
         }
-        let albums = Albums { is_one: false, patience: PATIENCE_MIN };
-        let places = [0, 1, 2, 3, 4];
-        assert_eq!([0, 2, 3].map(|at| albums.first_length(&plan, &places[at..])), [2, 1, 1]);
+
+        let albums = Albums { is_one_album: false, ahead_time: AHEAD_TIME_MIN };
+        let indexes = [0, 1, 2, 3, 4];
+        assert_eq!(
+            [0, 2, 3].map(|start| albums.first_album_len(&plan, &indexes[start..])),
+            [2, 1, 1]
+        );
     }
 }

@@ -1,4 +1,4 @@
-//! A file that is a song of the library is copied by its node, and then queued as an upload is.
+//! Has a node copy a file that is a song of the library, so that it can be queued like an upload.
 
 use jam_listener::error::Failure;
 use jam_listener::songs::upload::{Stage, Uploaded, known};
@@ -17,18 +17,20 @@ impl Adding<'_> {
         index: usize,
         bar: Option<&SongBar>,
     ) -> Result<Uploaded, Failure> {
-        let asked = PrepareRequest {
+        let request = PrepareRequest {
             room: self.target.room.to_string(),
             id: self.hosted[&index].id.clone(),
-            request: format!("{}-copy-{index}", self.request),
+            request: format!("{}-copy-{index}", self.request_id),
             user: self.options.user()?,
         };
+
+        // The request is repeated for as long as the node answers with its progress.
         let cluster = &mut self.target.cluster;
         cluster.allow_slow_answers();
         let track = loop {
             cluster.extend(self.options.deadline);
             let asking = cluster.ask("the copy of the song", async |node, _| {
-                node.service(LibraryClient::new).prepare(asked.clone()).await
+                node.service(LibraryClient::new).prepare(request.clone()).await
             });
             let reply = asking.await?;
             let Some(preparation) = reply.preparing else { break reply.track };
@@ -36,8 +38,10 @@ impl Adding<'_> {
                 bar.show(Stage::Checked(preparation.percent));
             }
         };
+
         cluster.extend(self.options.deadline);
-        known(cluster, TrackId::from_wire(&track)?).await?.ok_or_else(|| {
+        let uploaded = known(cluster, TrackId::from_wire(&track)?).await?;
+        uploaded.ok_or_else(|| {
             Failure::refused(ErrorCode::TrackGone, "the song's copy is gone already; try again")
         })
     }

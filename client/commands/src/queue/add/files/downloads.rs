@@ -22,15 +22,17 @@ use tokio::time::timeout;
 
 use crate::common::locations::item_at;
 
-/// As for an episode.
+/// The time limit of a download, which is the same as for an episode.
 const TIME_MAX: Duration = Duration::from_secs(30 * 60);
-/// For an answer that states no length. Nothing else tells some endless streams from a file.
+/// The time limit for a response without a length. Some endless streams can't be distinguished from
+/// a file in any other way.
 const UNKNOWN_LENGTH_TIME_MAX: Duration = Duration::from_secs(30);
 /// Icecast and Shoutcast send these with a stream, and not with a file.
 const STREAM_HEADERS: [&str; 5] =
     ["icy-name", "icy-br", "icy-pub", "icy-metaint", "ice-audio-info"];
+const UTF8_BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// In UTF-8, so many fit into a file's name.
+/// This many characters fit into a file name, even in UTF-8.
 const NAME_CHARS_MAX: usize = 60;
 const AS_STATION: &str = "play it with `jam live URL`, or save it with `jam station add URL`";
 
@@ -38,13 +40,13 @@ const AS_STATION: &str = "play it with `jam live URL`, or save it with `jam stat
 #[derive(Default)]
 pub(super) struct Downloads {
     folders: Vec<TempDir>,
-    /// By their index in the plan.
+    /// The failed downloads, by their index in the plan.
     pub failed: BTreeMap<usize, Failure>,
 }
 
 impl Downloads {
-    /// Puts files in place of the addresses that the user has typed. Those in a list are somebody
-    /// else's choice, and those of the cluster's own songs need no download.
+    /// Replaces the URLs that the user has typed by downloaded files. URLs within a list are left
+    /// alone, since somebody else chose them. Those of the cluster's own songs need no download.
     pub async fn fetch(
         plan: &mut Plan,
         typed: &[PathBuf],
@@ -53,23 +55,27 @@ impl Downloads {
     ) -> Result<Self, Failure> {
         let mut downloads = Self::default();
         for (index, path) in plan.files.iter_mut().enumerate() {
-            let url = path.to_str().filter(|it| it.contains("://")).map(address::parse);
+            let url = path.to_str().filter(|text| text.contains("://")).map(address::parse);
             let Some(Ok(url)) = url else { continue };
             let is_own = playlist::track_at(path).is_some() || item_at(path, target).is_some();
             if is_own || !typed.contains(path) {
                 continue;
             }
+
             let folder = tempfile::tempdir().map_err(unwritable)?;
             // The inner folder keeps the search for a cover away from other programs' files.
             let file = folder.path().join(index.to_string()).join(file_name(&url));
             let host = url.host_str().unwrap_or_default().to_owned();
             output.remark(&format!("downloading {} from {host}", file_name(&url)));
+
             // The user has named this host, so it may be on their own network. One that it
             // redirects to may not.
             let fetcher = Fetcher::new(&World::real(), &[host]);
             match download(&fetcher, url, &file, SONG_BYTES_MAX).await {
                 Ok(()) => *path = file,
-                Err(failure) => _ = downloads.failed.insert(index, failure),
+                Err(failure) => {
+                    downloads.failed.insert(index, failure);
+                }
             }
             downloads.folders.push(folder);
         }
@@ -81,13 +87,17 @@ async fn download(fetcher: &Fetcher, url: Url, file: &Path, bytes_max: u64) -> R
     let response = fetcher.send(Request::get(url)).await.and_then(Response::success);
     let mut response = response.map_err(failure)?;
     if STREAM_HEADERS.iter().any(|name| response.header(name).is_some()) {
-        return Err(no_song(format!("this address is a radio stream, not a file; {AS_STATION}")));
+        return Err(not_a_song(format!(
+            "this address is a radio stream, not a file; {AS_STATION}"
+        )));
     }
+
     let length = response.header("content-length");
-    let length = length.and_then(|it| std::str::from_utf8(it).ok()?.parse::<u64>().ok());
+    let length = length.and_then(|header| std::str::from_utf8(header).ok()?.parse::<u64>().ok());
     if length.is_some_and(|length| length > bytes_max) {
         return Err(too_large(bytes_max));
     }
+
     let time_max = if length.is_some() { TIME_MAX } else { UNKNOWN_LENGTH_TIME_MAX };
     let secs = time_max.as_secs();
     timeout(time_max, copy(&mut response, file, bytes_max)).await.map_err(|_| match length {
@@ -95,7 +105,7 @@ async fn download(fetcher: &Fetcher, url: Url, file: &Path, bytes_max: u64) -> R
             let why = format!("the download took more than {secs} s, the limit; save the file, and add that");
             Failure::refused(ErrorCode::Limit, why)
         }
-        None => no_song(format!(
+        None => not_a_song(format!(
             "this address states no length and has not ended after {secs} s; if it is a file, save it and add that; if it is a stream, {AS_STATION}"
         )),
     })?
@@ -104,6 +114,7 @@ async fn download(fetcher: &Fetcher, url: Url, file: &Path, bytes_max: u64) -> R
 async fn copy(response: &mut Response, file: &Path, bytes_max: u64) -> Result<(), Failure> {
     tokio::fs::create_dir_all(file.parent().unwrap_or(file)).await.map_err(unwritable)?;
     let mut out = tokio::fs::File::create(file).await.map_err(unwritable)?;
+
     let mut bytes = 0;
     while let Some(chunk) = response.chunk().await.map_err(failure)? {
         if bytes == 0 {
@@ -118,24 +129,26 @@ async fn copy(response: &mut Response, file: &Path, bytes_max: u64) -> Result<()
     out.flush().await.map_err(unwritable)
 }
 
-/// Scripts that serve songs often call them `text/html`, so a page is known by its first bytes.
+/// Refuses web pages and playlists. Scripts that serve songs often label them `text/html`, so a
+/// page is recognised by its first bytes.
 fn expect_sound(media_type: &str, start: &[u8]) -> Result<(), Failure> {
-    if start.strip_prefix(b"\xef\xbb\xbf").unwrap_or(start).trim_ascii_start().starts_with(b"<") {
-        return Err(no_song(
+    let content = start.strip_prefix(UTF8_BYTE_ORDER_MARK).unwrap_or(start);
+    if content.trim_ascii_start().starts_with(b"<") {
+        return Err(not_a_song(
             "this address is a web page, not a song; use the link of the audio file itself"
                 .to_owned(),
         ));
     }
     if jam_files::stations::is_list(media_type, start) {
-        return Err(no_song(format!(
+        return Err(not_a_song(format!(
             "this address is a playlist, not a song; if it is a station's, {AS_STATION}"
         )));
     }
     Ok(())
 }
 
-/// The end of the path. It is the title of a song without tags, so it has nothing of the query,
-/// which may hold a token.
+/// The last segment of the URL's path, as a safe file name. It becomes the title of a song without
+/// tags, so it leaves out the query, which may hold a token.
 fn file_name(url: &Url) -> String {
     let last = url.path().trim_end_matches('/').rsplit('/').next().unwrap_or_default();
     let name = text::clean(&percent_decode_str(last).decode_utf8_lossy());
@@ -156,7 +169,7 @@ fn failure(error: jam_fetch::Error) -> Failure {
     }
 }
 
-fn no_song(why: String) -> Failure {
+fn not_a_song(why: String) -> Failure {
     Failure::refused(ErrorCode::UnsupportedSong, why)
 }
 
@@ -183,7 +196,7 @@ mod tests {
 
     use super::*;
 
-    /// A server in memory. After an answer that ends with `+`, it sends another one each second.
+    /// A server in memory. If its answer ends with `+`, it then sends another `+` each second.
     #[derive(Debug)]
     struct Server(&'static str);
 
@@ -223,7 +236,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_file_arrives_whole_whatever_the_server_calls_it() {
+    async fn a_file_arrives_whole_whatever_its_content_type() {
         for answer in [
             "200 OK\r\nContent-Length: 3\r\n\r\nID3",
             "200 OK\r\nContent-Type: text/html\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nID3\r\n0\r\n\r\n",
@@ -233,8 +246,8 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_is_no_finite_song_is_named() {
-        for (answer, bytes_max, said) in [
+    async fn a_failed_download_says_what_is_wrong() {
+        for (answer, bytes_max, expected) in [
             ("200 OK\r\nicy-name: Jazz\r\n\r\n+", 99, "a radio stream"),
             ("200 OK\r\n\r\n+", 99, "has not ended after 30 s"),
             ("200 OK\r\n\r\n\n<!doctype html>", 99, "a web page"),
@@ -246,7 +259,7 @@ mod tests {
             ("404 Not Found\r\n\r\n", 99, "check the address"),
         ] {
             let failure = fetch(answer, bytes_max).await.expect_err(answer).to_string();
-            assert!(failure.contains(said), "{failure}");
+            assert!(failure.contains(expected), "{failure}");
         }
     }
 

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use super::{Adding, Song};
 use crate::common::room_library;
 
-/// A song with an entry.
+/// A song that has been queued.
 pub(super) enum Queued {
     Track(Box<QueuedTrack>),
     Item(Box<QueueReply>),
@@ -23,25 +23,26 @@ pub(super) struct QueuedTrack {
     /// Its id in the library, if its file is in a music folder.
     pub song: Option<String>,
     pub entry: u64,
-    /// The previous run of the command has queued it.
+    /// Whether the previous run of the command has queued it.
     pub is_earlier: bool,
 }
 
 impl Adding<'_> {
-    /// Returns the new entry. `None`: the song was refused, which is noted.
+    /// Queues and prints a song, and returns its entry. It returns `None` if the song was refused,
+    /// and records that failure.
     pub(super) async fn queue_and_show(
         &mut self,
         plan: &Plan,
         index: usize,
         song: Song<'_>,
     ) -> Result<Option<u64>, Failure> {
-        let queued = self.queue_or_note(plan, index, song).await?;
-        queued.iter().for_each(|queued| self.show(queued));
-        Ok(queued.as_ref().map(Queued::entry))
+        let Some(queued) = self.try_queue(plan, index, song).await? else { return Ok(None) };
+        self.show(&queued);
+        Ok(Some(queued.entry()))
     }
 
-    /// For songs that each go right behind the current one. Returns the entry that waits ahead of
-    /// the others.
+    /// Queues songs that each go right after the current one, the last song first. Returns the new
+    /// entry that plays first.
     pub(super) async fn queue_backwards(
         &mut self,
         plan: &Plan,
@@ -50,7 +51,7 @@ impl Adding<'_> {
         let mut done = Vec::new();
         let mut outcome = Ok(());
         for (index, song) in songs.into_iter().rev() {
-            match self.queue_or_note(plan, index, song).await {
+            match self.try_queue(plan, index, song).await {
                 Ok(queued) => done.extend(queued),
                 Err(failure) => {
                     outcome = Err(failure);
@@ -58,11 +59,16 @@ impl Adding<'_> {
                 }
             }
         }
-        done.iter().rev().for_each(|queued| self.show(queued));
+
+        // The songs that were queued before a failure are printed too.
+        for queued in done.iter().rev() {
+            self.show(queued);
+        }
         outcome.map(|()| done.last().map(Queued::entry))
     }
 
-    async fn queue_or_note(
+    /// Queues a song. If only this song fails, it records the failure and returns `None`.
+    async fn try_queue(
         &mut self,
         plan: &Plan,
         index: usize,
@@ -72,9 +78,13 @@ impl Adding<'_> {
             Song::Uploaded(song) => self.queue(*song).await,
             Song::Item(item) => self.queue_item(index, item).await,
         };
+
         match queued {
             Ok(queued) => Ok(Some(queued)),
-            Err(failure) => self.note(&plan.files[index], failure, plan.files.len()).map(|()| None),
+            Err(failure) => {
+                self.record_failure(&plan.files[index], failure, plan.files.len())?;
+                Ok(None)
+            }
         }
     }
 

@@ -18,7 +18,7 @@ use crate::common::room_library;
 
 /// The songs of a decade, in the library or of one genre or artist.
 pub(super) struct DecadeSongs {
-    /// Empty: the whole library.
+    /// The id of the genre or artist, or an empty text for the whole library.
     within: String,
     title: String,
     filter: Arrangement,
@@ -26,14 +26,18 @@ pub(super) struct DecadeSongs {
 }
 
 impl DecadeSongs {
-    /// `None`: the words name no decade, or it has no songs.
+    /// Returns `None` if the words name no decade, or if it has no songs.
     pub async fn find(
         catalog: &mut Catalog,
         words: &str,
         is_shuffled: bool,
     ) -> Result<Option<Self>, Failure> {
         let has_filters = catalog.cluster.status().level >= FeatureLevel::DAILY.0;
-        let Some(decade) = Decade::named_in(words).filter(|_| has_filters) else { return Ok(None) };
+        if !has_filters {
+            return Ok(None);
+        }
+        let Some(decade) = Decade::named_in(words) else { return Ok(None) };
+
         let mut title = format!("The {}s", decade.first_year);
         let mut within = String::new();
         if !decade.rest.is_empty() {
@@ -41,11 +45,12 @@ impl DecadeSongs {
                 Err(_) => catalog.resolve_exactly(&decade.rest, "artist").await,
                 genre => genre,
             };
-            // The search then takes the words as a title.
+            // If the other words are neither, the caller searches for all of them as a title.
             let Ok(group) = group else { return Ok(None) };
             title = format!("{}s {}", decade.first_year, group.title);
             within = group.id;
         }
+
         let filter = decade.filter();
         let request = ListRequest {
             r#type: "song".to_owned(),
@@ -77,10 +82,12 @@ impl DecadeSongs {
             rows::show(output, songs, "");
             return Ok(());
         }
-        let id = RequestId::open(options, &target.cluster, &(&target.room, args))?;
-        let asked = QueueRequest { request: id.text.clone(), ..self.request(args) };
-        let queued = room_library::queue(options, &mut target, asked).await;
-        let reply = id.close(queued)?;
+
+        let request_id = RequestId::open(options, &target.cluster, &(&target.room, args))?;
+        let request = QueueRequest { request: request_id.text.clone(), ..self.into_request(args) };
+        let queued = room_library::queue(options, &mut target, request).await;
+        let reply = request_id.close(queued)?;
+
         room_library::show_queued(&reply, output);
         if !args.flags.now {
             report_wait(options, &mut target, reply.entry, output).await;
@@ -88,12 +95,13 @@ impl DecadeSongs {
         Ok(())
     }
 
-    fn request(self, args: &AddItems) -> QueueRequest {
+    fn into_request(self, args: &AddItems) -> QueueRequest {
         let mut request = QueueRequest {
             shuffle: args.flags.shuffle,
             title: self.title,
             ..QueueRequest::default()
         };
+
         if args.flags.now {
             let is_library = self.within.is_empty();
             let arrangement = Arrangement { order: "album".to_owned(), ..self.filter };
@@ -101,8 +109,8 @@ impl DecadeSongs {
             request.id = if is_library { Selection::Library.to_string() } else { self.within };
             request.arrangement = Some(Box::new(arrangement));
         } else {
-            // The library would replace the room's list even with a filter, so requests name their
-            // songs.
+            // Queueing the library would replace the room's list, even with a filter. So the songs
+            // are requested by their ids.
             request.when = if args.next { "next" } else { "end" }.to_owned();
             request.ids = self.first_page.rows.into_iter().map(|song| song.id).collect();
         }
