@@ -15,7 +15,7 @@ use crate::common::add_items::AddItems;
 use crate::common::room_library;
 use crate::common::run::{Context, Run};
 
-/// The overview of all mixes shows so many songs of each.
+/// How many songs of each mix the overview shows.
 const PREVIEW_SONGS: usize = 5;
 
 /// List or play your daily mixes, weekly mix and new arrivals
@@ -45,45 +45,45 @@ impl Run for MixArgs {
 
         let kind = self.kind.as_deref().filter(|kind| *kind != "list").unwrap_or_default();
         let mut found = mixes(options, kind, false).await?.mixes;
-        let none = match kind {
+        let why_empty = match kind {
             "new" => {
                 "no artist that you follow has new songs; `jam follow --type artist NAME` adds one"
             }
             "weekly" => "the library has no songs that you have not played; add some music",
             _ => "the library has no songs for you yet; see `jam library status`",
         };
-        if let Some(number) = self.number.filter(|_| !found.is_empty()) {
+
+        if let Some(number) = self.number
+            && !found.is_empty()
+        {
             if number as usize > found.len() {
                 let message = format!("there is no {kind} mix {number}; `jam mix` lists yours");
                 return Err(Failure::refused(ErrorCode::ItemUnknown, message));
             }
             found = vec![found.swap_remove(number as usize - 1)];
         }
+
         if self.play {
-            let first = found
-                .first()
-                .ok_or_else(|| Failure::refused(ErrorCode::NoSongs, none.to_owned()))?;
+            let first =
+                found.first().ok_or_else(|| Failure::refused(ErrorCode::NoSongs, why_empty))?;
             let mut items = AddItems::default();
             items.flags.item.push(first.id.clone());
             items.flags.now = true;
-            return room_library::add(
-                options,
-                Target::find_to_play(options).await?,
-                &items,
-                output,
-            )
-            .await;
+            let target = Target::find_to_play(options).await?;
+            return room_library::add(options, target, &items, output).await;
         }
+
         if found.is_empty() {
-            output.remark(none);
+            output.remark(why_empty);
         }
         let is_overview = kind.is_empty() && self.limit.is_none() && !output.is_json();
-        let mut left = self.limit.unwrap_or(usize::MAX);
+        let mut songs_left = self.limit.unwrap_or(usize::MAX);
         for mix in &found {
-            let count = mix.songs.len().min(if is_overview { PREVIEW_SONGS } else { left });
+            let count = mix.songs.len().min(if is_overview { PREVIEW_SONGS } else { songs_left });
             show_mix(mix, &mix.songs[..count], output);
-            left -= count;
+            songs_left -= count;
         }
+
         if is_overview && !found.is_empty() {
             output.remark("`jam mix daily 1` lists a whole mix, and `--play` plays it");
         }

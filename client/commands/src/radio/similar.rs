@@ -17,7 +17,7 @@ use crate::common::catalog::Catalog;
 use crate::common::run::{Context, Run};
 use crate::common::view::View;
 
-/// In a list of both, one row in so many is an artist.
+/// A list of both songs and artists has one artist for this many rows.
 const ROWS_PER_ARTIST: usize = 5;
 
 /// List songs and artists like a song, artist, album or playlist
@@ -43,27 +43,35 @@ impl Run for SimilarArgs {
         let output = context.output();
 
         let mut catalog = Catalog::open(options).await?;
-        let words = match self.words.is_empty() {
-            true => vec![current_song(options).await?],
-            false => self.words.clone(),
+        let words = if self.words.is_empty() {
+            vec![current_song_id(options).await?]
+        } else {
+            self.words.clone()
         };
         let id = seed(&mut catalog, &words, output).await?;
+
         let request =
             SimilarRequest { id, room: String::new(), limit: self.limit, user: options.user()? };
         let asking = catalog.cluster.ask("similar songs", async |node, _| {
             node.service(RadioClient::new).similar(request.clone()).await
         });
         let SimilarReply { mut songs, mut artists } = asking.await?;
+
         let limit = self.limit as usize;
         match self.kind.as_deref() {
             Some("song") => artists.clear(),
             Some(_) => songs.clear(),
             None => {
-                artists.truncate((limit / ROWS_PER_ARTIST).max(limit.saturating_sub(songs.len())))
+                // Artists get their share of the rows, and any that the songs leave unused.
+                let rows_for_artists =
+                    (limit / ROWS_PER_ARTIST).max(limit.saturating_sub(songs.len()));
+                artists.truncate(rows_for_artists);
             }
         }
         songs.truncate(limit.saturating_sub(artists.len()));
-        let songs = songs.into_iter().map(|it| (it.song.unwrap_or_default(), it.reason));
+
+        let songs =
+            songs.into_iter().map(|similar| (similar.song.unwrap_or_default(), similar.reason));
         let all = songs.chain(artists.into_iter().map(|row| (row, "A similar artist".to_owned())));
         if output.is_json() {
             for (row, reason) in all {
@@ -72,6 +80,7 @@ impl Run for SimilarArgs {
                 output.show(|| object, String::new);
             }
         } else {
+            // The reason takes the column of the album.
             let listed: Vec<Row> = all.map(|(row, reason)| Row { album: reason, ..row }).collect();
             rows::show(
                 output,
@@ -91,11 +100,11 @@ impl Run for SimilarArgs {
     }
 }
 
-/// Its id.
-async fn current_song(options: &Options) -> Result<String, Failure> {
-    let view = View::of(&mut Target::find(options, None).await?).await?;
+async fn current_song_id(options: &Options) -> Result<String, Failure> {
+    let mut target = Target::find(options, None).await?;
+    let view = View::of(&mut target).await?;
     let entry = view.song_for(Ability::Like)?.entry;
-    let silent = "nothing is playing; name a song, as in `jam similar blue monday`";
-    let entry = entry.ok_or_else(|| Failure::refused(ErrorCode::EntryUnknown, silent))?;
+    let message = "nothing is playing; name a song, as in `jam similar blue monday`";
+    let entry = entry.ok_or_else(|| Failure::refused(ErrorCode::EntryUnknown, message))?;
     Ok(Selection::Track(entry.track).to_string())
 }

@@ -37,6 +37,7 @@ impl Run for RadioArgs {
         let options = &context.logged_in();
         let output = context.output();
 
+        // The first word may name a room.
         let named = match self.words.first().filter(|word| !is_id(word)) {
             Some(word) => Target::find_if_room(options, word, false).await?,
             None => None,
@@ -48,9 +49,12 @@ impl Run for RadioArgs {
         if matches!(words, [word] if word == "stop" || word == "off") {
             return stop(options, &mut target, output).await;
         }
-        let asked = StartRadioRequest {
+
+        let mut catalog = Catalog::of(options, &target)?;
+        let id = seed(&mut catalog, words, output).await?;
+        let content = StartRadioRequest {
             room: target.room.to_string(),
-            id: seed(&mut Catalog::of(options, &target)?, words, output).await?,
+            id,
             now: self.now,
             request: String::new(),
             user: options.user()?,
@@ -59,15 +63,17 @@ impl Run for RadioArgs {
             options,
             &mut target.cluster,
             "the radio",
-            &asked,
-            async |node, request| {
-                let asked = StartRadioRequest { request, ..asked.clone() };
-                node.service(RadioClient::new).start(asked).await
+            &content,
+            async |node, request_id| {
+                let request = StartRadioRequest { request: request_id, ..content.clone() };
+                node.service(RadioClient::new).start(request).await
             },
         );
-        room_library::show_queued(&starting.await?, output);
+        let reply = starting.await?;
+
+        room_library::show_queued(&reply, output);
         target.used(None);
-        tell_wait(&mut target, output).await;
+        remark_on_live_sound(&mut target, output).await;
         Ok(())
     }
 
@@ -80,8 +86,9 @@ impl Run for RadioArgs {
     }
 }
 
-/// Says so if live sound keeps the radio from being heard. The radio stands either way.
-async fn tell_wait(target: &mut Target, output: Output) {
+/// Tells the user if the radio has to wait for live sound. The radio has started either way, so a
+/// failed read is ignored.
+async fn remark_on_live_sound(target: &mut Target, output: Output) {
     if output.is_text()
         && let Ok(view) = View::of(target).await
         && let Some(live) = view.room.live()
@@ -96,18 +103,23 @@ async fn tell_wait(target: &mut Target, output: Output) {
 /// `jam radio stop`. It leaves a list and the requests alone.
 async fn stop(options: &Options, target: &mut Target, output: Output) -> Result<(), Failure> {
     let RoomLibrary { mut cursors, autoplay, .. } = room_library::read(target).await?;
-    // A radio is listed last. Only the order tells it from a playlist with such a title.
-    let may_run = order::read::head(options, target).await?.is_none_or(|it| !it.radio.is_empty());
-    let is_radio =
-        |it: &RoomCursor| it.background && it.id.is_empty() && it.title.ends_with(" radio");
-    match cursors.pop().filter(|cursor| may_run && is_radio(cursor)) {
-        Some(radio) => {
+    // A radio is the last cursor. Only the order distinguishes it from a playlist with such a
+    // title.
+    let head = order::read::head(options, target).await?;
+    let may_have_radio = head.is_none_or(|head| !head.radio.is_empty());
+    let is_radio = |cursor: &RoomCursor| {
+        cursor.background && cursor.id.is_empty() && cursor.title.ends_with(" radio")
+    };
+
+    match cursors.pop() {
+        Some(radio) if may_have_radio && is_radio(&radio) => {
             let request = ChangeRoomRequest { stop_cursor: radio.cursor, ..Default::default() };
             room_library::change(options, target, request).await?;
             output.show(|| json!(radio), || format!("stopped {}", text::clean(&radio.title)));
         }
-        None => output.remark("no radio is playing in this room"),
+        _ => output.remark("no radio is playing in this room"),
     }
+
     if autoplay {
         output.remark("autoplay still picks songs; `jam room autoplay off` ends that");
     }

@@ -42,10 +42,11 @@ impl Run for CloseArgs {
 }
 
 async fn close(editor: &mut Editor<'_>) -> Result<(), Failure> {
-    // An operator may close a room without being allowed to look at it.
+    // An operator may close a room without being allowed to read it, so the schedule may be
+    // unknown.
     let schedule = schedules::closing_impact(editor.options, &editor.target).await;
-    let asks = schedule.has_times && !editor.output.is_json() && is_stdin_terminal();
-    if asks {
+    let needs_confirmation = schedule.has_times && !editor.output.is_json() && is_stdin_terminal();
+    if needs_confirmation {
         let lines = schedule.lines.join("\n");
         confirm(&format!("This room has a schedule:\n{lines}\nDelete it with the room?"), false)?;
         editor.target.cluster.extend(editor.options.deadline);
@@ -54,12 +55,15 @@ async fn close(editor: &mut Editor<'_>) -> Result<(), Failure> {
     let settled = editor.send("close", &Command::Close).await?;
     editor.target.closed();
     editor.show(&settled, format!("closed the room {}", editor.target.room));
+
     if schedule.has_alarms {
         editor.output.remark("your alarms stay; `jam schedule --room 'My music'` shows them");
     }
-    if !asks && !schedule.lines.is_empty() {
+    if !needs_confirmation && !schedule.lines.is_empty() {
         editor.output.warn("its schedule was deleted too; set again what you still need:");
-        schedule.lines.iter().for_each(|line| editor.output.warn(line));
+        for line in &schedule.lines {
+            editor.output.warn(line);
+        }
     }
     Ok(())
 }

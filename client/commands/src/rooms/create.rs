@@ -2,7 +2,8 @@
 
 use clap::Args;
 use jam_listener::error::Failure;
-use jam_listener::net::session::Session;
+use jam_listener::net::connection::ClusterConnection;
+use jam_listener::net::session::{Session, Settled};
 use jam_listener::options::target::Target;
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::{RoomCode, check_room_name};
@@ -12,8 +13,8 @@ use serde_json::json;
 use crate::common::edit;
 use crate::common::run::{Context, Run};
 
-/// How often a code may turn out to be taken before something else must be wrong: codes have 59
-/// random bits.
+/// How many random codes are tried. A code has 59 random bits, so if all of them are taken,
+/// something else is wrong.
 const CODES_TRIED: u32 = 3;
 
 /// Create a room and print its code
@@ -31,6 +32,7 @@ impl Run for CreateArgs {
 
         let name = self.name.as_str();
         check_room_name(name)?;
+
         let mut cluster = options.find().await?;
         let mut session = Session::claim(
             cluster.dialer().world(),
@@ -39,35 +41,43 @@ impl Run for CreateArgs {
             &options.user()?,
             &format!("create {name}"),
         )?;
-        let command = wire::Command {
-            kind: Some(wire::command::Kind::Create(wire::CreateRoom { name: name.to_owned() })),
-        };
-        let made = async {
-            // A command line that was left unfinished keeps the code that it had drawn.
-            if let Some(settled) = session.resume(&mut cluster, "create").await? {
-                return Ok(settled);
-            }
-            let mut tries_left = CODES_TRIED;
-            loop {
-                let code = RoomCode::from_random(rand::random());
-                tries_left -= 1;
-                match session.submit(&mut cluster, "create", &code, command.clone()).await {
-                    Err(failure) if failure.code() == ErrorCode::RoomExists && tries_left > 0 => {}
-                    other => return other,
-                }
-            }
-        };
-        let made = made.await;
-        let made = edit::finish(session, made)?;
-        Target::new(options, cluster, made.room.clone()).used(Some(name));
+        let outcome = create(&mut session, &mut cluster, name).await;
+        let created = edit::finish(session, outcome)?;
+
+        Target::new(options, cluster, created.room.clone()).used(Some(name));
         output.show(
-            || json!({"room": made.room.as_str(), "name": name}),
-            || made.room.as_str().to_owned(),
+            || json!({"room": created.room.as_str(), "name": name}),
+            || created.room.as_str().to_owned(),
         );
         Ok(())
     }
 
     fn changes_something(&self) -> bool {
         true
+    }
+}
+
+/// Creates the room under a random code.
+async fn create(
+    session: &mut Session,
+    cluster: &mut ClusterConnection,
+    name: &str,
+) -> Result<Settled, Failure> {
+    // A command that an earlier run left unfinished keeps the code that it had drawn.
+    if let Some(settled) = session.resume(cluster, "create").await? {
+        return Ok(settled);
+    }
+
+    let command = wire::Command {
+        kind: Some(wire::command::Kind::Create(wire::CreateRoom { name: name.to_owned() })),
+    };
+    let mut tries_left = CODES_TRIED;
+    loop {
+        let code = RoomCode::from_random(rand::random());
+        tries_left -= 1;
+        match session.submit(cluster, "create", &code, command.clone()).await {
+            Err(failure) if failure.code() == ErrorCode::RoomExists && tries_left > 0 => {}
+            outcome => return outcome,
+        }
     }
 }

@@ -32,34 +32,42 @@ impl Run for RoomsArgs {
         let output = context.output();
 
         let mut cluster = options.find().await?;
-        let listed = cluster.ask("the rooms", async |door, _| match self.stale {
-            true => door.rooms().stale_rooms(wire::ListRoomsRequest {}).await,
-            false => door.rooms().list_rooms(wire::ListRoomsRequest {}).await,
+        let asking = cluster.ask("the rooms", async |node, _| {
+            if self.stale {
+                node.rooms().stale_rooms(wire::ListRoomsRequest {}).await
+            } else {
+                node.rooms().list_rooms(wire::ListRoomsRequest {}).await
+            }
         });
-        let listed = listed.await.map_err(|failure| explain_no_quorum(failure, SHOW_STALE))?;
+        let listed = asking.await.map_err(|failure| explain_no_quorum(failure, SHOW_STALE))?;
         let wire::ListRoomsReply { mut rooms, stale_ms } = listed;
         report_age(output, self.stale, stale_ms);
+
         let all = rooms.len();
         if let Some(word) = self.word.as_ref().map(|word| word.to_lowercase()) {
             let matches = |room: &wire::RoomSummary| {
                 room.name.to_lowercase().contains(&word)
                     || room.code.to_lowercase().starts_with(&word)
             };
-            // A person who types `jam rooms list` means all, unless a room has that word.
+            // A person who types `jam rooms list` means all rooms, unless one matches that word.
             if word != "list" || output.is_json() || rooms.iter().any(matches) {
                 rooms.retain(matches);
             }
         }
-        // Where people are comes first, then where music plays, then where some waits.
+
+        // Rooms with listeners come first, then those that are playing, then those with a longer
+        // queue.
         rooms.sort_by_key(|room| Reverse((room.listeners, room.playing, room.entries)));
         let found = rooms.len();
         rooms.truncate(self.limit.unwrap_or(usize::MAX));
+
         if output.is_json() {
             for room in &rooms {
                 output.show(|| with_age(room_json(room), self.stale, stale_ms), String::new);
             }
             return Ok(());
         }
+
         match (all, found) {
             (0, _) => output.remark("no rooms yet; `jam create NAME` makes one"),
             (_, 0) => output.remark("no room matches; `jam rooms` lists all"),

@@ -44,9 +44,12 @@ impl Run for RenameArgs {
 
 async fn rename(editor: &mut Editor<'_>, name: String) -> Result<(), Failure> {
     check_room_name(&name)?;
-    let (intent, done) = (format!("rename {name}"), format!("the room is now {name}"));
+
+    let intent = format!("rename {name}");
+    let done = format!("the room is now {name}");
     let rename = |_: &View| Edit::new(Command::Rename { name: name.clone() }, done.clone());
     let (settled, done) = editor.settle(&intent, &done, rename).await?;
+
     editor.target.used(Some(&name));
     editor.show(&settled, done);
     Ok(())

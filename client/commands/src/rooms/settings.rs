@@ -21,6 +21,13 @@ use crate::common::run::{Context, Run};
 use crate::common::values::room_and_two;
 use crate::common::view::View;
 
+/// A setting that belongs to the room's use of the library, and is therefore not a [`Setting`].
+struct LibrarySetting {
+    name: &'static str,
+    value: String,
+    meaning: &'static str,
+}
+
 /// Show a room's settings and members, or change a setting
 #[derive(Args, Debug)]
 #[command(
@@ -73,51 +80,81 @@ async fn configure(editor: &mut Editor<'_>, setting: Setting) -> Result<(), Fail
 async fn show(options: &Options, room: Option<&String>, output: Output) -> Result<(), Failure> {
     let mut target = Target::find(options, room.map(String::as_str)).await?;
     let view = View::of(&mut target).await?;
-    let library = room_library::read(&mut target).await.ok();
-    let sources = library.as_ref().and_then(open_sources::row);
-    let mut more = library.as_ref().map(library::list).unwrap_or_default();
-    more.extend(sources.as_ref().map(|row| row.each_ref().map(String::as_str)));
-    output.show(|| rules_json(&view, &more), || colour::lines(&rules_text(&view, &more), true));
+
+    // The read fails at a node without a library. The other settings are still worth showing.
+    let mut library_settings = Vec::new();
+    if let Ok(room) = room_library::read(&mut target).await {
+        library_settings.extend(library::list(&room));
+        library_settings.extend(open_sources::setting(&room));
+    }
+
+    output.show(
+        || room_json(&view, &library_settings),
+        || colour::lines(&room_text(&view, &library_settings), true),
+    );
     Ok(())
 }
 
-fn rules_json(View { room, reply }: &View, more: &[[&str; 3]]) -> Value {
-    let settings = room.settings().each().map(|it| (it.name().to_owned(), json!(it.value())));
-    let settings =
-        settings.chain(more.iter().map(|&[name, value, _]| (name.to_owned(), json!(value))));
-    let member = |(person, role): (&Author, Role)| json!({"name": person.name(), "id": text::id(person), "role": role.as_str()});
+fn room_json(View { room, reply }: &View, library_settings: &[LibrarySetting]) -> Value {
+    let mut settings = Map::new();
+    for setting in room.settings().each() {
+        settings.insert(setting.name().to_owned(), json!(setting.value()));
+    }
+    for setting in library_settings {
+        settings.insert(setting.name.to_owned(), json!(setting.value));
+    }
+
+    let members = room.members().into_iter().map(|(person, role)| member_json(person, role));
     let banned = |person: &Author| json!({"name": person.name(), "id": text::id(person)});
     json!({
         "room": room.code().as_str(),
         "name": room.name(),
         "revision": room.revision().0,
-        "settings": settings.collect::<Map<_, _>>(),
-        "members": room.members().into_iter().map(member).collect::<Value>(),
+        "settings": settings,
+        "members": members.collect::<Value>(),
         "banned": room.banned().map(banned).collect::<Value>(),
         "expires_in_secs": reply.expires_in_secs,
     })
 }
 
-fn rules_text(View { room, reply }: &View, more: &[[&str; 3]]) -> String {
-    let setting =
-        |it: Setting| vec![format!("  {}", it.name()), it.value(), meaning(it).to_owned()];
-    let more = more.iter().map(|&[name, value, meaning]| {
-        vec![format!("  {name}"), text::clean(value), meaning.to_owned()]
-    });
-    let members = room.members().into_iter().map(|(person, role)| (person, role.as_str()));
-    let people = members.chain(room.banned().map(|person| (person, "banned")));
-    let person = |(person, role): (&Author, &str)| {
-        let id = text::id(person).map_or("no login".to_owned(), |id| format!("{id:.8}"));
-        vec![format!("  {}", text::clean(person)), role.to_owned(), id]
-    };
+fn member_json(person: &Author, role: Role) -> Value {
+    json!({"name": person.name(), "id": text::id(person), "role": role.as_str()})
+}
+
+fn room_text(View { room, reply }: &View, library_settings: &[LibrarySetting]) -> String {
+    let mut settings = Vec::new();
+    for setting in room.settings().each() {
+        settings.push(vec![
+            format!("  {}", setting.name()),
+            setting.value(),
+            meaning(setting).to_owned(),
+        ]);
+    }
+    for LibrarySetting { name, value, meaning } in library_settings {
+        settings.push(vec![format!("  {name}"), text::clean(value), (*meaning).to_owned()]);
+    }
+
+    let mut people = Vec::new();
+    for (person, role) in room.members() {
+        people.push(person_cells(person, role.as_str()));
+    }
+    for person in room.banned() {
+        people.push(person_cells(person, "banned"));
+    }
+
     format!(
         "{}  {}\n{}\nSettings:\n{}\n\nPeople:\n{}",
         text::clean(room.name()),
         room.code(),
         text::expiry_line(reply.expires_in_secs),
-        text::table(&room.settings().each().map(setting).chain(more).collect::<Vec<_>>()),
-        text::table(&people.map(person).collect::<Vec<_>>()),
+        text::table(&settings),
+        text::table(&people),
     )
+}
+
+fn person_cells(person: &Author, role: &str) -> Vec<String> {
+    let id = text::id(person).map_or("no login".to_owned(), |id| format!("{id:.8}"));
+    vec![format!("  {}", text::clean(person)), role.to_owned(), id]
 }
 
 fn meaning(setting: Setting) -> &'static str {

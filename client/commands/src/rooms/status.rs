@@ -50,6 +50,7 @@ impl Run for StatusArgs {
         let is_stale = self.look.stale;
         let stale_ms = view.reply.stale_ms;
         report_age(output, is_stale, stale_ms);
+
         let details = live::details(&mut target, &view).await;
         match &self.format {
             Some(format) => output.line(format.fill(|field| status_field(&view, &details, field))),
@@ -76,7 +77,7 @@ impl Run for StatusArgs {
     }
 }
 
-/// What `--format` says of a room. Without a current song, its fields are empty.
+/// The value of a `--format` field. Without a current song, the fields about it are empty.
 fn status_field(view: &View, details: &LiveDetails, field: StatusField) -> String {
     let playing = view.playing();
     match field {
@@ -105,6 +106,7 @@ fn status_json(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetai
     let queue: Vec<Value> =
         view.room.queue_at(view.settled()).iter().map(|entry| remarks.json(entry)).collect();
     let listeners: Vec<Value> = view.reply.listeners.iter().map(listener_json).collect();
+
     let mut status = json!({
         "room": view.room.code().as_str(),
         "name": view.room.name(),
@@ -127,20 +129,22 @@ fn status_json(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetai
         "queue": queue,
         "listeners": listeners,
     });
+
     if view.reply.unlisted > 0 {
         status["unlisted"] = view.reply.unlisted.into();
     }
     if let Some(order) = order {
-        let list = |it: &wire::PlayingList| json!({"id": it.id, "title": it.title, "by": it.by, "shuffle": it.shuffle, "unavailable": it.unavailable});
-        status["list"] = json!(order.list.as_ref().map(list));
+        let list_json = |list: &wire::PlayingList| json!({"id": list.id, "title": list.title, "by": list.by, "shuffle": list.shuffle, "unavailable": list.unavailable});
+        status["list"] = json!(order.list.as_ref().map(list_json));
         status["radio"] = json!((!order.radio.is_empty()).then_some(&order.radio));
         status["upcoming"] =
             json!({"request": order.requests, "list": order.from_list, "pick": order.picks});
     }
-    live::put_into(&mut status, view, details);
+    live::add_to_json(&mut status, view, details);
     status
 }
 
+/// The number of listening devices, including those that the reply does not list.
 fn listener_count(view: &View) -> usize {
     view.reply.listeners.len() + view.reply.unlisted as usize
 }
@@ -167,33 +171,46 @@ fn why_silent(view: &View, order: Option<&wire::OrderPage>) -> Option<String> {
 }
 
 fn status_text(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetails) -> String {
-    let sounding = view.current();
     let mut out = format!("{}  {}\n", text::clean(view.room.name()), view.room.code());
-    let remarks = Remarks::of(view, order);
     out += &text::expiry_line(view.reply.expires_in_secs);
     out += &current_lines(view, order, details);
     out += &live::interrupted_line(view).unwrap_or_default();
     if let Some(repeated) = text::repeated(view.room.repeat()) {
         out += &format!("  {repeated}\n");
     }
+
+    out += &format!("\n{}\n", upcoming_text(view, order));
+    out += &format!("\n{}", listeners_text(view));
+    out
+}
+
+/// Describes the songs after the current one.
+fn upcoming_text(view: &View, order: Option<&wire::OrderPage>) -> String {
+    let current = view.current().entry.map(|entry| entry.id);
     let queue = view.room.queue_at(view.settled());
-    let current = sounding.entry.as_ref().map(|entry| entry.id);
     let upcoming: Vec<_> = queue.into_iter().filter(|entry| Some(entry.id) != current).collect();
-    let sections = OrderPrinter::with_sections(view, order).map(|shown| shown.entries(&upcoming));
+
+    let sections =
+        OrderPrinter::with_sections(view, order).map(|printer| printer.entries(&upcoming));
     if let Some(sections) = sections.filter(|text| !text.is_empty()) {
-        out += &format!("\n{sections}\n");
-    } else if upcoming.is_empty() {
-        let is_repeated = sounding.entry.is_some() && view.room.repeat() != Repeat::Off;
-        let next = if is_repeated { "Then it begins again." } else { "Nothing comes after it." };
-        out += &format!("\n{next}\n");
-    } else {
-        out += &format!(
-            "\nNext ({}):\n{}\n",
-            text::count(upcoming.len(), "song"),
-            text::queue(&upcoming, None, false, |entry| remarks.text(entry))
-        );
+        return sections;
     }
-    out += "\n";
+    if upcoming.is_empty() {
+        let is_repeated = current.is_some() && view.room.repeat() != Repeat::Off;
+        let next = if is_repeated { "Then it begins again." } else { "Nothing comes after it." };
+        return next.to_owned();
+    }
+
+    let remarks = Remarks::of(view, order);
+    format!(
+        "Next ({}):\n{}",
+        text::count(upcoming.len(), "song"),
+        text::queue(&upcoming, None, false, |entry| remarks.text(entry))
+    )
+}
+
+fn listeners_text(view: &View) -> String {
+    let mut out = String::new();
     if view.reply.listeners.is_empty() {
         out += "Nobody is listening; run `jam join` to listen.";
     } else {
@@ -206,13 +223,14 @@ fn status_text(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetai
         };
         out += &format!("Here ({people}{devices}):\n{}", text::table(&rows));
     }
+
     if view.reply.unlisted > 0 {
         out += &format!("\n  and {}", text::count(view.reply.unlisted as usize, "more device"));
     }
     out
 }
 
-/// What the room is playing, and why it is silent.
+/// Describes what the room is playing, and why it is silent.
 fn current_lines(view: &View, order: Option<&wire::OrderPage>, details: &LiveDetails) -> String {
     match view.playing().sound {
         Sound::Nothing => format!("  silent: {}\n", why_silent(view, order).unwrap_or_default()),
@@ -256,7 +274,7 @@ fn listener_row(listener: &wire::Listener) -> Vec<String> {
     ]
 }
 
-/// The name of what a listener hears, if something sounds there.
+/// The name of the quality that a listener hears. It is `None` if the device plays nothing.
 fn quality(listener: &wire::Listener) -> Option<String> {
     listener.kbps.map(|kbps| Quality::from_wire(kbps).to_string())
 }

@@ -27,7 +27,9 @@ impl Run for UseArgs {
 
         let mut target = Target::find(options, self.room.word()).await?;
         let view = View::of_or_stale(&mut target).await?;
-        let (code, name) = (view.room.code(), view.room.name());
+
+        let code = view.room.code();
+        let name = view.room.name();
         output.show(
             || json!({"room": code.as_str(), "name": name}),
             || format!("the default room is {} ({code})", text::clean(name)),

@@ -1,4 +1,4 @@
-//! `jam wait`: until something happens in a room.
+//! `jam wait`: waits until something happens in a room.
 
 pub mod awaited;
 
@@ -32,12 +32,15 @@ use self::awaited::Awaited;
 use crate::common::run::{Context, Run};
 use crate::common::view::{View, entry_json};
 
-/// A song that begins by itself is looked for so much later: then it surely has, also by a clock
-/// that is only nearly right.
+/// How long after a song is due to end the room is checked. By then the next song has begun, even
+/// by a clock that is slightly off.
 const MARGIN: Duration = Duration::from_millis(20);
 
-/// For programs, and in words.
-type Told = (Value, String);
+/// The description of what has happened, as JSON and as text.
+struct Report {
+    object: Value,
+    line: String,
+}
 
 /// Wait until something happens in the room, and print it
 #[derive(Args, Debug, Clone)]
@@ -68,34 +71,41 @@ impl Run for WaitArgs {
 }
 
 async fn wait(options: &Options, args: &WaitArgs, output: Output) -> Result<(), Failure> {
-    let until = args.stay.map(|stay| Instant::now() + stay);
+    let give_up_at = args.stay.map(|stay| Instant::now() + stay);
     let is_event = |word: &String| Awaited::parse(word).is_ok();
     let (mut target, words) = Target::find_in(options, &args.words, is_event).await?;
     let awaited = words.iter().map(|word| Awaited::parse(word)).collect::<Result<Vec<_>, _>>();
     let awaited = awaited.map_err(Failure::Usage)?;
-    let over = async {
-        match until {
-            Some(at) => sleep_until(at).await,
-            None => std::future::pending().await,
-        }
-    };
+
     tokio::select! {
-        happened = next(&mut target, options.deadline, awaited) => {
-            let (value, words) = happened?;
-            output.show(|| value, || words);
+        report = follow_room(&mut target, options.deadline, awaited) => {
+            let Report { object, line } = report?;
+            output.show(|| object, || line);
             Ok(())
         }
-        () = over => Err(Failure::refused(ErrorCode::Timeout, "timed out waiting for the event")),
+        () = sleep_or_pend(give_up_at) => {
+            Err(Failure::refused(ErrorCode::Timeout, "timed out waiting for the event"))
+        }
     }
 }
 
-/// The next of what is waited for. Ends with a failure only if the nodes refuse the room.
-async fn next(
+/// Sleeps until `at`, or forever if it is `None`.
+async fn sleep_or_pend(at: Option<Instant>) {
+    match at {
+        Some(at) => sleep_until(at).await,
+        None => std::future::pending().await,
+    }
+}
+
+/// Follows the room until an awaited event happens. The following itself fails only if the nodes
+/// refuse the room.
+async fn follow_room(
     target: &mut Target,
-    patience: Duration,
+    deadline: Duration,
     awaited: Vec<Awaited>,
-) -> Result<Told, Failure> {
-    let (known, clock) = look(target, patience).await?;
+) -> Result<Report, Failure> {
+    let (known, clock) = read_room(target, deadline).await?;
+
     let room: Arc<ArcSwapOption<Room>> = Arc::new(Some(known.clone()).into());
     let (reporter, news) = Reporter::new();
     let cluster = &target.cluster;
@@ -106,75 +116,85 @@ async fn next(
         room: room.clone(),
         followed: Arc::default(),
         commits: Arc::default(),
-        // Nothing sounds here, so nobody asks how long news take.
+        // Nothing is played here, so nothing reads the measured network delay.
         way: Arc::new(Way::new(cluster.dialer().world().clock.clone(), Arc::default())),
         reporter,
     });
-    let waiting = Waiting { awaited, room, clock, patience, news };
-    let mut happened = std::pin::pin!(waiting.happened(target, known));
+
+    let waiter = Waiter { awaited, room, clock, deadline, news };
+    let mut waiting = std::pin::pin!(waiter.next_report(target, known));
     tokio::select! {
-        happened = &mut happened => happened,
+        report = &mut waiting => report,
         // The last event of a room comes together with the end of its stream.
-        refused = follower.run() => happened.now_or_never().unwrap_or(Err(refused)),
+        refused = follower.run() => waiting.now_or_never().unwrap_or(Err(refused)),
     }
 }
 
-struct Waiting {
-    /// None: anything.
+struct Waiter {
+    /// The kinds of events to wait for. An empty list stands for all.
     awaited: Vec<Awaited>,
-    /// As it is followed.
+    /// The room, which the follower keeps current.
     room: Arc<ArcSwapOption<Room>>,
     clock: RoughClock,
-    /// How long a question to the cluster may take.
-    patience: Duration,
+    /// How long a request to the cluster may take.
+    deadline: Duration,
     news: mpsc::Receiver<News>,
 }
 
-impl Waiting {
-    async fn happened(
+impl Waiter {
+    /// Waits for the next awaited event after the state `known`.
+    async fn next_report(
         mut self,
         target: &mut Target,
         mut known: Arc<Room>,
-    ) -> Result<Told, Failure> {
+    ) -> Result<Report, Failure> {
         let mut current = self.current(&known).map(|entry| entry.id);
         loop {
-            let changes = known.at(self.clock.now()).until.filter(|_| self.awaits(Awaited::Song));
-            let look_at = changes.map(|at| self.clock.instant_of(at) + MARGIN);
-            let song_ends = async {
-                match look_at {
-                    Some(at) => sleep_until(at).await,
-                    None => std::future::pending().await,
-                }
-            };
+            let check_at = self.next_song_check(&known);
             let news = tokio::select! {
                 Some(news) = self.news.recv() => Some(news),
-                () = song_ends => None,
+                () = sleep_or_pend(check_at) => None,
             };
+
             let before = std::mem::replace(&mut known, self.newest());
             match news {
                 Some(News::Happened(event)) => {
                     if let EventKind::EpochBumped { .. } = event.kind {
-                        self.clock = look(target, self.patience).await?.1;
+                        let (_, clock) = read_room(target, self.deadline).await?;
+                        self.clock = clock;
                     }
                     if self.is_awaited(&event) {
-                        // What was removed is there no longer.
-                        return Ok((event_json(&event), event_text(&event, Some(&before))));
+                        // Only the room before the event still has a song that was removed.
+                        let object = event_json(&event);
+                        let line = event_text(&event, Some(&before));
+                        return Ok(Report { object, line });
                     }
                 }
-                // The nodes no longer know one by one what has happened.
+                // The nodes send a snapshot if they no longer have the individual events.
                 Some(News::Snapshot { revision, .. }) if revision > before.revision().0 => {
-                    let value = json!({"event": "changed", "revision": revision});
-                    return Ok((value, "some events were missed; see `jam status`".to_owned()));
+                    let object = json!({"event": "changed", "revision": revision});
+                    let line = "some events were missed; see `jam status`".to_owned();
+                    return Ok(Report { object, line });
                 }
                 _ => {}
             }
+
             match self.current(&known) {
                 Some(entry) if current != Some(entry.id) && self.awaits(Awaited::Song) => {
-                    return Ok(song(&entry));
+                    return Ok(song_report(&entry));
                 }
-                now => current = now.map(|entry| entry.id),
+                entry => current = entry.map(|entry| entry.id),
             }
         }
+    }
+
+    /// When to check whether another song has begun by itself, which no event announces.
+    fn next_song_check(&self, room: &Room) -> Option<Instant> {
+        if !self.awaits(Awaited::Song) {
+            return None;
+        }
+        let ends_at = room.at(self.clock.now()).until?;
+        Some(self.clock.instant_of(ends_at) + MARGIN)
     }
 
     fn newest(&self) -> Arc<Room> {
@@ -194,44 +214,47 @@ impl Waiting {
     }
 }
 
-fn song(entry: &Entry) -> Told {
-    let mut value = entry_json(entry);
-    value["event"] = json!("song");
-    (value, format!("now {}", text::entry_song(entry)))
+fn song_report(entry: &Entry) -> Report {
+    let mut object = entry_json(entry);
+    object["event"] = json!("song");
+    Report { object, line: format!("now {}", text::entry_song(entry)) }
 }
 
-/// Shared time as one answer told it: right to a few milliseconds for hours, which is enough for a
-/// script.
+/// Reads the current room, and sets a clock by the reply.
+async fn read_room(
+    target: &mut Target,
+    deadline: Duration,
+) -> Result<(Arc<Room>, RoughClock), Failure> {
+    target.cluster.extend(deadline);
+    let view = View::of(target).await?;
+    let clock = RoughClock { reported: view.now(), received_at: Instant::now() };
+    Ok((Arc::new(view.room), clock))
+}
+
+/// The shared time, extrapolated from one reply. It stays accurate to a few milliseconds for hours,
+/// which is enough for a script.
 #[derive(Clone, Copy)]
 struct RoughClock {
-    told: SharedTime,
-    at: Instant,
-}
-
-/// The room as it is, and the time.
-async fn look(target: &mut Target, patience: Duration) -> Result<(Arc<Room>, RoughClock), Failure> {
-    target.cluster.extend(patience);
-    let view = View::of(target).await?;
-    let clock = RoughClock { told: view.now(), at: Instant::now() };
-    Ok((Arc::new(view.room), clock))
+    reported: SharedTime,
+    received_at: Instant,
 }
 
 impl RoughClock {
     fn now(self) -> SharedTime {
-        let passed_ns = i64::try_from(self.at.elapsed().as_nanos()).unwrap_or(i64::MAX);
-        self.told + Flicks::from_nanos(passed_ns)
+        let passed_ns = i64::try_from(self.received_at.elapsed().as_nanos()).unwrap_or(i64::MAX);
+        self.reported + Flicks::from_nanos(passed_ns)
     }
 
     fn instant_of(self, time: SharedTime) -> Instant {
-        let ahead_ns = time.since(self.told).as_nanos().max(0).unsigned_abs();
-        self.at + Duration::from_nanos(ahead_ns)
+        let ahead_ns = time.since(self.reported).as_nanos().max(0).unsigned_abs();
+        self.received_at + Duration::from_nanos(ahead_ns)
     }
 }
 
-/// Completes what can be waited for.
+/// Completes the names of events in a shell.
 fn events() -> ArgValueCompleter {
-    ArgValueCompleter::new(|begun: &OsStr| {
-        let fits = |name: &str| begun.to_str().is_some_and(|begun| name.starts_with(begun));
+    ArgValueCompleter::new(|typed: &OsStr| {
+        let fits = |name: &str| typed.to_str().is_some_and(|typed| name.starts_with(typed));
         let known = Awaited::ALL.into_iter().filter(|(name, ..)| fits(name));
         known
             .map(|(name, _, about)| CompletionCandidate::new(name).help(Some(about.into())))

@@ -7,6 +7,7 @@ use jam_listener::print::output::Output;
 use jam_proto::wire::v1::{ChangeRoomRequest, RoomLibrary};
 use serde_json::json;
 
+use super::LibrarySetting;
 use crate::common::room_library;
 use crate::library::regions::{self, RegionArgs};
 
@@ -16,19 +17,35 @@ const EXPLICIT: &str = "explicit";
 const REGION: &str = "region";
 pub const NAMES: [&str; 4] = [GUESTS_SEARCH, AUTOPLAY, EXPLICIT, REGION];
 
-/// Each setting's name, value and meaning.
-pub fn list(room: &RoomLibrary) -> Vec<[&str; 3]> {
-    let switch = |is_on: bool| if is_on { "on" } else { "off" };
+pub(super) fn list(room: &RoomLibrary) -> Vec<LibrarySetting> {
+    let switch = |is_on: bool| if is_on { "on".to_owned() } else { "off".to_owned() };
     let region = if room.region.is_empty() { regions::NONE } else { room.region.as_str() };
+
     vec![
-        [GUESTS_SEARCH, switch(room.guests_search), "guests search the library"],
-        [AUTOPLAY, switch(room.autoplay), "an empty queue goes on with songs for who is here"],
-        [EXPLICIT, switch(!room.exclude_explicit), "songs tagged explicit may be played"],
-        [REGION, region, "decides which songs are available; for operators"],
+        LibrarySetting {
+            name: GUESTS_SEARCH,
+            value: switch(room.guests_search),
+            meaning: "guests search the library",
+        },
+        LibrarySetting {
+            name: AUTOPLAY,
+            value: switch(room.autoplay),
+            meaning: "an empty queue goes on with songs for who is here",
+        },
+        LibrarySetting {
+            name: EXPLICIT,
+            value: switch(!room.exclude_explicit),
+            meaning: "songs tagged explicit may be played",
+        },
+        LibrarySetting {
+            name: REGION,
+            value: region.to_owned(),
+            meaning: "decides which songs are available; for operators",
+        },
     ]
 }
 
-/// Changes one of [`NAMES`].
+/// Changes one of [`NAMES`] in the room that `word` names, or else in the default room.
 pub async fn set(
     options: &Options,
     word: Option<&str>,
@@ -39,10 +56,14 @@ pub async fn set(
     if name != REGION && !["on", "off"].contains(&value) {
         return Err(Failure::Usage(format!("{name} must be on or off")));
     }
+
     let mut target = Target::find(options, word).await?;
     if name == REGION {
-        let (kind, code) = (Some("room".to_owned()), target.room.to_string());
-        let args = RegionArgs { kind, name: Some(code), regions: vec![value.to_owned()] };
+        let args = RegionArgs {
+            kind: Some("room".to_owned()),
+            name: Some(target.room.to_string()),
+            regions: vec![value.to_owned()],
+        };
         Box::pin(regions::run(options, args, Output::silent())).await?;
     } else {
         let request = ChangeRoomRequest {
@@ -53,6 +74,7 @@ pub async fn set(
         };
         room_library::change(options, &mut target, request).await?;
     }
+
     output.show(
         || json!({"room": target.room.as_str(), "setting": name, "value": value}),
         || format!("set {name} to {value}"),

@@ -1,4 +1,4 @@
-//! What `jam status` says of live sound.
+//! The parts of `jam status` that describe live sound.
 
 use jam_listener::options::target::Target;
 use jam_listener::print::fields::EntryField;
@@ -13,17 +13,20 @@ use serde_json::{Value, json};
 
 use crate::common::view::View;
 
-/// The rest of the status is worth showing without these, so a failure leaves them empty.
+/// Reads the title and the problem of the live sound. The rest of the status is worth showing
+/// without them, so a failure leaves them empty.
 pub(super) async fn details(target: &mut Target, view: &View) -> LiveDetails {
     let Some(live) = view.playing().sound.live() else { return LiveDetails::default() };
     let request = wire::ShowLiveRequest { room: target.room.to_string() };
-    let asked = target.cluster.ask("the live sound's title", async |node, _| {
+    let asking = target.cluster.ask("the live sound's title", async |node, _| {
         node.service(LiveClient::new).show(request.clone()).await
     });
-    match asked.await {
+
+    match asking.await {
         Ok(reply) if reply.stream == live.stream.0 => {
             LiveDetails { title: reply.title, problem: reply.problem }
         }
+        // The reply is about another stream.
         Ok(_) => LiveDetails::default(),
         Err(failure) => {
             tracing::info!(%failure, "the live sound's title is not known");
@@ -32,7 +35,7 @@ pub(super) async fn details(target: &mut Target, view: &View) -> LiveDetails {
     }
 }
 
-/// What `--format` says of live sound. It has no album, length or track.
+/// The value of a `--format` field for live sound, which has no album, length or track.
 pub(super) fn field(live: &Live, details: &LiveDetails, field: EntryField) -> String {
     let caption = Caption::of_live(live, details);
     match field {
@@ -44,9 +47,9 @@ pub(super) fn field(live: &Live, details: &LiveDetails, field: EntryField) -> St
     }
 }
 
-/// Adds `live` to a status. While it takes the place of the current song, the fields about that
-/// song follow.
-pub(super) fn put_into(status: &mut Value, view: &View, details: &LiveDetails) {
+/// Adds the field `live` to a status. While the live sound replaces the current song, it also
+/// overwrites the fields about that song.
+pub(super) fn add_to_json(status: &mut Value, view: &View, details: &LiveDetails) {
     let Some(live) = view.room.live() else { return };
     status["live"] = json!({
         "stream": live.stream.0,
@@ -70,12 +73,12 @@ pub(super) fn put_into(status: &mut Value, view: &View, details: &LiveDetails) {
     status["silent_because"] = json!(LiveStatus::of(&view.room, live, details).silence);
     status["title"] = json!(caption.title);
     status["artist"] = json!(caption.artist);
-    for of_song in ["entry", "track", "frame", "frames", "sample_rate"] {
-        status[of_song] = Value::Null;
+    for song_field in ["entry", "track", "frame", "frames", "sample_rate"] {
+        status[song_field] = Value::Null;
     }
 }
 
-/// The lines in place of those about the current song.
+/// The lines that replace those about the current song.
 pub(super) fn current_lines(view: &View, live: &Live, details: &LiveDetails) -> String {
     let playing = view.playing();
     let song = Caption::of_live(live, details).song;
@@ -89,6 +92,7 @@ pub(super) fn current_lines(view: &View, live: &Live, details: &LiveDetails) -> 
     if let Some(why) = &status.silence {
         out += &format!("  silent: {why}\n");
     }
+
     let waiting = playing.queue;
     if let Some(entry) = &waiting.entry {
         let at = text::clock(waiting.position);
@@ -121,6 +125,7 @@ mod tests {
         let details = LiveDetails { title: "Tide".into(), problem: "it is down".into() };
         let silent = current_lines(&View::at(&room, SharedTime(0)), None, &details);
         assert_eq!(silent, "  silent: nothing is queued and nobody has pressed play yet\n");
+
         start_station(&mut room);
         let mut view = View::at(&room, SharedTime(0));
         view.reply.listeners.push(wire::Listener { user: "cy".into(), ..Default::default() });
@@ -130,6 +135,7 @@ mod tests {
             "! cy must upgrade Jam to hear live sound\n",
         ];
         assert_eq!(current_lines(&view, None, &details), lines.concat());
+
         let field = |field| status_field(&view, &details, field);
         assert_eq!(field(StatusField::State), "playing");
         assert_eq!(field(StatusField::Room), room.code().to_string());
@@ -138,7 +144,7 @@ mod tests {
         assert_eq!(field(StatusField::Current(EntryField::AddedBy)), "bob");
 
         let mut status = json!({"playing": false, "entry": 3});
-        put_into(&mut status, &view, &details);
+        add_to_json(&mut status, &view, &details);
         assert_eq!(status["playing"], true);
         assert_eq!(status["entry"], Value::Null);
         assert_eq!(status["live"]["title"], "Tide");

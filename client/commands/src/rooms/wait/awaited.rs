@@ -1,22 +1,22 @@
-//! What `jam wait` waits for.
+//! The kinds of events that `jam wait` waits for.
 
 use jam_proto::event::{Event, EventKind};
 
 /// A kind of change of a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Awaited {
-    /// Another song is current, whether by itself or not.
+    /// Another song became current, whether by itself or through a command.
     Song,
-    /// Somebody played, paused, skipped, or went elsewhere.
+    /// Somebody played, paused, skipped, voted, or moved to another position or song.
     Player,
-    /// Songs were added, moved or taken out.
+    /// Songs were added, moved or removed.
     Queue,
-    /// The room has another name, or repeats something else.
+    /// The room's name, settings, members or repeat mode changed, or it was closed.
     Room,
 }
 
 impl Awaited {
-    /// All there are, by name, with what a shell says of them.
+    /// Each kind as its name, its value, and its description for a shell's completions.
     pub const ALL: [(&'static str, Self, &'static str); 4] = [
         ("song", Self::Song, "another song begins"),
         ("player", Self::Player, "somebody plays, pauses, skips, seeks or goes back"),
@@ -24,7 +24,7 @@ impl Awaited {
         ("room", Self::Room, "the room is renamed, or its repeat mode changes"),
     ];
 
-    /// The kind that people call `name`.
+    /// Parses the name of a kind.
     ///
     /// # Errors
     /// If there is none of that name.
@@ -36,7 +36,8 @@ impl Awaited {
         })
     }
 
-    /// Whether an event is of this kind. No event says that a song begins by itself.
+    /// Whether an event is of this kind. It is never [`Self::Song`], since no event announces a
+    /// song that begins by itself.
     pub fn is(self, event: &Event) -> bool {
         let kind = match event.kind {
             EventKind::Played
@@ -65,6 +66,7 @@ impl Awaited {
             | EventKind::AuthorChanged { .. }
             | EventKind::RepeatChanged { .. } => Self::Room,
         };
+
         self == kind
     }
 }
