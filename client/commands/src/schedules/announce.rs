@@ -36,7 +36,8 @@ pub struct AnnounceArgs {
 impl Run for AnnounceArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
-        let mut editor = Editor::new(options, Target::find(options, None).await?)?;
+        let target = Target::find(options, None).await?;
+        let mut editor = Editor::new(options, target)?;
         editor.announce(&self.clip, self.every, self.title.unwrap_or_default()).await
     }
 
@@ -52,25 +53,30 @@ impl Editor<'_> {
         every_minutes: Option<u32>,
         title: String,
     ) -> Result<(), Failure> {
-        // Somebody who does not own the room learns that before the upload.
+        // The schedule is read first, so that somebody who does not own the room is refused before
+        // the upload.
         let known = self.read().await?.announcements;
         let number = clip.to_str().and_then(|word| word.parse::<u64>().ok());
         let track = match number {
             Some(number) => {
-                let found = known.into_iter().find(|it| it.id == number);
+                let found = known.into_iter().find(|announcement| announcement.id == number);
                 found.ok_or_else(|| unknown("announcement", number))?.track
             }
             None => self.upload(clip).await?,
         };
+
         let next = every_minutes.is_none();
-        let asked =
+        let request =
             wire::AnnounceRequest { track, title, every_minutes, next, ..Default::default() };
-        let reply = self.send(Change::Announce(asked)).await?;
+        let reply = self.send(Change::Announce(request)).await?;
+
         let clips = reply.schedule.unwrap_or_default().announcements;
         let saved = clips.into_iter().find(|clip| clip.id == reply.id);
         let saved = saved.unwrap_or(wire::Announcement { id: reply.id, ..Default::default() });
         self.output.show(|| json!(saved), || show::announcement(&saved));
+
         if next {
+            // The clip is queued already, so a failed read only makes the remark less precise.
             let view = View::of(&mut self.target).await.ok();
             let remark = match view.and_then(|view| queue_waits_for(&view.playing().sound)) {
                 Some(sound) => format!("it waits for {sound}; `jam skip` ends that"),
@@ -81,12 +87,13 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// Returns the track in hex.
+    /// Uploads a clip, and returns its track id in hex.
     async fn upload(&mut self, file: &Path) -> Result<String, Failure> {
         let plan = Plan::of(&[file.to_owned()])?;
         if plan.files.len() != 1 {
             return Err(Failure::Usage("an announcement is one audio file".to_owned()));
         }
+
         let song = Preparer::default().prepare(&plan, 0).await?;
         let uploaded =
             upload(&mut self.target.cluster, &song, self.options.deadline, |_| {}).await?;

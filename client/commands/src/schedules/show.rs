@@ -1,4 +1,4 @@
-//! A schedule as text.
+//! Prints a schedule.
 
 use jam_listener::print::output::Output;
 use jam_listener::print::schedule::miss;
@@ -9,10 +9,10 @@ use serde_json::json;
 
 const DAYS: [&str; 7] = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"];
 
-/// All that is set up.
+/// One line for each time, each announcement and the wall's text.
 pub(super) fn lines(schedule: &RoomSchedule) -> Vec<String> {
     let RoomSchedule { times, announcements, wall_text, .. } = schedule;
-    let mut lines: Vec<String> = times.iter().map(|it| time(it, schedule)).collect();
+    let mut lines: Vec<String> = times.iter().map(|weekly| time(weekly, schedule)).collect();
     lines.extend(announcements.iter().map(announcement));
     if !wall_text.is_empty() {
         lines.push(format!("the wall says: {}", text::clean(wall_text)));
@@ -20,6 +20,7 @@ pub(super) fn lines(schedule: &RoomSchedule) -> Vec<String> {
     lines
 }
 
+/// Prints the whole schedule, with its missed times and its warnings.
 pub(super) fn all(schedule: &RoomSchedule, output: Output) {
     let misses = &schedule.misses;
     let mut lines = lines(schedule);
@@ -28,8 +29,11 @@ pub(super) fn all(schedule: &RoomSchedule, output: Output) {
         lines.push("nothing is scheduled; `jam schedule --help` has examples".to_owned());
     }
     output.show(|| json!(schedule), || lines.join("\n"));
+
     for time in &schedule.times {
-        warnings(time, schedule).iter().for_each(|warning| output.warn(warning));
+        for warning in warnings(time, schedule) {
+            output.warn(&warning);
+        }
     }
     if let Some(warning) = overdue(schedule, Timestamp::now().as_second()) {
         output.warn(&warning);
@@ -39,7 +43,7 @@ pub(super) fn all(schedule: &RoomSchedule, output: Output) {
     }
 }
 
-/// Why a time would not go as planned.
+/// The reasons why a time would not fire as planned.
 pub(super) fn warnings(time: &WeeklyTime, schedule: &RoomSchedule) -> Vec<String> {
     let id = time.id;
     if schedule.without_music.contains(&id) {
@@ -51,7 +55,8 @@ pub(super) fn warnings(time: &WeeklyTime, schedule: &RoomSchedule) -> Vec<String
     own.map(|warning| text::clean(&format!("time {id} {}", warning.text))).collect()
 }
 
-/// The list already shows the next date of a time that is still being tried, as if it had fired.
+/// The warning for a time that is due and still being tried. The list already shows its next date,
+/// as if it had fired.
 fn overdue(schedule: &RoomSchedule, now_unix: i64) -> Option<String> {
     let RoomSchedule { next_time: id, next_due_unix: due_unix, .. } = *schedule;
     (id != 0 && due_unix < now_unix).then(|| {
@@ -62,8 +67,8 @@ fn overdue(schedule: &RoomSchedule, now_unix: i64) -> Option<String> {
     })
 }
 
-/// `  1  weekdays 07:00 Europe/Berlin: start Morning, on Bedroom at volume 30; next 2027-01-04
-/// 07:00 CET`
+/// The line for a weekly time, such as `  1  weekdays 07:00 Europe/Berlin: start Morning, on
+/// Bedroom at volume 30; next 2027-01-04 07:00 CET`.
 pub(super) fn time(time: &WeeklyTime, schedule: &RoomSchedule) -> String {
     let mut what = match time.action.as_str() {
         "start" if time.list_title.is_empty() => "resume".to_owned(),
@@ -72,23 +77,27 @@ pub(super) fn time(time: &WeeklyTime, schedule: &RoomSchedule) -> String {
         other => other.replace('-', " "),
     };
     if !time.speakers.is_empty() {
-        let names: Vec<&str> = time.speakers.iter().map(|it| it.name.as_str()).collect();
+        let names: Vec<&str> = time.speakers.iter().map(|speaker| speaker.name.as_str()).collect();
         what += &format!(", on {}", names.join(" and "));
     }
     if let Some(volume) = time.volume {
         what += &format!(" at volume {volume}");
     }
-    let is_blocked = schedule.warnings.iter().any(|it| it.time == time.id && !it.partly);
+
+    let is_blocked =
+        schedule.warnings.iter().any(|warning| warning.time == time.id && !warning.partly);
     let next = match time.next_unix {
         0 => "off".to_owned(),
         _ if is_blocked => "can't fire".to_owned(),
         unix => format!("next {}", dates::minute(unix)),
     };
+
     let clock = format!("{:02}:{:02}", time.minute / 60, time.minute % 60);
     let when = format!("{} {clock} {}", days(&time.days), time.zone);
     format!("{:>3}  {}", time.id, text::clean(&format!("{when}: {what}; {next}")))
 }
 
+/// Names days of the week, which are numbered from 1 for Monday.
 fn days(days: &[u32]) -> String {
     match days {
         [1, 2, 3, 4, 5, 6, 7] => "daily".to_owned(),
@@ -125,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_time_says_when_and_what() {
+    fn the_line_of_a_time_shows_its_days_action_and_state() {
         let alarm = WeeklyTime {
             id: 2,
             days: vec![1, 3],
@@ -138,6 +147,7 @@ mod tests {
             off: true,
             ..Default::default()
         };
+
         let wanted = "  2  Mon,Wed 07:05 UTC: start Morning, on Bedroom at volume 30; off";
         assert_eq!(time(&alarm, &RoomSchedule::default()), wanted);
     }

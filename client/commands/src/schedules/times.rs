@@ -103,7 +103,7 @@ pub(crate) struct StartArgs {
     /// Also play on this `jam host`, headless player or bridge; may be repeated
     #[arg(long = "on", value_name = "SPEAKER")]
     pub speakers: Vec<String>,
-    // Under the name `--volume`, it would get the default that the config file has for players.
+    // If this were named `--volume`, it would get the default that the config file has for players.
     /// The volume of those speakers, from 0 to 100 [default: as it is then]
     #[arg(long, alias = "volume", value_name = "PERCENT", requires = "speakers", value_parser = clap::value_parser!(u32).range(..=100))]
     pub speaker_volume: Option<u32>,
@@ -133,13 +133,16 @@ pub(crate) enum Days {
 }
 
 impl Days {
-    /// From 1 for Monday.
+    /// The numbers of the days, from 1 for Monday.
     pub fn numbers(self) -> std::ops::RangeInclusive<u32> {
         match self {
             Self::Weekdays => 1..=5,
             Self::Weekends => 6..=7,
             Self::Daily => 1..=7,
-            day => day as u32 + 1..=day as u32 + 1,
+            day => {
+                let number = day as u32 + 1;
+                number..=number
+            }
         }
     }
 }
@@ -154,7 +157,7 @@ impl Run for ScheduleArgs {
             TimeVerb::Start(_) => Target::find_to_play(options).await?,
             _ => Target::find(options, None).await?,
         };
-        Editor::new(options, target)?.times(verb).await
+        Editor::new(options, target)?.run_verb(verb).await
     }
 
     fn changes_something(&self) -> bool {
@@ -163,63 +166,80 @@ impl Run for ScheduleArgs {
 }
 
 impl Editor<'_> {
-    async fn times(&mut self, verb: TimeVerb) -> Result<(), Failure> {
+    async fn run_verb(&mut self, verb: TimeVerb) -> Result<(), Failure> {
         let time = match verb {
             TimeVerb::List => {
-                show::all(&self.read().await?, self.output);
+                let schedule = self.read().await?;
+                show::all(&schedule, self.output);
                 return Ok(());
             }
             TimeVerb::Remove { number } => return self.remove(number).await,
             TimeVerb::Dismiss => return self.dismiss().await,
-            TimeVerb::Start(args) => self.start(args).await?,
+            TimeVerb::Start(args) => self.start_time(args).await?,
             TimeVerb::LastSong(when) => weekly("last-song", when)?,
             TimeVerb::Pause(when) => weekly("pause", when)?,
-            TimeVerb::On { number } => wire::WeeklyTime { off: false, ..self.time(number).await? },
-            TimeVerb::Off { number } => wire::WeeklyTime { off: true, ..self.time(number).await? },
+            TimeVerb::On { number } => self.switched_time(number, false).await?,
+            TimeVerb::Off { number } => self.switched_time(number, true).await?,
         };
+        self.save(time).await
+    }
+
+    /// Saves a new or changed time, and prints it.
+    async fn save(&mut self, time: wire::WeeklyTime) -> Result<(), Failure> {
         let reply = self.send(Change::Save(time)).await?;
         let schedule = reply.schedule.unwrap_or_default();
         let saved = schedule.times.iter().find(|time| time.id == reply.id).cloned();
         let saved = saved.unwrap_or(wire::WeeklyTime { id: reply.id, ..Default::default() });
+
         self.output.show(|| json!(saved), || show::time(&saved, &schedule));
-        show::warnings(&saved, &schedule).iter().for_each(|warning| self.output.warn(warning));
-        // The default room may not be the one that the user has in mind.
+        for warning in show::warnings(&saved, &schedule) {
+            self.output.warn(&warning);
+        }
+
+        // The default room may not be the one that the user has in mind. The time is saved already,
+        // so a failed read only omits this remark.
         if let Ok(view) = View::of(&mut self.target).await {
             self.output.remark(&format!("saved in {}", text::clean(view.room.name())));
         }
         Ok(())
     }
 
-    /// The id of the music that words stand for.
-    async fn music(&self, words: &str) -> Result<String, Failure> {
+    /// Resolves search words to the id of the music to start.
+    async fn resolve_music(&self, words: &str) -> Result<String, Failure> {
         if words.replace(' ', "-").eq_ignore_ascii_case(wire::WeeklyTime::DAILY_MIX) {
             return Ok(wire::WeeklyTime::DAILY_MIX.to_owned());
         }
+
         let mut catalog = Catalog::of(self.options, &self.target)?;
         let best = catalog.search_widely(words, "", &["genre"], 0, 1).await?.rows.pop();
         let full_match = best.filter(|row| !row.close);
-        // As in `jam play`, a whole title goes first, and then the whole name of a station.
-        if full_match.as_ref().is_none_or(|row| row.title.to_lowercase() != words.to_lowercase()) {
+
+        // As in `jam play`, a whole title takes precedence, and then the whole name of a station.
+        let is_exact =
+            full_match.as_ref().is_some_and(|row| row.title.to_lowercase() == words.to_lowercase());
+        if !is_exact {
             let found = stations::matching(self.options, &mut catalog.cluster, words).await;
             // A guest has no stations.
             let found = found.unwrap_or_default();
             let is_named = found.iter().any(|station| stations::is_named(station, words));
-            if is_named || !found.is_empty() && full_match.is_none() {
+            if is_named || (!found.is_empty() && full_match.is_none()) {
                 return Ok(stations::choose(&found, words)?.id.clone());
             }
         }
         Ok(catalog.best_match(words, "").await?.id)
     }
 
-    async fn start(&self, args: StartArgs) -> Result<wire::WeeklyTime, Failure> {
+    /// Builds the time for `jam schedule start`.
+    async fn start_time(&self, args: StartArgs) -> Result<wire::WeeklyTime, Failure> {
         let words = args.words.join(" ");
         let list = if words.is_empty() && (args.all || args.shuffle) {
             Selection::Library.to_string()
         } else if words.is_empty() || words == LIKES || is_id(&words) || stations::is_id(&words) {
             words
         } else {
-            self.music(&words).await?
+            self.resolve_music(&words).await?
         };
+
         let by_name = |name| wire::ScheduledSpeaker { id: String::new(), name };
         Ok(wire::WeeklyTime {
             list,
@@ -230,11 +250,13 @@ impl Editor<'_> {
         })
     }
 
-    async fn time(&mut self, number: u64) -> Result<wire::WeeklyTime, Failure> {
+    /// Reads an existing time, and returns it turned off or on.
+    async fn switched_time(&mut self, number: u64, off: bool) -> Result<wire::WeeklyTime, Failure> {
         let time = self.read().await?.times.into_iter().find(|time| time.id == number);
         let time = time.ok_or_else(|| unknown("time", number))?;
-        // These change by themselves, and would make a second run of this command another request.
-        Ok(wire::WeeklyTime { next_unix: 0, fired_unix: 0, ..time })
+        // The two dates change by themselves, and would give a second run of this command another
+        // request id.
+        Ok(wire::WeeklyTime { off, next_unix: 0, fired_unix: 0, ..time })
     }
 
     async fn remove(&mut self, number: u64) -> Result<(), Failure> {
@@ -243,10 +265,14 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// Only misses that were printed are dismissed, so none is lost unread.
+    /// Prints the missed times and dismisses them. If they could not be printed, they stay, so that
+    /// none is lost unread.
     async fn dismiss(&mut self) -> Result<(), Failure> {
         let misses = self.read().await?.misses;
-        misses.iter().for_each(|miss| self.output.show(|| json!(miss), || schedule::miss(miss)));
+        for miss in &misses {
+            self.output.show(|| json!(miss), || schedule::miss(miss));
+        }
+
         match misses.last() {
             None => self.output.remark("no time was missed"),
             Some(_) if unwritten().is_some() => {}
@@ -265,6 +291,7 @@ fn weekly(action: &str, when: When) -> Result<wire::WeeklyTime, Failure> {
         let advice = "this machine's time zone has no name; give one, such as --zone Europe/Berlin";
         Failure::Usage(advice.to_owned())
     })?;
+
     Ok(wire::WeeklyTime {
         days: when.days.iter().flat_map(|days| days.numbers()).collect(),
         minute: when.minute,
@@ -277,7 +304,9 @@ fn weekly(action: &str, when: When) -> Result<wire::WeeklyTime, Failure> {
 fn minute_of_day(text: &str) -> Result<u32, String> {
     let time = Time::strptime("%H:%M", text)
         .map_err(|_| "must be a time from 0:00 to 23:59, such as 7:30".to_owned())?;
-    Ok(60 * u32::from(time.hour().unsigned_abs()) + u32::from(time.minute().unsigned_abs()))
+    let hour = u32::from(time.hour().unsigned_abs());
+    let minute = u32::from(time.minute().unsigned_abs());
+    Ok(60 * hour + minute)
 }
 
 #[cfg(test)]

@@ -24,7 +24,8 @@ pub struct WallArgs {
 impl Run for WallArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
-        let mut editor = Editor::new(options, Target::find(options, None).await?)?;
+        let target = Target::find(options, None).await?;
+        let mut editor = Editor::new(options, target)?;
         editor.wall(self.words.join(" "), self.clear).await
     }
 
@@ -35,18 +36,19 @@ impl Run for WallArgs {
 
 impl Editor<'_> {
     async fn wall(&mut self, words: String, clear: bool) -> Result<(), Failure> {
-        let schedule = match words.is_empty() && !clear {
-            true => self.read().await?,
-            false => self.send(Change::Wall(words)).await?.schedule.unwrap_or_default(),
+        let schedule = if words.is_empty() && !clear {
+            self.read().await?
+        } else {
+            self.send(Change::Wall(words)).await?.schedule.unwrap_or_default()
         };
-        let shown = schedule.wall_text;
-        self.output.show(
-            || json!({"wall_text": shown}),
-            || match shown.is_empty() {
-                true => "the wall has no text".to_owned(),
-                false => format!("the wall says: {}", text::clean(&shown)),
-            },
-        );
+
+        let wall_text = schedule.wall_text;
+        let line = if wall_text.is_empty() {
+            "the wall has no text".to_owned()
+        } else {
+            format!("the wall says: {}", text::clean(&wall_text))
+        };
+        self.output.show(|| json!({"wall_text": wall_text}), || line);
         Ok(())
     }
 }

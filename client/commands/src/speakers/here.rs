@@ -11,7 +11,7 @@ use jam_listener::options::value_sources::ValueSources;
 use jam_listener::print::{speakers, text};
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
-use jam_proto::wire::v1::{self as wire, Speaker};
+use jam_proto::wire::v1::{self as wire, Speaker, SpeakerList};
 use jam_screen::commands::JobKind;
 use tokio::time::timeout;
 
@@ -57,14 +57,17 @@ impl Run for HereArgs {
             let speaker = named(&list, &name)?;
             let (target, view) = room_to_send(options, own.room.as_deref(), &list.room).await?;
             let room = target.room.to_string();
-            let busy = speakers::in_house(&speaker, &list.house).filter(|it| it.is_busy);
-            if let Some(busy) = busy.filter(|it| !take_over && it.room != room) {
-                sharing::confirm_takeover(options, busy)?;
+            if !take_over
+                && let Some(house) = speakers::in_house(&speaker, &list.house)
+                && house.is_busy
+                && house.room != room
+            {
+                sharing::confirm_takeover(options, house)?;
                 take_over = true;
             }
-            let id = speaker.id.clone();
+
             let request = wire::SendSoundRequest {
-                speaker: id,
+                speaker: speaker.id.clone(),
                 room,
                 also,
                 request: request_id(),
@@ -74,10 +77,10 @@ impl Run for HereArgs {
         }
 
         let target = player::target(options, cluster, own.room.as_deref(), &list.room).await?;
-        // The cluster decides when the player is ready. This tells the usual refusal before a
-        // player starts.
+        // The cluster enforces its cap once the player is ready. Checking it here reports the usual
+        // refusal before a player starts. A cap of 0 is no limit.
         let sounding = list.speakers.iter().filter(|speaker| speaker.sounds).count();
-        if also && (1..=sounding).contains(&(list.cap as usize)) {
+        if also && list.cap > 0 && sounding >= list.cap as usize {
             let why = format!(
                 "this cluster lets {} of your devices sound at once; leave out --also",
                 list.cap
@@ -97,29 +100,32 @@ impl Run for HereArgs {
     }
 }
 
-/// The room that any other command would act on. A default room in which nothing plays gives way to
-/// `heard`, unless that is empty.
+/// Chooses the room to send to a speaker. It is the room that any other command would act on. If
+/// that is a default room in which nothing plays or that can't be read, it is `current_room`
+/// instead, unless that is empty.
 async fn room_to_send(
     options: &Options,
     word: Option<&str>,
-    heard: &str,
+    current_room: &str,
 ) -> Result<(Target, View), Failure> {
     let mut target = match word {
         Some(_) => Target::find(options, word).await?,
         None => Target::find_to_play(options).await?,
     };
     let view = View::of(&mut target).await;
+
     let is_named = word.is_some() || options.is_room_typed;
     let has_sound = |view: &View| view.room.is_sounding() && view.playing().has_sound();
-    if is_named || heard.is_empty() || view.as_ref().is_ok_and(has_sound) {
+    if is_named || current_room.is_empty() || view.as_ref().is_ok_and(has_sound) {
         return Ok((target, view?));
     }
-    let mut target = Target::for_one_command(target.cluster, RoomCode::parse(heard)?);
+
+    let mut target = Target::for_one_command(target.cluster, RoomCode::parse(current_room)?);
     let view = View::of(&mut target).await?;
     Ok((target, view))
 }
 
-/// Returns when the speaker has taken the sound.
+/// Sends a room's sound to a speaker, and returns when the speaker has taken it.
 async fn send(
     options: &Options,
     mut cluster: ClusterConnection,
@@ -129,40 +135,55 @@ async fn send(
 ) -> Result<(), Failure> {
     let name = text::clean(&to.name);
     cluster.extend(options.deadline);
-    let mut list = cluster
+    let list = cluster
         .edit("the hand-off", &mut false, async |node, _| {
             node.speakers().send(request.clone()).await
         })
         .await?;
+
+    // The request has been accepted, so after any failure of this wait the outcome is unknown.
     cluster.extend(options.deadline);
-    let settled = async {
-        while list.speakers.iter().any(|it| is_same(it, &to) && !it.asked_room.is_empty()) {
-            let after =
-                wire::WatchSpeakersRequest { speaker: String::new(), revision: list.revision };
-            let next = cluster
-                .ask("the hand-off", async |node, _| node.speakers().watch(after.clone()).await)
-                .await
-                .ok()?;
-            list = std::cmp::max_by_key(list, next, |list| list.revision);
-        }
-        Some(list)
-    };
-    let Ok(Some(list)) = timeout(options.deadline, settled).await else {
+    let answered = wait_for_answer(&mut cluster, list, &to);
+    let Ok(Ok(list)) = timeout(options.deadline, answered).await else {
         let last = format!("{name} is not ready yet, and a browser may need a tap first");
         return Err(Failure::Unknown { what: "the hand-off".into(), last });
     };
-    let lost = || {
+
+    let not_taken = || {
         Failure::refused(
             ErrorCode::Invalid,
             format!("{name} did not take the sound; see `jam speakers`"),
         )
     };
     // A house speaker that already played the room for somebody else has nothing to take.
-    let has_taken = |it: &Speaker| it.take > to.take || it.sounds && it.room == request.room;
+    let has_taken = |speaker: &Speaker| {
+        speaker.take > to.take || (speaker.sounds && speaker.room == request.room)
+    };
     let mut rows = speakers::rows(&list).into_iter();
-    let taker = rows.find(|it| is_same(it, &to) && has_taken(it)).ok_or_else(lost)?;
+    let taker =
+        rows.find(|speaker| is_same(speaker, &to) && has_taken(speaker)).ok_or_else(not_taken)?;
+
     let too = if request.also { " too" } else { "" };
     let summary = || format!("The sound of {} is on {name}{too}.", text::clean(room_name));
     options.output().show(|| speakers::json(&taker, &list.house), summary);
     Ok(())
+}
+
+/// Watches the list of speakers until `to` has no pending request to take a room, and returns that
+/// list.
+async fn wait_for_answer(
+    cluster: &mut ClusterConnection,
+    mut list: SpeakerList,
+    to: &Speaker,
+) -> Result<SpeakerList, Failure> {
+    let is_pending = |speaker: &Speaker| is_same(speaker, to) && !speaker.asked_room.is_empty();
+    while list.speakers.iter().any(is_pending) {
+        let request =
+            wire::WatchSpeakersRequest { speaker: String::new(), revision: list.revision };
+        let next = cluster
+            .ask("the hand-off", async |node, _| node.speakers().watch(request.clone()).await)
+            .await?;
+        list = std::cmp::max_by_key(list, next, |list| list.revision);
+    }
+    Ok(list)
 }

@@ -1,4 +1,4 @@
-//! Reads the list of speakers, finds one by name, and prints some.
+//! Reads, searches and prints the list of speakers.
 
 use jam_listener::error::Failure;
 use jam_listener::listener::speaker::request_id;
@@ -10,6 +10,7 @@ use jam_proto::wire::v1::{self as wire, Speaker, SpeakerList};
 
 use crate::common::table::show_rows;
 
+/// Connects to the cluster. Speakers belong to an account, so this fails without a login.
 pub(super) async fn connect(options: &Options) -> Result<ClusterConnection, Failure> {
     if options.login.is_none() {
         let why = "your devices find each other through an account; run `jam login` or `jam register`, or listen with `jam join`";
@@ -39,20 +40,26 @@ pub(super) async fn adjust(
         .await
 }
 
-/// By its id or its name, or by the beginning of only one name. Of several with one name, the
-/// user's own newest one counts.
+/// Finds a speaker by its id or its name, or by a prefix that only one name has. Of several with
+/// the same name, the user's own newest one is chosen.
 pub(super) fn named(list: &SpeakerList, word: &str) -> Result<Speaker, Failure> {
     let all = speakers::rows(list);
     let folded = word.to_lowercase();
-    let is_exact =
-        |it: &&Speaker| it.id == folded || it.house == folded || it.name.to_lowercase() == folded;
-    if let Some(own) = list.speakers.iter().rfind(is_exact).filter(|_| !word.is_empty()) {
+    let is_exact = |speaker: &&Speaker| {
+        speaker.id == folded || speaker.house == folded || speaker.name.to_lowercase() == folded
+    };
+    if !word.is_empty()
+        && let Some(own) = list.speakers.iter().rfind(is_exact)
+    {
         return Ok(own.clone());
     }
+
     let mut found: Vec<_> = all.iter().filter(is_exact).collect();
     if found.is_empty() {
-        found = all.iter().filter(|it| it.name.to_lowercase().starts_with(&folded)).collect();
+        found =
+            all.iter().filter(|speaker| speaker.name.to_lowercase().starts_with(&folded)).collect();
     }
+
     let why = match found[..] {
         [one] => return Ok(one.clone()),
         [] => "is none of your running players; start `jam listen` there, or see `jam speakers`",
@@ -61,17 +68,23 @@ pub(super) fn named(list: &SpeakerList, word: &str) -> Result<Speaker, Failure> 
     Err(Failure::refused(ErrorCode::Invalid, format!("'{}' {why}", text::clean(word))))
 }
 
-/// A house speaker has another id while it is not in the user's own list.
+/// Whether two rows are the same device. A house speaker has another id while it is not in the
+/// user's own list.
 pub(super) fn is_same(one: &Speaker, other: &Speaker) -> bool {
-    one.id == other.id || !one.house.is_empty() && one.house == other.house
+    one.id == other.id || (!one.house.is_empty() && one.house == other.house)
 }
 
 pub(super) fn print(options: &Options, list: &SpeakerList, is_shown: impl Fn(&Speaker) -> bool) {
     let mut shown = speakers::rows(list);
     shown.retain(is_shown);
-    let row = |it: &Speaker| {
-        let cells = speakers::cells(it, &list.house, &list.room);
-        cells.into_iter().chain([it.id.clone()]).chain(speakers::sharing(it, &list.house)).collect()
+
+    let row = |speaker: &Speaker| {
+        let cells = speakers::cells(speaker, &list.house, &list.room);
+        cells
+            .into_iter()
+            .chain([speaker.id.clone()])
+            .chain(speakers::sharing(speaker, &list.house))
+            .collect()
     };
-    show_rows(options.output(), &[], &shown, |it| speakers::json(it, &list.house), row);
+    show_rows(options.output(), &[], &shown, |speaker| speakers::json(speaker, &list.house), row);
 }

@@ -76,14 +76,17 @@ async fn listen(
             connect(options).await.map_err(|failure| mention_downloads(options, failure))?;
         player::target(options, cluster, speaker.room.as_deref(), "").await
     };
-    let target = match speaker.player.headless {
-        true => options.wait_for_cluster(speaker.player.stay, find).await?,
-        false => find(options).await?,
+    let target = if speaker.player.headless {
+        options.wait_for_cluster(speaker.player.stay, find).await?
+    } else {
+        find(options).await?
     };
+
     let start = if is_silent { Start::Silent } else { Start::IfAlone };
     player::play(options, target, speaker, start, commands).await
 }
 
+/// Adds to a failure to connect that the user's downloads play without a node, if there are any.
 fn mention_downloads(options: &Options, failure: Failure) -> Failure {
     match (&failure, options.downloads()) {
         (Failure::Unreachable { .. } | Failure::Refused { .. }, Ok(Some(_))) => {

@@ -9,6 +9,8 @@ use serde_json::json;
 
 use crate::common::run::{Context, Run};
 
+const ID_COLUMNS: usize = 32;
+
 /// List the audio devices for `jam join --output`
 #[derive(Args, Debug)]
 #[command(after_help = "Example:\n  jam outputs")]
@@ -30,13 +32,14 @@ impl Run for OutputsArgs {
             output
                 .remark("no audio device was found; `jam join --output virtual` plays without one");
         }
+
         for device in found {
             let default = if device.default { "  (default)" } else { "" };
             let trim_ms = trims.ms(&device.id);
             let trim = trim_ms.map_or_else(String::new, |ms| format!("  {}", text::late(ms)));
             output.show(
                 || json!({"id": device.id, "name": device.name, "default": device.default, "trim_ms": trim_ms}),
-                || format!("{}  {}{default}{trim}", text::pad(&device.id, 32), text::clean(&device.name)),
+                || format!("{}  {}{default}{trim}", text::pad(&device.id, ID_COLUMNS), text::clean(&device.name)),
             );
         }
         Ok(())

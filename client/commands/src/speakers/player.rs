@@ -1,4 +1,4 @@
-//! What the commands that start a player share.
+//! The arguments and steps that the commands which start a player share.
 
 use clap::Args;
 use jam_listener::error::Failure;
@@ -25,7 +25,8 @@ pub(super) struct SpeakerArgs {
     pub device: Option<String>,
 }
 
-/// The room that was named, or else `current` unless that is empty, or else the personal room.
+/// The room to play: the one that was named, or else `current` unless that is empty, or else the
+/// personal room.
 pub(super) async fn target(
     options: &Options,
     cluster: ClusterConnection,
@@ -41,6 +42,7 @@ pub(super) async fn target(
     Target::personal(options, cluster).await
 }
 
+/// Runs a player in the room until the user quits.
 pub(super) async fn play(
     options: &Options,
     target: Target,
@@ -54,11 +56,13 @@ pub(super) async fn play(
         claims_output: true,
         ..Identity::new(name, start)
     };
+
     let room = FirstRoom::Found(target);
     join_as(options, room, &speaker.player, identity, commands, options.output()).await
 }
 
-/// A speaker is named after its login, unless `jam host` plays under that name already.
+/// The default name of a speaker. It is `None`, which means the name of the login, unless
+/// `jam host` already plays under that name.
 pub(super) fn speaker_name(options: &Options, command: &str) -> Option<String> {
     options.has_host_login().then(|| command.to_owned())
 }

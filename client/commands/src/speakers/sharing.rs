@@ -15,7 +15,8 @@ use serde_json::json;
 
 use super::list;
 
-/// With `withdraw` and no accounts, it withdraws every share, or gives up the user's own one.
+/// Shares a speaker with accounts, or with `withdraw` stops sharing it. Without accounts, an owner
+/// withdraws every share, and anybody else gives up their own.
 pub(super) async fn share(
     options: &Options,
     name: &str,
@@ -25,40 +26,52 @@ pub(super) async fn share(
     let mut cluster = list::connect(options).await?;
     let mut list = read(&mut cluster).await?;
     let speaker = named(&list, name)?.clone();
+
     if accounts.iter().any(|account| account.trim().is_empty()) {
         return Err(Failure::Usage("an account's name can't be empty".to_owned()));
     }
     if accounts.is_empty() {
         accounts.push(if speaker.is_own { String::new() } else { options.user()? });
     }
+
     for account in accounts {
         let speaker = speaker.id.clone();
         let request =
             wire::ShareSpeakerRequest { speaker, account, withdraw, invite: String::new() };
         list = send(&mut cluster, request).await?;
     }
-    let now = list.house.into_iter().find(|it| it.id == speaker.id).unwrap_or_default();
+
+    let updated = list.house.into_iter().find(|house| house.id == speaker.id).unwrap_or_default();
     let name = text::clean(&speaker.name);
-    let summary = match text::clean(&now.shared_with.join(", ")) {
-        _ if !speaker.is_own => format!("You can no longer use {name}."),
-        names if names.is_empty() => format!("Only you can use {name}."),
-        names => format!("{name} is shared with {names}."),
+    let names = text::clean(&updated.shared_with.join(", "));
+    let summary = if !speaker.is_own {
+        format!("You can no longer use {name}.")
+    } else if names.is_empty() {
+        format!("Only you can use {name}.")
+    } else {
+        format!("{name} is shared with {names}.")
     };
-    let object = json!({"id": speaker.id, "name": speaker.name, "shared_with": now.shared_with});
+    let object =
+        json!({"id": speaker.id, "name": speaker.name, "shared_with": updated.shared_with});
     options.output().show(|| object, || summary);
     Ok(())
 }
 
+/// Shares a speaker with each account that registers with an invite link.
 pub(super) async fn invite(options: &Options, name: &str, link: &str) -> Result<(), Failure> {
-    let no_link = |_| Failure::Usage("--invite takes a link from `jam people invite`".to_owned());
-    let invite = hex::encode(link.parse::<InviteLink>().map_err(no_link)?.secret.id().0);
+    let not_a_link =
+        |_| Failure::Usage("--invite takes a link from `jam people invite`".to_owned());
+    let link = link.parse::<InviteLink>().map_err(not_a_link)?;
+    let invite = hex::encode(link.secret.id().0);
+
     let mut cluster = list::connect(options).await?;
     let list = read(&mut cluster).await?;
-    let speaker = own(&list, name)?;
+    let speaker = find_own(&list, name)?;
     let object = json!({"id": speaker.id, "name": speaker.name, "invite": invite});
-    let id = speaker.id.clone();
-    send(&mut cluster, wire::ShareSpeakerRequest { speaker: id, invite, ..Default::default() })
-        .await?;
+    let request =
+        wire::ShareSpeakerRequest { speaker: speaker.id.clone(), invite, ..Default::default() };
+    send(&mut cluster, request).await?;
+
     let name = text::clean(&speaker.name);
     options
         .output()
@@ -69,7 +82,8 @@ pub(super) async fn invite(options: &Options, name: &str, link: &str) -> Result<
 pub(super) async fn take_back(options: &Options, name: &str) -> Result<(), Failure> {
     let mut cluster = list::connect(options).await?;
     let list = read(&mut cluster).await?;
-    let speaker = own(&list, name)?;
+    let speaker = find_own(&list, name)?;
+
     let name = text::clean(&speaker.name);
     let mut summary = format!("Nobody has borrowed {name}.");
     if speaker.is_borrowed {
@@ -78,19 +92,23 @@ pub(super) async fn take_back(options: &Options, name: &str) -> Result<(), Failu
         list::adjust(&mut cluster, stop).await?;
         summary = format!("{name} is yours again.");
     }
+
     let from = speaker.is_borrowed.then_some(&speaker.user);
     let object = json!({"id": speaker.id, "name": speaker.name, "taken_from": from});
     options.output().show(|| object, || summary);
     Ok(())
 }
 
-/// Without a terminal, and within the full screen, only `--take-over` agrees.
+/// Asks whether to interrupt the person who is using a speaker. Where it can't ask, as without a
+/// terminal or within the full screen, it refuses and suggests `--take-over`.
 pub(super) fn confirm_takeover(options: &Options, speaker: &HouseSpeaker) -> Result<(), Failure> {
     let in_use = text::clean(&format!("{} is using {}", speaker.user, speaker.name));
     if options.json || !stdin().is_terminal() || is_raw_mode_enabled().unwrap_or(false) {
         let why = format!("{in_use}; add --take-over to interrupt them");
         return Err(Failure::refused(ErrorCode::NotConfirmed, why));
     }
+
+    // An answer that can't be read counts as no.
     eprint!("{in_use}. Take it over? [y/N] ");
     let answer = stdin().lines().next().and_then(Result::ok).unwrap_or_default();
     match answer.trim().to_lowercase().as_str() {
@@ -99,7 +117,8 @@ pub(super) fn confirm_takeover(options: &Options, speaker: &HouseSpeaker) -> Res
     }
 }
 
-/// Below its feature level no speaker can be shared, and the list alone would not say why.
+/// Reads the speakers. It fails below the feature level for sharing, since an empty list would not
+/// explain why no speaker can be shared.
 async fn read(cluster: &mut ClusterConnection) -> Result<SpeakerList, Failure> {
     let list = list::read(cluster).await?;
     let in_force = cluster.status().level;
@@ -122,18 +141,22 @@ async fn send(
         .await
 }
 
-/// By its id or its whole name. It need not be running. The user's own one comes first.
+/// Finds a house speaker by its id or its whole name. It need not be running. The user's own
+/// speaker is preferred.
 fn named<'a>(list: &'a SpeakerList, word: &str) -> Result<&'a HouseSpeaker, Failure> {
     let folded = word.to_lowercase();
-    let fitting =
-        list.house.iter().filter(|it| it.id == folded || it.name.to_lowercase() == folded);
+    let fitting = list
+        .house
+        .iter()
+        .filter(|speaker| speaker.id == folded || speaker.name.to_lowercase() == folded);
     fitting.max_by_key(|speaker| speaker.is_own).ok_or_else(|| {
         let why = "is no speaker that can be shared; only `jam host`, `jam listen --headless` and `jam bridge` can, and one that has run since before the upgrade needs a restart";
         Failure::refused(ErrorCode::Invalid, format!("'{}' {why}", text::clean(word)))
     })
 }
 
-fn own<'a>(list: &'a SpeakerList, word: &str) -> Result<&'a HouseSpeaker, Failure> {
+/// As [`named`], but it refuses a speaker that belongs to somebody else.
+fn find_own<'a>(list: &'a SpeakerList, word: &str) -> Result<&'a HouseSpeaker, Failure> {
     let speaker = named(list, word)?;
     if !speaker.is_own {
         let why = format!("only {}, its owner, can do this", text::clean(&speaker.owner));

@@ -15,6 +15,9 @@ use tokio::time::timeout;
 use super::list::{self, adjust, connect, named, print};
 use crate::common::run::{Context, Run};
 
+const VOLUME_MAX: u32 = 100;
+const BRIDGES_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// Show or set the volume of your playing devices
 #[derive(Args, Debug)]
 #[command(
@@ -36,6 +39,21 @@ pub(crate) enum VolumeChange {
     Muted(bool),
 }
 
+impl VolumeChange {
+    fn request_for(self, speaker: &wire::Speaker) -> wire::AdjustSpeakerRequest {
+        let mut request =
+            wire::AdjustSpeakerRequest { speaker: speaker.id.clone(), ..Default::default() };
+        match self {
+            Self::To(volume) => request.volume = Some(volume),
+            Self::By(step) => {
+                request.volume = Some(speaker.volume.saturating_add_signed(step).min(VOLUME_MAX));
+            }
+            Self::Muted(muted) => request.muted = Some(muted),
+        }
+        request
+    }
+}
+
 impl Run for VolumeArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let options = &context.logged_in();
@@ -43,12 +61,13 @@ impl Run for VolumeArgs {
         let Self { change, on } = self;
         let mut cluster = connect(options).await?;
         let mut list = list::read(&mut cluster).await?;
+
         let chosen = match on {
             Some(name) => vec![named(&list, &name)?],
             None => list
                 .speakers
                 .iter()
-                .filter(|it| it.sounds && it.room == list.room)
+                .filter(|speaker| speaker.sounds && speaker.room == list.room)
                 .cloned()
                 .collect(),
         };
@@ -57,24 +76,14 @@ impl Run for VolumeArgs {
                 "none of your devices has the sound; start `jam listen`, or name one with --on";
             return Err(Failure::refused(ErrorCode::Invalid, why));
         }
-        for speaker in &chosen {
-            let (volume, muted) = match change {
-                Some(VolumeChange::To(volume)) => (Some(volume), None),
-                Some(VolumeChange::By(step)) => {
-                    (Some(speaker.volume.saturating_add_signed(step).min(100)), None)
-                }
-                Some(VolumeChange::Muted(muted)) => (None, Some(muted)),
-                None => break,
-            };
-            let set = wire::AdjustSpeakerRequest {
-                speaker: speaker.id.clone(),
-                volume,
-                muted,
-                ..Default::default()
-            };
-            list = adjust(&mut cluster, set).await?;
+
+        if let Some(change) = change {
+            for speaker in &chosen {
+                list = adjust(&mut cluster, change.request_for(speaker)).await?;
+            }
         }
-        print(options, &list, |speaker| chosen.iter().any(|it| it.id == speaker.id));
+
+        print(options, &list, |speaker| chosen.iter().any(|other| other.id == speaker.id));
         if change == Some(VolumeChange::Muted(true)) && !options.json {
             mention_bridges(options, &mut cluster, chosen[0].room.clone()).await;
         }
@@ -90,14 +99,17 @@ impl Run for VolumeArgs {
     }
 }
 
-/// Only a hint, so it neither fails nor waits for long.
+/// Tells the user that muting does not reach the network speakers of the room's bridges. This is
+/// only a hint, so it neither fails nor waits for long.
 async fn mention_bridges(options: &Options, cluster: &mut ClusterConnection, room: String) {
-    let asked = wire::ListBridgesRequest { room, user: options.user().unwrap_or_default() };
+    let request = wire::ListBridgesRequest { room, user: options.user().unwrap_or_default() };
     let answer = cluster.ask("the bridges", async |node, _| {
-        node.service(BridgesClient::new).list(asked.clone()).await
+        node.service(BridgesClient::new).list(request.clone()).await
     });
-    let Ok(Ok(list)) = timeout(Duration::from_secs(1), answer).await else { return };
-    if list.bridges.iter().flat_map(|bridge| &bridge.devices).any(|it| it.state == "playing") {
+    let Ok(Ok(list)) = timeout(BRIDGES_TIMEOUT, answer).await else { return };
+
+    let mut devices = list.bridges.iter().flat_map(|bridge| &bridge.devices);
+    if devices.any(|device| device.state == "playing") {
         options.output().remark("network speakers play on; use `jam bridge devices off all`");
     }
 }
