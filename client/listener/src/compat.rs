@@ -1,5 +1,5 @@
-//! The log targets that released filters know. They are in this crate because the simulator
-//! translates its filter with them.
+//! The log targets that filters written for earlier releases may name. They are in this crate
+//! because the simulator translates its filter with them.
 
 /// Each released log target, and the module that logs in its place.
 pub const MOVED_LOG_TARGETS: &[(&str, &str)] = &[

@@ -1,9 +1,9 @@
-//! How a command can end badly, and what its exit code says about it.
+//! The ways in which a command can fail, and their exit codes.
 //!
-//! The line that matters runs between *refused* (never applied, exit 1) and *unknown* (may have
-//! been applied or may still be, exit 3): a script may do the first again in its own way, the
-//! second only by running the same command again, and one whose session was closed
-//! (`unknown_session_expired`) only after a look.
+//! The important distinction is between *refused* (never applied, exit 1) and *unknown* (may have
+//! been applied or may still be, exit 3). A script may retry a refused command in any way. It may
+//! retry an unknown one only by running the same command again. If the session was closed
+//! (`unknown_session_expired`), it must first check whether the command was applied.
 
 pub mod call_error;
 
@@ -16,34 +16,40 @@ use jam_proto::ids::InvalidName;
 
 use crate::error::call_error::CallError;
 
+const EXIT_FAILED: u8 = 1;
+const EXIT_USAGE: u8 = 2;
+const EXIT_OUTCOME_UNKNOWN: u8 = 3;
+/// The command was applied, but its result could not be printed.
+const EXIT_APPLIED_WITHOUT_OUTPUT: u8 = 4;
+
 /// Why a command did not do what was asked.
 #[derive(Debug, thiserror::Error)]
 pub enum Failure {
     /// Wrong usage: exit 2.
     #[error("{0}")]
     Usage(String),
-    /// A node or the room said no, for good: exit 1.
+    /// A node or the room refused the command definitely: exit 1.
     #[error("{message}")]
     Refused {
-        /// Stable, for programs.
+        /// The stable code for programs.
         code: ErrorCode,
         /// A plain sentence.
         message: String,
     },
-    /// No node was reached, so nothing was asked of anyone: exit 1.
+    /// No node was reached, so nothing was sent: exit 1.
     #[error("no node answers ({tried}); check --servers and that the nodes run")]
     Unreachable {
         /// What happened at each address.
         tried: String,
     },
-    /// It may have been applied, or may still be: exit 3.
+    /// The command may have been applied, or may still be: exit 3.
     #[error(
         "{what} has no known outcome: {last}; run the same command again, it is applied at most once"
     )]
     Unknown {
         /// Which command.
         what: String,
-        /// What the last try said.
+        /// The error of the last attempt.
         last: String,
     },
     /// An earlier attempt may have been applied, and the cluster no longer knows. Running the same
@@ -55,16 +61,15 @@ pub enum Failure {
         /// Which command.
         what: String,
     },
-    /// Something on this machine: exit 1.
+    /// An operation on this machine failed: exit 1.
     #[error("{message}: {source}")]
     Local {
         /// What could not be done.
         message: String,
-        /// What the operating system said.
+        /// The operating system's error.
         source: std::io::Error,
     },
-    /// The result could not be written. Exit 4 if something was changed, for that is done; 1 if
-    /// not.
+    /// The result could not be written. Exit 4 if the command has changed something, and 1 if not.
     #[error(
         "{}standard output can't be written: {why}",
         if *.is_done { "it is done, but " } else { "" }
@@ -72,26 +77,26 @@ pub enum Failure {
     Unwritten {
         /// Whether the command had changed something.
         is_done: bool,
-        /// What the system said.
+        /// The operating system's error.
         why: String,
     },
-    /// Several files were asked for, and some did not make it. Each was reported by itself: exit 1.
+    /// Some of several files failed. Each failure was reported separately: exit 1.
     #[error("{failed} of {total} files were not added; the reasons are above")]
     Some {
-        /// How many did not.
+        /// The number of files that failed.
         failed: usize,
-        /// Of how many.
+        /// The number of all files.
         total: usize,
     },
 }
 
 impl Failure {
-    /// A definite no with a stable code.
+    /// A definite refusal with a stable code.
     pub fn refused(code: ErrorCode, message: impl Into<String>) -> Self {
         Self::Refused { code, message: message.into() }
     }
 
-    /// Trouble with a file or the like on this machine.
+    /// A failure on this machine, such as a file that can't be read.
     pub fn local(message: impl fmt::Display, source: std::io::Error) -> Self {
         Self::Local { message: message.to_string(), source }
     }
@@ -102,11 +107,11 @@ impl Failure {
             Self::Refused { .. }
             | Self::Unreachable { .. }
             | Self::Local { .. }
-            | Self::Some { .. } => 1,
-            Self::Usage(_) => 2,
-            Self::Unwritten { is_done: false, .. } => 1,
-            Self::Unknown { .. } | Self::Forgotten { .. } => 3,
-            Self::Unwritten { is_done: true, .. } => 4,
+            | Self::Some { .. } => EXIT_FAILED,
+            Self::Usage(_) => EXIT_USAGE,
+            Self::Unwritten { is_done: false, .. } => EXIT_FAILED,
+            Self::Unknown { .. } | Self::Forgotten { .. } => EXIT_OUTCOME_UNKNOWN,
+            Self::Unwritten { is_done: true, .. } => EXIT_APPLIED_WITHOUT_OUTPUT,
         }
     }
 
@@ -126,7 +131,7 @@ impl Failure {
 }
 
 impl From<CallError> for Failure {
-    /// For an attempt that was not applied, and that shall not be repeated.
+    /// Use this only for an attempt that was not applied and will not be repeated.
     fn from(error: CallError) -> Self {
         Self::refused(error.code, error.message)
     }
@@ -139,7 +144,7 @@ impl From<Rejection> for Failure {
 }
 
 impl From<InvalidName> for Failure {
-    /// For what a person typed.
+    /// Use this only for a name that the user typed.
     fn from(invalid: InvalidName) -> Self {
         Self::Usage(invalid.to_string())
     }
@@ -163,7 +168,8 @@ impl From<BackupError> for Failure {
     }
 }
 
-/// An answer that no node should give: a bug there, or another program behind the address.
+/// The failure for an invalid reply. Either the node has a bug, or another program listens at its
+/// address.
 pub fn malformed(what: impl fmt::Display) -> Failure {
     Failure::refused(
         ErrorCode::MalformedReply,

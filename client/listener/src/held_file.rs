@@ -1,5 +1,5 @@
-//! Files by which running players know of each other. Each is locked until its process ends,
-//! however that happens, and its name is all that it says.
+//! Lock files through which running players find each other. Each file stays locked until its
+//! process ends, however that happens. The files are empty: all information is in their names.
 
 use std::fs::{self, File};
 use std::io;
@@ -7,10 +7,10 @@ use std::path::Path;
 
 use jam_world::system::{self, is_locked};
 
-/// Begins the name of a file that is not locked yet.
+/// The prefix of a file that is not locked yet.
 const NEW: &str = "new-";
 
-/// The file stays when this is dropped, until [`list`] finds it released.
+/// A locked file. Dropping it releases the lock, and the next [`list`] removes the file.
 pub struct HeldFile {
     _lock: File,
     pub(crate) name: String,
@@ -26,6 +26,8 @@ pub(crate) struct Listed {
 impl HeldFile {
     pub(crate) fn create(folder: &Path, name: String) -> io::Result<Self> {
         fs::create_dir_all(folder)?;
+
+        // The file gets its name only once it is locked, or `list` could remove it as released.
         let new = folder.join(format!("{NEW}{name}"));
         let file = File::create(&new)?;
         system::lock(&file)?;
@@ -34,7 +36,8 @@ impl HeldFile {
     }
 }
 
-/// Removes the released files, so each is listed once. A folder that can't be read counts as empty.
+/// Lists the files of a folder. Released files are removed, so each of them is listed only once. A
+/// folder that can't be read counts as empty.
 pub(crate) fn list(folder: &Path) -> Listed {
     let mut listed = Listed::default();
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
@@ -43,6 +46,7 @@ pub(crate) fn list(folder: &Path) -> Listed {
         if name.starts_with(NEW) {
             continue;
         }
+
         if is_locked(&path) {
             listed.held.push(name);
         } else if fs::remove_file(path).is_ok() {

@@ -9,9 +9,10 @@
 //! thread until it is stopped. So it also runs in a single thread and in simulated time.
 //!
 //! ```no_run
-//! # async fn listen(config: jam_listener::listener::ListenerConfig) -> Result<(), jam_listener::error::Failure> {
+//! # use jam_listener::{error::Failure, listener::ListenerConfig};
+//! # async fn listen(config: ListenerConfig) -> Result<(), Failure> {
 //! let mut listener = jam_listener::listener::Listener::start(config)?;
-//! let refused = listener.run(|look, _news| println!("{:?}", look.status)).await;
+//! let refused = listener.run(|snapshot, _news| println!("{:?}", snapshot.status)).await;
 //! # Err(refused)
 //! # }
 //! ```
@@ -119,7 +120,7 @@ pub struct Listener {
     tasks: JoinSet<()>,
     #[doc(hidden)]
     pub relay: Option<Relay>,
-    /// `None`: it sounds whatever other players do.
+    /// The claim on the audio output. Without one, the listener plays regardless of other players.
     #[doc(hidden)]
     pub claim: Option<OutputClaim>,
     /// What the room's list of listeners shows instead of the output's name.
@@ -164,13 +165,13 @@ impl Listener {
         Self::start_with_output(config, nodes, false)
     }
 
-    /// As [`Self::start_with_directory`]. If it `waits`, an output that is not there yet is no
-    /// error.
+    /// As [`Self::start_with_directory`]. With `waits_for_output`, an output that does not exist
+    /// yet is no error.
     #[doc(hidden)]
     pub fn start_with_output(
         config: ListenerConfig,
         nodes: Arc<NodeDirectory>,
-        waits: bool,
+        waits_for_output: bool,
     ) -> Result<Self, Failure> {
         let world = config.dialer.world().clone();
         let (reporter, news) = Reporter::new();
@@ -179,6 +180,7 @@ impl Listener {
         let sounding = Arc::new(AtomicBool::new(false));
         let (report, reports) = watch::channel(None);
         let (wanted, wants) = watch::channel(Vec::new());
+
         let songs = SongCache::new(config.cache, nodes.clone(), config.quality, reporter.clone());
         let commits = Arc::<Commits>::default();
         let clock = Clock::start(ClockConfig {
@@ -190,6 +192,7 @@ impl Listener {
             commits: commits.clone(),
             reporter: reporter.clone(),
         })?;
+
         let followed: Arc<ArcSwapOption<Followed>> = Arc::default();
         let way = Arc::new(Way::new(world.clock.clone(), view.clone()));
         let follower = Follower::new(FollowConfig {
@@ -202,18 +205,22 @@ impl Listener {
             way: way.clone(),
             reporter,
         });
+
         let inputs = PlayerInputs { room: room.clone(), clock: view.clone(), songs: songs.clone() };
-        let start_player = if waits { Player::start_or_wait } else { Player::start };
+        let start_player = if waits_for_output { Player::start_or_wait } else { Player::start };
         let player = start_player(&world, config.player, inputs)
             .map_err(|error| Failure::refused(ErrorCode::Audio, error.to_string()))?;
+
         let relays =
             RoomRelays { nodes: nodes.clone(), view: view.clone(), room: config.room.clone() };
         let live = Arc::new(LiveFetcher::new(relays, player.live_chunks().clone()));
         let (wanted_live, wants_live) = watch::channel(None);
+
         let mut tasks = JoinSet::new();
         tasks.spawn(live.clone().run(wants_live));
         tasks.spawn(songs.clone().run(wants));
         tasks.spawn(nodes.clone().keep_login_current());
+
         Ok(Self {
             room_code: config.room,
             user: config.user,
@@ -240,11 +247,14 @@ impl Listener {
     }
 
     /// Listens until the nodes refuse the room, which happens at the start or when the login ends.
-    /// Calls `hear` with a snapshot a few times a second, and whenever there is news.
-    pub async fn run(&mut self, mut hear: impl FnMut(ListenerSnapshot, Option<News>)) -> Failure {
+    /// Calls `on_update` with a snapshot a few times a second, and whenever there is news.
+    pub async fn run(
+        &mut self,
+        mut on_update: impl FnMut(ListenerSnapshot, Option<News>),
+    ) -> Failure {
         loop {
             match self.next(self.look_every()).await {
-                Ok(news) => hear(self.look(), news),
+                Ok(news) => on_update(self.look(), news),
                 Err(refused) => return refused,
             }
         }
@@ -286,6 +296,7 @@ impl Listener {
         let clock = clock.filter(|view| view.holds(machine.as_ref()));
         let raw_ns = machine.raw_ns();
         let now = clock.as_ref().map(|view| view.map.at(raw_ns));
+
         self.sounding.store(status.state == PlayerState::Playing, Ordering::Relaxed);
         if let Some(room) = &room {
             // Without a clock the room's own last instant is the best guess at what will be needed
@@ -294,11 +305,13 @@ impl Listener {
         }
         let stream = live::wanted(room.as_deref(), clock.as_deref());
         self.wanted_live.send_if_modified(|old| std::mem::replace(old, stream) != stream);
+
         let report = self.own_report(&status, clock.as_deref());
         self.report.send_replace(match &self.relay {
             Some(relay) => relay.adapt(report),
             None => Some(report),
         });
+
         let current = room.as_deref().zip(status.entry).and_then(|(room, entry)| room.entry(entry));
         let song_here = live::is_here(stream, &status)
             || current.is_some_and(|entry| self.has_sound(&entry, status.frame));
@@ -322,7 +335,8 @@ impl Listener {
         claim.update(&self.player, Demand { has_sound, is_room_playing, takes });
     }
 
-    /// What the chunks tell of the live sound that was wanted at the last [`Listener::look`].
+    /// The title and the sender's problem of the live stream that was wanted at the last
+    /// [`Listener::look`].
     #[doc(hidden)]
     pub fn live_details(&self) -> LiveDetails {
         let stream = *self.wanted_live.borrow();

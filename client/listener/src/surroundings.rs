@@ -34,7 +34,7 @@ impl Simulated {
         SIMULATED.scope(self, command).await
     }
 
-    /// Those of the calling command, unless it has the real ones.
+    /// The simulated surroundings of the calling command, or `None` if it has the real ones.
     pub fn current() -> Option<Arc<Self>> {
         SIMULATED.try_with(Arc::clone).ok()
     }

@@ -10,27 +10,28 @@ use tonic::{Code, Status};
 /// Why one attempt at a call failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CallError {
-    /// Stable, for programs. Its kind says whether the request may have been applied.
+    /// The stable code for programs. Its kind says whether the request may have been applied.
     pub(crate) code: ErrorCode,
     /// A plain sentence.
     pub message: String,
-    /// How long the node wants to be left alone before it is asked again.
+    /// How long the node asks the client to wait before a retry.
     pub(crate) wait: Duration,
 }
 
 impl CallError {
-    /// Without a wait.
+    /// Creates an error that asks for no wait.
     pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
         Self { code, message: message.into(), wait: Duration::ZERO }
     }
 
-    /// Reads a gRPC error. The node's own code decides. Without one, only what can't have reached
-    /// the log counts as not applied.
+    /// Classifies a gRPC error by the code that the node has attached. Without such a code, the
+    /// request counts as not applied only if it can't have reached the log.
     pub fn of(status: &Status) -> Self {
-        let message = plain(status);
+        let message = readable_message(status);
         if let Some(code) = ErrorCode::of(status) {
-            return Self { code, message, wait: wait(status) };
+            return Self { code, message, wait: requested_wait(status) };
         }
+
         match status.code() {
             Code::Unauthenticated => Self::new(ErrorCode::Unauthenticated, message),
             Code::Unimplemented => Self::new(
@@ -51,7 +52,7 @@ impl CallError {
         self.message == Denial::OtherCluster.to_string()
     }
 
-    /// What it says about the request.
+    /// Whether the request may have been applied, and whether it may be retried.
     pub(crate) fn kind(&self) -> ErrorKind {
         self.code.kind()
     }
@@ -69,18 +70,19 @@ pub(crate) fn is_not_http2(status: &Status) -> bool {
         .any(|error| error.is_library() && error.reason() == Some(h2::Reason::FRAME_SIZE_ERROR))
 }
 
-/// How long the node wants to be left alone.
-fn wait(status: &Status) -> Duration {
+/// How long the node asks the client to wait before a retry. It is zero without a valid header.
+fn requested_wait(status: &Status) -> Duration {
     let wait = status.metadata().get("jam-wait-ms").and_then(|wait| wait.to_str().ok());
     Duration::from_millis(wait.and_then(|wait| wait.parse().ok()).unwrap_or_default())
 }
 
-/// The status as a person may read it; transport errors keep their cause.
-fn plain(status: &Status) -> String {
+/// The status as a message for the user. For a transport error, it names the root cause.
+fn readable_message(status: &Status) -> String {
     let mut deepest: Option<&dyn Error> = status.source();
     while let Some(source) = deepest.and_then(Error::source) {
         deepest = Some(source);
     }
+
     match (status.message(), deepest) {
         ("", None) => status.code().description().to_owned(),
         (message, None) => message.to_owned(),

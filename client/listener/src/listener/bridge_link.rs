@@ -37,13 +37,14 @@ pub struct BridgeLink {
 }
 
 impl BridgeLink {
-    /// `instance` tells the bridges of one machine apart. A restarted bridge has the same id, so it
-    /// replaces its old entry.
+    /// `instance` distinguishes the bridges of one machine. A restarted bridge has the same id, so
+    /// it replaces its old entry.
     pub fn new(listener: &Listener, bridge: Arc<Bridge>, instance: &str, only_me: bool) -> Self {
         let world = listener.nodes.dialer().world().clone();
         let name = device_label(&system::host_name().unwrap_or_else(|| "bridge".into()));
         let identity = format!("{}\0{name}\0{}\0{instance}", world.clock.boot_id(), listener.user);
         let id = hex::encode(&blake3::hash(identity.as_bytes()).as_bytes()[..8]);
+
         let template = wire::BridgeReport {
             room: listener.room_code.to_string(),
             user: listener.user.clone(),
@@ -63,6 +64,7 @@ impl BridgeLink {
         loop {
             let current = status.borrow_and_update().clone();
             let report = self.report(&current, outcomes.clone());
+
             let outdated = async {
                 sleep(REPORT_PAUSE).await;
                 status.changed().await
@@ -71,9 +73,11 @@ impl BridgeLink {
                 answer = self.send(report) => answer,
                 Ok(()) = outdated => continue,
             };
+
             let why = answer.as_ref().err().map(|error| error.message.clone());
             refusal.send_if_modified(|old| std::mem::replace(old, why.clone()) != why);
             outcomes.clear();
+
             let Ok(answer) = answer else {
                 sleep(REFUSED_PAUSE).await;
                 continue;
@@ -112,10 +116,12 @@ impl BridgeLink {
         report
     }
 
+    /// Applies a change. A repeated request gets the outcome of the first one.
     async fn apply_once(&mut self, change: wire::ChangeBridgeRequest) -> wire::BridgeOutcome {
-        if let Some(known) = self.applied.iter().find(|it| it.request == change.request) {
+        if let Some(known) = self.applied.iter().find(|outcome| outcome.request == change.request) {
             return known.clone();
         }
+
         let bridge = self.bridge.clone();
         let request = change.request.clone();
         let error = match self.world.blocking(move || apply(&bridge, &change)).await {
@@ -123,6 +129,7 @@ impl BridgeLink {
             Ok(Err(error)) => explain(&error).chars().take(ERROR_CHARS_MAX).collect(),
             Err(error) => error.to_string(),
         };
+
         let outcome = wire::BridgeOutcome { request, error };
         self.applied.truncate(REMEMBERED_MAX - 1);
         self.applied.push_front(outcome.clone());
@@ -170,7 +177,8 @@ fn fitting(mut devices: Vec<wire::BridgeDevice>, space: usize) -> Vec<wire::Brid
     let mut total: usize = devices.iter().map(size).sum();
     while total > space {
         let last_off = devices.iter().rposition(|device| !device.on);
-        total -= size(&devices.remove(last_off.unwrap_or(devices.len() - 1)));
+        let removed = devices.remove(last_off.unwrap_or(devices.len() - 1));
+        total -= size(&removed);
     }
     devices
 }

@@ -58,6 +58,7 @@ impl Clock {
         let world = config.nodes.dialer().world().clone();
         let (stop, until) = oneshot::channel();
         let (done, stopped) = oneshot::channel();
+
         let task = async move {
             task::run(config, until).await;
             // The receiver is gone if the clock was only dropped.

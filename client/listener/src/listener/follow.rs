@@ -112,6 +112,7 @@ impl Follower {
                 Ok(watch) => self.follow(watch).await,
                 Err(ended) => ended,
             };
+
             self.config.followed.store(None);
             self.config.nodes.lose_home();
             match ended {
@@ -122,6 +123,7 @@ impl Follower {
                 Ended::Refused(failure) => self.lost(failure.to_string()),
                 Ended::Lost(why) => self.lost(why),
             }
+
             if self.config.room.load().as_ref().map(|room| room.revision()) != before {
                 backoff.reset();
             }
@@ -159,6 +161,7 @@ impl Follower {
         let mut search: Option<BoxFuture<'static, Option<Watch>>> = None;
         let mut poll = interval(POLL_INTERVAL);
         poll.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
         loop {
             let searched = async {
                 match &mut search {
@@ -176,6 +179,7 @@ impl Follower {
                         Ok(None) => return Ended::Lost("the node ended the stream".into()),
                         Err(status) => return ended(&status),
                     };
+
                     heard = Instant::now();
                     if let Err(why) = self.handle_message(message, &mut watch) {
                         return Ended::Lost(why);
@@ -189,17 +193,19 @@ impl Follower {
                         schedule = SearchSchedule::default();
                     }
                 }
-                _ = poll.tick() => {
+                _tick = poll.tick() => {
                     let now = Instant::now();
                     if now.saturating_duration_since(heard) > SILENCE_TIMEOUT {
                         return Ended::Lost("the node stopped responding".into());
                     }
+
                     self.config.nodes.close_idle_sound(&watch.address);
                     let departs = self.config.nodes.departure().is_some();
                     let is_outdated = self.publish_followed(&watch, now).is_some() || departs;
                     // The clock's probes already spread departures over a second.
                     let jitter = if departs { 0.0 } else { rand::random_range(0.0..1.0) };
                     let is_due = schedule.is_due(is_outdated, now, jitter);
+
                     if !is_outdated {
                         search = None;
                     } else if is_due && search.is_none() {
@@ -246,6 +252,7 @@ impl Follower {
             self.report_outdated(from, outdated?);
             return None;
         };
+
         let changed = |why| News::Changed { from: from.node, to: to.node, why };
         self.config.reporter.tell(match (outdated, self.config.nodes.departure()) {
             (Some(why), _) => changed(why),
@@ -254,6 +261,7 @@ impl Follower {
             // The current node has caught up meanwhile.
             (None, None) => return None,
         });
+
         self.config.nodes.shun(&from.address);
         self.config.nodes.set_home(to.address.clone(), to.client.clone());
         self.reported_outdated = false;
@@ -297,10 +305,11 @@ impl Follower {
         if room.code() != &self.config.code {
             return Err("the node sent another room".into());
         }
-        if self.config.room.load().as_ref().is_some_and(|known| known.revision() > room.revision())
-        {
+        let known = self.config.room.load().as_ref().map(|known| known.revision());
+        if known.is_some_and(|known| known > room.revision()) {
             return Err("the node's state is older than this client's".into());
         }
+
         self.start_over = false;
         let name = room.name().to_owned();
         let revision = room.revision().0;
@@ -314,6 +323,7 @@ impl Follower {
         let known = self.config.room.load_full();
         let mut room: Option<Room> = known.as_deref().cloned();
         let mut applied = Vec::with_capacity(events.len());
+
         for event in events {
             let event = Event::from_wire(event)
                 // The event may come from a newer release. A snapshot contains its effect.
@@ -331,12 +341,15 @@ impl Follower {
             }
             applied.push(event);
         }
+
         self.config.room.store(room.map(Arc::new));
         if let (Some(began), Some(last)) = (Began::now(), applied.last()) {
             let ahead = self.config.way.until(last.effective_at);
             began.end(Trace::of_event(last), Step::Listen { node, ahead });
         }
-        applied.into_iter().for_each(|event| self.config.reporter.tell(News::Happened(event)));
+        for event in applied {
+            self.config.reporter.tell(News::Happened(event));
+        }
         Ok(())
     }
 }

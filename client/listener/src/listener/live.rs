@@ -30,15 +30,15 @@ use crate::print::live::LiveDetails;
 
 /// A chunk comes every 0.5 s, so the next node is asked after a little more than that.
 const PATIENCE_MIN: Duration = Duration::from_millis(700);
-/// A listener that holds more sound waits for this part of it, because a station's chunks may come
-/// in bursts.
+/// A listener with a larger buffer waits for the buffer's length divided by this, because a
+/// station's chunks may come in bursts.
 const PATIENCE_DIVISOR: u32 = 4;
 /// How many nodes are asked at once.
 const NODES_MAX: usize = 3;
 /// A node answers within a second, also if it has no chunk.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(2_500);
-/// If no node has a chunk for this much longer, those that have failed and others get their turn.
-/// It lets a request time out.
+/// After its last node was asked, a round waits this long before the next round asks the failed
+/// nodes again, and other ones. That is enough for a request to time out.
 const ROUND_TIMEOUT: Duration = Duration::from_secs(2);
 /// The least time between two requests to a node that has no chunk.
 const RETRY_AFTER: Duration = Duration::from_millis(250);
@@ -46,10 +46,10 @@ const RETRY_AFTER: Duration = Duration::from_millis(250);
 const DETOUR_FOR: Duration = Duration::from_secs(10);
 /// Chunks are kept for 2 s after they were due: as preroll, and for an output that is early.
 const PAST_CHUNKS: i64 = 4;
-/// Live sound counts as being here with this much of it ahead. The shortest delay leaves less than
-/// a second.
+/// Live sound counts as available with this much of it buffered. The shortest delay leaves less
+/// than a second.
 const HERE_MS: u32 = 200;
-/// No sender is further ahead.
+/// The furthest that a sender can be ahead of the current time.
 const AHEAD_MAX: Flicks = Flicks::from_millis(DELAY_MS_MAX as i64 + 10_000);
 
 /// What the fetcher needs of a cluster.
@@ -58,7 +58,7 @@ pub(super) trait Relays {
     fn nodes(&self) -> Vec<Address>;
     /// Shared time, if it is known in this epoch.
     fn now(&self, epoch: u64) -> Option<SharedTime>;
-    /// One long poll. `None`: it has failed.
+    /// Makes one long poll. Returns `None` if it fails.
     fn fetch(&self, node: Address, key: StreamKey, from: i64) -> BoxFuture<'_, Option<ChunkList>>;
 }
 
@@ -84,6 +84,7 @@ impl Relays for RoomRelays {
         let room = self.room.to_string();
         let request = FetchChunksRequest { room, stream: key.stream.0, epoch: key.epoch, from };
         let mut client = self.nodes.sound_client(&node).service(LiveChunksClient::new);
+
         async move {
             match timeout(ANSWER_TIMEOUT, client.fetch(request)).await {
                 Ok(Ok(list)) => return Some(list.into_inner()),
@@ -102,7 +103,7 @@ pub(super) fn wanted(room: Option<&Room>, clock: Option<&ClockView>) -> Option<S
     Some(StreamKey { stream: live.stream, epoch: clock?.epoch })
 }
 
-/// Whether the player is at the `wanted` stream, and has what comes next of it.
+/// Whether the player plays the `wanted` stream, and has buffered what comes next.
 pub(super) fn is_here(wanted: Option<StreamKey>, status: &PlayerStatus) -> bool {
     wanted.is_some_and(|key| status.entry == Some(key.stream)) && status.buffer_ms >= HERE_MS
 }
@@ -168,6 +169,7 @@ impl<R: Relays> LiveFetcher<R> {
             self.chunks.keep_only(key, current - PAST_CHUNKS);
             // The chunk before the current one is its preroll.
             next = next.max(current - 1);
+
             let held_ns = chunk::due(next).since(now).as_nanos().max(0).unsigned_abs();
             let patience = PATIENCE_MIN.max(Duration::from_nanos(held_ns) / PATIENCE_DIVISOR);
             let nodes = choose(self.relays.nodes(), detour.as_ref(), failed_rounds);
@@ -177,6 +179,7 @@ impl<R: Relays> LiveFetcher<R> {
                 sleep_until(again_at).await;
                 continue;
             };
+
             failed_rounds = 0;
             if nodes.first() != Some(&fetched.node) {
                 detour = Some(Detour { node: fetched.node, until: Instant::now() + DETOUR_FOR });
@@ -204,6 +207,7 @@ impl<R: Relays> LiveFetcher<R> {
                 return Some(fetched);
             }
         }
+
         let give_up_at = Instant::now() + ROUND_TIMEOUT;
         while let Ok(Some(ended)) = timeout_at(give_up_at, polls.next()).await {
             if ended.is_some() {
@@ -213,21 +217,23 @@ impl<R: Relays> LiveFetcher<R> {
         None
     }
 
-    /// Polls one node until it has chunks. `None`: it has failed.
+    /// Polls one node until it has chunks. Returns `None` if the node fails.
     async fn poll(&self, node: &Address, key: StreamKey, from: i64) -> Option<Fetched> {
         loop {
             let again_at = Instant::now() + RETRY_AFTER;
             let list = self.relays.fetch(node.clone(), key, from).await?;
+
             let last = chunk::number_at(self.relays.now(key.epoch)? + AHEAD_MAX);
-            let is_valid = |it: &LiveChunk| {
-                it.epoch == key.epoch
-                    && (from..=last).contains(&it.number)
-                    && chunk::check(it).is_ok()
+            let is_valid = |received: &LiveChunk| {
+                received.epoch == key.epoch
+                    && (from..=last).contains(&received.number)
+                    && chunk::check(received).is_ok()
             };
             if !list.chunks.iter().all(is_valid) {
                 tracing::warn!(%node, "a node sent invalid live sound");
                 return None;
             }
+
             // A node that is cut off knows neither chunks nor problems.
             if !list.chunks.is_empty() || !list.problem.is_empty() {
                 self.problem.store(Arc::new(list.problem));
@@ -245,9 +251,11 @@ fn choose(mut nodes: Vec<Address>, detour: Option<&Detour>, failed_rounds: usize
     if let Some(detour) = detour
         && let Some(index) = nodes.iter().position(|node| *node == detour.node)
     {
-        let rank = usize::from(detour.until <= Instant::now());
+        // The faster node comes first while the detour lasts, and second afterwards.
+        let rank = if Instant::now() < detour.until { 0 } else { 1 };
         nodes[rank.min(index)..=index].rotate_right(1);
     }
+
     if nodes.len() > NODES_MAX {
         let spares = &mut nodes[1..];
         let turn = failed_rounds * (NODES_MAX - 1) % spares.len();

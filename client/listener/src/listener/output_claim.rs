@@ -1,4 +1,4 @@
-//! Keeps two of a user's players from sounding different rooms on one output.
+//! Keeps two of a user's players from playing different rooms on one output.
 //!
 //! A player that has the sound holds a numbered claim, which is a [`HeldFile`]. It is silent while
 //! another room has a claim with a higher number. It claims anew when it is sent the sound, and
@@ -18,7 +18,7 @@ use crate::held_file::{self, HeldFile};
 
 const FOLDER: &str = "outputs";
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// By then the other player has seen a new claim, and has faded out.
+/// After this time, the other player has seen a new claim and has faded out.
 const SETTLE: Duration = Duration::from_millis(400);
 
 /// What a player wants of its output.
@@ -30,12 +30,17 @@ pub struct Demand {
     pub takes: u32,
 }
 
-/// An output's name, which is empty while that is unknown, and the demand for it.
-type Update = (String, Demand);
+/// What the player sends to the claim's thread.
+#[derive(Clone, PartialEq, Eq)]
+struct Update {
+    /// The output's name, which is empty while it is unknown.
+    output: String,
+    demand: Demand,
+}
 
-/// Ends when it is dropped.
+/// A player's claim on its output. Dropping it ends the claim.
 pub struct OutputClaim {
-    /// `None`: a sound card, which the player names.
+    /// The name of a virtual output. It is `None` for a sound card, whose name the player knows.
     virtual_name: Option<String>,
     updates: Sender<Update>,
     last: Mutex<Option<Update>>,
@@ -45,21 +50,26 @@ pub struct OutputClaim {
 /// The state of the thread.
 struct Claimant {
     folder: PathBuf,
-    /// A digest, since the owner of a borrowed speaker must not learn its room.
+    /// A digest of the room's code, since the owner of a borrowed speaker must not learn its room.
     room: String,
     output: String,
     demand: Demand,
-    /// With the time at which it was made.
-    claim: Option<(HeldFile, Instant)>,
-    /// Its next claim displaces nobody.
+    claim: Option<Claim>,
+    /// Whether the speaker returns from a loan, so that its next claim displaces nobody.
     is_returning: bool,
     is_yielding: Arc<AtomicBool>,
     is_displaced: Arc<AtomicBool>,
 }
 
+struct Claim {
+    file: HeldFile,
+    made_at: Instant,
+}
+
 impl OutputClaim {
-    /// For a player that has not sounded yet. It is silent until the first [`Self::update`].
-    /// `None`: it has no output, or no thread can be started, and it plays whatever the others do.
+    /// Starts the claim of a player that has not played yet. The player is silent until the first
+    /// [`Self::update`]. Returns `None` if it has no output or if no thread can be started. It then
+    /// plays regardless of other players.
     pub fn start(
         state_dir: &Path,
         spec: &OutputSpec,
@@ -75,18 +85,21 @@ impl OutputClaim {
                 Some(format!("virtual:{}", file.unwrap_or_default().display()))
             }
         };
+
         let mut claimant = Claimant::new(state_dir, room, player.yielding().clone());
         claimant.is_returning = is_returning;
         let is_displaced = claimant.is_displaced.clone();
         let (updates, received) = mpsc::channel();
         let thread = std::thread::Builder::new().name("jam-output".into());
         thread.spawn(move || claimant.run(&received)).ok()?;
+
         player.yielding().store(true, Ordering::Relaxed);
         Some(Self { virtual_name, updates, last: Mutex::new(None), is_displaced })
     }
 
     pub fn update(&self, player: &Player, demand: Demand) {
-        let update = (self.virtual_name.clone().unwrap_or_else(|| player.output_id()), demand);
+        let output = self.virtual_name.clone().unwrap_or_else(|| player.output_id());
+        let update = Update { output, demand };
         let mut last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
         if last.replace(update.clone()).as_ref() != Some(&update) {
             // The thread runs for as long as this sender lives.
@@ -94,7 +107,7 @@ impl OutputClaim {
         }
     }
 
-    /// Whether it would sound, if another room did not have the output.
+    /// Whether the player is silent only because another room has the output.
     pub fn is_displaced(&self) -> bool {
         self.is_displaced.load(Ordering::Relaxed)
     }
@@ -116,22 +129,25 @@ impl Claimant {
 
     fn run(mut self, updates: &Receiver<Update>) {
         let Ok(first) = updates.recv() else { return };
-        self.follow(first);
+        self.follow(first.output, first.demand);
+
         loop {
             self.check(Instant::now());
             match updates.recv_timeout(POLL_INTERVAL) {
-                Ok(update) => self.follow(update),
+                Ok(update) => self.follow(update.output, update.demand),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return,
             }
         }
     }
 
-    fn follow(&mut self, (output, demand): Update) {
+    /// Renews or releases the claim when the output or the demand has changed.
+    fn follow(&mut self, output: String, demand: Demand) {
         let output = if output.is_empty() { output } else { digest(&output) };
         let has_moved = output != self.output;
         let before = std::mem::replace(&mut self.demand, demand);
         self.output = output;
+
         let has_begun = demand.is_room_playing && !before.is_room_playing;
         if !demand.has_sound || self.output.is_empty() {
             self.claim = None;
@@ -140,36 +156,41 @@ impl Claimant {
         }
     }
 
-    /// Names sort by their numbers.
+    /// Makes a new claim. Its number is padded with zeros, so that the file names sort by it.
     fn renew(&mut self) {
         let held = held_file::list(&self.folder).held;
         let numbers = held.iter().filter_map(|name| name.split('.').next()?.parse::<u64>().ok());
         let highest = numbers.max().unwrap_or(0);
         let is_returning = std::mem::take(&mut self.is_returning);
         let number = if is_returning { 0 } else { highest.saturating_add(1) };
+
         let unique = rand::random::<u64>();
         let name = format!("{number:020}.{unique:016x}.{}.{}", self.output, self.room);
         match HeldFile::create(&self.folder, name) {
-            Ok(file) => self.claim = Some((file, Instant::now())),
+            Ok(file) => self.claim = Some(Claim { file, made_at: Instant::now() }),
             Err(error) => tracing::warn!(%error, "other players may sound on this output too"),
         }
     }
 
+    /// Compares the claim with those of other rooms on the same output, and publishes whether the
+    /// player must be silent.
     fn check(&self, now: Instant) {
         let held = held_file::list(&self.folder).held;
         let is_rival = |name: &&String| {
             let mut parts = name.split('.').skip(2);
             parts.next() == Some(self.output.as_str()) && parts.next() != Some(self.room.as_str())
         };
+
         let (is_displaced, is_yielding) = match (held.iter().filter(is_rival).max(), &self.claim) {
             (None, _) => (false, false),
             // A player that could not write its claim plays all the same.
             (Some(_), None) => (false, !self.demand.has_sound),
-            (Some(rival), Some((own, _))) if *rival > own.name => (true, true),
-            (Some(_), Some((_, since))) => {
-                (false, now < *since + SETTLE && self.is_yielding.load(Ordering::Relaxed))
+            (Some(rival), Some(own)) if *rival > own.file.name => (true, true),
+            (Some(_), Some(own)) => {
+                (false, now < own.made_at + SETTLE && self.is_yielding.load(Ordering::Relaxed))
             }
         };
+
         self.is_displaced.store(is_displaced, Ordering::Relaxed);
         self.is_yielding.store(is_yielding, Ordering::Relaxed);
     }
@@ -188,7 +209,7 @@ mod tests {
     fn start(state_dir: &Path, room: u64, output: &str) -> Claimant {
         let is_yielding = Arc::new(AtomicBool::new(true));
         let mut player = Claimant::new(state_dir, &RoomCode::from_random(room), is_yielding);
-        player.follow((output.into(), PLAYING));
+        player.follow(output.into(), PLAYING);
         player
     }
 
@@ -217,9 +238,9 @@ mod tests {
         let alone = start(folder.path(), 2, "speakers");
         let mut party = Claimant::new(folder.path(), &RoomCode::from_random(1), Arc::default());
         party.is_returning = true;
-        party.follow(("speakers".into(), PLAYING));
+        party.follow("speakers".into(), PLAYING);
         assert_eq!([&party, &alone].map(sounds), [false, true]);
-        party.follow(("speakers".into(), Demand { takes: 1, ..PLAYING }));
+        party.follow("speakers".into(), Demand { takes: 1, ..PLAYING });
         assert_eq!([&party, &alone].map(sounds), [true, false]);
     }
 
@@ -236,13 +257,13 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let mut party = start(folder.path(), 1, "speakers");
         let mut alone = start(folder.path(), 2, "speakers");
-        alone.follow(("speakers".into(), Demand { is_room_playing: false, ..PLAYING }));
+        alone.follow("speakers".into(), Demand { is_room_playing: false, ..PLAYING });
         assert_eq!([&party, &alone].map(sounds), [false, true]);
-        party.follow(("speakers".into(), Demand { takes: 1, ..PLAYING }));
+        party.follow("speakers".into(), Demand { takes: 1, ..PLAYING });
         assert_eq!([&party, &alone].map(sounds), [true, false]);
-        alone.follow(("speakers".into(), PLAYING));
+        alone.follow("speakers".into(), PLAYING);
         assert_eq!([&party, &alone].map(sounds), [false, true]);
-        alone.follow(("speakers".into(), Demand { has_sound: false, ..PLAYING }));
+        alone.follow("speakers".into(), Demand { has_sound: false, ..PLAYING });
         assert!(sounds(&party));
     }
 }

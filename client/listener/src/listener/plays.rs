@@ -32,13 +32,12 @@ const UNSENT_MAX: usize = 10_000;
 pub struct PlayReporter {
     unsent: Vec<wire::HeardSpan>,
     due: Option<Instant>,
-    /// Each ends with the node's notice for the listener, which is usually empty.
+    /// The running sends. Each returns the node's notice for the listener, which is usually empty.
     sending: JoinSet<String>,
     last_notice: String,
-    untold_notice: Option<String>,
-    /// The time of the last snapshot and the player's total silence in ns, if the player was
-    /// audible then.
-    audible: Option<(SharedTime, i64)>,
+    pending_notice: Option<String>,
+    /// The last snapshot, if the player was audible then.
+    audible: Option<Audible>,
     /// The entry that was heard last.
     current_entry: u64,
     /// How much of that entry was heard here.
@@ -47,22 +46,30 @@ pub struct PlayReporter {
     shared: Option<u64>,
 }
 
+/// A moment at which the player was audible.
+#[derive(Clone, Copy)]
+struct Audible {
+    at: SharedTime,
+    /// The player's total silence up to then.
+    silent_ns: i64,
+}
+
 impl PlayReporter {
     /// Records what was audible since the last snapshot, and sends a batch if one is due.
     pub fn step(&mut self, listener: &Listener, snapshot: &ListenerSnapshot) {
         let status = &snapshot.status;
         let window = listener.player.window();
         let is_fed = !matches!(status.state, PlayerState::Joining | PlayerState::Starved);
-        let now = snapshot.now.filter(|_| is_fed && status.trouble.is_none());
-        if let (Some((then, silent_ns)), Some(now), Some(room)) =
-            (self.audible, now, &snapshot.room)
-            && now.since(then) <= SNAPSHOT_GAP_MAX
+        let now = if is_fed && status.trouble.is_none() { snapshot.now } else { None };
+        if let (Some(before), Some(now), Some(room)) = (self.audible, now, &snapshot.room)
+            && now.since(before.at) <= SNAPSHOT_GAP_MAX
         {
-            let from = then + Flicks::from_nanos(status.silence.total_ns - silent_ns);
+            let from = before.at + Flicks::from_nanos(status.silence.total_ns - before.silent_ns);
             self.record_heard(room, from.max(window.from), now.min(window.until));
         }
-        let now = now.filter(|_| !listener.player.is_muted());
-        self.audible = now.map(|now| (now, status.silence.total_ns));
+
+        let now = if listener.player.is_muted() { None } else { now };
+        self.audible = now.map(|at| Audible { at, silent_ns: status.silence.total_ns });
         let has_sound = now.is_some_and(|now| window.contains(now));
         if now.is_some() && !has_sound {
             self.shared = status.entry.map(|entry| entry.0);
@@ -70,12 +77,14 @@ impl PlayReporter {
         if !self.unsent.is_empty() && (!has_sound || status.state != PlayerState::Playing) {
             self.send_within(Duration::ZERO);
         }
+
         if let Some(Ok(notice)) = self.sending.try_join_next()
             && notice != self.last_notice
         {
-            self.untold_notice = (!notice.is_empty()).then(|| notice.clone());
+            self.pending_notice = (!notice.is_empty()).then(|| notice.clone());
             self.last_notice = notice;
         }
+
         if self.sending.is_empty() && self.due.is_some_and(|due| due <= Instant::now()) {
             self.send(listener);
         }
@@ -84,7 +93,7 @@ impl PlayReporter {
     /// What a node wants the listener to know. Each notice is returned once.
     #[doc(hidden)]
     pub fn take_notice(&mut self) -> Option<String> {
-        self.untold_notice.take()
+        self.pending_notice.take()
     }
 
     /// Sends the rest. The future ends when all is acknowledged or refused, and outlives the
@@ -99,8 +108,12 @@ impl PlayReporter {
         if from >= until {
             return;
         }
+
         for span in room.spans(from).take_while(|span| span.from < until) {
-            let Some(entry) = span.entry.filter(|_| span.playing) else { continue };
+            let Some(entry) = span.entry else { continue };
+            if !span.playing {
+                continue;
+            }
             self.add(wire::HeardSpan {
                 entry: entry.id.0,
                 track: entry.track.to_string(),
@@ -110,17 +123,25 @@ impl PlayReporter {
         }
     }
 
+    /// Queues a span, and schedules its sending: at once if the play now counts.
     fn add(&mut self, span: wire::HeardSpan) {
         let before_ms = if self.current_entry == span.entry { self.current_heard_ms } else { 0 };
         self.current_entry = span.entry;
         self.current_heard_ms = before_ms + span.until_ms - span.from_ms;
+
         // Add a margin, since a node counts nothing that is ahead of its own clock.
         let enough_ms = COUNTS_AFTER_MS as i64 + 100;
-        self.send_within(match before_ms < enough_ms {
-            true if self.current_heard_ms >= enough_ms => Duration::ZERO,
-            true if self.shared == Some(span.entry) => HOLD_SHARED,
-            _ => HOLD_MAX,
-        });
+        let hold = if before_ms >= enough_ms {
+            HOLD_MAX
+        } else if self.current_heard_ms >= enough_ms {
+            Duration::ZERO
+        } else if self.shared == Some(span.entry) {
+            HOLD_SHARED
+        } else {
+            HOLD_MAX
+        };
+        self.send_within(hold);
+
         let is_full = self.unsent.len() >= UNSENT_MAX;
         match self.unsent.last_mut() {
             Some(last) if (last.entry, last.until_ms) == (span.entry, span.from_ms) => {
@@ -142,6 +163,7 @@ impl PlayReporter {
         let room = listener.room_code.to_string();
         let user = listener.user.clone();
         self.due = None;
+
         self.sending.spawn(async move {
             let mut notice = String::new();
             for batch in spans.chunks(BATCH_SPANS_MAX) {

@@ -1,4 +1,4 @@
-//! Tells the cluster how far this listener has heard an episode, so that any device can go on from
+//! Reports to the cluster how far this listener has heard an episode, so that any device can resume
 //! there.
 
 use std::time::Duration;
@@ -18,7 +18,7 @@ use super::{Listener, ListenerSnapshot};
 
 /// The most progress that a crash can lose.
 const REPORT_INTERVAL: Duration = Duration::from_secs(15);
-/// An older report is dropped, since another device may have gone on meanwhile.
+/// An older report is dropped, since another device may have played further meanwhile.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Positions below this are not reported. An entry may play this far before the leader seeks to its
 /// saved position, which must not be overwritten.
@@ -49,18 +49,24 @@ impl PositionReporter {
             && snapshot.status.state == PlayerState::Playing
             && !player.is_muted()
             && player.window().contains(now);
+
+        // Frees a sending task that has ended.
         self.tasks.try_join_next();
+
         if let Some(heard) = &mut self.heard {
             let is_same = sounding.entry.as_ref().is_some_and(|entry| entry.id == heard.entry.id);
             if is_same && (is_audible || !sounding.playing) {
                 heard.position = sounding.position;
             }
+
             let has_stopped = !is_same || !is_audible;
             if has_stopped || heard.reported.elapsed() >= REPORT_INTERVAL {
                 self.report(listener);
             }
-            self.heard.take_if(|_| has_stopped);
-        } else if let Some(entry) = sounding.entry.filter(|_| is_audible) {
+            if has_stopped {
+                self.heard = None;
+            }
+        } else if is_audible && let Some(entry) = sounding.entry {
             let position = sounding.position;
             let reported = Instant::now();
             self.heard = Some(Heard { entry, position, reported, reports: None });
@@ -76,9 +82,11 @@ impl PositionReporter {
     }
 
     fn report(&mut self, listener: &Listener) {
-        let Some(heard) = self.heard.as_mut().filter(|it| it.position >= BEFORE_RESUME) else {
+        let Some(heard) = &mut self.heard else { return };
+        if heard.position < BEFORE_RESUME {
             return;
-        };
+        }
+
         heard.reported = Instant::now();
         let id = Selection::Track(heard.entry.track).to_string();
         let reports = heard.reports.get_or_insert_with(|| {
@@ -87,7 +95,8 @@ impl PositionReporter {
             self.tasks.spawn(send(nodes, id, listener.user.clone(), reports));
             sender
         });
-        reports.send_replace(((heard.position.as_nanos() + 500_000) / 1_000_000) as u32);
+        let rounded_ms = (heard.position.as_nanos() + 500_000) / 1_000_000;
+        reports.send_replace(rounded_ms as u32);
     }
 }
 
@@ -97,11 +106,11 @@ async fn send(nodes: Retrying, id: String, user: String, mut reports: watch::Rec
     let mut is_episode = false;
     while reports.changed().await.is_ok() {
         if !is_episode {
-            let asked =
+            let request =
                 ListEpisodesRequest { id: id.clone(), user: user.clone(), offset: 0, limit: 1 };
             let listed = nodes.clone().call(move |node| {
-                let asked = asked.clone();
-                async move { node.service(PodcastsClient::new).list(asked).await }
+                let request = request.clone();
+                async move { node.service(PodcastsClient::new).list(request).await }
             });
             match timeout(REPORT_TIMEOUT, listed).await {
                 Ok(Ok(list)) if list.total > 0 => is_episode = true,
@@ -109,12 +118,13 @@ async fn send(nodes: Retrying, id: String, user: String, mut reports: watch::Rec
                 Err(_) => continue,
             }
         }
+
         let position_ms = *reports.borrow_and_update();
-        let asked =
+        let request =
             SetPositionRequest { id: id.clone(), position_ms, clear: false, user: user.clone() };
         let sent = nodes.clone().call(move |node| {
-            let asked = asked.clone();
-            async move { node.service(PodcastsClient::new).set_position(asked).await }
+            let request = request.clone();
+            async move { node.service(PodcastsClient::new).set_position(request).await }
         });
         if !matches!(timeout(REPORT_TIMEOUT, sent).await, Ok(Ok(_))) {
             tracing::debug!("a position was not saved");

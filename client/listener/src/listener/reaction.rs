@@ -22,10 +22,11 @@ fn unnoticed_skip(room: &Room, user: &str, now: SharedTime) -> Option<SharedTime
     skipped.map(|last| last.at).filter(|at| now < *at + REACTION)
 }
 
-/// The song that `user` means by a skip at `now`. `None`: no song is current, or they mean live
-/// sound that was just skipped.
+/// The song that `user` means by a skip at `now`. Returns `None` if no song is current, or if they
+/// mean live sound that was just skipped.
 pub fn meant_by_skip(room: &Room, user: &str, now: SharedTime) -> Option<Entry> {
     let Some(at) = unnoticed_skip(room, user, now) else { return room.current_at(now).entry };
+
     let before = room.at(at - Flicks(1));
     // A skip that leaves a paused song current has ended the live sound for which that song waited.
     let after = room.at(at).entry.map(|entry| entry.id);
@@ -81,7 +82,7 @@ mod tests {
         EventKind::Enqueued { entry, before: None }
     }
 
-    /// Of the stream 3, which sounds from `from_ms` on, or is interrupted then.
+    /// A change of the station with the stream id 3, which starts or is interrupted at `from_ms`.
     fn station(change: Change, from_ms: i64) -> EventKind {
         let is_held = change == Change::Held;
         let live = LiveSound {
@@ -110,9 +111,12 @@ mod tests {
             let revision = Revision(revision);
             Event { revision, stamp, effective_at: stamp, by: "ann".into(), kind }
         });
+
         let mut events = events.collect::<Vec<_>>().into_iter();
         let mut room = Room::begin(&events.next().expect("the first")).expect("it begins a room");
-        events.for_each(|event| room.fold(&event).expect("they follow each other"));
+        for event in events {
+            room.fold(&event).expect("they follow each other");
+        }
         room
     }
 

@@ -58,6 +58,7 @@ impl Retrying {
                     Err(error) => wait = error.wait,
                 }
             }
+
             if wait.is_zero() {
                 self.connection.store(None);
                 has_failed = true;
@@ -67,8 +68,9 @@ impl Retrying {
         }
     }
 
+    /// The connection for the next attempt. After a failure, it is not the home node's.
     async fn connect(&self, has_failed: bool) -> Option<NodeClient> {
-        let home = self.nodes.home().filter(|_| !has_failed);
+        let home = if has_failed { None } else { self.nodes.home() };
         if let Some(open) = self.connection.load_full()
             && (home.is_none() || Instant::now() < open.until)
         {
@@ -78,6 +80,7 @@ impl Retrying {
             self.connection.store(None);
             return home;
         }
+
         let node = self.nodes.dial_other().await?;
         let until = Instant::now() + if has_failed { DETOUR_FOR } else { Duration::ZERO };
         self.connection.store(Some(Arc::new(Detour { client: node.clone(), until })));

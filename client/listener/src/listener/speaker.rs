@@ -56,8 +56,12 @@ pub enum Start {
     Remote,
 }
 
-/// A finished call: the request, or `None` for a watch, and its result.
-type Answer = (Option<Request>, Result<wire::SpeakerList, CallError>);
+/// A finished call.
+struct Answer {
+    /// `None` for a watch.
+    request: Option<Request>,
+    result: Result<wire::SpeakerList, CallError>,
+}
 
 /// A listener's role as a speaker. Call [`Speaker::step`] after each [`Speaker::changed`], and
 /// whenever the listener has news.
@@ -96,6 +100,7 @@ impl Speaker {
             handoff.take_when_ready = Some(also);
         }
         listener.player.set_window(handoff.window);
+
         Self {
             handoff,
             nodes: Retrying::new(listener.nodes.clone()),
@@ -147,6 +152,7 @@ impl Speaker {
         if self.has_input {
             return;
         }
+
         let is_eager = self.call.is_empty() && self.is_taking();
         tokio::select! {
             biased;
@@ -168,13 +174,17 @@ impl Speaker {
     ) -> Result<(), Failure> {
         let mut outcome = Ok(());
         self.has_input = false;
-        for (request, answer) in std::mem::take(&mut self.answers) {
-            request.iter().for_each(|request| self.handoff.settle(request, answer.is_err()));
+        for Answer { request, result } in std::mem::take(&mut self.answers) {
+            if let Some(request) = &request {
+                self.handoff.settle(request, result.is_err());
+            }
+
             let is_upkeep = matches!(request, None | Some(Request::Attach(_)));
-            match answer {
+            match result {
                 Ok(list) => {
                     self.handoff.apply_list(list, snapshot.now);
-                    let is_idle = |it: &wire::Speaker| !it.sounds && it.asked_room.is_empty();
+                    let is_idle =
+                        |speaker: &wire::Speaker| !speaker.sounds && speaker.asked_room.is_empty();
                     if request == Some(Request::Volunteer)
                         && self.list().speakers.iter().all(is_idle)
                     {
@@ -191,6 +201,7 @@ impl Speaker {
                 }
             }
         }
+
         self.volunteer(&listener.user, snapshot);
         if Instant::now() >= self.paused_until {
             self.start_calls(snapshot);
@@ -198,6 +209,7 @@ impl Speaker {
         self.handoff.advance(snapshot.now);
         listener.player.set_window(self.handoff.window);
         listener.update_claim(snapshot, self.handoff.row().map_or(0, |row| row.take));
+
         let level = self.level(self.id());
         if std::mem::replace(&mut self.level, level) != level {
             let (volume, is_muted) = level;
@@ -232,8 +244,8 @@ impl Speaker {
         self.handoff.is_taking() || self.asked_room().is_some()
     }
 
-    /// Gives the sound of this room to a speaker, which may be this one. With `also`, the others go
-    /// on.
+    /// Gives the sound of this room to a speaker, which may be this one. With `also`, the others
+    /// keep playing.
     pub fn send(&mut self, id: &str, also: bool) {
         self.send_or_take_over(id, also, false);
     }
@@ -274,6 +286,7 @@ impl Speaker {
         RoomCode::parse(&self.handoff.listed()?.asked_room).ok()
     }
 
+    /// The volume of a speaker, including changes from here that are not confirmed yet.
     #[doc(hidden)]
     pub fn level(&self, id: &str) -> Level {
         self.handoff.level(id)
@@ -298,14 +311,17 @@ impl Speaker {
     /// Offers this speaker when it is first listed, and when its owner starts the music.
     fn volunteer(&mut self, user: &str, snapshot: &ListenerSnapshot) {
         let is_playing = snapshot.room.as_ref().is_none_or(|room| room.is_sounding());
-        let began = !std::mem::replace(&mut self.was_playing, is_playing) && is_playing;
+        let was_playing = std::mem::replace(&mut self.was_playing, is_playing);
+        let began = is_playing && !was_playing;
         if self.handoff.listed().is_none() {
             return;
         }
+
         let is_first = !std::mem::replace(&mut self.was_listed, true);
         if is_first && self.start == Start::IfAlone && self.others().next().is_none() {
             self.handoff.take_when_ready = Some(false);
         }
+
         let last = snapshot.room.as_ref().and_then(|room| room.last_action());
         // Another speaker's hand-off may have started the music, and the room's event can overtake
         // the list.
@@ -320,6 +336,7 @@ impl Speaker {
         }
     }
 
+    /// Keeps one watch of the list and at most one other call running.
     fn start_calls(&mut self, snapshot: &ListenerSnapshot) {
         if self.watch.is_empty() && self.handoff.listed().is_some() {
             let speaker = self.id().to_owned();
@@ -328,8 +345,9 @@ impl Speaker {
                 let request = wire::WatchSpeakersRequest { speaker: speaker.clone(), revision };
                 async move { node.speakers().watch(request).await }
             });
-            self.watch.spawn(async move { (None, watch.await) });
+            self.watch.spawn(async move { Answer { request: None, result: watch.await } });
         }
+
         if self.call.is_empty()
             && let Some(mut request) =
                 self.handoff.next(ready(snapshot)).or_else(|| self.waiting.pop_front())
@@ -339,20 +357,25 @@ impl Speaker {
             }
             let sent = request.clone();
             let call = self.nodes.clone().call(move |node| send(node, sent.clone()));
-            self.call.spawn(async move { (Some(request), call.await) });
+            self.call.spawn(async move { Answer { request: Some(request), result: call.await } });
         }
     }
 }
 
+/// The player's timing, if it is ready to take the sound.
 fn ready(snapshot: &ListenerSnapshot) -> Option<Ready> {
     let status = &snapshot.status;
     let has_song = match status.state {
         PlayerState::Joining | PlayerState::Starved => false,
         _ => status.entry.is_none() || snapshot.song_here,
     };
+
     let delay_ns = snapshot.clock.as_ref()?.standing.rtt_ns + status.response.reach_ns?;
     let delay_ms = u32::try_from(delay_ns / 1_000_000).unwrap_or(0);
-    (has_song && status.trouble.is_none()).then_some(Ready { now: snapshot.now?, delay_ms })
+    if !has_song || status.trouble.is_some() {
+        return None;
+    }
+    Some(Ready { now: snapshot.now?, delay_ms })
 }
 
 async fn send(

@@ -11,16 +11,20 @@ const SONGS_AHEAD: usize = 4;
 /// A position that is at most so many seconds ahead is fetched anyway.
 const NEAR_S: u64 = 5;
 
-/// In the order in which they sound. A song is listed again for a pending seek and for a repeat,
-/// because the cache may hold only a part of it.
+/// The songs to fetch, in the order in which they play. A song is listed again for a pending seek
+/// and for a repeat, because the cache may hold only a part of it.
 pub(super) fn wanted_tracks(room: &Room, now: SharedTime) -> Vec<WantedTrack> {
     let sounding = room.at(now);
-    let mut tracks = Vec::from_iter(sounding.entry.iter().map(|it| wanted(it, sounding.position)));
+    let mut tracks =
+        Vec::from_iter(sounding.entry.iter().map(|entry| wanted(entry, sounding.position)));
     let following = room.next_after(now, SONGS_AHEAD - tracks.len());
+
+    // A seek that has not taken effect yet shows in the room's state after its last event.
     let settled = room.at(room.last_effective().max(now));
-    let sought =
-        settled.entry.filter(|it| sounding.entry.as_ref().is_some_and(|of| of.id == it.id));
+    let current_id = sounding.entry.as_ref().map(|entry| entry.id);
+    let sought = settled.entry.filter(|entry| Some(entry.id) == current_id);
     let sought = sought.map(|entry| wanted(&entry, settled.position));
+
     let following = following.iter().map(|(_, entry)| wanted(entry, Flicks::ZERO));
     for next in sought.into_iter().chain(following) {
         let is_near = |earlier: &WantedTrack| {
@@ -80,8 +84,9 @@ mod tests {
         let mut room = Room::begin(&event(1, 2, created)).expect("it begins a room");
         let sought = EventKind::Sought { entry: EntryId(1), position: Flicks::from_secs(70) };
         let frames = |room: &Room, secs: i64| {
-            Vec::from_iter(wanted_tracks(room, at(secs)).iter().map(|wish| wish.frame))
+            Vec::from_iter(wanted_tracks(room, at(secs)).iter().map(|wanted| wanted.frame))
         };
+
         for next in
             [event(2, 4, queued(1)), event(3, 6, queued(2)), event(4, 10, EventKind::Played)]
         {

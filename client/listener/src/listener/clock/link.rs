@@ -54,6 +54,7 @@ impl Link {
             if !self.send_result(Err(why)).await {
                 return;
             }
+
             if began.elapsed() >= STABLE_AFTER {
                 backoff.reset();
             }
@@ -71,18 +72,21 @@ impl Link {
     /// Connects, and probes until the connection fails. Returns `Ok` if the clock task has ended.
     async fn connected(&mut self) -> Result<(), String> {
         let mut exchange = self.open().await?;
-        let mut reported = None;
+        let mut last_report = None;
         loop {
             let policy = *self.policy.borrow_and_update();
             let began = Instant::now();
             let pause = exchange.prober.begin(policy, exchange.machine.raw_ns());
-            let is_due = reported.is_none_or(|at: Instant| at.elapsed() >= REPORT_PAUSE);
-            let reports = is_due && policy.leader == Some(self.id);
-            let report = reports.then(|| self.report.borrow().clone()).flatten();
+
+            let is_report_due = last_report.is_none_or(|at: Instant| at.elapsed() >= REPORT_PAUSE);
+            let is_source = policy.leader == Some(self.id);
+            let report =
+                if is_report_due && is_source { self.report.borrow().clone() } else { None };
             let report = report.map(|report| self.played_on.add_to(report));
             if report.is_some() {
-                reported = Some(began);
+                last_report = Some(began);
             }
+
             let burst = exchange.burst(report).await?;
             if !self.send_result(Ok(burst)).await || !self.pause_until(began + pause).await {
                 return Ok(());
@@ -95,15 +99,23 @@ impl Link {
         if !self.nodes.all().contains(&self.address) {
             return Err("it is no longer a member".into());
         }
+
         let dialer = self.nodes.dialer();
         let dialed = dialer.dial_stream(&self.address, PROBES).await;
         let (connection, _) = dialed.map_err(|no_answer| no_answer.why)?;
+
         let machine = dialer.world().clock.clone();
         let prober = Prober::new(self.id);
         let sync = |probes| async move { TimeClient::new(connection).sync(probes).await };
         let opening = ProbeStream::open(machine.clone(), sync);
         match timeout(prober.reply_timeout(), opening).await {
-            Ok(Ok(probes)) => Ok(Exchange { machine, probes, prober, members: Default::default() }),
+            Ok(Ok(probes)) => Ok(Exchange {
+                machine,
+                probes,
+                prober,
+                members: Vec::new(),
+                member_ids: Vec::new(),
+            }),
             Ok(Err(status)) => Err(CallError::of(&status).message),
             Err(_) => Err("no answer".into()),
         }
@@ -130,15 +142,20 @@ impl Link {
     }
 }
 
+/// An open probe stream.
 struct Exchange {
     machine: Arc<dyn Clock>,
     probes: ProbeStream,
     prober: Prober,
-    /// Addresses and ids. The node sends these only when they change; each burst passes them on.
-    members: (Vec<String>, Vec<u64>),
+    /// The members' addresses. The node sends them only when they change, and each burst passes
+    /// them on.
+    members: Vec<String>,
+    /// The ids that came with `members`.
+    member_ids: Vec<u64>,
 }
 
 impl Exchange {
+    /// Sends probes until the prober has a complete burst. The first probe carries `report`.
     async fn burst(&mut self, mut report: Option<ListenerReport>) -> Result<Burst, String> {
         let mut slept_before_ns = slept_ns(self.machine.as_ref());
         loop {
@@ -149,19 +166,24 @@ impl Exchange {
                 Some(train) => self.probes.train(train, longest).await,
                 None => self.probes.exchange(probe, longest).await.map(|answer| vec![answer]),
             };
+
             let mut answers = answers.map_err(|status| status.message().to_owned())?.into_iter();
             let mut replies = answers.as_slice().iter().map(|(_, reply)| reply);
             if let Some(reply) = replies.rfind(|reply| !reply.members.is_empty()) {
-                self.members = (reply.members.clone(), reply.member_ids.clone());
+                self.members = reply.members.clone();
+                self.member_ids = reply.member_ids.clone();
             }
+
             let slept_now_ns = slept_ns(self.machine.as_ref());
             if differ(slept_now_ns, slept_before_ns) {
+                // The machine was suspended, which invalidates the probes so far.
                 self.prober.forget();
                 slept_before_ns = slept_now_ns;
             } else if let Some(mut burst) =
                 answers.find_map(|(probe, reply)| self.prober.take(probe, reply))
             {
-                (burst.last.members, burst.last.member_ids) = self.members.clone();
+                burst.last.members = self.members.clone();
+                burst.last.member_ids = self.member_ids.clone();
                 return Ok(burst);
             }
         }

@@ -1,5 +1,5 @@
-//! Asks nodes what time it is, and publishes what the clock follower makes of their answers
-//! ([`jam_proto::sync::clock_follower`]).
+//! Probes the nodes' clocks, and publishes the estimate that the clock follower
+//! ([`jam_proto::sync::clock_follower`]) derives from their replies.
 
 mod choice;
 mod edge_time;
@@ -43,17 +43,19 @@ pub(super) async fn run(config: ClockConfig, mut until: oneshot::Receiver<()>) {
     let mut task = ClockTask::new(config);
     let mut tick = interval(TICK);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
     loop {
         task.update_links(&answers);
         tokio::select! {
             Some(answer) = answered.recv() => task.handle_result(answer),
-            _ = tick.tick() => {
+            _tick = tick.tick() => {
                 task.publish();
                 task.report_if_unheard();
             }
-            _ = &mut until => break,
+            _stopped = &mut until => break,
         }
     }
+
     task.links.shutdown().await;
 }
 
@@ -96,7 +98,7 @@ impl ClockTask {
         Some(self.config.nodes.describe(address))
     }
 
-    /// Opens and closes links, and tells them what to do.
+    /// Opens and closes links, and publishes the probe policy to them.
     fn update_links(&mut self, answers: &mpsc::Sender<BurstResult>) {
         let nodes = &self.config.nodes;
         let source = self.source();
@@ -106,6 +108,7 @@ impl ClockTask {
             leader: nodes.leader().as_ref(),
             has_time: self.config.view.load().is_some(),
         });
+
         // Without a source all links stay, and with them their backoff.
         if let Some((source, link)) = source.zip(self.follower.policy().leader) {
             self.links.close_except(&wanted);
@@ -113,8 +116,10 @@ impl ClockTask {
                 self.follower.miss(link);
             }
         }
+
         let policy = self.follower.policy();
         self.policy.send_if_modified(|old| std::mem::replace(old, policy) != policy);
+
         for address in wanted {
             if !self.links.has(&address) {
                 self.links.open(|id| Link {
@@ -156,6 +161,7 @@ impl ClockTask {
         }
     }
 
+    /// Records that a node gave no usable time, and stops preferring it.
     fn miss(&mut self, link: LinkId, address: &Address, why: String) {
         self.silence.failed(address, why);
         self.links.failed(link);
@@ -176,6 +182,7 @@ impl ClockTask {
         self.silence.answered(address, last, Instant::now());
         nodes.note_reply(address, last);
         self.config.commits.name(last.commit_index, Instant::now());
+
         // The clock follower treats the chosen edge as the leader, and no reply from another node
         // deposes it.
         if place::is_edge(last.node) && self.choice.edge.as_ref() == Some(address) {
@@ -190,16 +197,21 @@ impl ClockTask {
             }
             last.leads = false;
         }
+
         if last.leads && !last.is_in_outage {
             self.played_on.reset(SharedTime(last.sent));
         }
+
         // A follower's list may be stale, so it only adds addresses, and only while the leader is
         // silent.
         if last.leads {
             nodes.set_members(parse_all(&last.members), address);
         } else if !self.follower.hears_leader() {
-            parse_all(&last.members).into_iter().for_each(|member| nodes.learn(member));
+            for member in parse_all(&last.members) {
+                nodes.learn(member);
+            }
         }
+
         for change in self.follower.observe(link, &burst, raw_ns) {
             self.report_change(change);
         }
@@ -248,6 +260,7 @@ impl ClockTask {
         let sounding = self.config.sounding.load(Ordering::Relaxed);
         let raw_ns = self.machine.raw_ns();
         self.played_on.tick(raw_ns, sounding);
+
         if let Some(mut published) = self.follower.publish(raw_ns, sounding) {
             if place::is_edge(published.source.node) {
                 published.source.node = self.edge_time.leader;
@@ -298,7 +311,7 @@ mod tests {
     use crate::net::news::Reporter;
 
     #[tokio::test]
-    async fn another_cluster_is_left_out() {
+    async fn a_node_of_another_cluster_is_ignored() {
         let (reporter, mut news) = Reporter::new();
         let address = Address::parse("127.0.0.1:1").expect("an address");
         let dialer = Dialer::new(World::real(), Bearer::default());
@@ -312,18 +325,21 @@ mod tests {
             commits: Arc::default(),
             reporter,
         });
+
         let link = LinkId(0);
         let answers = mpsc::channel(1).0;
         task.update_links(&answers);
         let foreign = TimeReply { cluster_id: vec![9], leads: true, term: 1, ..Default::default() };
+
         task.handle_result(BurstResult {
             link,
             burst: Ok(Burst { last: foreign, ..Burst::default() }),
         });
         task.update_links(&answers);
+
         assert!(view.load().is_none());
-        let Ok(News::Trouble(told)) = news.try_recv() else { panic!("it is told") };
-        assert!(told.contains("another cluster"), "{told}");
+        let Ok(News::Trouble(message)) = news.try_recv() else { panic!("it is reported") };
+        assert!(message.contains("another cluster"), "{message}");
         assert_eq!(*task.policy.borrow(), ProbePolicy::default(), "nobody leads");
     }
 }

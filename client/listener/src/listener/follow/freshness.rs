@@ -60,10 +60,12 @@ impl SearchSchedule {
             *self = Self::default();
             return false;
         }
+
         let next = *self.next.get_or_insert(now + LEAVE_WITHIN.mul_f64(jitter));
         if now < next {
             return false;
         }
+
         self.next = Some(now + LEAVE_WITHIN + self.backoff.next_pause(ASK_AGAIN_MAX));
         true
     }

@@ -76,7 +76,8 @@ impl Search {
     pub async fn better_than(self, current: Address) -> Option<Watch> {
         let mut order = self.nodes.best_first();
         order.retain(|address| *address != current);
-        self.ask_in_order(order, FIRST_ANSWER_TIMEOUT).await.0
+        let (found, _) = self.ask_in_order(order, FIRST_ANSWER_TIMEOUT).await;
+        found
     }
 
     /// Asks the nodes in order, with staggered starts. Gives up `grace` after the first answer from
@@ -90,10 +91,13 @@ impl Search {
         let mut until: Option<Instant> = None;
         let mut waiting = order.into_iter();
         let mut asking = FuturesUnordered::new();
+
         loop {
             if let Some(address) = waiting.next() {
                 asking.push(self.ask(address));
             }
+
+            // If no answer comes within the delay, the next node is asked as well.
             let next = async {
                 match until {
                     Some(until) => timeout_at(until, asking.next()).await.ok().flatten(),
@@ -106,6 +110,7 @@ impl Search {
                 () = sleep(ATTEMPT_DELAY), if waiting.len() > 0 => continue,
             };
             let Some(answer) = answer else { return (None, fallbacks) };
+
             match answer {
                 Ok(watch) => match watch.freshness.outdated(self.commits.due(Instant::now())) {
                     None => return (Some(watch), fallbacks),
@@ -132,6 +137,7 @@ impl Search {
         let dialed = self.nodes.dialer().dial_stream(&address, HOME).await;
         let (connection, client) =
             dialed.map_err(|no_answer| Ended::Lost(no_answer.to_string()))?;
+
         let greeted = async {
             let mut rooms =
                 RoomsClient::new(connection).max_decoding_message_size(SNAPSHOT_BYTES_MAX);
@@ -147,15 +153,17 @@ impl Search {
             Ok(Err(status)) => return Err(ended(&status)),
             Err(_) => return Err(Ended::Lost("the node does not answer".into())),
         };
+
         let Some(wire::WatchMessage { kind: Some(Kind::Hello(hello)) }) = first else {
             return Err(Ended::Lost("the node does not say which cluster it belongs to".into()));
         };
-        let wanted = &self.request.cluster_id;
+        let wanted_cluster = &self.request.cluster_id;
         let node = place::of(hello.node);
-        if !wanted.is_empty() && *wanted != hello.cluster_id {
+        if !wanted_cluster.is_empty() && *wanted_cluster != hello.cluster_id {
             let why = format!("node {node} belongs to another cluster than the room");
             return Err(Ended::Lost(why));
         }
+
         let freshness = Freshness::of_hello(hello.stale_ms, hello.applied);
         Ok(Watch { address, client, node, cluster: hello.cluster_id, freshness, stream })
     }

@@ -40,7 +40,11 @@ impl Way {
     /// Records a progress mark that was sent at `sent`. A value of 0 means that the node does not
     /// report the time.
     pub(super) fn mark(&self, sent: i64) {
-        let Some(view) = self.view.load_full().filter(|_| sent != 0) else { return };
+        if sent == 0 {
+            return;
+        }
+        let Some(view) = self.view.load_full() else { return };
+
         let now = view.map.at(self.machine.raw_ns());
         let took_ns = now.since(SharedTime(sent)).as_nanos().max(0);
         // A peak counts at once, and decays over the following marks, which arrive once a second.

@@ -31,7 +31,7 @@ struct Cluster {
     asked: Mutex<BTreeMap<Address, usize>>,
 }
 
-fn silent(number: i64) -> LiveChunk {
+fn silent_chunk(number: i64) -> LiveChunk {
     let packets = vec![vec![0xfc, 0xff, 0xfe]; chunk::PACKETS];
     LiveChunk { epoch: KEY.epoch, number, packets, title: format!("title {number}") }
 }
@@ -59,29 +59,30 @@ impl Cluster {
         *self.asked.lock().expect("no panic").entry(node.clone()).or_default() += 1;
         let wait_ms = (from * 500 - AHEAD_MS - self.now_ms()).max(0).unsigned_abs();
         sleep(ROUND_TRIP + Duration::from_millis(wait_ms)).await;
+
         let fault = self.faults.lock().expect("no panic").get(&node).copied();
         let mut list = ChunkList::default();
         match fault {
-            None => list.chunks.extend((from..=(self.now_ms() + AHEAD_MS) / 500).map(silent)),
+            None => list.chunks.extend((from..=(self.now_ms() + AHEAD_MS) / 500).map(silent_chunk)),
             Some(Fault::Refuses) => return None,
             Some(Fault::Hangs) => {
                 sleep(ANSWER_TIMEOUT).await;
                 return None;
             }
             Some(Fault::IsCutOff) => sleep(Duration::from_secs(1)).await,
-            Some(Fault::SendsTheFarFuture) => list.chunks.push(silent(from + 1_000)),
+            Some(Fault::SendsTheFarFuture) => list.chunks.push(silent_chunk(from + 1_000)),
             Some(Fault::LostItsSender) => list.problem = "the station is silent".to_owned(),
         }
         Some(list)
     }
 }
 
-struct Scene {
+struct Fixture {
     fetcher: Arc<LiveFetcher<Cluster>>,
     wanted: watch::Sender<Option<StreamKey>>,
 }
 
-impl Scene {
+impl Fixture {
     async fn start(count: u16) -> Self {
         let address = |id| Address::parse(&format!("n{id}:1")).expect("an address");
         let cluster = Cluster {
@@ -120,56 +121,57 @@ impl Scene {
 
 #[tokio::test(start_paused = true)]
 async fn one_healthy_node_is_enough_and_old_chunks_are_dropped() {
-    let scene = Scene::start(3).await;
-    assert!(scene.plays_for(30).await);
-    assert_eq!(scene.asked().len(), 1);
-    let current = scene.fetcher.relays.now_ms() / 500;
-    assert!(scene.fetcher.chunks.last_up_to(KEY, current - 8).is_none());
-    assert_eq!(scene.fetcher.details(KEY).title, format!("title {current}"));
+    let fixture = Fixture::start(3).await;
+    assert!(fixture.plays_for(30).await);
+    assert_eq!(fixture.asked().len(), 1);
+    let current = fixture.fetcher.relays.now_ms() / 500;
+    assert!(fixture.fetcher.chunks.last_up_to(KEY, current - 8).is_none());
+    assert_eq!(fixture.fetcher.details(KEY).title, format!("title {current}"));
 }
 
 #[tokio::test(start_paused = true)]
 async fn no_fault_of_one_node_leaves_a_gap() {
     for fault in [Fault::Refuses, Fault::Hangs, Fault::IsCutOff, Fault::SendsTheFarFuture] {
-        let scene = Scene::start(3).await;
-        scene.fail(0, fault);
-        assert!(scene.plays_for(30).await, "{fault:?}");
-        scene.fail(0, Fault::Refuses);
-        scene.fail(1, fault);
-        assert!(scene.plays_for(30).await, "{fault:?} of the spare");
+        let fixture = Fixture::start(3).await;
+        fixture.fail(0, fault);
+        assert!(fixture.plays_for(30).await, "{fault:?}");
+        fixture.fail(0, Fault::Refuses);
+        fixture.fail(1, fault);
+        assert!(fixture.plays_for(30).await, "{fault:?} of the spare");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_last_healthy_node_of_many_is_found() {
-    let scene = Scene::start(7).await;
+    let fixture = Fixture::start(7).await;
     for node in 0..6 {
-        scene.fail(node, Fault::IsCutOff);
+        fixture.fail(node, Fault::IsCutOff);
     }
     sleep(Duration::from_secs(12)).await;
-    assert!(scene.plays_for(30).await);
+    assert!(fixture.plays_for(30).await);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_senders_problem_is_known_until_its_sound_returns_in_the_present() {
-    let scene = Scene::start(1).await;
-    scene.fail(0, Fault::LostItsSender);
+    let fixture = Fixture::start(1).await;
+    fixture.fail(0, Fault::LostItsSender);
     sleep(Duration::from_secs(20)).await;
-    assert_eq!(scene.fetcher.details(KEY).problem, "the station is silent");
-    assert!(scene.asked().values().sum::<usize>() < 120, "{:?}", scene.asked());
-    scene.fetcher.relays.faults.lock().expect("no panic").clear();
+    assert_eq!(fixture.fetcher.details(KEY).problem, "the station is silent");
+    assert!(fixture.asked().values().sum::<usize>() < 120, "{:?}", fixture.asked());
+
+    fixture.fetcher.relays.faults.lock().expect("no panic").clear();
     sleep(Duration::from_secs(1)).await;
-    assert!(scene.plays_for(5).await);
-    assert_eq!(scene.fetcher.details(KEY).problem, "");
+    assert!(fixture.plays_for(5).await);
+    assert_eq!(fixture.fetcher.details(KEY).problem, "");
 }
 
 #[tokio::test(start_paused = true)]
 async fn nothing_is_fetched_while_no_stream_is_wanted() {
-    let scene = Scene::start(3).await;
-    scene.wanted.send_replace(None);
-    let before = scene.asked();
+    let fixture = Fixture::start(3).await;
+    fixture.wanted.send_replace(None);
+    let before = fixture.asked();
     sleep(Duration::from_secs(20)).await;
-    assert_eq!(scene.asked(), before);
-    scene.wanted.send_replace(Some(KEY));
-    assert!(scene.plays_for(5).await);
+    assert_eq!(fixture.asked(), before);
+    fixture.wanted.send_replace(Some(KEY));
+    assert!(fixture.plays_for(5).await);
 }

@@ -43,22 +43,27 @@ impl Away {
         let mut was_displaced = false;
         loop {
             let is_displaced = self.listener.claim.as_ref().is_some_and(OutputClaim::is_displaced);
-            if !std::mem::replace(&mut was_displaced, is_displaced) && is_displaced {
+            let is_newly_displaced = is_displaced && !was_displaced;
+            was_displaced = is_displaced;
+            if is_newly_displaced {
                 self.take_back();
             }
-            let counts = is_heard(&mut self.listener);
-            let look = self.listener.look();
-            if counts {
-                self.plays.step(&self.listener, &look);
+
+            let has_audience = is_heard(&mut self.listener);
+            let snapshot = self.listener.look();
+            if has_audience {
+                self.plays.step(&self.listener, &snapshot);
             }
-            if let Err(failure) = self.speaker.step(&self.listener, &look) {
+            if let Err(failure) = self.speaker.step(&self.listener, &snapshot) {
                 tracing::debug!(%failure, "a request of this speaker was refused");
             }
+
             if let Some(at_ms) = self.speaker.left_at_ms() {
-                let wait_ms = look.now.map_or(0, |now| at_ms + FADE_MS - now.as_millis());
+                let wait_ms = snapshot.now.map_or(0, |now| at_ms + FADE_MS - now.as_millis());
                 let wait_ms = wait_ms.clamp(0, FADE_WAIT_MS_MAX).unsigned_abs();
                 return sleep(Duration::from_millis(wait_ms)).await;
             }
+
             let within = self.listener.look_every();
             let news = tokio::select! {
                 news = self.listener.next(within) => news,
@@ -81,8 +86,10 @@ impl Away {
     pub async fn stop(self) {
         let Self { listener, speaker, plays, .. } = self;
         drop(speaker);
-        let reported = timeout(LAST_PLAYS_TIMEOUT, plays.finish(&listener));
-        if join(reported, listener.stop()).await.0.is_err() {
+
+        let reporting = timeout(LAST_PLAYS_TIMEOUT, plays.finish(&listener));
+        let (reported, _) = join(reporting, listener.stop()).await;
+        if reported.is_err() {
             tracing::warn!("no node has confirmed the last plays");
         }
     }

@@ -102,15 +102,17 @@ impl Handoff {
     }
 
     pub fn level(&self, id: &str) -> Level {
-        // The list has the level for where it goes, which must not reach the room that it leaves.
+        // The list has the level for the speaker's new room, which must not apply to the room that
+        // it leaves.
         if id == self.own.speaker && self.departed().is_some() {
             return (self.own.volume.min(100) as u8, self.own.muted);
         }
 
         let listed = self.list.speakers.iter().find(|speaker| speaker.id == id);
         let shared = self.list.house.iter().find(|speaker| speaker.id == id);
-        let known =
-            listed.map(|it| (it.volume, it.muted)).or(shared.map(|it| (it.volume, it.muted)));
+        let known = listed
+            .map(|speaker| (speaker.volume, speaker.muted))
+            .or(shared.map(|speaker| (speaker.volume, speaker.muted)));
         let (volume, muted) = known.unwrap_or((self.own.volume, self.own.muted));
         self.levels.get(id).copied().unwrap_or((volume.min(100) as u8, muted))
     }
@@ -121,16 +123,21 @@ impl Handoff {
         if list.revision < self.list.revision {
             return;
         }
+
         self.list = list;
-        if let Some(at_ms) = self.departed().filter(|_| self.is_away).map(|row| row.at_ms) {
+        if self.is_away
+            && let Some(at_ms) = self.departed().map(|row| row.at_ms)
+        {
             self.window.close(SharedTime::from_millis(at_ms));
         }
+
         let Some(listed) = self.listed().cloned() else { return };
         self.own.revision = self.list.revision;
         self.own.volume = listed.volume;
         self.own.muted = listed.muted;
         self.takes = self.takes.max(listed.take);
         self.taking.take_if(|taking| taking.take <= listed.take);
+
         let at = SharedTime::from_millis(listed.at_ms);
         match listed.sounds {
             true => self.window.open(at, now.unwrap_or(at)),
@@ -159,21 +166,24 @@ impl Handoff {
             let room = if self.is_away { String::new() } else { self.own.room.clone() };
             return Some(Request::Attach(wire::AttachSpeakerRequest { room, ..self.own.clone() }));
         };
+
         let asked = (listed.asked_room == self.own.room).then_some(listed.asked_also);
         if let (None, Some(also), Some(ready)) =
             (&self.taking, self.take_when_ready.or(asked), ready)
         {
             self.take(also, ready);
         }
-        self.taking.clone().map(Request::Take).or_else(|| {
-            let (speaker, &(volume, muted)) = self.levels.first_key_value()?;
-            Some(Request::Adjust(wire::AdjustSpeakerRequest {
-                speaker: speaker.clone(),
-                volume: Some(volume.into()),
-                muted: Some(muted),
-                ..Default::default()
-            }))
-        })
+        if let Some(taking) = &self.taking {
+            return Some(Request::Take(taking.clone()));
+        }
+
+        let (speaker, &(volume, muted)) = self.levels.first_key_value()?;
+        Some(Request::Adjust(wire::AdjustSpeakerRequest {
+            speaker: speaker.clone(),
+            volume: Some(volume.into()),
+            muted: Some(muted),
+            ..Default::default()
+        }))
     }
 
     /// Records that a call was answered or refused.
@@ -188,16 +198,19 @@ impl Handoff {
         }
     }
 
+    /// Chooses the instant of a hand-off to this speaker, and prepares the request for it.
     fn take(&mut self, also: bool, Ready { now, delay_ms }: Ready) {
         let slowest_ms = self.others().map(|other| other.delay_ms).fold(delay_ms, u32::max);
         let lead_ms = slowest_ms.saturating_add(MARGIN_MS).min(LEAD_MS_MAX);
         let at_ms = (now + Flicks::from_millis(lead_ms.into())).as_millis();
+
         let opens_first = !also;
         #[cfg(feature = "planted")]
         let opens_first = opens_first && !jam_proto::planted::Bug::WrongPhase.is_planted();
         if opens_first {
             self.window.open(SharedTime::from_millis(at_ms), now);
         }
+
         self.take_when_ready = None;
         self.takes += 1;
         let speaker = self.own.speaker.clone();

@@ -13,14 +13,15 @@ use crate::net::connection::nodes::NodeDirectory;
 
 pub struct Standby {
     nodes: Retrying,
-    /// It names no room, so the cluster leaves the speaker where it has sent it.
+    /// The attach request. It names no room, so the cluster leaves the speaker in the room that it
+    /// has assigned.
     pub(super) own: wire::AttachSpeakerRequest,
 }
 
 /// The room that a house speaker is to play.
 pub struct Assignment {
     pub room: RoomCode,
-    /// Whose room it is.
+    /// The user whose room it is.
     pub user: String,
     /// The speaker as it was listed.
     pub row: wire::Speaker,
@@ -39,13 +40,13 @@ impl Standby {
         Self { nodes: Retrying::new(nodes), own }
     }
 
-    /// A bridge plays its own room meanwhile.
+    /// Marks the speaker as a bridge, which plays its own `room` while it waits.
     pub fn bridging(mut self, room: &RoomCode) -> Self {
         self.own.bridged_room = room.to_string();
         self
     }
 
-    /// Returns when the speaker has a room. Until then, it passes on the volume that is listed.
+    /// Returns when the speaker has a room. Until then, it passes the listed volume to `on_level`.
     /// Cancel safe.
     pub async fn wait(&self, mut on_level: impl FnMut(Level)) -> Result<Assignment, Failure> {
         let mut list = self.attach().await?;
@@ -57,6 +58,7 @@ impl Standby {
             if let Some(assignment) = Assignment::of(row, &list) {
                 return Ok(assignment);
             }
+
             on_level((row.volume.min(100) as u8, row.muted));
             let newer = self.watch(list.revision).await?;
             list = std::cmp::max_by_key(list, newer, |list| list.revision);
@@ -95,12 +97,13 @@ impl Assignment {
             "" => row.room.as_str(),
             asked => asked,
         };
+
         let listed = list.house.iter().find(|speaker| speaker.id == row.house);
         let user = listed.map(|speaker| speaker.user.clone()).unwrap_or_default();
         Some(Self { room: RoomCode::parse(room).ok()?, user, row: row.clone() })
     }
 
-    /// A connection for the room's listener. Only that one is admitted to a borrower's room, and no
+    /// A connection for the room's listener. A borrower's room admits only this connection, and no
     /// other command of this login.
     pub fn connection(&self, cluster: &ClusterConnection) -> ClusterConnection {
         if self.row.is_borrowed { cluster.for_speaker(&self.row.id) } else { cluster.clone() }

@@ -40,10 +40,15 @@ impl Choice {
     pub fn update(&mut self, situation: &Situation<'_>) -> BTreeSet<Address> {
         let &Situation { nodes, source, leader, has_time } = situation;
         let Some(home) = nodes.first() else { return BTreeSet::new() };
-        let is_usable = !home.is_shunned || source.is_none_or(|it| it.address == home.address);
+
+        // The time comes from the home node if that is a usable edge, and otherwise from the
+        // leader.
+        let is_usable =
+            !home.is_shunned || source.is_none_or(|source| source.address == home.address);
         let edge = (home.is_edge() && is_usable).then_some(home);
-        let source = source.filter(|it| !it.is_edge() || it.address == home.address);
+        let source = source.filter(|source| !source.is_edge() || source.address == home.address);
         let primary = edge.or(source).or(leader);
+
         let is_eligible = |node: &&Ranked| {
             let mut excluded = primary.into_iter().chain(edge.and(leader));
             !node.is_shunned && !excluded.any(|other| other.is_same_node(node))
@@ -53,7 +58,8 @@ impl Choice {
         let spare = [home].into_iter().chain(kept).chain(nodes).find(is_eligible);
         // A slow edge is recognized by comparison, so the leader is better than no spare.
         let spare = spare.or(edge.and(leader).filter(|leader| !leader.is_shunned));
-        let candidate = nodes.iter().find(|it| it.is_edge() && !it.is_shunned && it.fit < home.fit);
+        let candidate =
+            nodes.iter().find(|node| node.is_edge() && !node.is_shunned && node.fit < home.fit);
 
         let since = self.searching_since.unwrap_or_else(Instant::now);
         self.searching_since = source.is_none().then_some(since);
@@ -66,6 +72,7 @@ impl Choice {
         self.edge = edge.map(address);
         self.spare = spare.map(address);
         self.candidate = candidate.map(address);
+
         [primary, source, spare, candidate]
             .into_iter()
             .flatten()

@@ -18,8 +18,15 @@ pub(super) struct EdgeTime {
     /// The leader that an edge named last.
     pub leader: u64,
     term_and_epoch: (u64, u64),
-    /// The raw clock and the edge's bound at each burst, ns.
-    bounds: VecDeque<(i64, i64)>,
+    /// One for each recent burst, oldest first.
+    bounds: VecDeque<Bound>,
+}
+
+/// The edge's own error bound at one burst.
+struct Bound {
+    /// The raw clock at that burst.
+    at_ns: i64,
+    error_ns: i64,
 }
 
 impl EdgeTime {
@@ -27,8 +34,9 @@ impl EdgeTime {
     /// changed.
     pub fn observe(&mut self, reply: &TimeReply, raw_ns: i64) -> Option<News> {
         let &TimeReply { leader, term, epoch, error_bound_ns, .. } = reply;
-        self.bounds.retain(|(at_ns, _)| raw_ns - at_ns < WINDOW_NS);
-        self.bounds.push_back((raw_ns, error_bound_ns.max(0)));
+        self.bounds.retain(|bound| raw_ns - bound.at_ns < WINDOW_NS);
+        self.bounds.push_back(Bound { at_ns: raw_ns, error_ns: error_bound_ns.max(0) });
+
         if leader == 0 {
             return None;
         }
@@ -40,13 +48,14 @@ impl EdgeTime {
     /// What to add to the bound against the edge, ns. It grows while the edge is silent, because
     /// the edge's corrections were measured as drift.
     pub fn bound_ns(&self, raw_ns: i64) -> i64 {
-        let Some((&(first_ns, _), &(last_ns, _))) = self.bounds.front().zip(self.bounds.back())
-        else {
+        let (Some(first), Some(last)) = (self.bounds.front(), self.bounds.back()) else {
             return 0;
         };
-        let worst_ns = self.bounds.iter().map(|(_, bound_ns)| *bound_ns).max().unwrap_or(0);
-        let growth =
-            (raw_ns - last_ns).max(0) as f64 / SLEWED_OVER_NS.max(last_ns - first_ns) as f64;
+
+        let worst_ns = self.bounds.iter().map(|bound| bound.error_ns).max().unwrap_or(0);
+        let silent_ns = (raw_ns - last.at_ns).max(0);
+        let measured_over_ns = SLEWED_OVER_NS.max(last.at_ns - first.at_ns);
+        let growth = silent_ns as f64 / measured_over_ns as f64;
         (worst_ns as f64 * (1.0 + growth)) as i64
     }
 }

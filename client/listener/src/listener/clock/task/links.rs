@@ -35,7 +35,8 @@ struct Open {
 #[derive(Clone, Copy, Default)]
 pub(super) struct Responsiveness {
     slowest_ns: Option<i64>,
-    /// One bit for each recent burst.
+    /// One bit for each of the last eight bursts, which is set if it was slow. The lowest bit is
+    /// the newest.
     slow_bursts: u8,
     prompt_since: Option<Instant>,
 }
@@ -81,6 +82,8 @@ impl Links {
             }
             is_wanted
         });
+
+        // Frees the tasks that have ended.
         while self.tasks.try_join_next().is_some() {}
     }
 
@@ -97,13 +100,19 @@ impl Links {
         let Some(Open { responsiveness, .. }) = self.open.get_mut(&link) else {
             return Responsiveness::default();
         };
+
         responsiveness.slowest_ns =
             burst.probes.iter().map(|probe| probe.back_ns - probe.sent_ns).max();
         let is_slow =
             other_ns.is_some_and(|ns| responsiveness.slowest_ns > Some(SLOW_MARGIN_NS + 2 * ns));
-        responsiveness.slow_bursts = (responsiveness.slow_bursts << 1) | u8::from(is_slow);
-        responsiveness.prompt_since =
-            (!is_slow).then_some(responsiveness.prompt_since.unwrap_or_else(Instant::now));
+
+        responsiveness.slow_bursts <<= 1;
+        if is_slow {
+            responsiveness.slow_bursts |= 1;
+            responsiveness.prompt_since = None;
+        } else {
+            responsiveness.prompt_since.get_or_insert_with(Instant::now);
+        }
         *responsiveness
     }
 

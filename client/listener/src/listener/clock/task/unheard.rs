@@ -23,18 +23,29 @@ const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
 /// The last result from each node, and since when no leader has answered.
 pub(super) struct LeaderSilence {
     since: Option<Instant>,
-    told: Option<(Instant, Unheard)>,
+    last_report: Option<Report>,
     answered: BTreeMap<Address, Instant>,
     failed: BTreeMap<Address, String>,
     /// The leader that some node named last.
-    named: Option<(u64, Address)>,
+    named: Option<NamedLeader>,
+}
+
+struct Report {
+    at: Instant,
+    diagnosis: Unheard,
+}
+
+struct NamedLeader {
+    /// Its `--id`.
+    node: u64,
+    address: Address,
 }
 
 impl LeaderSilence {
     pub fn new(now: Instant) -> Self {
         Self {
             since: Some(now),
-            told: None,
+            last_report: None,
             answered: BTreeMap::new(),
             failed: BTreeMap::new(),
             named: None,
@@ -45,9 +56,12 @@ impl LeaderSilence {
     pub fn answered(&mut self, address: &Address, reply: &TimeReply, now: Instant) {
         self.failed.remove(address);
         self.answered.insert(address.clone(), now);
-        let leader = Address::parse(&reply.leader_address).ok();
-        self.named =
-            leader.filter(|_| reply.leader != 0).map(|leader| (place::of(reply.leader), leader));
+        self.named = match Address::parse(&reply.leader_address) {
+            Ok(address) if reply.leader != 0 => {
+                Some(NamedLeader { node: place::of(reply.leader), address })
+            }
+            _ => None,
+        };
     }
 
     /// Records that a node did not answer.
@@ -61,21 +75,25 @@ impl LeaderSilence {
     pub fn check(&mut self, is_heard: bool, all: &[Address], now: Instant) -> Option<Unheard> {
         if is_heard {
             self.since = None;
-            self.told = None;
+            self.last_report = None;
             return None;
         }
+
         let since = *self.since.get_or_insert(now);
         if now.saturating_duration_since(since) < REPORT_AFTER {
             return None;
         }
+
         let unheard = self.diagnose(all, now);
-        let is_new = self.told.as_ref().is_none_or(|(at, told)| {
-            *told != unheard && now.saturating_duration_since(*at) >= REPORT_AGAIN_AFTER
+        let is_new = self.last_report.as_ref().is_none_or(|report| {
+            report.diagnosis != unheard
+                && now.saturating_duration_since(report.at) >= REPORT_AGAIN_AFTER
         });
         if !is_new {
             return None;
         }
-        self.told = Some((now, unheard.clone()));
+
+        self.last_report = Some(Report { at: now, diagnosis: unheard.clone() });
         Some(unheard)
     }
 
@@ -91,9 +109,10 @@ impl LeaderSilence {
         };
         let silent =
             || all.iter().filter(|address| !is_answering(address)).map(no_answer).collect();
+
         match &self.named {
             _ if !all.iter().any(is_answering) => Unheard::Nobody { silent: silent() },
-            Some((node, address)) if !is_answering(address) => {
+            Some(NamedLeader { node, address }) if !is_answering(address) => {
                 Unheard::Leader { node: *node, at: no_answer(address) }
             }
             _ => Unheard::NoLeader { silent: silent() },
@@ -109,7 +128,7 @@ mod tests {
         Address::parse(&format!("10.0.0.1:{port}")).expect("an address")
     }
 
-    fn names(leader: u64) -> TimeReply {
+    fn reply_naming(leader: u64) -> TimeReply {
         let leader_address =
             if leader == 0 { String::new() } else { address(leader as u16).to_string() };
         TimeReply { leader, leader_address, ..TimeReply::default() }
@@ -120,18 +139,18 @@ mod tests {
         let all = [address(1), address(2)];
         let began = Instant::now();
         let mut silence = LeaderSilence::new(began);
-        let second = |tenths: u64| began + Duration::from_millis(100 * tenths);
+        let after_tenths = |tenths: u64| began + Duration::from_millis(100 * tenths);
         for tenths in 0..15 {
-            silence.answered(&all[0], &names(2), second(tenths));
-            assert_eq!(silence.check(false, &all, second(tenths)), None);
+            silence.answered(&all[0], &reply_naming(2), after_tenths(tenths));
+            assert_eq!(silence.check(false, &all, after_tenths(tenths)), None);
         }
         let at = NoAnswer { address: address(2), why: "no answer".into(), is_definite: false };
-        let told = Some(Unheard::Leader { node: 2, at });
-        assert_eq!(silence.check(false, &all, second(16)), told);
+        let diagnosis = Some(Unheard::Leader { node: 2, at });
+        assert_eq!(silence.check(false, &all, after_tenths(16)), diagnosis);
         // An unchanged diagnosis is not repeated, and a leader that answers is not reported.
-        assert_eq!(silence.check(false, &all, second(17)), None);
-        assert_eq!(silence.check(true, &all, second(18)), None);
-        assert_eq!(silence.check(false, &all, second(19)), None);
+        assert_eq!(silence.check(false, &all, after_tenths(17)), None);
+        assert_eq!(silence.check(true, &all, after_tenths(18)), None);
+        assert_eq!(silence.check(false, &all, after_tenths(19)), None);
     }
 
     #[test]
@@ -140,10 +159,10 @@ mod tests {
         let began = Instant::now();
         let mut silence = LeaderSilence::new(began);
         let later = began + REPORT_AFTER;
-        silence.answered(&all[0], &names(0), later);
+        silence.answered(&all[0], &reply_naming(0), later);
         silence.failed(&all[1], "nothing listens there".into());
-        let told = silence.check(false, &all, later).expect("it is time");
-        let Unheard::NoLeader { silent } = told else { panic!("{told:?}") };
+        let diagnosis = silence.check(false, &all, later).expect("it is time");
+        let Unheard::NoLeader { silent } = diagnosis else { panic!("{diagnosis:?}") };
         let silent: Vec<String> = silent.iter().map(ToString::to_string).collect();
         assert_eq!(silent, ["10.0.0.1:2: nothing listens there", "10.0.0.1:3: no answer"]);
     }
@@ -153,9 +172,12 @@ mod tests {
         let all = [address(1)];
         let began = Instant::now();
         let mut silence = LeaderSilence::new(began);
-        silence.answered(&all[0], &names(1), began);
+        silence.answered(&all[0], &reply_naming(1), began);
         let much_later = began + 2 * ANSWERED_WITHIN;
-        let told = silence.check(false, &all, much_later);
-        assert!(matches!(&told, Some(Unheard::Nobody { silent }) if silent.len() == 1), "{told:?}");
+        let diagnosis = silence.check(false, &all, much_later);
+        assert!(
+            matches!(&diagnosis, Some(Unheard::Nobody { silent }) if silent.len() == 1),
+            "{diagnosis:?}"
+        );
     }
 }
