@@ -1,9 +1,9 @@
 //! Finding the node to talk to, and staying with the cluster when that node falls silent.
 //!
-//! A command knows several servers and needs one answer. [`ClusterConnection::find`] asks them all,
-//! a little apart, and settles on the node that leads, since every edit ends there;
-//! [`ClusterConnection::ask`] and [`ClusterConnection::edit`] ask it, and when it falls silent the
-//! next, until the deadline.
+//! A command knows several servers and needs one answer. [`ClusterConnection::find`] asks them all
+//! with staggered starts, and chooses the leader, since every edit ends up there.
+//! [`ClusterConnection::ask`] and [`ClusterConnection::edit`] call that node. If it stops
+//! answering, they try another one, until the deadline.
 
 mod find;
 pub(crate) mod from_loopback;
@@ -11,8 +11,8 @@ mod give_up;
 mod node_client;
 pub mod nodes;
 mod signed;
-mod stranger;
 mod streaming;
+mod unauthenticated;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -24,21 +24,22 @@ use jam_proto::wire::v1::ClusterStatusReply;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Response, Status};
 
-use self::find::{NotFound, best_answer, majority_answers, other_answer};
+use self::find::{Answer, NotFound, best_answer, majority_answers, other_answer};
 pub use self::find::{Settles, each_once};
 use self::give_up::gave_up;
 pub use self::node_client::{Dialer, NodeClient};
 pub(crate) use self::node_client::{OPTIONS, SNAPSHOT_BYTES_MAX};
 pub use self::signed::{Credential, Signed};
-pub use self::stranger::ask_as_stranger;
+pub use self::unauthenticated::ask_as_stranger;
 use crate::error::Failure;
 use crate::error::call_error::CallError;
 use crate::net::connection::nodes::{NodeDirectory, add_missing};
 
-/// One attempt at a call. A node answers within this or says `unknown` itself; a stopped process
-/// does neither.
+/// The time for one attempt at a call. A running node answers within this, if only with `unknown`.
+/// A stopped process does not.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(2500);
-/// What a node gets less than we wait, so that its own `unknown` comes before we give up on it.
+/// A node's deadline is this much shorter than the client's timeout, so that the node's own
+/// `unknown` arrives before the client gives up.
 const ANSWER_MARGIN: Duration = Duration::from_millis(200);
 /// The time that must be left to send a refused edit again.
 const RETRY_TIME_MIN: Duration = Duration::from_millis(400);
@@ -51,9 +52,10 @@ pub struct ClusterConnection {
     settles: Settles,
     deadline: Instant,
     attempt_timeout: Duration,
-    door: NodeClient,
+    /// The connection to the node in use.
+    node: NodeClient,
     status: ClusterStatusReply,
-    /// Of a running listener, which knows of membership changes since `status`.
+    /// The nodes of a running listener, which knows of membership changes since `status`.
     directory: Option<Arc<NodeDirectory>>,
 }
 
@@ -62,8 +64,8 @@ impl ClusterConnection {
     /// calls that follow share the same deadline.
     ///
     /// # Errors
-    /// If a node refuses us, if nothing listens at any of the addresses, or if no node has answered
-    /// by then.
+    /// If a node refuses this client, if nothing listens at any of the addresses, or if no node has
+    /// answered by then.
     pub async fn find(
         dialer: Dialer,
         servers: Vec<Address>,
@@ -72,10 +74,10 @@ impl ClusterConnection {
         Self::settle(dialer, servers, Settles::OnLeader, patience).await
     }
 
-    /// As [`Self::find`], where it is to settle.
+    /// As [`Self::find`], but `settles` says which node to choose.
     ///
     /// # Errors
-    /// The same.
+    /// As for [`Self::find`].
     pub async fn settle(
         dialer: Dialer,
         servers: Vec<Address>,
@@ -86,28 +88,29 @@ impl ClusterConnection {
         let mut backoff = Backoff::default();
         loop {
             match best_answer(&dialer, &servers, settles, deadline).await {
-                Ok((door, status)) => {
-                    let directory = None;
+                Ok(Answer { node, status }) => {
                     return Ok(Self {
                         dialer,
                         servers,
                         settles,
                         deadline,
                         attempt_timeout: ATTEMPT_TIMEOUT,
-                        door,
+                        node,
                         status,
-                        directory,
+                        directory: None,
                     });
                 }
+                // An address that did not fail definitely may still answer, so all are tried again.
                 Err(NotFound::Silent(tried))
-                    if !tried.iter().all(|one| one.is_definite)
+                    if !tried.iter().all(|no_answer| no_answer.is_definite)
                         && backoff.pause_before(deadline).await => {}
                 Err(not_found) => return Err(not_found.into()),
             }
         }
     }
 
-    /// Gives the next piece of work the same patience again: a long upload is many calls.
+    /// Moves the deadline to `patience` from now, for work that takes many calls, such as a long
+    /// upload.
     pub fn extend(&mut self, patience: Duration) {
         self.deadline = Instant::now() + patience;
     }
@@ -124,12 +127,12 @@ impl ClusterConnection {
         self.attempt_timeout = Duration::MAX;
     }
 
-    /// The connection in use.
+    /// The connection to the node in use.
     pub fn door(&self) -> NodeClient {
-        self.door.clone()
+        self.node.clone()
     }
 
-    /// What the node in use said of the cluster when it was found.
+    /// The cluster's status, as the node in use reported it when it was found.
     pub fn status(&self) -> &ClusterStatusReply {
         &self.status
     }
@@ -183,7 +186,7 @@ impl ClusterConnection {
         let Some(home) = self.directory.as_ref().and_then(|nodes| nodes.home()) else {
             return false;
         };
-        self.door = home;
+        self.node = home;
         true
     }
 
@@ -192,7 +195,7 @@ impl ClusterConnection {
     pub fn release(&mut self) {
         let order = self.directory.as_ref().map(|nodes| nodes.best_first()).unwrap_or_default();
         if let Some(best) = order.first() {
-            self.door = self.dialer.door(jam_link::channel(self.dialer.world(), best, OPTIONS));
+            self.node = self.dialer.client(jam_link::channel(self.dialer.world(), best, OPTIONS));
         }
     }
 
@@ -201,29 +204,32 @@ impl ClusterConnection {
     pub(crate) async fn switch_node(&mut self, excluded: &BTreeSet<u64>) -> bool {
         let found = other_answer(&self.dialer, &self.addresses(), self.id(), excluded).await;
         let Some(found) = found else { return false };
-        (self.door, self.status) = found;
+        self.node = found.node;
+        self.status = found.status;
         true
     }
 
-    /// Finds a node once more, before the deadline; keeps the one in use if none answers.
+    /// Finds a node again, before the deadline. Keeps the one in use if none answers.
     pub async fn refind(&mut self) -> Result<(), Failure> {
         let addresses = match self.settles {
             Settles::OnLeader => self.addresses(),
             Settles::WhereTold => self.servers.clone(),
         };
         let found = best_answer(&self.dialer, &addresses, self.settles, self.deadline).await;
-        (self.door, self.status) = found.map_err(Failure::from)?;
+        let found = found.map_err(Failure::from)?;
+        self.node = found.node;
+        self.status = found.status;
         Ok(())
     }
 
-    /// Whether a majority of the nodes answers this client: then a node that has no quorum will
-    /// soon have one, or another has it. Takes a second at most.
+    /// Whether a majority of the nodes answers this client. If so, a node without a quorum will
+    /// soon have one, or another node has one. Takes a second at most.
     pub async fn is_majority_here(&self) -> bool {
         majority_answers(&self.dialer, &self.status, &self.addresses(), self.deadline).await
     }
 
-    /// Asks until there is an answer or the deadline passes. `op` gets a connection and how long
-    /// the node may take. For questions, and for what may be done any number of times.
+    /// Repeats a call until there is an answer or the deadline passes. `op` gets a connection and
+    /// the time that the node may take. Use this for reads and other idempotent calls.
     pub async fn ask<T, F>(&mut self, what: &str, op: F) -> Result<T, Failure>
     where
         F: AsyncFn(NodeClient, Duration) -> Result<Response<T>, Status>,
@@ -231,9 +237,9 @@ impl ClusterConnection {
         self.attempt(what, None, op).await
     }
 
-    /// As [`Self::ask`], for an edit. `maybe_applied` says whether an earlier attempt, also one of
-    /// a process before this, may have been applied; it is set when the outcome of one of ours
-    /// stays unknown.
+    /// As [`Self::ask`], for an edit. `maybe_applied` says whether an earlier attempt may have been
+    /// applied, including one by an earlier process. It is set when the outcome of an attempt here
+    /// is unknown.
     pub async fn edit<T, F>(
         &mut self,
         what: &str,
@@ -259,26 +265,28 @@ impl ClusterConnection {
         loop {
             let left = self.deadline.saturating_duration_since(Instant::now());
             let wait = self.attempt_timeout.min(left);
-            let give = wait.saturating_sub(ANSWER_MARGIN).max(wait / 2);
-            let error = match timeout(wait, op(self.door(), give)).await {
+            let node_time = wait.saturating_sub(ANSWER_MARGIN).max(wait / 2);
+            let error = match timeout(wait, op(self.door(), node_time)).await {
                 Ok(Ok(response)) => return Ok(response.into_inner()),
                 Ok(Err(status)) => CallError::of(&status),
                 Err(_) => CallError::new(ErrorCode::Unknown, "the node did not answer in time"),
             };
-            // While an earlier attempt may still be on its way, no refusal of a later one is the
-            // last word.
-            let open = maybe_applied.as_deref().is_some_and(|maybe| *maybe);
+
+            // While an earlier attempt may still be applied, the refusal of a later one is not
+            // final.
+            let is_outcome_unknown = maybe_applied.as_deref().is_some_and(|maybe| *maybe);
             match error.kind() {
-                ErrorKind::Refused if !open => return Err(error.into()),
-                // Where a majority is gone, no patience helps. Where it is there, it elects a
-                // leader in a moment.
+                ErrorKind::Refused if !is_outcome_unknown => return Err(error.into()),
+                // Without a majority, waiting does not help. With one, a leader is elected in a
+                // moment.
                 ErrorKind::Retryable
                     if error.code == ErrorCode::NoQuorum
-                        && !open
+                        && !is_outcome_unknown
                         && !self.is_majority_here().await =>
                 {
                     return Err(error.into());
                 }
+                // The node asks for a wait, which ends in time for a retry.
                 ErrorKind::Retryable
                     if !error.wait.is_zero()
                         && Instant::now() + error.wait
@@ -287,7 +295,9 @@ impl ClusterConnection {
                     sleep(error.wait).await;
                     continue;
                 }
-                ErrorKind::Retryable if !error.wait.is_zero() && !open => return Err(error.into()),
+                ErrorKind::Retryable if !error.wait.is_zero() && !is_outcome_unknown => {
+                    return Err(error.into());
+                }
                 ErrorKind::Unknown => {
                     if let Some(maybe) = maybe_applied.as_deref_mut() {
                         *maybe = true;
@@ -295,11 +305,14 @@ impl ClusterConnection {
                 }
                 ErrorKind::Refused | ErrorKind::Retryable => {}
             }
+
             let retries_end = self.retries_end(maybe_applied.as_deref());
             if !backoff.pause_before(retries_end).await {
                 return Err(gave_up(what, maybe_applied.as_deref().copied(), error, &self.status));
             }
-            // Whoever answers now; if nobody does, the next attempt at the old door says so.
+
+            // Switch to any node that answers now. If none does, the next attempt at the old node
+            // reports that.
             if let Err(failure @ Failure::Refused { .. }) = self.refind().await
                 && !maybe_applied.as_deref().is_some_and(|maybe| *maybe)
             {
@@ -311,8 +324,8 @@ impl ClusterConnection {
         }
     }
 
-    /// An edit that is known not to be applied stops early. An attempt that the deadline cuts off
-    /// would make its outcome unknown.
+    /// The time at which retries stop. An edit that is known not to be applied stops early, because
+    /// an attempt that the deadline cuts off would make its outcome unknown.
     fn retries_end(&self, maybe_applied: Option<&bool>) -> Instant {
         match maybe_applied {
             Some(false) => self.deadline.checked_sub(RETRY_TIME_MIN).unwrap_or_else(Instant::now),
@@ -343,12 +356,12 @@ mod tests {
 
     const ROUND_TRIP: Duration = Duration::from_millis(300);
 
-    /// It knows no server, so it never dials.
+    /// A connection that knows no server, so it never dials.
     fn connection(patience: Duration) -> ClusterConnection {
         let dialer = Dialer::new(World::real(), Bearer::default());
         let address = Address::parse("127.0.0.1:1").expect("an address");
         ClusterConnection {
-            door: dialer.door(jam_link::channel(dialer.world(), &address, OPTIONS)),
+            node: dialer.client(jam_link::channel(dialer.world(), &address, OPTIONS)),
             dialer,
             servers: Vec::new(),
             settles: Settles::OnLeader,

@@ -1,7 +1,7 @@
 //! Links that carry an invite: `https://HOST/j/CODE#SECRET`, `…/register#SECRET` and
 //! `…/reset#SECRET`.
 //!
-//! The secret stands in the fragment, which no browser sends, so no proxy logs it.
+//! The secret is in the fragment, which no browser sends, so no proxy logs it.
 
 use std::fmt;
 use std::str::FromStr;
@@ -17,11 +17,12 @@ pub struct InviteLink {
     pub server: Option<String>,
     /// The room that it leads to.
     pub room: Option<RoomCode>,
-    /// What lets its holder in.
+    /// The secret that admits its holder.
     pub secret: InviteSecret,
 }
 
-/// A text that is no invite. It is not repeated, since it may hold most of a secret.
+/// The error for a text that is not an invite. The message omits the text, since it may hold most
+/// of a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "this invite is incomplete; a link starts with https:// or http://, and ends with # and 32 hex digits: copy all of it, and put it in quotes"
@@ -47,7 +48,7 @@ pub fn is_link(word: &str) -> bool {
     word.starts_with("http://") || word.starts_with("https://") || has_secret
 }
 
-/// A link without what mail and chat put around it.
+/// A link without the spaces, quotes and punctuation that mail and chat put around it.
 fn unwrapped(text: &str) -> &str {
     text.trim_matches(|c: char| {
         c.is_whitespace() || "<>()\"'“”‘’`.,;!?\u{200b}\u{feff}".contains(c)
@@ -64,6 +65,7 @@ impl FromStr for InviteLink {
         if url.is_empty() {
             return Ok(Self { server: None, room: None, secret });
         }
+
         let url: tonic::transport::Uri = url.parse().map_err(|_| NoInvite)?;
         let (scheme, usual_port) = match url.scheme_str() {
             Some("https") => ("https", 443),
@@ -73,6 +75,7 @@ impl FromStr for InviteLink {
         let address =
             format!("{}:{}", url.host().ok_or(NoInvite)?, url.port_u16().unwrap_or(usual_port));
         let address = jam_link::Address::parse(&address).map_err(|_| NoInvite)?;
+
         let room = url
             .path()
             .trim_end_matches('/')
@@ -97,7 +100,8 @@ mod tests {
 
     #[test]
     fn a_link_is_read_as_it_was_written() {
-        let (room, secret) = (RoomCode::from_random(7), InviteSecret([0xab; 16]));
+        let room = RoomCode::from_random(7);
+        let secret = InviteSecret([0xab; 16]);
         for (base, server) in [
             ("https://jam.example.net", "https://jam.example.net:443"),
             ("http://[::1]:7701", "http://[::1]:7701"),
@@ -113,12 +117,14 @@ mod tests {
                 assert!(is_link(&pasted), "{pasted}");
                 assert_eq!(pasted.parse(), Ok(read.clone()), "{pasted}");
             }
+
             // The scheme is not guessed: the secret could go out unencrypted.
             let (_, bare) = link.split_once("://").expect("it has a scheme");
             assert!(is_link(bare) && bare.parse::<InviteLink>().is_err());
             assert_eq!(link.parse(), Ok(read));
             assert!((0..link.len()).all(|end| link[..end].parse::<InviteLink>().is_err()));
         }
+
         let alone = format!("{}\n", secret.reveal());
         assert_eq!(alone.parse(), Ok(InviteLink { server: None, room: None, secret }));
     }

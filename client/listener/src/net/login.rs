@@ -1,8 +1,8 @@
 //! This device's login: an access token for every request, and the refresh token that renews it.
 //!
-//! All processes of a device share one file. One of them renews at a time, under a lock. It writes
-//! the next refresh token down before it sends it, so whoever finds the file after a crash or a
-//! lost answer sends the same request again.
+//! All processes of a device share one file. One of them renews at a time, under a lock. It saves
+//! the next refresh token before it sends it, so a process that finds the file after a crash or a
+//! lost reply sends the same request again.
 
 mod saved;
 
@@ -25,12 +25,12 @@ use tonic::transport::Channel;
 
 pub use saved::{Reach, Saved};
 
-/// For the lock, and for the node's answer.
+/// How long a renewal waits for the lock, and how long for the node's reply.
 const RENEW_TIMEOUT: Duration = Duration::from_secs(3);
-/// Between two tries to renew a token that no node has refused yet.
+/// The pause between two attempts to renew a token that no node has refused yet.
 const RETRY_EVERY: Duration = Duration::from_secs(5);
-/// A process that is older keeps its access token in memory. A command stores a new one, for the
-/// commands after it.
+/// A process that has run for longer than this keeps a new access token only in memory. A short
+/// command stores it, for the commands after it.
 const COMMAND_TIME: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -39,13 +39,13 @@ pub struct Login {
     world: World,
     path: PathBuf,
     saved: ArcSwap<Saved>,
-    /// Held while this process renews: when it last tried.
+    /// The time of the last attempt to renew. It is locked while this process renews.
     tried: Mutex<Option<Instant>>,
     opened: Instant,
 }
 
 impl Login {
-    /// The file that holds it.
+    /// The login's file.
     pub(crate) fn path(&self) -> &std::path::Path {
         &self.path
     }
@@ -62,17 +62,16 @@ impl Login {
         })
     }
 
-    /// As this process knows it.
+    /// The login's current state in this process.
     pub fn saved(&self) -> Arc<Saved> {
         self.saved.load_full()
     }
 
-    /// Whether the access token is near its end, and nobody sees to that yet.
+    /// Whether the access token expires soon, and no renewal is running or was just tried.
     pub(crate) fn is_due(&self) -> bool {
-        let has_rested =
-            |tried: Option<Instant>| tried.is_none_or(|at| at.elapsed() >= RETRY_EVERY);
+        let may_retry = |tried: Option<Instant>| tried.is_none_or(|at| at.elapsed() >= RETRY_EVERY);
         self.world.clock.unix_secs() >= self.saved.load().renew_unix
-            && self.tried.try_lock().is_ok_and(|tried| has_rested(*tried))
+            && self.tried.try_lock().is_ok_and(|tried| may_retry(*tried))
     }
 
     /// Gets a token in place of the one in `stale`: from another process of this device, or from
@@ -80,7 +79,10 @@ impl Login {
     pub async fn renew(self: Arc<Self>, stale: Arc<Saved>, channel: Channel) -> Result<(), Status> {
         let mut tried = self.tried.lock().await;
         *tried = Some(Instant::now());
-        let (_lock, mut saved) = self.lock().await.map_err(|error| self.trouble(&error))?;
+        let (_lock, mut saved) =
+            self.lock().await.map_err(|error| self.file_error_status(&error))?;
+
+        // If the saved refresh token differs, another process has renewed the login already.
         if saved.refresh == stale.refresh
             && let Some(extended) = self.extend(&saved, &stale.access, channel.clone()).await
         {
@@ -95,16 +97,18 @@ impl Login {
                 rotated => rotated?,
             };
         }
+
         self.saved.store(Arc::new(saved));
         Ok(())
     }
 
-    /// Gets a new access token without a write here or on the nodes. They allow that for a day, and
-    /// older ones never.
+    /// Gets a new access token without a write here or on the nodes. Nodes allow that for a day,
+    /// and older nodes do not allow it.
     async fn extend(&self, saved: &Saved, access: &str, channel: Channel) -> Option<Saved> {
         if self.opened.elapsed() < COMMAND_TIME || !saved.next.is_empty() {
             return None;
         }
+
         let request = RefreshRequest {
             refresh_token: saved.refresh.to_vec(),
             access_token: access.to_owned(),
@@ -112,18 +116,21 @@ impl Login {
         };
         let reply = timeout(RENEW_TIMEOUT, AuthClient::new(channel).refresh(request)).await;
         let login = reply.ok()?.ok()?.into_inner();
+
         let now_unix = self.world.clock.unix_secs();
         let extended =
             Saved::new(saved.reach.clone(), RefreshToken(saved.refresh), login, now_unix);
         Some(Saved { nodes: saved.nodes.clone(), ..extended })
     }
 
-    /// Under the lock.
+    /// Replaces the refresh token by its successor, and gets a new access token. The caller must
+    /// hold the file lock.
     async fn rotate(&self, mut saved: Saved, channel: Channel) -> Result<Saved, Status> {
         let drawn = RefreshToken(saved.refresh).successor(rand::random());
         let next = RefreshToken::from_wire(&saved.next).unwrap_or(drawn);
         saved.next = next.0.to_vec();
-        self.write(&saved).await.map_err(|error| self.trouble(&error))?;
+        self.write(&saved).await.map_err(|error| self.file_error_status(&error))?;
+
         let request = RefreshRequest {
             refresh_token: saved.refresh.to_vec(),
             next: saved.next,
@@ -132,12 +139,13 @@ impl Login {
         let reply = timeout(RENEW_TIMEOUT, AuthClient::new(channel).refresh(request)).await;
         let reply =
             reply.map_err(|_| ErrorCode::Unknown.status("the token refresh timed out"))??;
+
         let saved = Saved::new(saved.reach, next, reply.into_inner(), self.world.clock.unix_secs());
-        self.write(&saved).await.map_err(|error| self.trouble(&error))?;
+        self.write(&saved).await.map_err(|error| self.file_error_status(&error))?;
         Ok(saved)
     }
 
-    /// The person is called something else now.
+    /// Saves the person's new name.
     pub async fn rename(&self, name: &str) -> io::Result<()> {
         let (_lock, saved) = self.lock().await?;
         self.write(&Saved { name: name.to_owned(), ..saved }).await
@@ -147,16 +155,20 @@ impl Login {
     /// token, which no other process can rotate meanwhile.
     #[doc(hidden)]
     pub async fn register(&self, channel: Channel, asked: Credentials) -> Result<Person, Status> {
-        let (_lock, mut saved) = self.lock().await.map_err(|error| self.trouble(&error))?;
+        let (_lock, mut saved) =
+            self.lock().await.map_err(|error| self.file_error_status(&error))?;
         if !saved.next.is_empty() {
             saved = self.rotate(saved, channel.clone()).await?;
         }
+
         let asked = Credentials { refresh_token: saved.refresh.to_vec(), ..asked };
         let reply = AuthClient::new(channel).register(asked).await?.into_inner();
-        let (person, now_unix) = (reply.person.clone(), self.world.clock.unix_secs());
+
+        let person = reply.person.clone();
+        let now_unix = self.world.clock.unix_secs();
         let reach = Reach { as_guest: false, ..saved.reach };
         let saved = Saved::new(reach, RefreshToken(saved.refresh), reply, now_unix);
-        self.write(&saved).await.map_err(|error| self.trouble(&error))?;
+        self.write(&saved).await.map_err(|error| self.file_error_status(&error))?;
         Ok(person.unwrap_or_default())
     }
 
@@ -166,29 +178,34 @@ impl Login {
         if nodes.is_empty() || self.saved().nodes == nodes {
             return;
         }
+
         let save = async {
             let (_lock, saved) = self.lock().await?;
             let saved = Saved { nodes, ..saved };
-            self.write(&saved).await.map(|()| self.saved.store(Arc::new(saved)))
+            self.write(&saved).await?;
+            self.saved.store(Arc::new(saved));
+            Ok::<_, io::Error>(())
         };
         if let Err(error) = save.await {
             tracing::warn!(%error, "could not save the nodes' addresses with the login");
         }
     }
 
-    /// Takes the login off this machine.
+    /// Deletes the login from this machine.
     pub async fn remove(&self) -> io::Result<()> {
         let _lock = self.lock().await?;
-        let (disk, path) = (self.world.disk.clone(), self.path.clone());
+        let disk = self.world.disk.clone();
+        let path = self.path.clone();
         let remove = move || disk.remove(&path).and(disk.remove(&path.with_extension("lock")));
         self.world.try_blocking(remove).await
     }
 
-    /// Keeps the other processes out, and reads what they have left.
+    /// Locks the login against other processes, and reads its file.
     async fn lock(&self) -> io::Result<(Box<dyn Send + Sync>, Saved)> {
         let deadline = Instant::now() + RENEW_TIMEOUT;
         while Instant::now() < deadline {
-            let (disk, path) = (self.world.disk.clone(), self.path.clone());
+            let disk = self.world.disk.clone();
+            let path = self.path.clone();
             let locked = self.world.try_blocking(move || {
                 // The lock is a file of its own: the login's file is replaced at each write.
                 let lock = disk.lock(&path.with_extension("lock"))?;
@@ -203,11 +220,14 @@ impl Login {
     }
 
     async fn write(&self, saved: &Saved) -> io::Result<()> {
-        let (disk, path, saved) = (self.world.disk.clone(), self.path.clone(), saved.clone());
+        let disk = self.world.disk.clone();
+        let path = self.path.clone();
+        let saved = saved.clone();
         self.world.try_blocking(move || saved.write(disk.as_ref(), &path)).await
     }
 
-    fn trouble(&self, error: &io::Error) -> Status {
+    /// Converts an error of the login's file. A missing file means that the device has logged out.
+    fn file_error_status(&self, error: &io::Error) -> Status {
         let code = match error.kind() {
             io::ErrorKind::NotFound => {
                 return ErrorCode::LoggedOut.status(Denial::LoggedOut.to_string());

@@ -1,5 +1,5 @@
-//! The nodes that a user has spoken with by TLS, so that forgetting `https://` one day does not
-//! send a token in plaintext.
+//! Remembers the nodes that a user has reached over TLS, so that forgetting `https://` one day does
+//! not send a token in plaintext.
 
 use std::fs;
 use std::io;
@@ -10,25 +10,26 @@ use jam_link::Address;
 
 use crate::error::Failure;
 
-/// The addresses that were given for a cluster which was spoken with by TLS.
+/// The addresses that were given for clusters that were reached over TLS.
 pub struct MetByTls {
     path: PathBuf,
     addresses: Vec<String>,
 }
 
 impl MetByTls {
-    /// From a user's state folder. Without the file, there were none.
+    /// Reads the list from a user's state folder. A file that is missing or can't be read counts as
+    /// empty.
     pub fn load(state_dir: &Path) -> Self {
         let path = state_dir.join("met-by-tls");
         let text = fs::read_to_string(&path).unwrap_or_default();
         Self { path, addresses: text.lines().map(str::to_owned).collect() }
     }
 
-    /// A cluster with these addresses was met now. Those on this machine don't count: nobody is
-    /// between it and them.
+    /// Records that a cluster was reached over TLS at these addresses. Loopback addresses are left
+    /// out, since nobody can intercept their traffic.
     ///
     /// # Errors
-    /// Those of the disk.
+    /// If the file can't be written.
     pub fn note(&mut self, servers: &[Address]) -> io::Result<()> {
         let before = self.addresses.len();
         let elsewhere = servers.iter().filter(|address| !is_loopback(address.host()));
@@ -40,16 +41,17 @@ impl MetByTls {
         if self.addresses.len() == before {
             return Ok(());
         }
+
         if let Some(folder) = self.path.parent() {
             fs::create_dir_all(folder)?;
         }
-        // In one piece, since other commands may read it now.
+        // The file is replaced atomically, since other commands may be reading it.
         let part = self.path.with_extension(format!("{}.part", std::process::id()));
         fs::write(&part, self.addresses.join("\n") + "\n")
             .and_then(|()| fs::rename(&part, &self.path))
     }
 
-    /// Whether all of these may be spoken with in plaintext.
+    /// Fails if one of these addresses was reached over TLS before.
     pub fn allow_plaintext(&self, servers: &[Address]) -> Result<(), Failure> {
         let mut addresses = servers.iter().map(Address::to_string);
         match addresses.find(|address| self.addresses.contains(address)) {

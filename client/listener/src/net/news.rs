@@ -1,5 +1,4 @@
-//! What happens while someone listens, on its way from the parts that notice it to the line that
-//! shows it.
+//! A listener's news: events that its parts report, and that the display shows.
 
 use std::fmt;
 
@@ -12,20 +11,20 @@ use tokio::sync::mpsc;
 
 use crate::net::connection::each_once;
 
-/// So many wait to be shown at most: a terminal that hangs must not hold up the music.
+/// The most news items that wait to be shown. A terminal that hangs must not hold up the music.
 const WAITING_MAX: usize = 1024;
 
-/// Why what a node sends may be old.
+/// Why a node's state may be out of date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outdated {
-    /// It hears no live leader.
+    /// It has no contact with a live leader.
     CutOff,
-    /// It has not sent what the leader named as committed for some time.
+    /// It has not sent entries that the leader reported as committed some time ago.
     Lags,
 }
 
 impl Outdated {
-    /// For programs.
+    /// The stable name for programs.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::CutOff => "cut_off",
@@ -34,7 +33,7 @@ impl Outdated {
     }
 }
 
-/// Something that happened. Nodes go by their `--id`.
+/// Something that happened. Nodes are identified by their `--id`.
 #[derive(Clone, Debug)]
 pub enum News {
     /// The room is known, up to a revision.
@@ -43,7 +42,7 @@ pub enum News {
         room: RoomCode,
         /// The name of the room.
         name: String,
-        /// Up to where.
+        /// The room's revision in the snapshot.
         revision: u64,
     },
     /// An event of the room.
@@ -52,12 +51,12 @@ pub enum News {
     Following {
         /// The node.
         node: u64,
-        /// After they had been missing.
+        /// Whether this follows an interruption.
         again: bool,
     },
-    /// No node sends them any more.
+    /// No node sends the room's events any more, for this reason.
     Lost(String),
-    /// Another node sends them from now on, since the one before was not up to date.
+    /// Another node sends the room's events from now on, since the previous one was not up to date.
     Changed {
         /// Which node sent them.
         from: u64,
@@ -66,14 +65,14 @@ pub enum News {
         /// What was wrong.
         why: Outdated,
     },
-    /// The node that sends them is not up to date, and no other one is: it is followed on.
+    /// The followed node is not up to date. No other one is either, so it is still followed.
     Outdated {
         /// The node.
         node: u64,
         /// What is wrong.
         why: Outdated,
     },
-    /// It is up to date again.
+    /// The followed node is up to date again.
     UpToDate {
         /// The node.
         node: u64,
@@ -89,28 +88,28 @@ pub enum News {
         /// The clock epoch.
         epoch: u64,
     },
-    /// The leader's clock no longer answers; ours runs on.
+    /// The leader's clock no longer answers. The local estimate of shared time keeps running.
     LeaderLost {
         /// Which node led.
         node: u64,
     },
     /// No leader's clock was heard for a while.
     Unheard {
-        /// Who does not answer.
+        /// Which nodes do not answer.
         why: Unheard,
-        /// What is played goes on by the time that was heard before; otherwise there is none, and
+        /// Whether playback continues on an earlier estimate of shared time. Without one, there is
         /// no sound.
         has_time: bool,
     },
     /// The time of another leader is used from now on.
     Failover {
-        /// Who led before.
+        /// The previous leader.
         from: u64,
-        /// Who leads now.
+        /// The new leader.
         to: u64,
-        /// From the last answer of the one to the first one of the other, ns.
+        /// The time from the previous leader's last answer to the new one's first, ns.
         silent_ns: i64,
-        /// By how much shared time moved; none: it began a new epoch.
+        /// How far shared time moved, or `None` if a new epoch began.
         moved: Option<Moved>,
     },
     /// Something that a person should know.
@@ -118,7 +117,7 @@ pub enum News {
 }
 
 impl News {
-    /// Notes it in the log, without the names of people, rooms and songs.
+    /// Logs the news, without the names of people, rooms and songs.
     fn log(&self) {
         match self {
             Self::Snapshot { revision, .. } => {
@@ -127,6 +126,7 @@ impl News {
             Self::Happened(event) => {
                 tracing::debug!(revision = event.revision.0, "the room changed");
             }
+
             Self::Following { node, again } => {
                 tracing::info!(node, again, "a node sends the room's events");
             }
@@ -143,6 +143,7 @@ impl News {
                 tracing::warn!(node, why = why.as_str(), "what a node sends may be old");
             }
             Self::UpToDate { node } => tracing::info!(node, "a node is up to date again"),
+
             Self::SongReady(track) => tracing::debug!(%track, "a song was downloaded"),
             Self::Leader { node, term, epoch } => {
                 tracing::info!(node, term, epoch, "the leader's clock answers");
@@ -153,6 +154,7 @@ impl News {
                 let phase_ns = moved.map(|moved| moved.phase_ns);
                 tracing::info!(from, to, silent_ns, phase_ns, "another leader's time is used");
             }
+
             Self::Trouble(what) => tracing::warn!("{what}"),
         }
     }
@@ -165,7 +167,7 @@ pub enum Unheard {
     Leader {
         /// The leader.
         node: u64,
-        /// Where, and what happened there.
+        /// Its address, and the error there.
         at: NoAnswer,
     },
     /// Nodes answer, and none of them knows a leader.
@@ -211,20 +213,22 @@ impl From<LeaderChange> for News {
     }
 }
 
-/// Where parts tell their news.
+/// The sender through which a listener's parts report their news.
 #[derive(Clone, Debug)]
 pub struct Reporter(mpsc::Sender<News>);
 
 impl Reporter {
-    /// A place to tell news, and one to hear them.
+    /// Creates a reporter, and the receiver of its news.
     pub fn new() -> (Self, mpsc::Receiver<News>) {
         let (sender, receiver) = mpsc::channel(WAITING_MAX);
         (Self(sender), receiver)
     }
 
-    /// Tells, and never waits. If nobody has listened for a thousand news, one more is lost.
+    /// Logs and sends the news, and never waits. If about a thousand items are still unread, it is
+    /// dropped.
     pub fn tell(&self, news: News) {
         news.log();
+        // The queue is full or its receiver is gone, and neither may hold up the music.
         let _ = self.0.try_send(news);
     }
 }

@@ -11,7 +11,7 @@ use super::connection::Dialer;
 
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Whether a URL leads each machine to itself.
+/// Whether a URL's host is a loopback or wildcard address, which leads each machine to itself.
 pub fn is_local_only(url: &str) -> bool {
     let url = url.parse::<Uri>().unwrap_or_default();
     let host = url.host().unwrap_or_default().trim_matches(['[', ']']).to_ascii_lowercase();
@@ -20,8 +20,8 @@ pub fn is_local_only(url: &str) -> bool {
         || ip.is_ok_and(|ip| ip.is_loopback() || ip.is_unspecified())
 }
 
-/// Why a link may not work for others. `node` is the advertised address in it, if it has one; it
-/// gets no credentials.
+/// A warning if a link may not work for others. `node` is the advertised address in the link, if it
+/// has one. It is probed without credentials.
 pub async fn warning(link: &str, node: Option<&str>, dialer: &Dialer) -> Option<String> {
     let problem = if is_local_only(link) {
         "this link works only on the node's own machine".to_owned()

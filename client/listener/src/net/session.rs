@@ -1,19 +1,19 @@
-//! The sessions of this user with one cluster, kept on disk so that a command that died is not
-//! applied twice.
+//! This user's sessions with one cluster. They are kept on disk, so that a command whose process
+//! died is not applied twice.
 //!
-//! A cluster remembers the last reply of each session, so a command that is sent again with its
-//! number is answered, not applied again. That only helps if the number outlives the process:
-//! before a command is sent, its number and the exact command are written down together with the
-//! *intent*, the command line they stand for. A later run with the same intent takes them up again.
-//! Each process holds the lock of one *slot* (a file, one session), since a session has one command
-//! in flight; a slot with an unfinished intent is left to that intent.
+//! A cluster remembers the last reply of each session, so a command that is sent again with the
+//! same number gets that reply and is not applied again. That only helps if the number outlives the
+//! process. So before a command is sent, its number and the exact command are saved together with
+//! the *intent*, which is the command line that they belong to. A later run with the same intent
+//! resumes them. Each process locks one *slot* (a file with one session), since a session has one
+//! command in flight. A slot with an unfinished intent is reserved for that intent.
 //!
 //! It also only helps while the cluster has the session. A session that was closed and opened again
-//! remembers nothing, and would take a command that it had applied before for a new one. So a
-//! session is opened once: each attempt to open one asks for a new id, an id is used once the
-//! cluster has said that it is open, and a command is written down after that. Whatever is found
-//! written down was sent into an open session or not sent at all, and is never sent into another
-//! one. If its session is closed by then, its outcome stays unknown.
+//! remembers nothing, and would apply a repeated command a second time. So a session is opened only
+//! once: each attempt to open one uses a new id, an id is used only after the cluster has confirmed
+//! that it is open, and a command is saved only after that. Thus a saved command was either sent in
+//! an open session or not sent at all, and it is never sent in another session. If its session has
+//! been closed meanwhile, its outcome stays unknown.
 
 mod done;
 mod saved;
@@ -40,8 +40,8 @@ use crate::net::connection::ClusterConnection;
 
 /// More processes of one user at once than this is a mistake in a script.
 const SLOTS_MAX: u32 = 256;
-/// So often a session is opened for one command. More than one can be closed before the command
-/// arrives when others open sessions as fast as they can.
+/// The most sessions that are opened for one command. More than one can be closed before the
+/// command arrives, if others open sessions as fast as they can.
 const OPENED_MAX: u32 = 4;
 
 /// A locked slot: one session, one command line.
@@ -55,30 +55,30 @@ pub struct Session {
     recorder: Option<Recorder>,
 }
 
-/// What is about to be asked of the cluster.
+/// A request that is about to be sent to the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Asked {
-    /// To open a session of this id.
+    /// Open a session with this id.
     Session(SessionId),
-    /// To apply the command of this number, once or, by itself, several times.
+    /// Apply the command with this number. The connection may retry it several times.
     Command(SessionId, u64),
 }
 
 type Recorder = Box<dyn Fn(Asked) + Send + Sync>;
 
-/// What became of one step.
+/// The outcome of one step of a command line.
 pub struct Settled {
     /// The cluster's reply; `rejection` is not set.
     pub reply: wire::SubmitReply,
     /// The room that it was for.
     pub room: RoomCode,
-    /// The reply was given to an earlier run of the same command line.
+    /// Whether the reply belongs to an earlier run of the same command line.
     pub earlier: bool,
 }
 
 impl Session {
-    /// Takes a free slot below `folder`: the one that `intent` was left in, or any without an
-    /// unfinished intent.
+    /// Locks a free slot below `folder`: the one in which `intent` is unfinished, or else any
+    /// without an unfinished intent.
     pub fn claim(
         world: &World,
         folder: &Path,
@@ -87,16 +87,18 @@ impl Session {
         intent: &str,
     ) -> Result<Self, Failure> {
         let folder = slots(folder, cluster, user);
-        let trouble = |error| {
+        let cannot_save = |error| {
             Failure::local(format!("can't save the session in {}", folder.display()), error)
         };
-        make_lasting_folder(world.disk.as_ref(), &folder).map_err(trouble)?;
+        make_lasting_folder(world.disk.as_ref(), &folder).map_err(cannot_save)?;
+
         let now = unix_now(world.clock.as_ref());
         let mut free: Option<Self> = None;
         for number in 0..SLOTS_MAX {
             let path = slot(&folder, number);
-            let exists = exists(world.disk.as_ref(), &path).map_err(trouble)?;
-            let Some(slot) = Self::lock(world, &path, user).map_err(trouble)? else { continue };
+            let exists = exists(world.disk.as_ref(), &path).map_err(cannot_save)?;
+            let Some(slot) = Self::lock(world, &path, user).map_err(cannot_save)? else { continue };
+
             match &slot.saved.unfinished {
                 Some(unfinished) if unfinished.is_fresh(now) => {
                     if unfinished.is_of(intent) {
@@ -107,37 +109,41 @@ impl Session {
                     free.get_or_insert(slot);
                 }
             }
-            // Slots are numbered without holes: behind the first new one there is nothing to
-            // resume.
+
+            // Slots are numbered without gaps, so there is nothing to resume after the first new
+            // one.
             if !exists && free.is_some() {
                 break;
             }
         }
+
         let mut slot = free.ok_or_else(|| {
             Failure::refused(ErrorCode::TooManySessions, format!("{SLOTS_MAX} commands of {user} are under way on this machine; wait for some to end"))
         })?;
         slot.saved.unfinished = Some(Unfinished::begin(intent, now));
-        slot.done = DoneLog::open(world.disk.as_ref(), &slot.path, None).map_err(trouble)?;
+        slot.done = DoneLog::open(world.disk.as_ref(), &slot.path, None).map_err(cannot_save)?;
         Ok(slot)
     }
 
-    /// `None` if another process holds it.
+    /// Locks and reads a slot. Returns `None` if another process holds it.
     fn lock(world: &World, path: &Path, user: &str) -> io::Result<Option<Self>> {
         // The lock is a file of its own: the slot's file is replaced at each save.
         let Some(lock) = world.disk.lock(&path.with_extension("lock"))? else { return Ok(None) };
         let mut saved = Saved::read(world.disk.as_ref(), path, user)?;
         let done = DoneLog::open(world.disk.as_ref(), path, saved.unfinished.as_mut())?;
-        let (world, path) = (world.clone(), path.to_owned());
+
+        let world = world.clone();
+        let path = path.to_owned();
         Ok(Some(Self { world, path, _lock: lock, saved, done, recorder: None }))
     }
 
-    /// Has `recorder` told what is asked of the cluster, each time before it is sent.
+    /// Calls `recorder` before each request is sent to the cluster.
     pub fn record(&mut self, recorder: impl Fn(Asked) + Send + Sync + 'static) {
         self.recorder = Some(Box::new(recorder));
     }
 
-    /// Settles a step that an earlier run of this command line has settled or sent; `None`: it had
-    /// not come so far.
+    /// Completes a step that an earlier run of this command line has sent. Returns `None` if no
+    /// earlier run got that far.
     pub async fn resume(
         &mut self,
         cluster: &mut ClusterConnection,
@@ -146,13 +152,14 @@ impl Session {
         if let Some((reply, room)) = self.settled_before(step)? {
             return Ok(Some(Settled { reply, room, earlier: true }));
         }
+
         let Some((number, room, command)) = self.sent_before(step)? else { return Ok(None) };
         let mut settled = self.settle(cluster, step, number, room, command, true).await?;
         settled.earlier = true;
         Ok(Some(settled))
     }
 
-    /// Sends one step of the command line until it is settled. Call [`Self::resume`] before.
+    /// Sends one step of the command line until its outcome is known. Call [`Self::resume`] first.
     pub async fn submit(
         &mut self,
         cluster: &mut ClusterConnection,
@@ -161,12 +168,12 @@ impl Session {
         command: wire::Command,
     ) -> Result<Settled, Failure> {
         self.open(cluster).await?;
-        let number = self.write_down(step, room, &command)?;
+        let number = self.save_command(step, room, &command)?;
         self.settle(cluster, step, number, room.clone(), command, false).await
     }
 
-    /// Sends a command that is written down until it is settled. `maybe_applied`: it may have been
-    /// sent before.
+    /// Sends a saved command until its outcome is known. `maybe_applied` says whether it may have
+    /// been sent before.
     async fn settle(
         &mut self,
         cluster: &mut ClusterConnection,
@@ -176,7 +183,8 @@ impl Session {
         command: wire::Command,
         mut maybe_applied: bool,
     ) -> Result<Settled, Failure> {
-        let (what, began) = (describe(&command), Began::now());
+        let what = describe(&command);
+        let began = Began::now();
         for _ in 0..OPENED_MAX {
             let sent = self.send(cluster, what, number, &room, &command, &mut maybe_applied).await;
             let reply = match sent {
@@ -187,14 +195,20 @@ impl Session {
                     return Err(failure);
                 }
             };
+
             let Some(rejection) = reply.rejection.as_ref().map(Rejection::from_wire) else {
-                began.inspect(|began| began.end(Trace::of_reply(&reply), Step::Send(what)));
+                if let Some(began) = began {
+                    began.end(Trace::of_reply(&reply), Step::Send(what));
+                }
                 self.note_reply(step, &room, &reply)?;
                 return Ok(Settled { reply, room, earlier: false });
             };
-            // By its session: that is closed, or was used elsewhere, and the memory of what it had
-            // done is gone.
-            self.saved.opened &= !rejection.is_by_session();
+
+            // A rejection by the session means that the session is closed or was used elsewhere.
+            // Its record of earlier commands is gone.
+            if rejection.is_by_session() {
+                self.saved.opened = false;
+            }
             self.forget_step()?;
             if !rejection.is_by_session() {
                 return Err(rejection.into());
@@ -202,10 +216,12 @@ impl Session {
             if maybe_applied {
                 return Err(Failure::Forgotten { what: what.to_owned() });
             }
+
             // This was the only attempt, and the cluster says that it was not applied.
             self.open(cluster).await?;
-            number = self.write_down(step, &room, &command)?;
+            number = self.save_command(step, &room, &command)?;
         }
+
         self.forget_step()?;
         let message = format!(
             "{what} was not done: the cluster closed {OPENED_MAX} sessions in a row before the command arrived; try again later"
@@ -223,64 +239,70 @@ impl Session {
         maybe_applied: &mut bool,
     ) -> Result<wire::SubmitReply, Failure> {
         let id = self.id()?;
-        self.tell(Asked::Command(id, number));
+
+        self.notify_recorder(Asked::Command(id, number));
         cluster
-            .edit(what, maybe_applied, async |door, give| {
+            .edit(what, maybe_applied, async |node, node_time| {
                 let mut request = Request::new(wire::SubmitRequest {
                     session: id.to_wire(),
                     number,
                     room: room.as_str().to_owned(),
                     command: Some(command.clone()),
-                    deadline_ms: give.as_millis() as u32,
+                    deadline_ms: node_time.as_millis() as u32,
                 });
                 if Began::now().is_some() {
                     request.metadata_mut().insert(TRACED_KEY, MetadataValue::from_static("1"));
                 }
-                door.rooms().submit(request).await
+                node.rooms().submit(request).await
             })
             .await
     }
 
-    /// The command line has ended, well or with a definite no. Not to be called after an unknown
-    /// outcome.
+    /// Ends the command line after a success or a definite refusal. Do not call this after an
+    /// unknown outcome.
     pub fn finish(mut self) -> Result<(), Failure> {
         self.saved.unfinished = None;
         self.save(false)?;
-        // If it stays, nobody takes it for that of another command line.
+        // A file that stays is harmless: its first line names this command line, so no other one
+        // uses it.
         let _ = self.done.remove(self.world.disk.as_ref());
         Ok(())
     }
 
-    /// Has a session that the cluster said is open, for a command that is not written down yet.
+    /// Makes sure that the cluster has confirmed the session as open. Call this before a command is
+    /// saved.
     async fn open(&mut self, cluster: &mut ClusterConnection) -> Result<(), Failure> {
         if self.saved.opened {
             return Ok(());
         }
+
         // An attempt whose answer got lost may still be carried out at any later time. If its id
         // were used, that could open the session a second time.
         let asked = Mutex::new(None);
         let user = self.saved.user.clone();
         cluster
-            .ask("opening a session", async |door, give| {
+            .ask("opening a session", async |node, node_time| {
                 let id = SessionId(rand::random());
                 *asked.lock().unwrap_or_else(PoisonError::into_inner) = Some(id);
-                self.tell(Asked::Session(id));
+                self.notify_recorder(Asked::Session(id));
                 let request = wire::OpenSessionRequest {
                     session: id.to_wire(),
                     user: user.clone(),
-                    deadline_ms: give.as_millis() as u32,
+                    deadline_ms: node_time.as_millis() as u32,
                 };
-                door.rooms().open_session(request).await
+                node.rooms().open_session(request).await
             })
             .await?;
+
         let asked = asked.into_inner().unwrap_or_else(PoisonError::into_inner);
         let id = asked.expect("an answer is one to an attempt, and each attempt has an id");
         self.saved.session = hex::encode(id.0);
-        (self.saved.opened, self.saved.number) = (true, 0);
+        self.saved.opened = true;
+        self.saved.number = 0;
         Ok(())
     }
 
-    fn tell(&self, asked: Asked) {
+    fn notify_recorder(&self, asked: Asked) {
         if let Some(recorder) = &self.recorder {
             recorder(asked);
         }
@@ -292,7 +314,7 @@ impl Session {
     }
 }
 
-/// Where the file of a slot of this user with this cluster lies below `folder`.
+/// The path below `folder` of one of this user's slots for this cluster.
 pub fn slot_path(folder: &Path, cluster: &[u8], user: &str, number: u32) -> PathBuf {
     slot(&slots(folder, cluster, user), number)
 }

@@ -14,36 +14,41 @@ use super::{Dialer, NodeClient};
 use crate::error::Failure;
 use crate::error::call_error::{CallError, USE_HTTPS, is_not_http2};
 
-/// How long a node may take to say where the cluster stands: it needs nobody else for that, but may
-/// be far away.
+/// How long a node may take to report the cluster's status. It needs no other node for that, but
+/// may be far away.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// The servers are asked this far apart, so that a healthy first one spares the others the work.
 const PROBE_STAGGER: Duration = Duration::from_millis(40);
 /// How long answers that name no leader wait for one that does.
 const LEADERLESS_TIMEOUT: Duration = Duration::from_millis(200);
-/// How long the leader itself may take at least, once another node has answered: any node passes a
-/// request on.
+/// The least time that the leader gets to answer once another node has. It is short, since any node
+/// forwards requests.
 const LEADER_TIMEOUT: Duration = Duration::from_millis(250);
-/// A voter that says nothing for so long does not count as reachable.
+/// A voter that does not answer within this time does not count as reachable.
 const VOTER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// On which node to settle.
+/// Which node a connection chooses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Settles {
-    /// The leader, wherever it is, if it can be reached; but an edge if that answers first.
+    /// The leader, at any address, if it can be reached. An edge that answers first is kept
+    /// instead.
     OnLeader,
-    /// One at the addresses that were given, which passes on what the leader must do.
+    /// A node at one of the given addresses. It forwards requests that need the leader.
     WhereTold,
 }
 
-/// A node that answered, and what it said.
-pub(super) type Answer = (NodeClient, ClusterStatusReply);
+/// A node that answered, and the status that it reported.
+pub(super) struct Answer {
+    pub node: NodeClient,
+    pub status: ClusterStatusReply,
+}
 
 /// Why no node was found.
 pub(super) enum NotFound {
-    /// None answered: what happened at each address.
+    /// No node answered. It holds the error at each address.
     Silent(Vec<NoAnswer>),
-    /// One speaks, and will not have us: a wrong token, another program.
+    /// A server answered and refused this client, for example because the token is wrong or it is
+    /// another program.
     Refused(Failure),
 }
 
@@ -61,9 +66,10 @@ enum ProbeError {
     Refused(Failure),
 }
 
-/// Asks all servers, a little apart. The first that knows a leader wins; answers without one, and
-/// those of drained nodes, wait a moment for better. Goes on to the leader itself if it is to
-/// settle there, and can reach it. Ends at the deadline at the latest.
+/// Asks all servers, with staggered starts. The first that knows a leader wins. After an answer
+/// without a leader, or from a drained node, it waits a moment for a better one. With
+/// [`Settles::OnLeader`], it moves on to the leader if that can be reached. Ends at the deadline at
+/// the latest.
 pub(super) async fn best_answer(
     dialer: &Dialer,
     servers: &[Address],
@@ -72,29 +78,31 @@ pub(super) async fn best_answer(
 ) -> Result<Answer, NotFound> {
     let mut asking: FuturesUnordered<_> = (0u32..)
         .zip(servers)
-        .map(|(place, server)| async move {
-            sleep(PROBE_STAGGER * place).await;
+        .map(|(position, server)| async move {
+            sleep(PROBE_STAGGER * position).await;
             let began = Instant::now();
             (server, began, probe(dialer, server).await)
         })
         .collect();
+
     let mut leaderless: Option<Answer> = None;
     let mut silent: Vec<NoAnswer> = Vec::new();
     let mut refused = None;
     let mut until = deadline;
     while let Ok(Some((server, began, answer))) = timeout_at(until, asking.next()).await {
         let answer = match answer {
-            Ok((door, status)) if status.leader != 0 && settles == Settles::OnLeader => {
+            Ok(answer) if answer.status.leader != 0 && settles == Settles::OnLeader => {
                 let patience = LEADER_TIMEOUT.max(3 * began.elapsed());
                 let until = deadline.min(Instant::now() + patience);
-                Ok(to_leader(dialer, door, status, until).await)
+                Ok(to_leader(dialer, answer, until).await)
             }
             answer => answer,
         };
+
         match answer {
             Ok(answer)
-                if answer.1.leader != 0
-                    && (settles == Settles::WhereTold || takes_clients(&answer.1)) =>
+                if answer.status.leader != 0
+                    && (settles == Settles::WhereTold || takes_clients(&answer.status)) =>
             {
                 return Ok(answer);
             }
@@ -109,6 +117,7 @@ pub(super) async fn best_answer(
             Err(ProbeError::Refused(failure)) => refused = Some(failure),
         }
     }
+
     match (leaderless, refused) {
         (Some(answer), _) => Ok(answer),
         (None, Some(failure)) => Err(NotFound::Refused(failure)),
@@ -126,12 +135,12 @@ pub(super) async fn other_answer(
     let mut asking: FuturesUnordered<_> =
         addresses.iter().map(|address| probe(dialer, address)).collect();
     loop {
-        if let Ok((client, status)) = asking.next().await?
-            && status.cluster_id == cluster
-            && takes_clients(&status)
-            && !excluded.contains(&status.answered_by)
+        if let Ok(answer) = asking.next().await?
+            && answer.status.cluster_id == cluster
+            && takes_clients(&answer.status)
+            && !excluded.contains(&answer.status.answered_by)
         {
-            return Some((client, status));
+            return Some(answer);
         }
     }
 }
@@ -143,8 +152,8 @@ fn takes_clients(status: &ClusterStatusReply) -> bool {
     !is_drained || status.leader == status.answered_by
 }
 
-/// Each address once, those with the same trouble together: "a:1, b:1: nothing listens there; c:1:
-/// no answer".
+/// Lists each address once, grouped by its error: "a:1, b:1: nothing listens there; c:1: no
+/// answer".
 pub fn each_once(tried: &[NoAnswer]) -> String {
     let mut groups: Vec<(&str, Vec<String>)> = Vec::new();
     for NoAnswer { address, why, .. } in tried {
@@ -153,35 +162,36 @@ pub fn each_once(tried: &[NoAnswer]) -> String {
             None => groups.push((why, vec![address.to_string()])),
         }
     }
+
     let groups = groups.iter().map(|(why, addresses)| format!("{}: {why}", addresses.join(", ")));
     groups.collect::<Vec<_>>().join("; ")
 }
 
-/// What happened at each server, in the order in which they were given, each once.
+/// One error for each distinct server, in the order in which the servers were given.
 fn in_order(servers: &[Address], mut silent: Vec<NoAnswer>) -> Vec<NoAnswer> {
     let mut all: Vec<NoAnswer> = Vec::new();
     for server in servers {
-        if all.iter().any(|one| one.address == *server) {
+        if all.iter().any(|no_answer| no_answer.address == *server) {
             continue;
         }
-        let place = silent.iter().position(|one| one.address == *server);
-        all.push(
-            place.map_or_else(
-                || NoAnswer::silent(server.clone()),
-                |place| silent.swap_remove(place),
-            ),
-        );
+        let no_answer = match silent.iter().position(|no_answer| no_answer.address == *server) {
+            Some(index) => silent.swap_remove(index),
+            None => NoAnswer::silent(server.clone()),
+        };
+        all.push(no_answer);
     }
+
     all
 }
 
-/// Dials a node and asks it where the cluster stands.
+/// Connects to a node and asks it for the cluster's status.
 async fn probe(dialer: &Dialer, address: &Address) -> Result<Answer, ProbeError> {
-    let door = dialer.dial(address).await.map_err(ProbeError::Silent)?;
-    match timeout(STATUS_TIMEOUT, door.cluster().status(ClusterStatusRequest {})).await {
-        Ok(Ok(reply)) => Ok((door, reply.into_inner())),
+    let node = dialer.dial(address).await.map_err(ProbeError::Silent)?;
+    match timeout(STATUS_TIMEOUT, node.cluster().status(ClusterStatusRequest {})).await {
+        Ok(Ok(reply)) => Ok(Answer { node, status: reply.into_inner() }),
         Ok(Err(status)) if is_not_http2(&status) => {
-            let (address, why) = (address.clone(), USE_HTTPS.to_owned());
+            let address = address.clone();
+            let why = USE_HTTPS.to_owned();
             Err(ProbeError::Silent(NoAnswer { address, why, is_definite: true }))
         }
         Ok(Err(status)) => {
@@ -198,30 +208,27 @@ async fn probe(dialer: &Dialer, address: &Address) -> Result<Answer, ProbeError>
     }
 }
 
-/// The leader's own connection, or `door` where that can't be had before `until`. An edge keeps its
-/// clients.
-async fn to_leader(
-    dialer: &Dialer,
-    door: NodeClient,
-    status: ClusterStatusReply,
-    until: Instant,
-) -> Answer {
-    let is_at_edge = jam_proto::place::is_edge(status.answered_by) && takes_clients(&status);
+/// The leader's own answer, or `first` if the leader can't be reached before `until`. An edge keeps
+/// its clients.
+async fn to_leader(dialer: &Dialer, first: Answer, until: Instant) -> Answer {
+    let status = &first.status;
+    let is_at_edge = jam_proto::place::is_edge(status.answered_by) && takes_clients(status);
     if is_at_edge || status.leader == status.answered_by {
-        return (door, status);
+        return first;
     }
+
     let leader = status.nodes.iter().find(|node| node.id == status.leader);
     if let Some(Ok(address)) = leader.map(|leader| Address::parse(&leader.address))
-        && let Ok(Ok((leader, newer))) = timeout_at(until, probe(dialer, &address)).await
-        && newer.cluster_id == status.cluster_id
-        && newer.leader == newer.answered_by
+        && let Ok(Ok(newer)) = timeout_at(until, probe(dialer, &address)).await
+        && newer.status.cluster_id == status.cluster_id
+        && newer.status.leader == newer.status.answered_by
     {
-        return (leader, newer);
+        return newer;
     }
-    (door, status)
+    first
 }
 
-/// Whether a majority of the voters that `standing` names answers at `addresses`, so that they can
+/// Whether a majority of the voters that `status` names answers at `addresses`, so that they can
 /// elect a leader if they reach each other. Takes no longer than [`VOTER_TIMEOUT`], and ends at the
 /// deadline.
 pub(super) async fn majority_answers(
@@ -232,17 +239,19 @@ pub(super) async fn majority_answers(
 ) -> bool {
     let voters: BTreeSet<u64> =
         status.nodes.iter().filter(|node| node.role != "learner").map(|node| node.id).collect();
+
     let mut asking: FuturesUnordered<_> =
         addresses.iter().map(|address| probe(dialer, address)).collect();
     let mut over = std::pin::pin!(sleep_until(deadline.min(Instant::now() + VOTER_TIMEOUT)));
     let mut answered = BTreeSet::new();
+
     loop {
         let answer = tokio::select! {
             answer = asking.next() => answer,
             () = &mut over => None,
         };
         let Some(answer) = answer else { return false };
-        if let Ok((_, reply)) = answer
+        if let Ok(Answer { status: reply, .. }) = answer
             && reply.cluster_id == status.cluster_id
             && voters.contains(&reply.answered_by)
         {

@@ -19,7 +19,8 @@ use tokio::time::timeout;
 /// packets.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The real machine, with such connections. Those to other machines are unchanged.
+/// The real machine, with connections to its own addresses made from loopback. Connections to other
+/// machines are unchanged.
 pub(crate) fn world() -> World {
     let world = World::real();
     World { net: Arc::new(FromLoopback(world.net)), ..world }

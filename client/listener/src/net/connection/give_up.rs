@@ -8,7 +8,7 @@ use crate::error::call_error::CallError;
 
 const TRY_AGAIN: &str = "; try again";
 
-/// `maybe_applied` is `None` for what may be done any number of times. `status` is the latest one.
+/// `maybe_applied` is `None` for an idempotent call. `status` is the latest one.
 pub(super) fn gave_up(
     what: &str,
     maybe_applied: Option<bool>,
@@ -21,15 +21,21 @@ pub(super) fn gave_up(
         Some(false) => (format!("no node accepted {what}"), ErrorCode::Unavailable),
         None => (format!("no answer to {what} in time"), ErrorCode::Timeout),
     };
+
     let reason = lost_majority(status)
         .unwrap_or_else(|| format!("{}{TRY_AGAIN}", last.trim_end_matches(TRY_AGAIN)));
-    let is_of_cluster = matches!(code, ErrorCode::NoQuorum | ErrorCode::NoLeader);
-    Failure::refused(if is_of_cluster { code } else { usual_code }, format!("{outcome}: {reason}"))
+    let is_cluster_fault = matches!(code, ErrorCode::NoQuorum | ErrorCode::NoLeader);
+    Failure::refused(
+        if is_cluster_fault { code } else { usual_code },
+        format!("{outcome}: {reason}"),
+    )
 }
 
+/// The advice for the user if `status` shows that the cluster has lost its majority.
 fn lost_majority(status: &ClusterStatusReply) -> Option<String> {
     let voters = || status.nodes.iter().filter(|node| node.role != "learner");
-    let (alive, all) = (voters().filter(|node| node.alive).count(), voters().count());
+    let alive = voters().filter(|node| node.alive).count();
+    let all = voters().count();
     (status.leader == 0 && all > 0 && 2 * alive <= all).then(|| {
         format!(
             "only {alive} of {all} voters can be reached, and a majority is needed; \
@@ -46,9 +52,12 @@ mod tests {
         let mut status = ClusterStatusReply::default();
         status.nodes.resize_with(4, Default::default);
         for (node, alive) in status.nodes.iter_mut().zip(alive) {
-            (node.role, node.alive) = ("voter".to_owned(), alive);
+            node.role = "voter".to_owned();
+            node.alive = alive;
         }
-        (status.nodes[3].role, status.nodes[3].alive) = ("learner".to_owned(), true);
+        status.nodes[3].role = "learner".to_owned();
+        status.nodes[3].alive = true;
+
         let error = CallError::new(ErrorCode::Unknown, "the leader is slow; try again");
         gave_up("the rooms", None, error, &status)
     }

@@ -33,10 +33,11 @@ use crate::net::login::Login;
 
 /// How a client connects to a node.
 pub(crate) const OPTIONS: Options = Options {
-    // Far above any sane round trip, far below patience.
+    // This is far above any normal round trip, and far below a command's deadline.
     connect_timeout: Some(Duration::from_secs(3)),
     keep_alive: Some(KeepAlive::millis(2000, 4000)),
-    // The snapshot of a large room has some, and 64 KiB would cap a long line.
+    // The snapshot of a large room has megabytes, and a window of 64 KiB would limit a connection
+    // with a long round trip.
     window_bytes: Some(1 << 20),
 };
 
@@ -52,48 +53,59 @@ impl NodeClient {
     pub fn rooms(&self) -> RoomsClient<Signed> {
         RoomsClient::new(self.0.clone()).max_decoding_message_size(SNAPSHOT_BYTES_MAX)
     }
+
     /// Who listens to a room.
     pub fn listeners(&self) -> ListenersClient<Signed> {
         ListenersClient::new(self.0.clone())
     }
+
     /// Uploads and fetches.
     pub fn songs(&self) -> SongsClient<Signed> {
         SongsClient::new(self.0.clone())
     }
+
     /// Songs in segments.
     pub fn segments(&self) -> SegmentsClient<Signed> {
         SegmentsClient::new(self.0.clone())
     }
+
     /// Any other service, by its client's constructor.
     #[doc(hidden)]
     pub fn service<Client>(&self, new: impl FnOnce(Signed) -> Client) -> Client {
         new(self.0.clone())
     }
+
     /// An account's running players.
     pub fn speakers(&self) -> SpeakersClient<Signed> {
         SpeakersClient::new(self.0.clone())
     }
+
     /// History, statistics and reports.
     pub fn plays(&self) -> PlaysClient<Signed> {
         PlaysClient::new(self.0.clone()).max_decoding_message_size(256 << 20)
     }
+
     /// Clock probes.
     pub fn time(&self) -> TimeClient<Signed> {
         TimeClient::new(self.0.clone())
     }
+
     /// How a device gets its login. These calls carry no token.
     pub fn auth(&self) -> AuthClient<Channel> {
         AuthClient::new(self.0.channel.clone())
     }
+
     /// The connection itself, which adds no token.
     #[doc(hidden)]
     pub fn unsigned(&self) -> Channel {
         self.0.channel.clone()
     }
+
     /// Accounts, devices and invites.
     pub fn accounts(&self) -> AccountsClient<Signed> {
         AccountsClient::new(self.0.clone()).max_decoding_message_size(64 << 20)
     }
+
     /// For join tokens.
     #[doc(hidden)]
     pub fn machines(&self) -> MachinesClient<Signed> {
@@ -109,31 +121,36 @@ impl NodeClient {
     pub fn settings(&self) -> ClusterSettingsClient<Signed> {
         ClusterSettingsClient::new(self.0.clone())
     }
+
     /// For operators.
     pub fn cluster(&self) -> ClusterClient<Signed> {
         ClusterClient::new(self.0.clone())
     }
 
-    /// What the node serves at an HTTP path, such as a cover. `None`: it does not answer, refuses,
-    /// or sends more than `bytes_max`.
+    /// Fetches what the node serves at an HTTP path, such as a cover. Returns `None` if the node
+    /// does not answer, refuses, or sends more than `bytes_max`.
     pub async fn page(&self, path: &str, bytes_max: usize) -> Option<Bytes> {
         let request = Request::get(path).body(Body::empty()).ok()?;
-        let response = self.http(request).await.filter(|it| it.status().is_success())?;
+        let response = self.http(request).await?;
+        if !response.status().is_success() {
+            return None;
+        }
         let body = Limited::new(response.into_body(), bytes_max).collect().await.ok()?;
         Some(body.to_bytes())
     }
 
-    /// Whether the node refuses to be read without a token or a login. `None`: the connection has
-    /// failed.
+    /// Whether the node refuses to be read without a token or a login. Returns `None` if the
+    /// connection has failed.
     #[doc(hidden)]
     pub async fn needs_credentials(&self) -> Option<bool> {
         let mut channel = self.unsigned();
         poll_fn(|context| channel.poll_ready(context)).await.ok()?;
         let request = Request::get("/web/address").body(Body::empty()).ok()?;
-        Some(channel.call(request).await.ok()?.status() == StatusCode::UNAUTHORIZED)
+        let response = channel.call(request).await.ok()?;
+        Some(response.status() == StatusCode::UNAUTHORIZED)
     }
 
-    /// Sends any HTTP request with the token. `None`: the connection has failed.
+    /// Sends any HTTP request with the token. Returns `None` if the connection has failed.
     pub(crate) async fn http(&self, request: Request<Body>) -> Option<Response<Body>> {
         let mut signed = self.0.clone();
         poll_fn(|context| signed.poll_ready(context)).await.ok()?;
@@ -152,7 +169,7 @@ pub struct Dialer {
 }
 
 impl Dialer {
-    /// From a machine, with the token that every request carries.
+    /// Creates a dialer on the machine `world`. Every request carries the token of `credential`.
     pub fn new(world: World, credential: impl Into<Credential>) -> Self {
         Self { world, credential: credential.into(), grpc_only: GrpcOnly::default(), speaker: None }
     }
@@ -173,12 +190,17 @@ impl Dialer {
 
     /// Opens a connection of its own to one node.
     pub fn dial(&self, address: &Address) -> BoxFuture<'static, Result<NodeClient, NoAnswer>> {
-        let (dialer, address) = (self.clone(), address.clone());
-        async move { Ok(dialer.door(connect(&dialer.world, &address, OPTIONS).await?)) }.boxed()
+        let dialer = self.clone();
+        let address = address.clone();
+        async move {
+            let channel = connect(&dialer.world, &address, OPTIONS).await?;
+            Ok(dialer.client(channel))
+        }
+        .boxed()
     }
 
-    /// The services behind a channel.
-    pub(crate) fn door(&self, channel: Channel) -> NodeClient {
+    /// Wraps a channel in a client that adds this dialer's token.
+    pub(crate) fn client(&self, channel: Channel) -> NodeClient {
         let mut signed = Signed::new(channel, self.credential.clone());
         signed.speaker.clone_from(&self.speaker);
         NodeClient(signed)

@@ -1,4 +1,5 @@
-//! The nodes that a listener knows: the servers it was given, and those that they told it of since.
+//! The nodes that a listener knows: the servers that it was given, and those that they have
+//! reported since.
 
 mod home;
 mod ranking;
@@ -17,11 +18,11 @@ use tokio::time::Instant;
 use crate::net::connection::{Dialer, NodeClient};
 
 pub(crate) use home::Departure;
-use home::Home;
+use home::{Home, SoundConnection};
 pub use ranking::Ranked;
 use ranking::Ranking;
 
-/// Shared by all that needs any node.
+/// The known nodes. All parts of a listener that need a node share it.
 pub struct NodeDirectory {
     dialer: Dialer,
     addresses: ArcSwap<Vec<Address>>,
@@ -30,12 +31,13 @@ pub struct NodeDirectory {
     next: AtomicUsize,
     ranking: Mutex<Ranking>,
     home: watch::Sender<Option<Home>>,
-    /// Connections for sound, and when each was last used.
-    sound: Mutex<BTreeMap<Address, (NodeClient, Instant)>>,
+    /// The open connections for fetching sound.
+    sound: Mutex<BTreeMap<Address, SoundConnection>>,
 }
 
 impl NodeDirectory {
-    /// Starting at a random one, so that many listeners spread over the nodes.
+    /// Creates a directory whose rotation starts at a random node, so that many listeners spread
+    /// over the nodes.
     pub fn new(dialer: Dialer, addresses: Vec<Address>) -> Arc<Self> {
         let next = AtomicUsize::new(rand::random_range(0..addresses.len().max(1)));
         Arc::new(Self {
@@ -63,6 +65,7 @@ impl NodeDirectory {
             }
             ranking.ids.insert(address, node.id);
         }
+
         let Some(first) = self.all().first().cloned() else { return };
         let id = ranking.ids.get(&first).copied().unwrap_or(status.answered_by);
         if place::is_edge(id) {
@@ -83,6 +86,7 @@ impl NodeDirectory {
         if place::is_edge(reply.node) && self.all().first() == Some(source) {
             ranking.entry.get_or_insert_with(|| source.clone());
         }
+
         if let Ok(leader) = Address::parse(&reply.leader_address) {
             self.learn(leader.clone());
             ranking.leader = Some((reply.leader, leader));
@@ -111,12 +115,12 @@ impl NodeDirectory {
         self.ranked().into_iter().map(|node| node.address).collect()
     }
 
-    /// All of them.
+    /// All known addresses.
     pub fn all(&self) -> Arc<Vec<Address>> {
         self.addresses.load_full()
     }
 
-    /// One more was heard of.
+    /// Adds an address, unless it is known already.
     pub fn learn(&self, address: Address) {
         if self.addresses.load().contains(&address) {
             return;
@@ -139,10 +143,13 @@ impl NodeDirectory {
         if members.is_empty() || *self.members.borrow() == members {
             return;
         }
+
         let former = self.members.send_replace(members.clone());
         self.addresses.rcu(|known| {
             let mut all = Vec::clone(known);
-            all.retain(|it| it == source || members.contains(it) || !former.contains(it));
+            all.retain(|address| {
+                address == source || members.contains(address) || !former.contains(address)
+            });
             add_missing(&mut all, &members);
             all
         });
@@ -164,8 +171,8 @@ impl NodeDirectory {
         &self.dialer
     }
 
-    /// All of them, each time beginning with another one. Those that were not up to date just now
-    /// come last.
+    /// All addresses in round-robin order: each call starts with another one. Those that were
+    /// [shunned](Self::shun) recently come last.
     pub fn in_turn(&self) -> Vec<Address> {
         let mut order = Vec::clone(&self.all());
         let turn = self.next.fetch_add(1, Ordering::Relaxed);
@@ -177,13 +184,13 @@ impl NodeDirectory {
         order
     }
 
-    /// This one is not up to date.
+    /// Ranks a node last for a while, because it has failed or is not up to date.
     pub fn shun(&self, address: &Address) {
         self.ranking().failed.insert(address.clone(), Instant::now());
     }
 
-    /// A listener's connection to its home node. Without one, a new connection, each time to
-    /// another node; `None`: none answered.
+    /// The listener's connection to its home node. Without one, it opens a new connection, each
+    /// time to another node. Returns `None` if no node answers.
     pub async fn dial_next(&self) -> Option<NodeClient> {
         match self.home() {
             Some(home) => Some(home),
@@ -247,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn each_one_has_its_turn_and_the_outdated_come_last() {
+    fn addresses_rotate_and_shunned_ones_come_last() {
         let addresses: Vec<Address> = (1..=3)
             .map(|port| Address::parse(&format!("127.0.0.1:{port}")).expect("an address"))
             .collect();
@@ -255,6 +262,7 @@ mod tests {
             NodeDirectory::new(Dialer::new(World::real(), Bearer::default()), addresses.clone());
         let firsts: Vec<Address> = (0..3).map(|_| nodes.in_turn().swap_remove(0)).collect();
         assert!(addresses.iter().all(|address| firsts.contains(address)), "{firsts:?}");
+
         nodes.shun(&addresses[1]);
         for _ in 0..3 {
             let order = nodes.in_turn();

@@ -17,7 +17,7 @@ use tonic::transport::{Channel, Error};
 
 use crate::net::login::Login;
 
-/// What a client comes in by.
+/// How a client authenticates itself.
 #[derive(Clone, Debug)]
 pub enum Credential {
     /// A token that stays the same, or none.
@@ -37,16 +37,16 @@ impl From<Bearer> for Credential {
 pub struct Signed {
     pub(super) channel: Channel,
     credential: Credential,
-    /// Whether the token goes in the header that HTTP/2 indexes: from when the node has said that
-    /// it may, until a call fails. After that, an older build may be there, which does not know
-    /// this header.
+    /// Whether the token is sent in the header that HTTP/2 indexes. It is set when the node offers
+    /// that, and cleared when a call fails, because an older build that does not know this header
+    /// may then be at the address.
     is_indexed: Arc<AtomicBool>,
-    /// The run of a borrowed speaker, which every request names.
+    /// The id of a borrowed speaker's current run, which every request carries.
     pub(super) speaker: Option<HeaderValue>,
 }
 
 impl Signed {
-    /// Clones share what the node has said of the token.
+    /// Clones share whether the node accepts an indexed token.
     pub fn new(channel: Channel, credential: Credential) -> Self {
         Self { channel, credential, is_indexed: Arc::default(), speaker: None }
     }
@@ -70,13 +70,14 @@ impl Signed {
         mut request: Request<Body>,
         bearer: &Bearer,
     ) -> impl Future<Output = Result<Response<Body>, Error>> + use<> {
-        let (is_indexed, was_indexed) =
-            (self.is_indexed.clone(), self.is_indexed.load(Ordering::Relaxed));
+        let is_indexed = self.is_indexed.clone();
+        let was_indexed = is_indexed.load(Ordering::Relaxed);
         match was_indexed {
             true => bearer.sign_indexed(request.headers_mut()),
             false => bearer.sign_headers(request.headers_mut()),
         }
         self.name_speaker(request.headers_mut());
+
         self.channel.call(request).inspect(move |answer| {
             let may_index = answer.as_ref().is_ok_and(|answer| match was_indexed {
                 true => !answer.headers().contains_key(Status::GRPC_STATUS),
@@ -96,20 +97,23 @@ impl Service<Request<Body>> for Signed {
         self.channel.poll_ready(context)
     }
 
-    /// A request that is refused for an expired token returns once there is a new one, so its
-    /// caller only has to repeat it. The node that refused makes the new token: whatever its clock
-    /// says, it takes its own.
+    /// A request that is refused for an expired token returns once there is a new token, so its
+    /// caller only has to repeat it. The node that refused issues the new token, because it accepts
+    /// its own tokens whatever its clock says.
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         let login = match self.credential.clone() {
             Credential::Fixed(bearer) => return self.send(request, &bearer).boxed(),
             Credential::Login(login) => login,
         };
-        let (used, channel) = (login.saved(), self.channel.clone());
+        let used = login.saved();
+        let channel = self.channel.clone();
         let response = self.send(request, &used.bearer());
+
         let is_due = login.is_due();
-        // A task of its own: it is not called off with the request.
+        // The renewal runs in its own task, so that it is not cancelled with the request.
         let renew = move || tokio::spawn(login.clone().renew(used.clone(), channel.clone()));
         let renewing = is_due.then(&renew);
+
         Box::pin(async move {
             let response = response.await?;
             let code = response.headers().get(METADATA_KEY);
@@ -137,7 +141,8 @@ mod tests {
 
     use super::*;
 
-    /// Says in which header the token came. The path of a request says how else it answers.
+    /// A mock node that reports in which header the token came. The request's path selects the rest
+    /// of its reply.
     #[derive(Clone)]
     struct Node;
 
@@ -153,7 +158,7 @@ mod tests {
         fn call(&mut self, request: Request<Body>) -> Self::Future {
             let names = ["authorization", "jam-token"].into_iter();
             let names = names.filter(|name| {
-                request.headers().get(*name).is_some_and(|it| it == "Bearer secret")
+                request.headers().get(*name).is_some_and(|value| value == "Bearer secret")
             });
             let answer = Response::builder().header("came-in", names.collect::<String>());
             let answer = match request.uri().path() {
@@ -172,6 +177,7 @@ mod tests {
         tokio::spawn(Server::builder().serve_with_incoming(Node, TcpListenerStream::new(listener)));
         let channel = channel(&World::real(), &address.expect("an address"), Options::default());
         let signed = Signed::new(channel, Bearer::new(Some("secret")).expect("ASCII").into());
+
         for (path, header) in [
             ("/answers", "authorization"),
             ("/offers", "authorization"),
@@ -179,7 +185,8 @@ mod tests {
             ("/refuses", "jam-token"),
             ("/answers", "authorization"),
         ] {
-            let (mut signed, request) = (signed.clone(), Request::post(path).body(Body::empty()));
+            let mut signed = signed.clone();
+            let request = Request::post(path).body(Body::empty());
             poll_fn(|context| signed.poll_ready(context)).await.expect("a connection");
             let answer = signed.call(request.expect("a request")).await.expect("an answer");
             assert_eq!(answer.headers()["came-in"], header, "{path}");

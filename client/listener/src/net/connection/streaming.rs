@@ -51,7 +51,8 @@ impl Dialer {
         address: &Address,
         options: Options,
     ) -> Result<(StreamConnection, NodeClient), NoAnswer> {
-        let (world, grpc_only) = (self.world(), self.grpc_only.clone());
+        let world = self.world();
+        let grpc_only = self.grpc_only.clone();
         let is_grpc_only = grpc_only.addresses().contains_key(address);
         let (upgradable, channel) = if is_grpc_only {
             (None, connect(world, address, options).await?)
@@ -59,7 +60,9 @@ impl Dialer {
             let upgradable = Upgradable::connect(world, address, options).await?;
             (Some(upgradable), channel(world, address, options))
         };
-        let (client, address) = (self.door(channel), address.clone());
+
+        let client = self.client(channel);
+        let address = address.clone();
         let grpc = client.service(|signed| signed);
         Ok((StreamConnection { upgradable, address, grpc, grpc_only }, client))
     }
@@ -76,8 +79,11 @@ impl Service<Request<Body>> for StreamConnection {
 
     /// A refused call is repeated by gRPC too, which renews an expired token.
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
-        let (upgradable, mut grpc) = (self.upgradable.take(), self.grpc.clone());
-        let (address, grpc_only) = (self.address.clone(), self.grpc_only.clone());
+        let upgradable = self.upgradable.take();
+        let mut grpc = self.grpc.clone();
+        let address = self.address.clone();
+        let grpc_only = self.grpc_only.clone();
+
         async move {
             if let Some(upgradable) = upgradable {
                 grpc.bearer().sign_headers(request.headers_mut());
@@ -86,6 +92,7 @@ impl Service<Request<Body>> for StreamConnection {
                     Ok(response) => return Ok(response),
                     Err(declined) => declined,
                 };
+
                 if declined.is_unsupported {
                     tracing::debug!(%address, "streams to this address use gRPC");
                     grpc_only.addresses().insert(address, Instant::now());
@@ -93,6 +100,7 @@ impl Service<Request<Body>> for StreamConnection {
                 request = declined.request;
                 request.headers_mut().remove(AUTHORIZATION);
             }
+
             poll_fn(|context| grpc.poll_ready(context)).await?;
             grpc.call(request).await
         }

@@ -1,4 +1,4 @@
-//! What the file of a login holds.
+//! The contents of a login's file.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -28,7 +28,7 @@ pub struct Saved {
     /// The refresh token.
     #[serde(with = "hex")]
     pub refresh: [u8; 48],
-    /// Its successor, which may have been sent; empty: none was drawn yet.
+    /// Its successor, which may have been sent. It is empty if none was generated yet.
     #[serde(with = "hex")]
     pub next: Vec<u8>,
 }
@@ -39,21 +39,21 @@ pub struct Saved {
 pub struct Reach {
     /// As `--servers`, without schemes.
     pub servers: Vec<String>,
-    /// Whether they are spoken with by TLS.
+    /// Whether they are reached over TLS.
     pub tls: bool,
     /// As `--ca`.
     pub ca: Option<PathBuf>,
     /// As `--fingerprint`.
     pub fingerprint: Option<String>,
-    /// Whether a link to a room led there. Its maker chose the server, so no password goes there
-    /// unless somebody names it.
+    /// Whether the login came from a link to a room. The link's author chose the server, so no
+    /// password is sent there unless the user names that server.
     pub as_guest: bool,
     /// When the login began, in seconds since 1970 by this machine's clock.
     pub since_unix: i64,
 }
 
 impl Saved {
-    /// From a node's answer to the request that made `refresh` the current token.
+    /// Creates the login from a node's reply to the request that made `refresh` the current token.
     pub fn new(reach: Reach, refresh: RefreshToken, reply: wire::Login, now_unix: i64) -> Self {
         let person = reply.person.unwrap_or_default();
         Self {
@@ -68,19 +68,22 @@ impl Saved {
         }
     }
 
-    /// What requests carry. A token that no header can hold is left out, and nodes ask for a login.
+    /// The token for requests. One that is not a valid header value is left out, so that nodes ask
+    /// for a login.
     pub fn bearer(&self) -> Bearer {
         Bearer::new(Some(&self.access)).unwrap_or_default()
     }
 
-    /// Blocks.
+    /// Reads a login's file. Blocks.
     pub fn read(disk: &dyn Disk, path: &Path) -> io::Result<Self> {
         Ok(serde_json::from_slice(&disk.read(path)?)?)
     }
 
-    /// In one piece and durably. Blocks.
+    /// Writes the login's file atomically and durably. Blocks.
     pub fn write(&self, disk: &dyn Disk, path: &Path) -> io::Result<()> {
-        path.parent().map_or(Ok(()), |folder| make_lasting_folder(disk, folder))?;
+        if let Some(folder) = path.parent() {
+            make_lasting_folder(disk, folder)?;
+        }
         replace_secret(disk, path, &serde_json::to_vec(self)?)
     }
 }

@@ -1,9 +1,9 @@
-//! The replies that an unfinished command line has got, in a file that only grows: adding a folder
-//! of thousands of songs must not write all replies again for each one.
+//! The replies that an unfinished command line has received. They are in an append-only file,
+//! because adding a folder of thousands of songs must not rewrite all replies for each song.
 //!
-//! Its first line names the command line that it belongs to, each further one is a step and its
-//! reply. It is synced before the slot's file says that the next step is sent, so a power cut never
-//! takes a reply back whose step is not in the slot's file any more.
+//! The first line names the command line, and each further line is a step with its reply. The file
+//! is synced before the slot's file records the next step, so a power cut never loses a reply whose
+//! step has left the slot's file.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -16,49 +16,53 @@ use super::saved::Unfinished;
 /// The file of one slot.
 pub(super) struct DoneLog {
     path: PathBuf,
-    /// Once something was written.
+    /// `None` until something was written.
     file: Option<Arc<dyn File>>,
     /// Bytes up to the last whole line.
     len: u64,
     /// How many of the replies are in it.
     lines: usize,
     is_synced: bool,
-    /// A power cut leaves the file under its name.
-    is_named: bool,
+    /// Whether the folder was synced, so that the file's name survives a power cut.
+    is_name_durable: bool,
 }
 
 impl DoneLog {
-    /// Reads what a run before this one got, into `unfinished`.
+    /// Reads the replies of an earlier run into `unfinished`.
     pub fn open(
         disk: &dyn Disk,
         slot: &Path,
         unfinished: Option<&mut Unfinished>,
     ) -> io::Result<Self> {
         let path = slot.with_extension("done");
-        let mut log = Self { path, file: None, len: 0, lines: 0, is_synced: true, is_named: false };
+        let mut log =
+            Self { path, file: None, len: 0, lines: 0, is_synced: true, is_name_durable: false };
         let Some(unfinished) = unfinished else { return Ok(log) };
         if unfinished.log.is_empty() {
-            // An older `jam` wrote the replies into the slot's own file. From the next step on they
-            // are here.
+            // An older `jam` wrote the replies into the slot's own file. From the next step on,
+            // they are stored in this one.
             unfinished.log = Unfinished::new_log();
             return Ok(log);
         }
+
         let bytes = match disk.read(&log.path) {
             Ok(bytes) => bytes,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(log),
             Err(error) => return Err(error),
         };
         let mut lines = bytes.split_inclusive(|byte| *byte == b'\n');
-        let Some(first) = lines.next().filter(|line| *line == head(&unfinished.log)) else {
+        let Some(first) = lines.next().filter(|line| *line == header_line(&unfinished.log)) else {
             return Ok(log);
         };
+
         log.len = first.len() as u64;
-        // What a power cut left of the last line is not a reply.
+        // A last line that a power cut has truncated is ignored.
         for line in lines.take_while(|line| line.ends_with(b"\n")) {
             let Ok(done) = serde_json::from_slice(line) else { break };
             unfinished.done.push(done);
             log.len += line.len() as u64;
         }
+
         log.lines = unfinished.done.len();
         log.file = Some(disk.open(&log.path, Open::Change)?);
         Ok(log)
@@ -69,33 +73,43 @@ impl DoneLog {
         if unfinished.done.len() == self.lines {
             return Ok(());
         }
+
         let mut bytes = Vec::new();
         let file = match &self.file {
             Some(file) => file.clone(),
             None => {
-                (self.len, self.lines) = (0, 0);
-                bytes.extend_from_slice(&head(&unfinished.log));
+                self.len = 0;
+                self.lines = 0;
+                bytes.extend_from_slice(&header_line(&unfinished.log));
                 // Whoever can read the replies knows what this user did where.
                 self.file.insert(disk.open(&self.path, Open::Secret)?).clone()
             }
         };
+
         for done in &unfinished.done[self.lines..] {
             serde_json::to_writer(&mut bytes, done)?;
             bytes.push(b'\n');
         }
         self.is_synced = false;
         file.write_at(&bytes, self.len)?;
-        (self.len, self.lines) = (self.len + bytes.len() as u64, unfinished.done.len());
+        self.len += bytes.len() as u64;
+        self.lines = unfinished.done.len();
         Ok(())
     }
 
     /// Makes all that was written durable.
     pub fn sync(&mut self, disk: &dyn Disk) -> io::Result<()> {
-        let Some(file) = self.file.as_ref().filter(|_| !self.is_synced) else { return Ok(()) };
+        if self.is_synced {
+            return Ok(());
+        }
+        let Some(file) = &self.file else { return Ok(()) };
+
         file.sync_all()?;
-        if let Some(folder) = self.path.parent().filter(|_| !self.is_named) {
+        if !self.is_name_durable
+            && let Some(folder) = self.path.parent()
+        {
             disk.sync_folder(folder)?;
-            self.is_named = true;
+            self.is_name_durable = true;
         }
         self.is_synced = true;
         Ok(())
@@ -110,7 +124,7 @@ impl DoneLog {
     }
 }
 
-fn head(log: &str) -> Vec<u8> {
+fn header_line(log: &str) -> Vec<u8> {
     format!("{log}\n").into_bytes()
 }
 
@@ -141,9 +155,12 @@ mod tests {
     }
 
     #[test]
-    fn a_later_run_finds_the_replies_up_to_where_the_power_went() {
-        let (folder, world) = (tempfile::tempdir().expect("a folder"), World::real());
-        let (disk, slot) = (world.disk.as_ref(), folder.path().join("0.json"));
+    fn a_later_run_finds_the_replies_before_a_power_cut() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let world = World::real();
+        let disk = world.disk.as_ref();
+        let slot = folder.path().join("0.json");
+
         let mut first = unfinished("one");
         let mut log = DoneLog::open(disk, &slot, Some(&mut first)).expect("nothing there");
         for step in 0..3 {
@@ -178,17 +195,22 @@ mod tests {
     }
 
     #[test]
-    fn what_an_older_jam_wrote_into_the_slot_is_taken_over() {
-        let (folder, world) = (tempfile::tempdir().expect("a folder"), World::real());
-        let (disk, slot) = (world.disk.as_ref(), folder.path().join("0.json"));
+    fn replies_that_an_older_jam_wrote_into_the_slot_are_migrated() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let world = World::real();
+        let disk = world.disk.as_ref();
+        let slot = folder.path().join("0.json");
+
         let older = r#"{"intent": "add", "started_unix_secs": 0, "sending": null, "done": [
             {"step": "0", "reply": "reply"}, {"step": "1", "reply": "reply"}]}"#;
         let mut unfinished: Unfinished = serde_json::from_str(older).expect("it is a slot's");
         let mut log = DoneLog::open(disk, &slot, Some(&mut unfinished)).expect("nothing there");
+
         // The next step is written down, and then its run is killed.
         log.append(disk, &unfinished).expect("written");
         log.sync(disk).expect("synced");
         let written = serde_json::to_vec(&unfinished).expect("it is text");
+
         let mut later: Unfinished = serde_json::from_slice(&written).expect("it is a slot's");
         assert_eq!(steps(&later), Vec::<&str>::new());
         DoneLog::open(disk, &slot, Some(&mut later)).expect("readable");
@@ -197,10 +219,13 @@ mod tests {
 
     #[test]
     fn a_reply_costs_the_same_after_thousands() {
-        let (folder, world) = (tempfile::tempdir().expect("a folder"), World::real());
-        let (disk, slot) = (world.disk.as_ref(), folder.path().join("0.json"));
+        let folder = tempfile::tempdir().expect("a folder");
+        let world = World::real();
+        let disk = world.disk.as_ref();
+        let slot = folder.path().join("0.json");
         let mut one = unfinished("one");
         let mut log = DoneLog::open(disk, &slot, Some(&mut one)).expect("nothing there");
+
         let mut grown = Vec::new();
         for step in 1000..4000 {
             let before = log.len;

@@ -7,19 +7,19 @@ use std::time::{Duration, UNIX_EPOCH};
 use jam_world::{Clock, Disk, Open};
 use serde::{Deserialize, Serialize};
 
-/// How long an unfinished command line can be taken up again. Afterwards the same words are a new
-/// wish: who types `jam skip` an hour after one failed means the song that plays now.
+/// How long an unfinished command line can be resumed. Afterwards the same words are a new command:
+/// a user who types `jam skip` an hour after one failed means the song that plays now.
 const INTENT_KEPT: Duration = Duration::from_secs(15 * 60);
 
 /// What a slot's file holds.
 #[derive(Serialize, Deserialize)]
 pub(super) struct Saved {
-    /// Its id; of no use unless it is `opened`.
+    /// The session's id. It is used only if `opened` is set.
     pub session: String,
     pub user: String,
-    /// The cluster has said that it is open. A command is written down after that only. (An older
-    /// `jam` wrote commands down before: there, it may have been opened and the command sent
-    /// nevertheless.)
+    /// Whether the cluster has confirmed that the session is open. A command is saved only after
+    /// that. An older `jam` saved commands earlier, so its session may have been opened, and its
+    /// command sent, although this is false.
     pub opened: bool,
     /// The last number that was used.
     pub number: u64,
@@ -31,10 +31,11 @@ pub(super) struct Saved {
 pub(super) struct Unfinished {
     pub intent: String,
     pub started_unix_secs: u64,
-    /// What names it in the file of its replies; empty: an older `jam` wrote it, and they are here.
+    /// Its name in the file of replies. It is empty if an older `jam` wrote the slot, which then
+    /// holds the replies itself.
     #[serde(default)]
     pub log: String,
-    /// The steps of it that have their reply: a folder is added one song at a time.
+    /// The steps that have a reply. There can be many, since a folder is added one song at a time.
     #[serde(default, skip_serializing)]
     pub done: Vec<Done>,
     /// The step that has a number and no reply.
@@ -61,7 +62,7 @@ impl Saved {
         Self { session, user: user.to_owned(), opened: false, number: 0, unfinished: None }
     }
 
-    /// What is there, or a new session if nothing is.
+    /// Reads a slot's file. Returns a new session if there is none.
     pub fn read(disk: &dyn Disk, path: &Path, user: &str) -> io::Result<Self> {
         match disk.read(path) {
             // A slot that can't be read is as good as a new one: its session is simply not used
@@ -72,14 +73,16 @@ impl Saved {
         }
     }
 
-    /// Replaces the slot's file in one piece. `durable`: when this returns, no power cut brings the
-    /// one before back.
+    /// Replaces the slot's file atomically. If `durable` is set, no power cut brings the previous
+    /// file back once this has returned.
     pub fn write(&self, disk: &dyn Disk, path: &Path, durable: bool) -> io::Result<()> {
         let temporary = path.with_extension("tmp");
-        // Whoever can read a session's id can speak in its user's name.
+        // Anybody who can read a session's id can act as its user.
         let file = disk.open(&temporary, Open::Secret)?;
         file.write_at(&serde_json::to_vec(self)?, 0)?;
-        // Always: a power cut must not replace what was durable by an empty file.
+
+        // This is needed even without `durable`: a power cut must not replace a durable file by an
+        // empty one.
         file.sync_all()?;
         disk.rename(&temporary, path)?;
         if durable && let Some(folder) = path.parent() {
@@ -90,10 +93,10 @@ impl Saved {
 }
 
 impl Unfinished {
-    /// Of a command line that begins now.
+    /// Starts the record of a command line that begins now.
     pub fn begin(intent: &str, now: u64) -> Self {
         Self {
-            intent: short(intent),
+            intent: shortened(intent),
             started_unix_secs: now,
             log: Self::new_log(),
             done: Vec::new(),
@@ -106,22 +109,24 @@ impl Unfinished {
         hex::encode(rand::random::<[u8; 8]>())
     }
 
-    /// Whether it stands for this command line.
+    /// Whether it is the record of this command line.
     pub fn is_of(&self, intent: &str) -> bool {
-        // In full, it is from an older `jam`.
-        self.intent == intent || self.intent == short(intent)
+        // An older `jam` stored long command lines in full.
+        self.intent == intent || self.intent == shortened(intent)
     }
 
+    /// Whether it has a step to resume, and is recent enough for that.
     pub fn is_fresh(&self, now: u64) -> bool {
-        let worth_it = self.sending.is_some() || !self.done.is_empty();
-        worth_it && now.saturating_sub(self.started_unix_secs) < INTENT_KEPT.as_secs()
+        let has_steps = self.sending.is_some() || !self.done.is_empty();
+        has_steps && now.saturating_sub(self.started_unix_secs) < INTENT_KEPT.as_secs()
     }
 }
 
-/// A command line with thousands of files in it is written down often, so its hash stands for it.
-fn short(intent: &str) -> String {
-    const LONG: usize = 256;
-    if intent.len() < LONG {
+/// Replaces a long command line by its hash, because one with thousands of files is saved very
+/// often.
+fn shortened(intent: &str) -> String {
+    const HASHED_FROM_BYTES: usize = 256;
+    if intent.len() < HASHED_FROM_BYTES {
         intent.to_owned()
     } else {
         blake3::hash(intent.as_bytes()).to_string()

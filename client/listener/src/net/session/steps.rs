@@ -1,5 +1,4 @@
-//! What is written down of each step of a command line, before it is sent and once it has its
-//! reply.
+//! Saves each step of a command line, before it is sent and again once it has its reply.
 
 use jam_proto::error_code::ErrorCode;
 use jam_proto::ids::RoomCode;
@@ -11,8 +10,8 @@ use super::saved::{Done, Sending};
 use crate::error::Failure;
 
 impl Session {
-    /// Takes the next number and writes it down with the command, durably, before anything is sent.
-    pub(super) fn write_down(
+    /// Takes the next number and saves it durably with the command, before anything is sent.
+    pub(super) fn save_command(
         &mut self,
         step: &str,
         room: &RoomCode,
@@ -20,6 +19,7 @@ impl Session {
     ) -> Result<u64, Failure> {
         self.saved.number += 1;
         let number = self.saved.number;
+
         let unfinished = self
             .saved
             .unfinished
@@ -31,6 +31,7 @@ impl Session {
             room: room.as_str().to_owned(),
             command: hex::encode(command.encode_to_vec()),
         });
+
         self.save(true)?;
         Ok(number)
     }
@@ -46,7 +47,7 @@ impl Session {
             unfinished.sending = None;
             unfinished.done.push(Done { step: step.to_owned(), reply });
             let disk = self.world.disk.as_ref();
-            self.done.append(disk, unfinished).map_err(|error| self.unwritten(error))?;
+            self.done.append(disk, unfinished).map_err(|error| self.write_failure(error))?;
         }
         Ok(())
     }
@@ -69,6 +70,7 @@ impl Session {
             .as_ref()
             .and_then(|unfinished| unfinished.done.iter().find(|done| done.step == step));
         let Some(done) = done else { return Ok(None) };
+
         let parsed = done.reply.split_once(' ').and_then(|(room, reply)| {
             let reply = wire::SubmitReply::decode(hex::decode(reply).ok()?.as_slice()).ok()?;
             Some((reply, RoomCode::parse(room).ok()?))
@@ -84,6 +86,7 @@ impl Session {
         let sending =
             self.saved.unfinished.as_ref().and_then(|unfinished| unfinished.sending.as_ref());
         let Some(sending) = sending.filter(|sending| sending.step == step) else { return Ok(None) };
+
         let parsed = hex::decode(&sending.command).ok().and_then(|bytes| {
             let command = wire::Command::decode(bytes.as_slice()).ok()?;
             Some((sending.number, RoomCode::parse(&sending.room).ok()?, command))
@@ -98,7 +101,7 @@ impl Session {
         )
     }
 
-    /// Writes the slot's file anew, and before that what is still to be written of the replies.
+    /// Appends the replies that are not saved yet, and then replaces the slot's file.
     pub(super) fn save(&mut self, durable: bool) -> Result<(), Failure> {
         let disk = self.world.disk.as_ref();
         let replies = match &self.saved.unfinished {
@@ -108,10 +111,10 @@ impl Session {
             None => Ok(()),
         };
         let saved = replies.and_then(|()| self.saved.write(disk, &self.path, durable));
-        saved.map_err(|error| self.unwritten(error))
+        saved.map_err(|error| self.write_failure(error))
     }
 
-    fn unwritten(&self, error: std::io::Error) -> Failure {
+    fn write_failure(&self, error: std::io::Error) -> Failure {
         Failure::local(format!("can't write the session file {}", self.path.display()), error)
     }
 }

@@ -12,10 +12,10 @@ use super::NodeDirectory;
 use crate::net::connection::{NodeClient, OPTIONS};
 
 const SOUND: Options = Options {
-    // A slow link needs seconds to drain the window of a cancelled segment. Three segments at once
-    // make up for it on a long one.
+    // A slow link needs seconds to drain the window of a cancelled segment. On a link with a long
+    // round trip, fetching three segments at once makes up for the small window.
     window_bytes: Some(64 << 10),
-    // Mostly idle, and fetches have their own timeouts.
+    // The connection is mostly idle, and fetches have their own timeouts.
     keep_alive: Some(KeepAlive::millis(15_000, 4000)),
     ..OPTIONS
 };
@@ -31,6 +31,12 @@ pub(super) struct Home {
     departure: Option<Departure>,
 }
 
+/// A connection over which sound is fetched.
+pub(super) struct SoundConnection {
+    client: NodeClient,
+    last_used: Instant,
+}
+
 /// Why a home node that may still send the room is to be left.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Departure {
@@ -43,7 +49,7 @@ pub(crate) enum Departure {
 impl NodeDirectory {
     pub(crate) fn set_home(&self, address: Address, client: NodeClient) {
         let before = self.home.send_replace(Some(Home { address, client, departure: None }));
-        // It has not failed, and makes a good spare.
+        // A node that was left for a better edge has not failed, and makes a good spare.
         if let Some(before) = before.filter(|home| home.departure == Some(Departure::Return)) {
             self.ranking().failed.remove(&before.address);
         }
@@ -67,17 +73,19 @@ impl NodeDirectory {
     pub fn home_changed(&self) -> impl Future<Output = ()> + use<> {
         let mut home = self.home.subscribe();
         async move {
+            // An error means that the directory is gone, which ends the wait too.
             let _ = home.changed().await;
         }
     }
 
-    /// Shuns a node, and has the room followed elsewhere if it is the home node.
+    /// Shuns a node. If it is the home node, the follower then looks for another one.
     pub(crate) fn leave(&self, address: &Address, why: Departure) {
         self.shun(address);
         self.home.send_if_modified(|home| {
             if let Some(home) = home.as_mut().filter(|home| home.address == *address) {
                 home.departure = Some(why);
             }
+            // The home node is still the same, so its watchers are not woken.
             false
         });
     }
@@ -90,11 +98,12 @@ impl NodeDirectory {
     /// The connection for sound from a node. It connects when it is first used.
     pub(crate) fn sound_client(&self, address: &Address) -> NodeClient {
         let mut open = self.sound();
-        let (client, used) = open.entry(address.clone()).or_insert_with(|| {
-            (self.dialer.door(channel(self.dialer.world(), address, SOUND)), Instant::now())
+        let connection = open.entry(address.clone()).or_insert_with(|| SoundConnection {
+            client: self.dialer.client(channel(self.dialer.world(), address, SOUND)),
+            last_used: Instant::now(),
         });
-        *used = Instant::now();
-        client.clone()
+        connection.last_used = Instant::now();
+        connection.client.clone()
     }
 
     pub(crate) fn close_sound(&self, address: &Address) {
@@ -103,12 +112,13 @@ impl NodeDirectory {
 
     /// Closes idle sound connections. Fetches in progress finish.
     pub(crate) fn close_idle_sound(&self, home: &Address) {
-        self.sound().retain(|address, (_, used)| {
-            used.elapsed() < if address == home { HOME_SOUND_IDLE_MAX } else { SOUND_IDLE_MAX }
+        self.sound().retain(|address, connection| {
+            let idle_max = if address == home { HOME_SOUND_IDLE_MAX } else { SOUND_IDLE_MAX };
+            connection.last_used.elapsed() < idle_max
         });
     }
 
-    fn sound(&self) -> MutexGuard<'_, BTreeMap<Address, (NodeClient, Instant)>> {
+    fn sound(&self) -> MutexGuard<'_, BTreeMap<Address, SoundConnection>> {
         self.sound.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -13,12 +13,12 @@ const SHUN_FOR: Duration = Duration::from_secs(10);
 /// How well a node suits this listener; best first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fit {
-    /// The edge that it was pointed at.
+    /// The edge that the listener was pointed at.
     Entry,
-    /// An edge if it was pointed at one, otherwise a voter.
+    /// An edge if the listener was pointed at one, otherwise a voter.
     SameKind,
     OtherKind,
-    /// The leader, if it was pointed at an edge.
+    /// The leader, if the listener was pointed at an edge.
     LastResort,
 }
 
@@ -26,7 +26,7 @@ pub(crate) enum Fit {
 #[derive(Clone, Debug)]
 pub struct Ranked {
     pub address: Address,
-    /// 0: not known.
+    /// The node's Raft id, or 0 if it is not known.
     pub id: u64,
     pub(crate) fit: Fit,
     pub is_shunned: bool,
@@ -37,7 +37,7 @@ impl Ranked {
         place::is_edge(self.id)
     }
 
-    /// A node may have several addresses.
+    /// Compares the ids too, because a node may have several addresses.
     pub fn is_same_node(&self, other: &Self) -> bool {
         self.address == other.address || (self.id != 0 && self.id == other.id)
     }
@@ -68,7 +68,7 @@ impl Ranking {
         Ranked { address: address.clone(), id, fit, is_shunned }
     }
 
-    /// Best first. `home` stays first until it is shunned.
+    /// Sorts the nodes, best first. `home` stays first until it is shunned.
     pub fn sort(&mut self, all: &[Address], home: Option<&Address>) -> Vec<Ranked> {
         let mut ranked: Vec<Ranked> = all.iter().map(|address| self.describe(address)).collect();
         ranked.sort_by_cached_key(|node| {

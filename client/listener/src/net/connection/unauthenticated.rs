@@ -1,5 +1,5 @@
-//! Asking without a token: nodes don't tell a stranger who leads, but each of them passes a login
-//! on.
+//! Calls without a token. Nodes don't tell an unauthenticated client which of them leads, but each
+//! of them forwards a login.
 
 use std::time::Duration;
 
@@ -17,8 +17,8 @@ use crate::error::call_error::{CallError, USE_HTTPS, is_not_http2};
 /// node starts over with every attempt, and would never finish one.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Asks the servers in turn, until one answers or `patience` has passed. `op` must have the same
-/// effect when it is repeated.
+/// Makes a call as an unauthenticated client (a "stranger"). Asks the servers in turn, until one
+/// answers or `patience` has passed. `op` must be idempotent.
 pub async fn ask_as_stranger<T>(
     dialer: &Dialer,
     mut servers: Vec<Address>,
@@ -26,19 +26,22 @@ pub async fn ask_as_stranger<T>(
     op: impl AsyncFn(NodeClient) -> Result<Response<T>, Status>,
 ) -> Result<T, Failure> {
     let deadline = Instant::now() + patience;
-    let (mut backoff, mut maybe_applied) = (Backoff::default(), false);
-    let mut not_http2 = 0;
+    let mut backoff = Backoff::default();
+    let mut maybe_applied = false;
+    let mut not_http2_replies = 0;
     let mut attempt_timeout = ATTEMPT_TIMEOUT;
     let unknown = |last| Failure::Unknown { what: "the login".to_owned(), last };
+
     loop {
         let dialling: Vec<_> = servers.iter().map(|server| dialer.dial(server)).collect();
         let error = match first_success(dialling).await {
-            Ok(door) => {
-                match timeout_at(deadline.min(Instant::now() + attempt_timeout), op(door)).await {
+            Ok(node) => {
+                match timeout_at(deadline.min(Instant::now() + attempt_timeout), op(node)).await {
                     Ok(Ok(reply)) => return Ok(reply.into_inner()),
+                    // The port may require TLS. The other servers get their turn first.
                     Ok(Err(status)) if is_not_http2(&status) => {
-                        not_http2 += 1;
-                        if not_http2 >= servers.len() && !maybe_applied {
+                        not_http2_replies += 1;
+                        if not_http2_replies >= servers.len() && !maybe_applied {
                             return Err(Failure::Unreachable { tried: USE_HTTPS.to_owned() });
                         }
                         if servers.len() == 1 {
@@ -58,6 +61,7 @@ pub async fn ask_as_stranger<T>(
             }
             Err(tried) => CallError::new(ErrorCode::Unreachable, each_once(&tried)),
         };
+
         maybe_applied |= error.kind() == ErrorKind::Unknown;
         // A new cluster raises its level within a second or two.
         if error.kind() == ErrorKind::Refused && error.code != ErrorCode::LevelNeeded {
@@ -69,9 +73,10 @@ pub async fn ask_as_stranger<T>(
                 false => error.into(),
             });
         }
+
         sleep(error.wait).await;
-        // Also after a wait: a flood may keep one node's line of passwords full while the others
-        // have room.
+        // Try the next node even after a wait: a flood may keep one node's queue of password checks
+        // full while the others have capacity.
         servers.rotate_left(1);
     }
 }
