@@ -63,7 +63,7 @@ pub struct Options {
     /// A file that holds the client token, instead of --token
     #[arg(long, global = true, value_name = "FILE")]
     pub token_file: Option<PathBuf>,
-    /// The login for these servers, once it was looked for.
+    /// The login for these servers, once [`Self::logged_in`] has looked it up.
     #[arg(skip)]
     pub login: Option<Arc<Login>>,
     /// Connect to a node at a different address, for tunnels and forwarded ports
@@ -78,7 +78,7 @@ pub struct Options {
     /// The room to use if the command names none [default: the room that was used last]
     #[arg(short = 'r', long = "room", global = true, value_name = "ROOM")]
     pub default_room: Option<String>,
-    /// Whether that stands on the command line.
+    /// Whether `--room` was typed on the command line.
     #[arg(skip)]
     pub is_room_typed: bool,
     /// Print one JSON object per line instead of text
@@ -109,7 +109,7 @@ pub struct Options {
 }
 
 impl Options {
-    /// Notes whether `--room` stands on the command line.
+    /// Records whether `--room` was typed on the command line.
     #[doc(hidden)]
     pub fn with_sources(self, sources: &ValueSources) -> Self {
         Self { is_room_typed: sources.is_typed("default_room"), ..self }
@@ -120,24 +120,25 @@ impl Options {
         if let Some(login) = &self.login {
             return Ok(login.saved().name.clone());
         }
-        let login = || {
+
+        let system_user = || {
             system::USER_VARIABLES
                 .iter()
                 .find_map(|name| std::env::var(name).ok())
                 .filter(|name| !name.is_empty())
         };
-        let user = self.user.clone().or_else(login).unwrap_or_else(|| "anonymous".to_owned());
+        let user = self.user.clone().or_else(system_user).unwrap_or_else(|| "anonymous".to_owned());
         check_user_name(&user)?;
         Ok(user)
     }
 
-    /// The same, as rooms name the user.
+    /// The user as rooms identify them: the name, and the id if they are logged in.
     pub fn author(&self) -> Result<Author, Failure> {
         let id = self.login.as_ref().map(|login| login.saved().person.clone());
         Ok(Author::from_wire(&id.unwrap_or_default(), &self.user()?)?)
     }
 
-    /// The servers, of which there must be one.
+    /// The servers' addresses. Fails if there are none.
     pub fn servers(&self) -> Result<Vec<Address>, Failure> {
         let servers: Vec<Address> =
             self.given_servers().into_iter().map(|server| server.address).collect();
@@ -159,11 +160,12 @@ impl Options {
         })
     }
 
-    /// The token, from where it was given. What was typed goes before a file.
+    /// The token. `--token` overrides `--token-file`.
     fn token_text(&self) -> Result<Option<String>, Failure> {
         let (Some(path), None) = (&self.token_file, &self.token) else {
             return Ok(self.token.clone());
         };
+
         let text = jam_files::settings::read(path).map_err(|error| {
             Failure::local(format!("can't read the token file {}", path.display()), error)
         })?;
@@ -173,7 +175,8 @@ impl Options {
         Ok(Some(text))
     }
 
-    /// Only a person at a terminal sees what a guess has found.
+    /// Whether a prefix may stand for a name. Only a person at a terminal sees which name was
+    /// matched.
     #[doc(hidden)]
     pub fn may_guess(&self) -> bool {
         !self.json && surroundings::is_stdout_terminal()
@@ -191,8 +194,8 @@ impl Options {
             .map_or_else(|| home_folder("XDG_STATE_HOME", ".local/state", "--state-dir"), Ok)
     }
 
-    /// What somebody found out about this machine's outputs. Where there is no folder for that,
-    /// nothing was kept.
+    /// The latency corrections that were saved for this machine's outputs. Without a state folder,
+    /// there are none.
     pub fn trims(&self) -> Result<Trims, Failure> {
         let Ok(folder) = self.state_dir() else { return Ok(Trims::default()) };
         let path = Trims::path(&folder);
@@ -211,7 +214,8 @@ impl Options {
     }
 }
 
-/// The XDG base directory specification: an absolute variable, or a place below the home folder.
+/// Jam's folder by the XDG base directory specification: below `variable` if that is an absolute
+/// path, or else below the home folder.
 pub fn home_folder(variable: &str, below_home: &str, flag: &str) -> Result<PathBuf, Failure> {
     system::jam_folder(variable, below_home).ok_or_else(|| {
         Failure::Usage(format!("neither HOME nor {variable} is set; pass {flag} DIR"))

@@ -30,10 +30,10 @@ pub struct Fetch<'a> {
     pub store: &'a Store,
     pub song: &'a ListedSong,
     pub kbps: u32,
-    /// What its file may take on the disk.
+    /// The most that its file may take on the disk.
     pub bytes_max: u64,
     pub bar: &'a ProgressBar,
-    /// What came over the network.
+    /// How many bytes came over the network.
     pub received_bytes: u64,
 }
 
@@ -45,7 +45,9 @@ impl Fetch<'_> {
         cluster: &mut ClusterConnection,
         deadline: Duration,
     ) -> Result<bool, Failure> {
-        let (mut backoff, mut give_up_at, mut furthest) = (Backoff::default(), None, 0);
+        let mut backoff = Backoff::default();
+        let mut give_up_at = None;
+        let mut furthest = 0;
         loop {
             let failure = match self.attempt(cluster.door()).await {
                 Ok(None) => return Ok(false),
@@ -53,10 +55,13 @@ impl Fetch<'_> {
                 Err(failure) if failure.code().kind() == ErrorKind::Refused => return Err(failure),
                 Err(failure) => failure,
             };
+
             let reached = self.bar.position() / CHUNK_BYTES;
             if reached > furthest {
-                (furthest, give_up_at) = (reached, None);
+                furthest = reached;
+                give_up_at = None;
             }
+
             cluster.extend(deadline);
             let until = *give_up_at.get_or_insert_with(|| Instant::now() + deadline);
             let may_retry = backoff.pause_before(until).await;
@@ -67,28 +72,36 @@ impl Fetch<'_> {
         }
     }
 
-    /// `None`: the song does not fit.
+    /// Downloads the missing part of the song from one node. Returns `None` if the song does not
+    /// fit.
     async fn attempt(&mut self, node: NodeClient) -> Result<Option<Info>, Failure> {
-        let (store, song) = (self.store, self.song);
+        let store = self.store;
+        let song = self.song;
         let mut info = Info { sound: None, ..store.info(&song.file) };
-        let mut from = store.reader(&song.file, info.bytes).map_or(0, |it| it.intact_bytes());
+        let mut from =
+            store.reader(&song.file, info.bytes).map_or(0, |reader| reader.intact_bytes());
         if from > 0 && from == info.bytes {
             return Ok(Some(info));
         }
+
         let response = self.request(&node, from, &info.etag).await?;
         let length: u32 = header(&response, "content-length").parse().map_err(malformed)?;
         if response.status() != StatusCode::PARTIAL_CONTENT {
-            (from, info.bytes, info.etag) =
-                (0, length.into(), header(&response, "etag").to_owned());
+            // The node sends the whole song, so the download starts over.
+            from = 0;
+            info.bytes = length.into();
+            info.etag = header(&response, "etag").to_owned();
         } else if from + u64::from(length) != info.bytes {
             return Err(malformed("another range than was asked for"));
         }
         if stored_bytes(info.bytes) > self.bytes_max {
             return Ok(None);
         }
+
         let mut writer = store.writer(&song.file, from).map_err(|error| store.failure(error))?;
         store.set_info(&song.file, &info)?;
         self.bar.set_length(info.bytes);
+
         let mut body = response.into_body();
         while writer.position() < info.bytes {
             let Ok(Some(Ok(frame))) = timeout(IDLE_TIMEOUT, body.frame()).await else {
@@ -117,6 +130,7 @@ impl Fetch<'_> {
         if from > 0 {
             request = request.header("range", format!("bytes={from}-")).header("if-range", etag);
         }
+
         let request = request.body(Body::empty()).map_err(malformed)?;
         let response = timeout(ANSWER_TIMEOUT, node.http(request)).await;
         let response = response.ok().flatten().ok_or_else(interrupted)?;
@@ -130,7 +144,9 @@ impl Fetch<'_> {
     /// Decodes the whole song, which gives its exact length and its loudness, and marks it as
     /// complete.
     async fn inspect(&self, info: Info) -> Result<(), Failure> {
-        let (store, name) = (self.store, &self.song.file);
+        let store = self.store;
+        let name = &self.song.file;
+
         let reader = store.reader(name, info.bytes).map_err(|error| store.failure(error))?;
         let source = jam_media::source(reader, info.bytes);
         let limits = jam_media::Limits { secs_max: SONG_SECS_MAX };
@@ -143,8 +159,11 @@ impl Fetch<'_> {
                 return Err(Failure::refused(ErrorCode::Invalid, why));
             }
         };
-        let loudness =
-            song.loudness.map(|it| Loudness { integrated: it.integrated, true_peak: it.true_peak });
+
+        let loudness = song.loudness.map(|measured| Loudness {
+            integrated: measured.integrated,
+            true_peak: measured.true_peak,
+        });
         let sound = Sound {
             frames: song.frames,
             sample_rate: song.sample_rate,
@@ -155,6 +174,7 @@ impl Fetch<'_> {
     }
 }
 
+/// Converts an HTTP response that is not a success into a failure.
 async fn refusal(response: Response<Body>) -> Failure {
     let status = response.status();
     let code = match header(&response, METADATA_KEY) {
@@ -165,11 +185,16 @@ async fn refusal(response: Response<Body>) -> Failure {
     if let Some(grpc) = tonic::Status::from_header_map(response.headers()) {
         return Failure::refused(code, grpc.message());
     }
+
+    // If the body can't be read, the status alone is reported.
     let body =
         timeout(IDLE_TIMEOUT, Limited::new(response.into_body(), ERROR_BYTES_MAX).collect()).await;
-    let body = body.ok().and_then(Result::ok).map(|it| it.to_bytes()).unwrap_or_default();
-    let message = Some(text::clean(&String::from_utf8_lossy(&body))).filter(|it| !it.is_empty());
-    Failure::refused(code, message.unwrap_or_else(|| format!("the node answered {status}")))
+    let body = body.ok().and_then(Result::ok).map(|body| body.to_bytes()).unwrap_or_default();
+    let mut message = text::clean(&String::from_utf8_lossy(&body));
+    if message.is_empty() {
+        message = format!("the node answered {status}");
+    }
+    Failure::refused(code, message)
 }
 
 fn header<'a>(response: &'a Response<Body>, name: &str) -> &'a str {

@@ -32,7 +32,7 @@ pub struct Ledger {
     /// The user and the nodes of the last contact. Without a login, they identify the folder.
     pub(crate) user: String,
     pub(crate) servers: Vec<String>,
-    /// By this machine's clock.
+    /// When the lease was last renewed, by this machine's clock.
     pub(crate) renewed_unix: i64,
     lease_secs: u32,
     /// The last batch. Its plays are dropped once it is confirmed.
@@ -43,9 +43,9 @@ pub struct Ledger {
 /// A play that is in no batch yet.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Heard {
-    /// Random.
+    /// A random number that identifies the play when it is updated.
     pub serial: u64,
-    /// It may still grow, so it is sent only when no player runs.
+    /// Whether the play may still grow. Such a play is sent only when no player runs.
     pub is_open: bool,
     pub play: ReportedPlay,
 }
@@ -55,7 +55,7 @@ impl Ledger {
         store.read(FILE)
     }
 
-    /// `None`: the lease has no end.
+    /// When the lease ends, or `None` if it has no end.
     pub fn expires_unix(&self) -> Option<i64> {
         (self.lease_secs > 0).then(|| self.renewed_unix + i64::from(self.lease_secs))
     }
@@ -96,9 +96,12 @@ impl Ledger {
                 return Ok(saved);
             }
         }
+
         Self::edit(store, |ledger| {
-            (ledger.user, ledger.servers) = (contact.user.clone(), contact.servers.clone());
-            (ledger.renewed_unix, ledger.lease_secs) = (now_unix(), lease_secs);
+            ledger.user = contact.user.clone();
+            ledger.servers = contact.servers.clone();
+            ledger.renewed_unix = now_unix();
+            ledger.lease_secs = lease_secs;
             ledger.close_batch(store);
         })
     }
@@ -111,9 +114,11 @@ impl Ledger {
         was_saved && is_recent && self.lease_secs == lease_secs && self.unsent_plays() == 0
     }
 
+    /// Reads, changes and writes the ledger under its lock.
     fn edit(store: &Store, change: impl FnOnce(&mut Self)) -> Result<Self, Failure> {
         let lock = store.lock_file(FILE)?;
         lock.lock().map_err(|error| store.failure(error))?;
+
         let mut ledger = Self::read(store)?;
         change(&mut ledger);
         store.write(FILE, &ledger)?;
@@ -125,11 +130,14 @@ impl Ledger {
         if self.batch.sender.is_empty() {
             self.batch.sender = hex::encode(rand::random::<[u8; 16]>());
         }
+
         if self.batch.plays.is_empty() {
             let is_idle = store.lock_file(PLAYING).is_ok_and(|file| file.try_lock().is_ok());
             let ready = self.waiting.extract_if(.., |heard| is_idle || !heard.is_open);
             self.batch.plays = ready.take(BATCH_SPANS_MAX).map(|heard| heard.play).collect();
-            self.batch.number += u64::from(!self.batch.plays.is_empty());
+            if !self.batch.plays.is_empty() {
+                self.batch.number += 1;
+            }
         }
     }
 }
@@ -148,10 +156,12 @@ impl Contact {
         let mut client = self.node.service(OfflineClient::new);
         let lease = client.lease(LeaseRequest::default()).await.map_err(failure)?;
         let mut batch = Ledger::renew(store, self, lease.into_inner().lease_secs)?.batch;
+
         while !batch.plays.is_empty() {
             let number = batch.number;
             batch.user.clone_from(&self.user);
             client.record(batch).await.map_err(failure)?;
+
             let next = Ledger::edit(store, |ledger| {
                 if ledger.batch.number == number {
                     ledger.batch.plays.clear();

@@ -14,7 +14,7 @@ const DEFAULT_BYTES_MAX: u64 = 10_000_000_000;
 
 #[derive(Serialize, Deserialize)]
 pub struct Lists {
-    /// For all songs together.
+    /// The size limit for all songs together.
     pub bytes_max: u64,
     pub all: Vec<List>,
 }
@@ -23,7 +23,7 @@ pub struct Lists {
 pub struct List {
     pub id: String,
     pub title: String,
-    /// The highest bitrate; 0: the originals.
+    /// The highest bitrate, or 0 for the originals.
     pub kbps: u32,
     pub songs: Vec<ListedSong>,
 }
@@ -35,7 +35,7 @@ pub struct ListedSong {
     pub artist: String,
     pub album: String,
     pub(crate) album_artist: String,
-    /// As the library last gave it.
+    /// Its state when the library last listed it.
     pub state: String,
     pub file: String,
     /// An earlier version or quality, which plays until `file` is complete.
@@ -53,14 +53,20 @@ impl Lists {
         store.read(FILE)
     }
 
-    /// Also deletes the files that no list needs. The caller holds the lock for downloading.
+    /// Writes the lists, and deletes the files that no list needs. The caller holds the lock for
+    /// downloading.
     pub fn save(&self, store: &Store) -> Result<(), Failure> {
         store.write(FILE, self)?;
+
         let replaced = self.songs().filter(|song| song.previous.is_some());
         let mut needed: BTreeSet<&str> = replaced.filter_map(|song| song.playable(store)).collect();
         needed.extend(self.songs().map(|song| song.file.as_str()));
-        let mut unused = store.names().into_iter().filter(|name| !needed.contains(name.as_str()));
-        unused.try_for_each(|name| store.remove_song(&name))
+        for name in store.names() {
+            if !needed.contains(name.as_str()) {
+                store.remove_song(&name)?;
+            }
+        }
+        Ok(())
     }
 
     pub fn get(&self, id: &str) -> Option<&List> {
@@ -76,6 +82,8 @@ impl Lists {
         let Some(index) = self.all.iter().position(|old| old.id == list.id) else {
             return self.all.push(list);
         };
+
+        // A song's old file stays playable until its new one is complete.
         let old = std::mem::take(&mut self.all[index].songs);
         let files: BTreeMap<&str, &str> =
             old.iter().filter_map(|song| Some((song.id.as_str(), song.playable(store)?))).collect();

@@ -24,7 +24,8 @@ impl Key {
     }
 
     pub fn seal(&self, label: &str, plain: &[u8]) -> io::Result<Vec<u8>> {
-        let (nonce, mut bytes) = (rand::random::<[u8; NONCE_LEN]>(), plain.to_vec());
+        let nonce = rand::random::<[u8; NONCE_LEN]>();
+        let mut bytes = plain.to_vec();
         self.0
             .seal_in_place_append_tag(
                 Nonce::assume_unique_for_key(nonce),
@@ -60,9 +61,10 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    /// `bytes`: the length of the whole contents.
+    /// `bytes` is the length of the whole decrypted contents.
     pub fn open(path: &Path, key: Key, name: &str, bytes: u64) -> io::Result<Self> {
-        let (file, name) = (File::open(path)?, name.to_owned());
+        let file = File::open(path)?;
+        let name = name.to_owned();
         Ok(Self { file, key, name, bytes, position: 0, index: None, chunk: Vec::new() })
     }
 
@@ -179,7 +181,8 @@ mod tests {
     #[test]
     fn a_file_resumes_after_damage_and_reads_at_any_position() -> io::Result<()> {
         let folder = tempfile::tempdir()?;
-        let (path, key) = (folder.path().join("song"), Key::new(&[7; 32])?);
+        let path = folder.path().join("song");
+        let key = Key::new(&[7; 32])?;
         for bytes in [1, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 5 * CHUNK_BYTES + 77] {
             let mut plain = vec![0; bytes as usize];
             blake3::Hasher::new().finalize_xof().fill(&mut plain);
@@ -189,16 +192,20 @@ mod tests {
                 writer.finish()
             };
             let open = |name: &str| Reader::open(&path, key.clone(), name, bytes);
+
             write(0)?;
             assert_eq!((open("song")?.intact_bytes(), open("other")?.intact_bytes()), (bytes, 0));
+
             for position in [0, bytes / 3, bytes - 1] {
-                let (mut stored, chunk) =
-                    (std::fs::read(&path)?, position - position % CHUNK_BYTES);
+                let mut stored = std::fs::read(&path)?;
+                let chunk = position - position % CHUNK_BYTES;
                 stored[stored_bytes(position) as usize] ^= 1;
                 std::fs::write(&path, stored)?;
                 assert_eq!(open("song")?.intact_bytes(), chunk);
+
                 write(chunk)?;
-                let (mut reader, mut rest) = (open("song")?, Vec::new());
+                let mut reader = open("song")?;
+                let mut rest = Vec::new();
                 reader.seek(SeekFrom::Start(position))?;
                 reader.read_to_end(&mut rest)?;
                 assert!(rest[..] == plain[position as usize..], "{position} of {bytes}");

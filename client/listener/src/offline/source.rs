@@ -23,7 +23,7 @@ pub struct Downloaded {
 }
 
 pub struct Playable {
-    /// In the library.
+    /// Its id in the library.
     pub id: String,
     pub song: Arc<Song>,
     file: String,
@@ -33,11 +33,11 @@ pub struct Playable {
 impl Downloaded {
     pub fn new(store: Store, lists: &Lists) -> Self {
         let songs = lists.songs().filter_map(|listed| Playable::new(&store, listed));
-        let songs = songs.map(|it| (it.song.track, it)).collect();
+        let songs = songs.map(|playable| (playable.song.track, playable)).collect();
         Self { store, songs }
     }
 
-    /// `None`: it is not complete.
+    /// The id under which the player knows a song, or `None` if the song is not complete.
     pub fn track(&self, listed: &ListedSong) -> Option<TrackId> {
         Some(track_of(listed)).filter(|track| self.songs.contains_key(track))
     }
@@ -47,7 +47,7 @@ impl Downloaded {
         self.songs.get(track).is_some_and(|song| song.has_failed.load(Ordering::Relaxed))
     }
 
-    /// Has the next download validate a song, and fetch what is damaged.
+    /// Makes the next download validate a song, and fetch what is damaged.
     pub fn mark_incomplete(&self, track: &TrackId) -> Result<(), Failure> {
         let Some(Playable { file, .. }) = self.songs.get(track) else { return Ok(()) };
         self.store.set_info(file, &Info { sound: None, ..self.store.info(file) })
@@ -76,7 +76,8 @@ impl Playable {
     fn open(&self, store: &Store) -> Result<Box<dyn SampleSource>, String> {
         let bytes = store.info(&self.file).bytes;
         let reader = store.reader(&self.file, bytes).map_err(|error| error.to_string())?;
-        let source = jam_media::source(Watched(reader, self.has_failed.clone()), bytes);
+        let source =
+            jam_media::source(Watched { reader, has_failed: self.has_failed.clone() }, bytes);
         let decoder = Decoder::open(source, self.song.frames, self.song.sample_rate);
         Ok(Box::new(decoder.map_err(|error| error.to_string())?))
     }
@@ -97,22 +98,25 @@ impl SongSource for Downloaded {
     }
 }
 
-/// Raises a flag when a read fails, which the decoder only turns into silence.
-struct Watched(Reader, Arc<AtomicBool>);
+/// Sets a flag when a read fails, because the decoder only turns that into silence.
+struct Watched {
+    reader: Reader,
+    has_failed: Arc<AtomicBool>,
+}
 
 impl Read for Watched {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
-        self.0.read(out).inspect_err(|_| self.1.store(true, Ordering::Relaxed))
+        self.reader.read(out).inspect_err(|_| self.has_failed.store(true, Ordering::Relaxed))
     }
 }
 
 impl Seek for Watched {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
-        self.0.seek(to)
+        self.reader.seek(to)
     }
 }
 
-/// It only has to be unique within this process.
+/// A track id for the player. It only has to be unique within this process.
 fn track_of(listed: &ListedSong) -> TrackId {
     TrackId(*blake3::hash(listed.file.as_bytes()).as_bytes())
 }

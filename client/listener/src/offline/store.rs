@@ -37,7 +37,8 @@ pub(super) struct Sound {
     pub frames: u64,
     pub sample_rate: u32,
     pub gain_millibels: Option<i32>,
-    /// Of the file at that time. If it changes, the next download validates the file again.
+    /// The file's modification time when it was decoded. If that changes, the next download
+    /// validates the file again.
     pub modified: Option<SystemTime>,
 }
 
@@ -81,21 +82,22 @@ impl Store {
 
     /// A file that processes lock. It is not locked yet.
     pub fn lock_file(&self, name: &str) -> Result<File, Failure> {
-        File::create(self.folder.join(name).with_extension("lock")).map_err(|it| self.failure(it))
+        let path = self.folder.join(name).with_extension("lock");
+        File::create(path).map_err(|error| self.failure(error))
     }
 
     pub fn failure(&self, error: io::Error) -> Failure {
         failure(&self.folder, error)
     }
 
-    /// What all songs take on the disk.
+    /// The bytes that all songs take on the disk.
     pub fn used_bytes(&self) -> u64 {
         self.names().iter().map(|name| self.size(name)).sum()
     }
 
-    /// What one song takes on the disk.
+    /// The bytes that one song takes on the disk.
     pub fn size(&self, name: &str) -> u64 {
-        fs::metadata(self.audio(name)).map_or(0, |it| it.len())
+        fs::metadata(self.audio(name)).map_or(0, |metadata| metadata.len())
     }
 
     /// Whether a song is complete, and its file has not been touched since.
@@ -104,18 +106,21 @@ impl Store {
     }
 
     pub fn remove_song(&self, name: &str) -> Result<(), Failure> {
-        let remove =
-            |kind: &str| ignore_missing(fs::remove_file(self.audio(name).with_extension(kind)));
-        ["info", "tmp", "audio"].into_iter().try_for_each(remove).map_err(|it| self.failure(it))
+        for extension in ["info", "tmp", "audio"] {
+            let removed = fs::remove_file(self.audio(name).with_extension(extension));
+            ignore_missing(removed).map_err(|error| self.failure(error))?;
+        }
+        Ok(())
     }
 
-    /// Of all songs that have a file, complete or not.
+    /// The names of all songs that have a file, complete or not. A folder that can't be read counts
+    /// as empty.
     pub(super) fn names(&self) -> BTreeSet<String> {
         let entries = fs::read_dir(self.folder.join(SONGS)).into_iter().flatten().flatten();
-        entries.filter_map(|it| Some(it.path().file_stem()?.to_str()?.to_owned())).collect()
+        entries.filter_map(|entry| Some(entry.path().file_stem()?.to_str()?.to_owned())).collect()
     }
 
-    /// A missing file reads as the default.
+    /// Reads and decrypts a JSON file. A missing file reads as the default.
     pub(super) fn read<T: DeserializeOwned + Default>(&self, name: &str) -> Result<T, Failure> {
         let plain = match fs::read(self.folder.join(name)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(T::default()),
@@ -125,7 +130,7 @@ impl Store {
         plain.and_then(parse).map_err(|error| self.failure(error))
     }
 
-    /// In one piece and durably.
+    /// Encrypts and writes a JSON file, atomically and durably.
     pub(super) fn write(&self, name: &str, value: &impl Serialize) -> Result<(), Failure> {
         serde_json::to_vec(value)
             .map_err(io::Error::from)
@@ -143,10 +148,12 @@ impl Store {
         self.write(&format!("{SONGS}/{name}.info"), info)
     }
 
-    /// `None`: the song is not complete.
+    /// The decoded properties of a song, or `None` if it is not complete.
     pub(super) fn sound(&self, name: &str) -> Option<Sound> {
         let info = self.info(name);
-        info.sound.filter(|_| self.size(name) == stored_bytes(info.bytes))
+        let sound = info.sound?;
+        let is_complete = self.size(name) == stored_bytes(info.bytes);
+        is_complete.then_some(sound)
     }
 
     pub(super) fn modified(&self, name: &str) -> Option<SystemTime> {

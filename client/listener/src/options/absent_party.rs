@@ -1,4 +1,4 @@
-//! What to do when the party that a command was meant for is not there.
+//! Error messages for a command whose party (the cluster of `jam host`) is not running.
 
 use std::path::Path;
 
@@ -20,6 +20,7 @@ impl Options {
         if default.as_deref() == Some(data) {
             return "jam host".to_owned();
         }
+
         let path = text::path(data);
         format!("jam host --data {}", shlex::try_quote(&path).unwrap_or_default())
     }
@@ -45,8 +46,12 @@ impl Options {
             let host = Saved::read(World::real().disk.as_ref(), &login).ok()?;
             let tried = self.logged_in().reach().ok()?.servers;
             let was_tried = host.reach.servers.iter().any(|server| tried.contains(server));
-            login.parent().filter(|_| was_tried).map(|data| self.host_command(data))
+            if !was_tried {
+                return None;
+            }
+            login.parent().map(|data| self.host_command(data))
         };
+
         if matches!(failure, Failure::Unreachable { .. })
             && let Some(command) = command()
         {
@@ -56,8 +61,8 @@ impl Options {
         failure
     }
 
-    /// A guest has no password to log in with. Nodes keep their advice, since released clients
-    /// compare its text.
+    /// Replaces the advice to log in for a guest, who has no password. Nodes still send the old
+    /// advice, since released clients compare its text.
     #[doc(hidden)]
     pub fn advise_guest(&self, failure: Failure) -> Failure {
         let is_guest = || self.logged_in().login.is_some_and(|login| login.saved().reach.as_guest);
@@ -103,24 +108,29 @@ mod tests {
     fn a_stopped_host_is_named_with_its_command() {
         let state = tempfile::tempdir().expect("a folder");
         let options = options(state.path());
-        let said = || options.servers().expect_err("none").to_string();
-        assert!(said().starts_with("no servers are set"));
+        let message = || options.servers().expect_err("none").to_string();
+        assert!(message().starts_with("no servers are set"));
+
         for (folder, command) in [("host", "run `jam host`"), ("other", "run `jam host --data ")] {
             let login = state.path().join(folder).join("login.json");
             write_login(&login, false);
             let running = hosts::register(state.path(), &login).expect("registered");
             assert_eq!(options.stopped_party(), None);
             drop(running);
-            assert!(said().starts_with("your party is not running") && said().contains(command));
+            assert!(
+                message().starts_with("your party is not running") && message().contains(command)
+            );
         }
+
         for (server, is_named) in [("home:1", true), ("elsewhere:1", false)] {
             let servers = vec![server.parse::<Servers>().expect("an address")];
             let failure = Failure::Unreachable { tried: String::new() };
             let failure = Options { servers, ..options.clone() }.mention_stopped_host(failure);
             assert_eq!(failure.to_string().contains("`jam host"), is_named, "{failure}");
         }
+
         fs::remove_dir_all(state.path().join("other")).expect("removed");
-        assert!(said().starts_with("no servers are set"));
+        assert!(message().starts_with("no servers are set"));
     }
 
     #[test]
@@ -129,9 +139,9 @@ mod tests {
             let state = tempfile::tempdir().expect("a folder");
             write_login(&state.path().join("logins/home.json"), as_guest);
             let failure = Failure::refused(ErrorCode::LoggedOut, Denial::OtherCluster.to_string());
-            let said = options(state.path()).advise_guest(failure).to_string();
-            assert_eq!(said.contains("the new link"), as_guest, "{said}");
-            assert_eq!(said.contains("`jam login`"), !as_guest, "{said}");
+            let message = options(state.path()).advise_guest(failure).to_string();
+            assert_eq!(message.contains("the new link"), as_guest, "{message}");
+            assert_eq!(message.contains("`jam login`"), !as_guest, "{message}");
         }
     }
 }

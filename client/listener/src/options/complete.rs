@@ -1,5 +1,5 @@
-//! What a shell is told when it completes a word: rooms by what this machine knows, entries by what
-//! the cluster says.
+//! Shell completion. Rooms are completed from those that this machine knows, and entries from the
+//! cluster's queue.
 
 use std::ffi::OsStr;
 use std::sync::OnceLock;
@@ -12,7 +12,7 @@ use jam_proto::ids::EntryId;
 use super::known_rooms::KnownRooms;
 use super::{Options, config_file};
 
-/// Who waits for a completion at a prompt waits no longer.
+/// A user does not wait longer than this for a completion.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(700);
 
 /// Looks up the queue of the default room: each song with its number.
@@ -24,15 +24,15 @@ static QUEUE: OnceLock<LookUp> = OnceLock::new();
 /// Set once, for the same reason.
 static PARSER: OnceLock<fn() -> Command> = OnceLock::new();
 
-/// Says how the line that is being completed is parsed.
+/// Sets the parser for the command line that is being completed.
 pub fn parse_by(parser: fn() -> Command) {
-    // A second one would be the same.
+    // This fails only on a second call, which would set the same parser.
     let _ = PARSER.set(parser);
 }
 
-/// Says how entries are looked up when a shell asks for them.
+/// Sets the function that looks up entries for a completion.
 pub fn look_up_entries_by(queue: LookUp) {
-    // A second one would be the same.
+    // This fails only on a second call, which would set the same function.
     let _ = QUEUE.set(queue);
 }
 
@@ -48,44 +48,45 @@ pub fn entries() -> ArgValueCompleter {
 
 /// Completes a word that may be either.
 pub fn rooms_and_entries() -> ArgValueCompleter {
-    ArgValueCompleter::new(|begun: &OsStr| {
-        let mut words = known_rooms(begun);
-        words.extend(queued(begun));
+    ArgValueCompleter::new(|prefix: &OsStr| {
+        let mut words = known_rooms(prefix);
+        words.extend(queued(prefix));
         words
     })
 }
 
-fn known_rooms(begun: &OsStr) -> Vec<CompletionCandidate> {
+fn known_rooms(prefix: &OsStr) -> Vec<CompletionCandidate> {
     let Some(state_dir) = options().and_then(|options| options.state_dir().ok()) else {
         return Vec::new();
     };
     let rooms = KnownRooms::all(&state_dir).into_iter();
-    rooms.filter_map(|room| candidate(begun, &room.name, &room.room)).collect()
+    rooms.filter_map(|room| candidate(prefix, &room.name, &room.room)).collect()
 }
 
-fn queued(begun: &OsStr) -> Vec<CompletionCandidate> {
+fn queued(prefix: &OsStr) -> Vec<CompletionCandidate> {
     let entries = options()
         .zip(QUEUE.get())
         .and_then(|(options, queue)| queue(&options, ANSWER_TIMEOUT))
         .unwrap_or_default();
     let numbered = entries.into_iter().map(|(id, song)| (id.to_string(), song));
-    numbered.filter_map(|(id, song)| candidate(begun, &id, &song)).collect()
+    numbered.filter_map(|(id, song)| candidate(prefix, &id, &song)).collect()
 }
 
-/// The flags that are typed so far, with what the environment and the configuration file say. The
-/// line that is completed comes behind a `--`.
+/// The options that are typed so far, with the values of the environment and the configuration
+/// file. The shell passes the line that is being completed after a `--`.
 fn options() -> Option<Options> {
     let typed = std::env::args_os().skip_while(|word| word != "--").skip(1);
     let global_only = || Options::augment_args(Command::new("jam"));
     let parser = PARSER.get().map_or_else(global_only, |parser| parser());
     let command = jam_cli::with_rules(config_file::apply(parser).ok()?);
-    // The line is not whole yet.
+
+    // Errors are ignored, because the line is not complete yet.
     let matches = command.ignore_errors(true).try_get_matches_from(typed).ok()?;
     Options::from_arg_matches(&matches).ok()
 }
 
-fn candidate(begun: &OsStr, word: &str, help: &str) -> Option<CompletionCandidate> {
-    let begun = begun.to_str()?.to_lowercase();
-    let fits = word.to_lowercase().starts_with(&begun);
+fn candidate(prefix: &OsStr, word: &str, help: &str) -> Option<CompletionCandidate> {
+    let prefix = prefix.to_str()?.to_lowercase();
+    let fits = word.to_lowercase().starts_with(&prefix);
     fits.then(|| CompletionCandidate::new(word).help(Some(help.to_owned().into())))
 }

@@ -1,5 +1,5 @@
-//! `config.toml`: what a user would otherwise type each time. The environment and the command line
-//! go before it.
+//! `config.toml`: the flags that a user would otherwise type each time. The environment and the
+//! command line override it.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -12,13 +12,14 @@ use toml::{Table, Value};
 use crate::error::Failure;
 use crate::surroundings::is_simulated;
 
-/// The tables of the file, which are for the full screen of `jam join`. All else in it is a flag.
+/// The tables of the file, which configure the full screen of `jam join`. Every other key is a
+/// flag.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct ScreenTables {
     /// The keys of actions, by the action's name.
     pub keys: BTreeMap<String, Keys>,
-    /// Themes by their names. Each has colours, by what they are for.
+    /// Themes by name. Each maps the purpose of a colour to that colour.
     pub themes: BTreeMap<String, BTreeMap<String, String>>,
 }
 
@@ -38,7 +39,7 @@ pub enum Keys {
 impl ScreenTables {
     const NAMES: [&str; 2] = ["keys", "themes"];
 
-    /// Those of the user's file; none without a file.
+    /// Reads the tables of the user's file. They are empty without a file.
     ///
     /// # Errors
     /// If it can't be read, or a table has another form.
@@ -54,7 +55,7 @@ impl ScreenTables {
 /// same name. `~/` at the beginning of a value is the home folder, since no shell reads this file.
 ///
 /// # Errors
-/// If it can't be read, or holds something that is no flag.
+/// If it can't be read, or has a key that is not a flag.
 pub fn apply(command: Command) -> Result<Command, Failure> {
     let Some((path, text)) = read()? else { return Ok(command) };
     with_defaults(command, &text, &path)
@@ -89,9 +90,10 @@ fn path() -> Option<PathBuf> {
 }
 
 fn with_defaults(mut command: Command, text: &str, path: &Path) -> Result<Command, Failure> {
-    let wrong = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
+    let invalid = |why: String| Failure::Usage(format!("{}: {why}", path.display()));
     let table: Table =
-        text.parse().map_err(|error: toml::de::Error| wrong(with_line(&error, text)))?;
+        text.parse().map_err(|error: toml::de::Error| invalid(with_line(&error, text)))?;
+
     for (name, value) in table {
         let value = match value {
             Value::Table(_) if ScreenTables::NAMES.contains(&name.as_str()) => continue,
@@ -101,15 +103,18 @@ fn with_defaults(mut command: Command, text: &str, path: &Path) -> Result<Comman
             }
             Value::Integer(number) => number.to_string(),
             Value::Float(number) => number.to_string(),
-            Value::Boolean(is_so) => is_so.to_string(),
-            _ => return Err(wrong(format!("'{name}' must be a string, a number, true or false"))),
+            Value::Boolean(is_on) => is_on.to_string(),
+            _ => {
+                return Err(invalid(format!("'{name}' must be a string, a number, true or false")));
+            }
         };
+
         let flag = name.replace('_', "-");
-        if !has(&command, &flag) {
-            return Err(wrong(format!("there is no flag --{flag}; `jam help` lists them")));
+        if !has_flag(&command, &flag) {
+            return Err(invalid(format!("there is no flag --{flag}; `jam help` lists them")));
         }
-        // It lives as long as the process, as the command line does.
-        command = set(command, &flag, value.leak());
+        // The value is leaked, because it lives as long as the process, like the command line.
+        command = set_default(command, &flag, value.leak());
     }
     Ok(command)
 }
@@ -119,7 +124,7 @@ fn with_line(error: &toml::de::Error, text: &str) -> String {
     format!("line {}: {}", before.split('\n').count(), error.message())
 }
 
-/// Puts the home folder in the place of `~/` at the beginning.
+/// Expands a leading `~/` to the home folder.
 pub fn at_home(text: String) -> String {
     let home = std::env::var(system::HOME_VARIABLE).ok().filter(|home| !home.is_empty());
     match (home, text.strip_prefix("~/")) {
@@ -128,15 +133,16 @@ pub fn at_home(text: String) -> String {
     }
 }
 
-fn has(command: &Command, flag: &str) -> bool {
+/// Whether the command or any of its subcommands has this flag.
+fn has_flag(command: &Command, flag: &str) -> bool {
     command.get_arguments().any(|arg| arg.get_long() == Some(flag))
-        || command.get_subcommands().any(|verb| has(verb, flag))
+        || command.get_subcommands().any(|verb| has_flag(verb, flag))
 }
 
-fn set(command: Command, flag: &str, value: &'static str) -> Command {
+fn set_default(command: Command, flag: &str, value: &'static str) -> Command {
     command
         .mut_args(|arg| if arg.get_long() == Some(flag) { arg.default_value(value) } else { arg })
-        .mut_subcommands(|verb| set(verb, flag, value))
+        .mut_subcommands(|verb| set_default(verb, flag, value))
 }
 
 #[cfg(test)]
@@ -162,12 +168,13 @@ mod tests {
         assert_eq!(cli.options.servers().map_or(0, |servers| servers.len()), 2);
         let Verb::Join(args) = cli.verb else { panic!("it joins") };
         assert_eq!((args.volume, args.cache_mb), (40, 9));
+
         let typed = read("user = 'ann'", &["jam", "--user", "bob", "rooms"]).expect("valid");
         assert_eq!(typed.options.user.as_deref(), Some("bob"));
     }
 
     #[test]
-    fn what_makes_no_sense_is_refused_by_name() {
+    fn an_invalid_key_or_value_is_refused_by_name() {
         let why = |text| read(text, &["jam", "rooms"]).err().unwrap_or_default();
         assert!(why("volumn = 3").contains("config.toml: there is no flag --volumn"));
         assert!(why("user = []").contains("'user' must be a string"));

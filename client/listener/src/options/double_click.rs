@@ -1,12 +1,12 @@
-//! A double click on `jam.exe` gives it no arguments, and a window that closes when it ends. It
-//! stands for `jam host`.
+//! A double click on `jam.exe` starts it without arguments, in a window that closes when it ends.
+//! That is treated as `jam host`.
 
 use std::ffi::OsString;
 use std::io::stdin;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-/// Whether this process was started that way, or by dropping folders on it.
+/// Whether this process was started by a double click, or by dropping folders on it.
 pub fn has_happened() -> bool {
     let mut dropped = std::env::args_os().skip(1).map(PathBuf::from);
     jam_world::system::has_own_window() && dropped.all(|path| path.is_absolute())
@@ -34,6 +34,7 @@ pub fn offer(host: impl FnOnce() -> ExitCode + std::panic::UnwindSafe) -> ExitCo
     if !matches!(answer.as_deref(), Some("" | "y" | "yes")) {
         return ExitCode::SUCCESS;
     }
+
     let code = std::panic::catch_unwind(host).unwrap_or(ExitCode::FAILURE);
     if code != ExitCode::SUCCESS {
         ask("Press Enter to close this window. ");

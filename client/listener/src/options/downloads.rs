@@ -15,7 +15,7 @@ use crate::offline::ledger::{Contact, Ledger};
 use crate::offline::store::Store;
 
 const FOLDER: &str = "downloads";
-/// The longest that a command is held up. What is left waits for the next contact.
+/// The longest time that a check-in may delay a command. The rest waits for the next contact.
 const CHECK_IN_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Options {
@@ -29,27 +29,30 @@ impl Options {
         Ok(self.state_dir()?.join(FOLDER).join(hex::encode(&hash.as_bytes()[..16])))
     }
 
-    /// Finds the downloads without a node. Without a login, they are those that fit the flags and
-    /// were renewed last.
+    /// Finds the downloads without asking a node. Without a login, they are those that match the
+    /// flags and were renewed last.
     #[doc(hidden)]
     pub fn downloads(&self) -> Result<Option<Store>, Failure> {
         if let Some(folder) = self.downloads_of_login() {
             return Store::exists(&folder).then(|| Store::open(&folder)).transpose();
         }
+
+        // Without servers, the downloads of every cluster match.
         let given: Vec<String> =
             self.servers().unwrap_or_default().iter().map(ToString::to_string).collect();
-        let mut fitting = Vec::new();
+        let mut matching = Vec::new();
         let entries = fs::read_dir(self.state_dir()?.join(FOLDER)).into_iter().flatten().flatten();
         for folder in entries.map(|entry| entry.path()).filter(|folder| Store::exists(folder)) {
             let store = Store::open(&folder)?;
             let ledger = Ledger::read(&store)?;
             if self.user.as_ref().is_none_or(|user| *user == ledger.user)
-                && (given.is_empty() || given.iter().any(|it| ledger.servers.contains(it)))
+                && (given.is_empty() || given.iter().any(|server| ledger.servers.contains(server)))
             {
-                fitting.push((ledger.renewed_unix, store));
+                matching.push((ledger.renewed_unix, store));
             }
         }
-        Ok(fitting.into_iter().max_by_key(|it| it.0).map(|it| it.1))
+        let newest = matching.into_iter().max_by_key(|(renewed_unix, _)| *renewed_unix);
+        Ok(newest.map(|(_, store)| store))
     }
 
     #[doc(hidden)]
@@ -69,6 +72,8 @@ impl Options {
         let (Ok(store), Ok(contact)) = (Store::open(&folder), self.contact(cluster)) else {
             return;
         };
+
+        // After a timeout, the next command that reaches the cluster tries again.
         if let Ok(Err(failure)) = timeout(CHECK_IN_TIMEOUT, contact.check_in(&store)).await {
             tracing::warn!(%failure, "could not renew the lease or report offline plays");
             self.notice_logout(&failure);
@@ -107,7 +112,8 @@ impl Options {
     /// Gives the downloads of an earlier login's device to a new login.
     #[doc(hidden)]
     pub fn move_downloads(&self, device: &[u8], token: &RefreshToken) {
-        if let Ok(old) = self.state_dir().map(|it| it.join(FOLDER).join(hex::encode(device)))
+        if let Ok(old) =
+            self.state_dir().map(|folder| folder.join(FOLDER).join(hex::encode(device)))
             && Store::exists(&old)
             && let Err(error) = fs::rename(&old, old.with_file_name(hex::encode(token.device().0)))
         {

@@ -2,7 +2,7 @@
 
 use jam_proto::ids::EntryId;
 
-/// One entry, or all from one to another.
+/// One entry, or an inclusive range of entries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Entries {
     first: EntryId,
@@ -26,7 +26,7 @@ impl Entries {
         }
     }
 
-    /// The entry, if it is one.
+    /// The entry, if the range has exactly one.
     pub fn only(self) -> Option<EntryId> {
         (self.first == self.last).then_some(self.first)
     }
@@ -42,7 +42,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_and_ranges() {
+    fn numbers_and_ranges_are_parsed() {
         assert_eq!(Entries::parse("3").map(Entries::only), Ok(Some(EntryId(3))));
         let range = Entries::parse("5-8").expect("a range");
         assert_eq!(range.only(), None);

@@ -1,4 +1,4 @@
-//! Finding a node, as the flags say.
+//! Connects to the cluster that the options name.
 
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,8 +16,8 @@ use crate::net::met_by_tls::MetByTls;
 use crate::print::text;
 use crate::surroundings::Simulated;
 
-/// So long nobody wonders what a command is waiting for.
-const SILENT_FOR: Duration = Duration::from_millis(800);
+/// After this long without an answer, a command says what it is waiting for.
+const REMARK_AFTER: Duration = Duration::from_millis(800);
 
 /// Short, so that a speaker is back before an alarm that waits for it fires.
 const START_RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -42,8 +42,8 @@ impl Options {
         })
     }
 
-    /// Finds a node to talk to: the leader, if it can be reached. Whoever waits for that is told
-    /// what is tried.
+    /// Finds a node to talk to: the leader, if it can be reached. If that takes a while, it prints
+    /// which addresses it tries.
     pub async fn find(&self) -> Result<ClusterConnection, Failure> {
         let found = self.settle(self.servers_and_members()?, Settles::OnLeader).await?;
         let status = found.status();
@@ -70,11 +70,13 @@ impl Options {
                 Ok(found) => return Ok(found),
                 Err(failure) => failure,
             };
+
             let code = failure.code();
             let is_over = limit.is_some_and(|limit| started.elapsed() >= limit);
             if is_over || code.kind() == ErrorKind::Refused {
                 return Err(failure);
             }
+
             if reported.replace(code.clone()) != Some(code) {
                 self.output().warn(&format!("! {failure}. Jam keeps trying."));
             }
@@ -90,11 +92,12 @@ impl Options {
         IS_SPLIT_REPORTED.store(true, Ordering::Relaxed);
     }
 
-    /// As [`Self::find`], for what operators do: where they have a port of their own
-    /// (`jamd --admin-listen`), only `--servers` says which. The other members that a login knows
-    /// are tried only if none of these answers.
+    /// As [`Self::find`], for operators' commands. If nodes have a separate port for those
+    /// (`jamd --admin-listen`), only `--servers` names it. So the other members that a login knows
+    /// are tried only if none of the given servers answers.
     pub async fn find_for_operator(&self) -> Result<ClusterConnection, Failure> {
-        let (given, all) = (self.servers()?, self.servers_and_members()?);
+        let given = self.servers()?;
+        let all = self.servers_and_members()?;
         let knows_more = all.len() > given.len();
         match self.settle(given, Settles::WhereTold).await {
             Err(Failure::Unreachable { .. }) if knows_more => {
@@ -111,12 +114,14 @@ impl Options {
     ) -> Result<ClusterConnection, Failure> {
         let found = self.find_any(servers, settles).await;
         let found = found.inspect_err(|failure| self.notice_logout(failure))?;
+
         self.save_members(found.status()).await;
         Box::pin(self.check_in(&found)).await;
+
         if self.tls.is_wanted(&self.given_servers())?
             && let Ok(folder) = self.state_dir()
         {
-            // Nothing else depends on it.
+            // The record only guards later commands, so this one does not fail without it.
             let _ = MetByTls::load(&folder).note(&self.servers()?);
         }
         Ok(found)
@@ -130,9 +135,10 @@ impl Options {
         let tried: Vec<String> = servers.iter().map(Address::to_string).collect();
         let finding = ClusterConnection::settle(self.dialer()?, servers, settles, self.deadline);
         let mut finding = pin!(finding);
-        if let Ok(found) = timeout(SILENT_FOR, &mut finding).await {
+        if let Ok(found) = timeout(REMARK_AFTER, &mut finding).await {
             return found;
         }
+
         let remark = format!(
             "no answer yet from {}; trying for {} s",
             tried.join(", "),

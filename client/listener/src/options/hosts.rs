@@ -13,9 +13,9 @@ use jam_world::system::{self, is_locked};
 const FOLDER: &str = "hosts";
 /// The default data folder of a party that was founded on this machine.
 pub const FOUNDED: &str = "host";
-/// In the data folder of a host that has no quorum: the address of its node.
+/// The file, in the data folder of a host that has no quorum, that holds the address of its node.
 pub const WAITING: &str = "waiting";
-/// In the data folder of a host.
+/// The file, in the data folder of a host, that holds its node's admin token.
 pub const ADMIN_TOKEN: &str = "node/admin-token";
 
 /// Offers a login to other commands until the returned file is closed.
@@ -25,7 +25,13 @@ pub fn register(state_dir: &Path, login: &Path) -> io::Result<File> {
     // Keeps two hosts that start at once from removing each other's new file.
     let guard = system::open_to_lock(&folder)?;
     system::lock(&guard)?;
-    entries(state_dir).iter().filter(|path| !is_locked(path)).try_for_each(fs::remove_file)?;
+
+    for path in entries(state_dir) {
+        if !is_locked(&path) {
+            fs::remove_file(path)?;
+        }
+    }
+
     let started_ns = UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos();
     let mut file = File::create(folder.join(format!("{started_ns:020}")))?;
     file.write_all(login.as_os_str().as_encoded_bytes())?;
@@ -43,11 +49,16 @@ pub fn logins(state_dir: &Path) -> Vec<PathBuf> {
 /// gone.
 pub(super) fn stopped(state_dir: &Path) -> Option<PathBuf> {
     let entries = entries(state_dir);
-    let last = entries.last().filter(|_| !entries.iter().any(|path| is_locked(path)))?;
+    let last = entries.last()?;
+    if entries.iter().any(|path| is_locked(path)) {
+        return None;
+    }
+
     let login: PathBuf = system::os_str(&fs::read(last).ok()?).into();
     login.parent()?.is_dir().then_some(login)
 }
 
+/// The files of all hosts, oldest first. A folder that can't be read counts as empty.
 fn entries(state_dir: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(state_dir.join(FOLDER)).into_iter().flatten().flatten();
     let mut paths: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();

@@ -1,8 +1,8 @@
-//! The rooms that this user made or used, so that a name, or the beginning of one, finds them
+//! The rooms that this user has created or used, so that a name or a prefix of one finds them
 //! again.
 //!
-//! Only these rooms have names here. A code is a key, and a stranger's room of the same name must
-//! not catch an edit.
+//! Names resolve only to these rooms. A code grants access, and somebody else's room of the same
+//! name must not receive an edit.
 
 use std::fs;
 use std::io;
@@ -13,20 +13,21 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::Failure;
 
-/// Rooms that are kept. The one that was used longest ago goes first.
-const KEPT: usize = 500;
-/// Rooms that a message names when a word could mean several.
-const NAMED: usize = 5;
+/// The most rooms that are kept. The least recently used one is dropped first.
+const KEPT_MAX: usize = 500;
+/// The most rooms that a message lists when a word is ambiguous.
+const LISTED_MAX: usize = 5;
 
 /// The rooms of one cluster, the last used first.
 pub struct KnownRooms {
     path: PathBuf,
     rooms: Vec<KnownRoom>,
-    /// The default room. One that was only learned is not.
+    /// The default room. A room whose name was only learned from the cluster never becomes the
+    /// default.
     last: Option<RoomCode>,
 }
 
-/// One of them.
+/// A room that this user knows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownRoom {
     /// Its code, as shown to people.
@@ -36,8 +37,8 @@ pub struct KnownRoom {
 }
 
 impl KnownRooms {
-    /// Reads those of a cluster from a user's state folder. A file that can't be read counts as
-    /// none: codes work without it.
+    /// Reads the rooms of one cluster from a user's state folder. A file that can't be read counts
+    /// as empty, since codes work without it.
     pub fn load(state_dir: &Path, cluster: &str) -> Self {
         let path = state_dir.join("rooms").join(format!("{cluster}.json"));
         let rooms = fs::read(&path).ok().and_then(|text| serde_json::from_slice(&text).ok());
@@ -46,7 +47,7 @@ impl KnownRooms {
         Self { path, rooms, last }
     }
 
-    /// Those of every cluster.
+    /// The known rooms of every cluster.
     pub fn all(state_dir: &Path) -> Vec<KnownRoom> {
         Self::by_cluster(state_dir).into_iter().flatten().collect()
     }
@@ -56,6 +57,7 @@ impl KnownRooms {
         Self::by_cluster(state_dir).iter().filter_map(|rooms| rooms.first().cloned()).collect()
     }
 
+    /// The rooms of each cluster. As in [`Self::load`], files that can't be read are ignored.
     fn by_cluster(state_dir: &Path) -> Vec<Vec<KnownRoom>> {
         let Ok(files) = fs::read_dir(state_dir.join("rooms")) else { return Vec::new() };
         let texts = files.flatten().filter_map(|file| fs::read(file.path()).ok());
@@ -73,34 +75,35 @@ impl KnownRooms {
         self.rooms.push(KnownRoom { room: room.as_str().to_owned(), name: name.to_owned() });
     }
 
-    /// Takes a name from the rooms that had it. Their codes still work.
+    /// Removes a name from the rooms that had it. Their codes still work.
     pub(super) fn forget_name(&mut self, lowercase: &str) {
         for known in self.rooms.iter_mut().filter(|known| known.name.to_lowercase() == lowercase) {
             known.name.clear();
         }
     }
 
-    /// Puts a room before the others, and writes that down. Without a name it keeps the one that it
-    /// had.
+    /// Moves a room to the front, and saves the list. Without a `name`, the room keeps the one that
+    /// it had.
     ///
     /// # Errors
-    /// Those of the disk.
+    /// If the file can't be written.
     pub fn used(&mut self, room: &RoomCode, name: Option<&str>) -> io::Result<()> {
         let before = self.rooms.iter().find(|known| known.room == room.as_str());
         let name = name.or_else(|| before.map(|known| known.name.as_str())).unwrap_or_default();
         let used = KnownRoom { room: room.as_str().to_owned(), name: name.to_owned() };
-        if self.last.replace(room.clone()).as_ref() == Some(room)
-            && self.rooms.first() == Some(&used)
-        {
+
+        let previous_default = self.last.replace(room.clone());
+        if previous_default.as_ref() == Some(room) && self.rooms.first() == Some(&used) {
             return Ok(());
         }
+
         self.rooms.retain(|known| known.room != used.room);
         self.rooms.insert(0, used);
-        self.rooms.truncate(KEPT);
+        self.rooms.truncate(KEPT_MAX);
         self.save()
     }
 
-    /// Whether a word is a room exactly: its code, or the whole name of one.
+    /// Whether a word names a room exactly, by its code or by its whole name.
     pub fn is_room(&self, word: &str) -> bool {
         RoomCode::parse(word).is_ok() || self.called(word).next().is_some()
     }
@@ -118,6 +121,7 @@ impl KnownRooms {
         if let Ok(code) = RoomCode::parse(word) {
             return Ok(code);
         }
+
         let mut meant: Vec<&KnownRoom> = self.called(word).collect();
         if meant.is_empty() {
             meant = self.rooms.iter().filter(|known| known.begins_with(word)).collect();
@@ -129,6 +133,7 @@ impl KnownRooms {
                 )));
             }
         }
+
         match meant[..] {
             [] => Err(Failure::Usage(format!(
                 "you have no room called '{}'; `jam rooms` lists all, and a room's code always works",
@@ -149,7 +154,7 @@ impl KnownRooms {
         self.rooms.iter().filter(move |known| is_named && known.name.to_lowercase() == word)
     }
 
-    /// The file is replaced in one piece, since other commands may read it now.
+    /// The file is replaced atomically, since other commands may be reading it.
     fn save(&self) -> io::Result<()> {
         if let Some(folder) = self.path.parent() {
             fs::create_dir_all(folder)?;
@@ -170,11 +175,15 @@ impl KnownRoom {
     }
 }
 
+/// Lists rooms for a message: `A (CODE), B (CODE) or 3 more`.
 fn listed(rooms: &[&KnownRoom]) -> String {
-    let mut named: Vec<String> =
-        rooms.iter().take(NAMED).map(|known| format!("{} ({})", known.name, known.room)).collect();
-    if rooms.len() > NAMED {
-        named.push(format!("{} more", rooms.len() - NAMED));
+    let mut named: Vec<String> = rooms
+        .iter()
+        .take(LISTED_MAX)
+        .map(|known| format!("{} ({})", known.name, known.room))
+        .collect();
+    if rooms.len() > LISTED_MAX {
+        named.push(format!("{} more", rooms.len() - LISTED_MAX));
     }
     let last = named.pop().unwrap_or_default();
     if named.is_empty() { last } else { format!("{} or {last}", named.join(", ")) }
@@ -213,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn what_could_mean_several_rooms_or_none_is_refused() {
+    fn an_ambiguous_or_unknown_word_is_refused() {
         let folder = tempfile::tempdir().expect("a folder");
         let known = known(folder.path());
         assert!(why(known.find("Sunday", false)).contains("no room called 'Sunday'"));

@@ -19,10 +19,16 @@ use crate::net::invite_link::InviteLink;
 use crate::net::login::{Login, Reach, Saved};
 use crate::surroundings;
 
+/// A login on this machine.
+struct LoginFile {
+    path: PathBuf,
+    saved: Saved,
+}
+
 impl Options {
-    /// The same with the login for its servers, if there is one. Without servers, those of the last
-    /// login count. A login goes before `--user` and the client token, and a node's admin token
-    /// goes before a login.
+    /// These options with the login for their servers, if there is one. Without servers, those of
+    /// the last login are used. A login overrides `--user` and the client token, and a node's admin
+    /// token overrides a login.
     #[must_use]
     pub fn logged_in(&self) -> Self {
         let mut options = Self { login: None, ..self.clone() };
@@ -32,30 +38,38 @@ impl Options {
             }
             return options;
         }
+
         let logins = self.logins();
         let found = match self.reach() {
             Ok(reach) => choose(&logins, &reach),
-            Err(_) => self.last_login(&logins).filter(|_| self.given_servers().is_empty()),
+            Err(_) if self.given_servers().is_empty() => self.last_login(&logins),
+            Err(_) => None,
         };
-        if let Some((path, saved)) = found {
+        if let Some(LoginFile { path, saved }) = found {
             options.reach_as(saved);
             options.login = Some(Login::new(&surroundings::world(), path.clone(), saved.clone()));
         }
         options
     }
 
-    /// The newest login. That of a guest gives way to a running `jam host` that has joined the same
-    /// party.
-    fn last_login<'a>(&self, logins: &'a [(PathBuf, Saved)]) -> Option<&'a (PathBuf, Saved)> {
+    /// The newest login. If that is a guest's, a running `jam host` that has joined the same party
+    /// overrides it.
+    fn last_login<'a>(&self, logins: &'a [LoginFile]) -> Option<&'a LoginFile> {
         let last = logins.first()?;
-        let hosts = self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
-        let is_host_there = |(path, host): &&(PathBuf, Saved)| {
-            hosts.contains(path) && host.nodes.iter().any(|node| last.1.nodes.contains(node))
+        let hosts = self.host_logins();
+        if !last.saved.reach.as_guest {
+            return Some(last);
+        }
+
+        let is_host_of_same_party = |login: &&LoginFile| {
+            hosts.contains(&login.path)
+                && login.saved.nodes.iter().any(|node| last.saved.nodes.contains(node))
         };
-        logins.iter().find(|it| last.1.reach.as_guest && is_host_there(it)).or(Some(last))
+        logins.iter().find(is_host_of_same_party).or(Some(last))
     }
 
-    /// The same for a command that sends a password.
+    /// As [`Self::logged_in`], for a command that sends a password. A guest's login does not supply
+    /// the servers for that, so it fails if the flags name none.
     pub fn for_password(&self) -> Result<Self, Failure> {
         let options = self.logged_in();
         if options.login.as_ref().is_none_or(|login| login.saved().reach.as_guest) {
@@ -73,8 +87,9 @@ impl Options {
             let given = self.servers().unwrap_or_default();
             if !linked.iter().all(|server| given.contains(&server.address)) {
                 // The token is for the servers that it was given with.
-                (options.servers, options.token, options.token_file) =
-                    (vec![Servers(linked)], None, None);
+                options.servers = vec![Servers(linked)];
+                options.token = None;
+                options.token_file = None;
             }
         }
         options
@@ -83,7 +98,7 @@ impl Options {
     /// Whether the login is that of a running `jam host`.
     #[doc(hidden)]
     pub fn has_host_login(&self) -> bool {
-        let hosts = self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
+        let hosts = self.host_logins();
         self.login.as_ref().is_some_and(|login| hosts.iter().any(|path| path == login.path()))
     }
 
@@ -98,44 +113,56 @@ impl Options {
         {
             return failure;
         }
-        let hosts = self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
-        let Some((_, host)) = self.logins().into_iter().find(|(path, _)| hosts.contains(path))
-        else {
+
+        let hosts = self.host_logins();
+        let Some(host) = self.logins().into_iter().find(|login| hosts.contains(&login.path)) else {
             return failure;
         };
-        let servers = host.reach.servers.join(",");
+        let servers = host.saved.reach.servers.join(",");
         let message = format!(
             "{failure}. For the party on this machine, add `--servers {servers}`, or end the other login with `jam logout`"
         );
         Failure::refused(ErrorCode::Unreachable, message)
     }
 
-    /// The same with the admin token of a `jam host` that has no quorum, if these options lead to
-    /// that host or nowhere.
+    /// These options with the admin token of a `jam host` that has no quorum, if they lead to that
+    /// host or to no cluster.
     #[doc(hidden)]
     pub fn or_waiting_host(&self) -> Self {
-        let hosts = self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default();
+        let hosts = self.host_logins();
         let is_meant = |path: &&PathBuf| match &self.login {
             Some(login) => login.path() == *path,
             None => self.given_servers().is_empty(),
         };
+
         let waiting = hosts.iter().filter(is_meant).find_map(|login| {
             let server = std::fs::read_to_string(login.with_file_name(hosts::WAITING)).ok()?;
-            let is_elsewhere =
-                self.reach().is_ok_and(|it| !it.servers.contains(&server.trim().to_owned()));
-            let servers = vec![server.trim().parse().ok().filter(|_| !is_elsewhere)?];
+            let server = server.trim().to_owned();
+            if self.reach().is_ok_and(|reach| !reach.servers.contains(&server)) {
+                return None;
+            }
+
+            let servers = vec![server.parse().ok()?];
             let token_file = Some(login.parent()?.join(hosts::ADMIN_TOKEN));
             Some(Self { servers, token_file, token: None, login: None, ..self.clone() })
         });
         waiting.unwrap_or_else(|| self.clone())
     }
 
+    /// The login files of the running `jam host` processes. Without a state folder, there are none.
+    fn host_logins(&self) -> Vec<PathBuf> {
+        self.state_dir().map(|folder| hosts::logins(&folder)).unwrap_or_default()
+    }
+
     /// The login of the running `jam host` whose admin token `--token-file` names.
     fn host_of_token_file(&self) -> Option<Saved> {
-        let given =
-            self.token_file.as_ref().filter(|_| self.token.is_none())?.canonicalize().ok()?;
-        let login = hosts::logins(&self.state_dir().ok()?).into_iter().find(|login| {
-            login.with_file_name(hosts::ADMIN_TOKEN).canonicalize().is_ok_and(|it| it == given)
+        if self.token.is_some() {
+            return None;
+        }
+
+        let given = self.token_file.as_ref()?.canonicalize().ok()?;
+        let login = self.host_logins().into_iter().find(|login| {
+            login.with_file_name(hosts::ADMIN_TOKEN).canonicalize().is_ok_and(|path| path == given)
         })?;
         Saved::read(World::real().disk.as_ref(), &login).ok()
     }
@@ -145,7 +172,7 @@ impl Options {
         Ok(self.state_dir()?.join("logins"))
     }
 
-    /// How the flags say that the cluster is reached.
+    /// The addresses and the TLS settings that the flags give for the cluster.
     pub fn reach(&self) -> Result<Reach, Failure> {
         Ok(Reach {
             servers: self.servers()?.iter().map(Address::to_string).collect(),
@@ -186,42 +213,51 @@ impl Options {
         }
     }
 
-    /// Where the flags name no servers, takes those of a login, and what they are known by.
+    /// If the flags name no servers, takes those of a login, with its TLS settings.
     fn reach_as(&mut self, Saved { reach, nodes, .. }: &Saved) {
         if !self.given_servers().is_empty() {
             return;
         }
+
         let scheme = if reach.tls { "https://" } else { "" };
         let others = nodes.iter().filter(|node| !reach.servers.contains(node));
         let all = reach.servers.iter().chain(others);
         self.servers = all.filter_map(|node| format!("{scheme}{node}").parse().ok()).collect();
+
         if self.tls.ca.is_none() && self.tls.fingerprint.is_none() {
             self.tls.ca.clone_from(&reach.ca);
             self.tls.fingerprint = reach.fingerprint.as_ref().and_then(|text| text.parse().ok());
         }
     }
 
-    /// The one that began last comes first, and those of `jam host` come last. A file that can't be
-    /// read is no login.
-    fn logins(&self) -> Vec<(PathBuf, Saved)> {
-        let (Ok(folder), disk) = (self.logins_dir(), World::real().disk) else { return Vec::new() };
+    /// All logins, newest first, followed by those of `jam host`. A file that can't be read is
+    /// skipped.
+    fn logins(&self) -> Vec<LoginFile> {
+        let Ok(folder) = self.logins_dir() else { return Vec::new() };
+        let disk = World::real().disk;
+        let read = |path: PathBuf| {
+            let saved = Saved::read(disk.as_ref(), &path).ok()?;
+            Some(LoginFile { path, saved })
+        };
+
         let names = disk.list(&folder).unwrap_or_default().into_iter().map(|(name, _)| name);
         let paths = names.filter(|name| name.ends_with(".json")).map(|name| folder.join(name));
-        let read =
-            |path: PathBuf| Saved::read(disk.as_ref(), &path).ok().map(|saved| (path, saved));
-        let mut logins: Vec<_> = paths.filter_map(read).collect();
-        logins.sort_by_key(|(_, saved)| Reverse(saved.reach.since_unix));
-        logins.extend(self.state_dir().iter().flat_map(|dir| hosts::logins(dir)).filter_map(read));
+        let mut logins: Vec<LoginFile> = paths.filter_map(read).collect();
+        logins.sort_by_key(|login| Reverse(login.saved.reach.since_unix));
+        logins.extend(self.host_logins().into_iter().filter_map(read));
         logins
     }
 }
 
-/// Addresses that somebody typed go before those that nodes named. A token that came by TLS never
-/// travels without it.
-fn choose<'a>(logins: &'a [(PathBuf, Saved)], wanted: &Reach) -> Option<&'a (PathBuf, Saved)> {
+/// The login for the `wanted` servers. A match with the addresses that the user typed at login wins
+/// over one with addresses that nodes reported. A token that came over TLS is never sent without
+/// it.
+fn choose<'a>(logins: &'a [LoginFile], wanted: &Reach) -> Option<&'a LoginFile> {
     let by = |addresses: fn(&Saved) -> &[String]| {
-        let mut safe = logins.iter().filter(|(_, saved)| wanted.tls || !saved.reach.tls);
-        safe.find(|(_, saved)| addresses(saved).iter().any(|known| wanted.servers.contains(known)))
+        let mut safe = logins.iter().filter(|login| wanted.tls || !login.saved.reach.tls);
+        safe.find(|login| {
+            addresses(&login.saved).iter().any(|known| wanted.servers.contains(known))
+        })
     };
     by(|saved| &saved.reach.servers).or_else(|| by(|saved| &saved.nodes))
 }
@@ -239,10 +275,12 @@ mod tests {
             |server: &str, tls| Reach { servers: vec![server.into()], tls, ..Reach::default() };
         let login = |server: &str, named: &str| {
             let reply = wire::Login { nodes: vec![named.into()], ..Default::default() };
-            (server.into(), Saved::new(reach(server, true), RefreshToken([0; 48]), reply, 0))
+            let saved = Saved::new(reach(server, true), RefreshToken([0; 48]), reply, 0);
+            LoginFile { path: server.into(), saved }
         };
         let logins = [login("evil:1", "home:1"), login("home:1", "home:2")];
-        let chosen = |server, tls| choose(&logins, &reach(server, tls))?.0.to_str();
+
+        let chosen = |server, tls| choose(&logins, &reach(server, tls))?.path.to_str();
         assert_eq!([chosen("home:1", true), chosen("home:2", true)], [Some("home:1"); 2]);
         assert_eq!([chosen("home:1", false), chosen("other:1", true)], [None; 2]);
     }

@@ -9,14 +9,15 @@ use super::Options;
 use super::known_rooms::KnownRooms;
 use crate::net::connection::ClusterConnection;
 
-/// Each costs a request.
+/// The most rooms that are checked. Each costs a request.
 const CANDIDATES_MAX: usize = 20;
-/// In lower case. It passes to a new room whenever a jam is started, so it is always looked up.
+/// The name of a personal room, in lower case. It passes to a new room whenever a jam is started,
+/// so it is always looked up.
 const PERSONAL_NAME: &str = "my music";
 
 /// Unless `word` is a known room exactly, adds the rooms whose names begin with it and that have
-/// the user as a member. A stranger's listed room must not catch an edit. After a failure the name
-/// is simply unknown.
+/// the user as a member. Somebody else's listed room must not receive an edit. After a failure the
+/// name is simply unknown.
 pub(super) async fn learn(
     options: &Options,
     cluster: &mut ClusterConnection,
@@ -37,6 +38,7 @@ pub(super) async fn learn(
     let mut rooms = listed.await.ok()?.rooms;
     rooms.retain(|room| room.name.to_lowercase().starts_with(&word));
     rooms.sort_by_key(|room| room.name.len());
+
     for candidate in rooms.iter().take(CANDIDATES_MAX) {
         let status = cluster.ask("the room's status", async |node, _| {
             node.rooms().stale_status(wire::StatusRequest { room: candidate.code.clone() }).await
@@ -68,12 +70,17 @@ pub(super) async fn former_default(
     if defaults.is_empty() {
         return None;
     }
+
     let listed = cluster.ask("the rooms", async |node, _| {
         node.rooms().stale_rooms(wire::ListRoomsRequest {}).await
     });
     let rooms = listed.await.ok()?.rooms;
     defaults.retain(|default| rooms.iter().any(|room| room.code == default.room));
+
     let first = defaults.first()?;
     let is_only = defaults.iter().all(|default| default.room == first.room);
-    RoomCode::parse(&first.room).ok().filter(|_| is_only)
+    if !is_only {
+        return None;
+    }
+    RoomCode::parse(&first.room).ok()
 }

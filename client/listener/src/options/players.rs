@@ -14,14 +14,15 @@ use crate::held_file::{self, HeldFile};
 const HOST: &str = "host";
 const OTHER: &str = "other";
 
-/// Notes in the `folder` of a cluster's players that this process plays a room, until the result is
-/// dropped.
+/// Records in the `folder` of a cluster's players that this process plays a room, until the result
+/// is dropped.
 pub(super) fn register(folder: &Path, room: &RoomCode, is_host: bool) -> io::Result<HeldFile> {
     let kind = if is_host { HOST } else { OTHER };
     HeldFile::create(folder, format!("{kind}.{room}.{:016x}", rand::random::<u64>()))
 }
 
-/// A room that was chosen since the player started stays the default.
+/// Makes the host's room the default again if the default room's last player has ended. A room that
+/// was chosen since that player started stays the default.
 pub(super) fn return_to_party(folder: &Path, known: &mut KnownRooms) -> io::Result<()> {
     let players = held_file::list(folder);
     let Some(last) = known.last() else { return Ok(()) };
@@ -29,6 +30,7 @@ pub(super) fn return_to_party(folder: &Path, known: &mut KnownRooms) -> io::Resu
     if !players.released.iter().any(plays_last) || players.held.iter().any(plays_last) {
         return Ok(());
     }
+
     match players.held.iter().find_map(|name| room_of(name, HOST)) {
         Some(party) => known.used(&party, None),
         None => Ok(()),

@@ -11,7 +11,7 @@ use jam_proto::time::Flicks;
 pub enum SeekTo {
     /// To a position.
     At(Flicks),
-    /// From where it is now, ahead or back.
+    /// By a distance from the current position, ahead or back.
     By(Flicks),
     /// To a share of its length, in percent.
     Percent(f64),
@@ -21,12 +21,12 @@ impl SeekTo {
     /// The position, in a song of this length that is at `now`. It never leaves the song.
     pub fn from(self, now: Flicks, length: Flicks) -> Flicks {
         let to = match self {
-            // What lies behind the end is refused by the room, which says why.
+            // The room refuses a position after the end, and says why.
             Self::At(position) => return position,
             Self::By(distance) => now.0.saturating_add(distance.0),
             Self::Percent(share) => (length.0 as f64 * share / 100.0) as i64,
         };
-        // A moment before the end: the end itself belongs to the next song.
+        // Stop just before the end, which itself belongs to the next song.
         Flicks(to.clamp(0, (length.0 - 1).max(0)))
     }
 }
@@ -38,6 +38,7 @@ impl FromStr for SeekTo {
         let percent = |share: &str| {
             share.parse().ok().filter(|share| (0.0..=100.0).contains(share)).map(Self::Percent)
         };
+
         let to = if let Some(share) = text.strip_suffix('%') {
             percent(share)
         } else if let Some(ahead) = text.strip_prefix('+') {
@@ -54,8 +55,8 @@ impl FromStr for SeekTo {
     }
 }
 
-/// The command line with offsets after `seek`, such as `-1:00`, in seconds. Clap takes all but
-/// plain numbers for flags.
+/// Rewrites offsets after `seek`, such as `-1:00`, in seconds. Clap treats every word with a
+/// leading minus as a flag, unless it is a plain number.
 pub fn with_plain_offsets<T: Into<OsString>>(words: impl IntoIterator<Item = T>) -> Vec<OsString> {
     let mut words: Vec<OsString> = words.into_iter().map(Into::into).collect();
     let flags = words.iter_mut().take_while(|word| word.to_str() != Some("--"));
@@ -68,35 +69,43 @@ pub fn with_plain_offsets<T: Into<OsString>>(words: impl IntoIterator<Item = T>)
     words
 }
 
+/// Parses a position without a sign, such as `90s`, `1:30` or `1:30.250`, into milliseconds.
 fn millis(text: &str) -> Option<i64> {
     if text.ends_with(char::is_alphabetic) {
         let span = jam_cli::time_span(text).ok()?;
         return u32::try_from(span.as_millis()).ok().map(i64::from);
     }
+
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let parts: Vec<&str> = whole.split(':').collect();
     if parts.len() > 3 || fraction.len() > 3 || text.ends_with('.') {
         return None;
     }
+
     let mut seconds: i64 = 0;
-    for (place, part) in parts.iter().enumerate() {
-        // Nine digits are thirty years; behind a colon two, below sixty.
-        let limit = if place == 0 { 9 } else { 2 };
-        if part.is_empty() || part.len() > limit {
+    for (index, part) in parts.iter().enumerate() {
+        // The first part may have nine digits, which are thirty years. The others have two, and are
+        // below sixty.
+        let digits_max = if index == 0 { 9 } else { 2 };
+        if part.is_empty() || part.len() > digits_max {
             return None;
         }
         let value = digits(part)?;
-        if place > 0 && value >= 60 {
+        if index > 0 && value >= 60 {
             return None;
         }
         seconds = seconds * 60 + value;
     }
+
     let thousandths = digits(&format!("{fraction:0<3}"))?;
     Some(seconds * 1000 + thousandths)
 }
 
 fn digits(text: &str) -> Option<i64> {
-    text.bytes().all(|byte| byte.is_ascii_digit()).then(|| text.parse().ok()).flatten()
+    if !text.bytes().all(|byte| byte.is_ascii_digit()) {
+        return None;
+    }
+    text.parse().ok()
 }
 
 #[cfg(test)]
@@ -104,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_usual_ways_to_write_a_position() {
+    fn the_usual_notations_of_a_position_are_parsed() {
         for (text, want) in [
             ("0", 0),
             ("90", 90_000),
@@ -145,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn from_where_it_is_it_stays_within_the_song() {
+    fn a_relative_seek_stays_within_the_song() {
         let length = Flicks::from_secs(100);
         let to = |text: &str, now| {
             let to: SeekTo = text.parse().expect("valid");

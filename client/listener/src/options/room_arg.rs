@@ -14,12 +14,12 @@ pub struct RoomArg {
 }
 
 impl RoomArg {
-    /// As if this had been typed.
+    /// The argument as if `word` had been typed.
     pub fn named(word: String) -> Self {
         Self { room: Some(word) }
     }
 
-    /// As it was typed, if it was.
+    /// The word that was typed, if any.
     pub fn word(&self) -> Option<&str> {
         self.room.as_deref()
     }

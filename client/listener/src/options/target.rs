@@ -25,17 +25,19 @@ impl Target {
         if word.is_some() && options.is_room_typed {
             return Err(Failure::Usage("the room is named twice; leave out one".to_owned()));
         }
+
         let (mut cluster, mut known) = connect(options).await?;
         if let Some(word) = word.or(options.default_room.as_deref()) {
             own_rooms::learn(options, &mut cluster, known.as_mut(), word).await;
         }
+
         let Some(word) = word else { return Self::by_default(options, cluster, known).await };
         let room = named(options, known.as_ref(), word)?;
         Ok(Self { cluster, room, known })
     }
 
-    /// The same for a word that may mean something else. `None`: it names no room, or `--room`
-    /// does.
+    /// As [`Self::find`], for a word that may mean something else. Returns `None` if it names no
+    /// room, or if `--room` names one.
     pub async fn find_if_room(
         options: &Options,
         word: &str,
@@ -44,8 +46,10 @@ impl Target {
         if options.is_room_typed {
             return Ok(None);
         }
+
         let (mut cluster, mut known) = connect(options).await?;
         own_rooms::learn(options, &mut cluster, known.as_mut(), word).await;
+
         let is_prefix = may_be_prefix && known.as_ref().is_some_and(|known| known.is_prefix(word));
         if !is_prefix && !is_room(&mut cluster, known.as_ref(), word).await {
             return Ok(None);
@@ -54,7 +58,7 @@ impl Target {
         Ok(Some(Self { cluster, room, known }))
     }
 
-    /// The same for what can't be undone: the beginning of a name is not enough.
+    /// As [`Self::find`], for a command that can't be undone. A prefix of a name is not enough.
     pub async fn find_exactly(options: &Options, word: &str) -> Result<Self, Failure> {
         let found = Self::find(options, Some(word)).await?;
         if found.known.as_ref().is_some_and(|known| !known.is_room(word)) {
@@ -69,11 +73,12 @@ impl Target {
     /// The default room, for starting music. An account that has none plays in its personal room.
     pub async fn find_to_play(options: &Options) -> Result<Self, Failure> {
         match Self::find(options, None).await {
-            Err(none @ Failure::Usage(_))
+            Err(no_room @ Failure::Usage(_))
                 if options.login.is_some() && options.default_room.is_none() =>
             {
-                let target =
-                    Self::personal(options, options.find().await?).await.map_err(|_| none)?;
+                let cluster = options.find().await?;
+                // Without a personal room, the user gets the advice to name a room.
+                let target = Self::personal(options, cluster).await.map_err(|_| no_room)?;
                 options.output().remark("this is your personal room, which `jam listen` plays");
                 Ok(target)
             }
@@ -95,36 +100,39 @@ impl Target {
         Ok(target)
     }
 
-    /// A room that is known already.
+    /// The target for a room whose code is known already.
     pub fn new(options: &Options, cluster: ClusterConnection, room: RoomCode) -> Self {
         let known = known(options, &cluster);
         Self { cluster, room, known }
     }
 
-    /// The same, for a room that does not become the default.
+    /// As [`Self::new`], for a room that does not become the default.
     pub fn for_one_command(cluster: ClusterConnection, room: RoomCode) -> Self {
         Self { cluster, room, known: None }
     }
 
-    /// As [`Self::find`], for a command whose words may begin with a room: takes the first word if
-    /// it is one exactly. `is_other` says whether that word makes sense as what else the command
-    /// takes.
+    /// As [`Self::find`], for a command whose words may begin with a room. Takes the first word if
+    /// it names a room exactly, and returns the remaining words. `is_other` says whether a word is
+    /// also valid as the command's next argument.
     pub async fn find_in<'a, T: AsRef<std::ffi::OsStr>>(
         options: &Options,
         words: &'a [T],
         is_other: impl Fn(&T) -> bool,
     ) -> Result<(Self, &'a [T]), Failure> {
         let (mut cluster, mut known) = connect(options).await?;
-        let first = words.first().filter(|_| !options.is_room_typed);
+        let first = if options.is_room_typed { None } else { words.first() };
         let word = first.and_then(|word| word.as_ref().to_str());
-        let name = word.filter(|_| !first.is_some_and(&is_other));
+        let is_other_argument = word.is_some() && first.is_some_and(&is_other);
+        let name = if is_other_argument { None } else { word };
         for word in name.into_iter().chain(options.default_room.as_deref()) {
             own_rooms::learn(options, &mut cluster, known.as_mut(), word).await;
         }
+
         let word = match word {
             Some(word) if is_room(&mut cluster, known.as_ref(), word).await => word,
             _ => return Ok((Self::by_default(options, cluster, known).await?, words)),
         };
+
         if words.first().is_some_and(&is_other) && RoomCode::parse(word).is_err() {
             return Err(Failure::Usage(format!(
                 "'{word}' is a room's name, but could also be another argument; give the room with --room"
@@ -148,6 +156,7 @@ impl Target {
                 None => own_rooms::former_default(options, &mut cluster).await,
             },
         };
+
         if let Some(room) = room {
             return Ok(Self { cluster, room, known });
         }
@@ -159,7 +168,7 @@ impl Target {
         Ok(Self::for_one_command(cluster, room))
     }
 
-    /// Writes down that the room was used, and its name if that is known.
+    /// Saves that the room was used, and its name if that is known.
     pub fn used(&mut self, name: Option<&str>) {
         if let Some(known) = &mut self.known {
             // Names are a convenience: the command itself is not affected.
@@ -167,7 +176,7 @@ impl Target {
         }
     }
 
-    /// Whether using this room takes the place of another default room.
+    /// Whether using this room replaces another default room.
     pub fn replaces_default(&self) -> bool {
         self.known.as_ref().and_then(KnownRooms::last).is_some_and(|last| last != self.room)
     }
@@ -179,8 +188,8 @@ impl Target {
         players::register(&folder, &self.room, is_host).ok()
     }
 
-    /// The room is closed, so its name is free. It stays the default: no later command shall reach
-    /// another room by surprise.
+    /// Records that the room is closed, which frees its name. It stays the default, so that no
+    /// later command reaches another room by surprise.
     pub fn closed(&mut self) {
         self.used(Some(""));
     }
@@ -195,7 +204,7 @@ async fn connect(options: &Options) -> Result<(ClusterConnection, Option<KnownRo
 /// Without a state folder only codes work.
 fn known(options: &Options, cluster: &ClusterConnection) -> Option<KnownRooms> {
     let mut known = KnownRooms::load(&options.state_dir().ok()?, &hex_id(cluster));
-    // If this can't be saved, it still holds for this command.
+    // If the new default can't be saved, it still applies to this command.
     let _ = players::return_to_party(&players_folder(options, cluster)?, &mut known);
     Some(known)
 }
@@ -218,16 +227,20 @@ fn named(options: &Options, known: Option<&KnownRooms>, word: &str) -> Result<Ro
 /// Whether a word is a code or a whole name. A title of twelve letters can have the form of a code,
 /// so the cluster is asked.
 async fn is_room(cluster: &mut ClusterConnection, known: Option<&KnownRooms>, word: &str) -> bool {
-    let Ok(code) = RoomCode::parse(word) else { return known.is_some_and(|it| it.is_room(word)) };
+    let Ok(code) = RoomCode::parse(word) else {
+        return known.is_some_and(|known| known.is_room(word));
+    };
     if word.contains(|c: char| c == '-' || c.is_ascii_digit()) {
         return true;
     }
+
     let status = cluster.ask("the room's status", async |node, _| {
         node.rooms().status(wire::StatusRequest { room: code.to_string() }).await
     });
-    !status
-        .await
-        .is_err_and(|it| matches!(it.code(), ErrorCode::RoomUnknown | ErrorCode::NotMember))
+    match status.await {
+        Ok(_) => true,
+        Err(failure) => !matches!(failure.code(), ErrorCode::RoomUnknown | ErrorCode::NotMember),
+    }
 }
 
 /// The room in which a speaker of the account is active.

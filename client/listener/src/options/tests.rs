@@ -34,18 +34,20 @@ fn a_token_may_come_from_a_file() {
             metadata.get("authorization").expect("a token").to_str().expect("ASCII").to_owned()
         })
     };
-    let said = |refused: Result<String, Failure>| refused.expect_err("no token").to_string();
-    assert!(said(bearer(None)).contains("can't read the token file"));
+    let message = |refused: Result<String, Failure>| refused.expect_err("no token").to_string();
+
+    assert!(message(bearer(None)).contains("can't read the token file"));
     std::fs::write(&file, "\n").expect("a file");
-    assert!(said(bearer(None)).contains("is empty"));
+    assert!(message(bearer(None)).contains("is empty"));
+
     std::fs::write(&file, "secret\n").expect("a file");
     assert_eq!(bearer(None).expect("a token"), "Bearer secret");
     assert_eq!(bearer(Some("typed")).expect("a token"), "Bearer typed");
-    assert!(said(bearer(Some("two\nlines"))).contains("--token-file"));
+    assert!(message(bearer(Some("two\nlines"))).contains("--token-file"));
 }
 
 #[test]
-fn servers_are_lists() {
+fn servers_are_parsed_as_lists() {
     let read = |lists: &[&str]| {
         let flags = lists.iter().flat_map(|list| ["--servers", list]);
         let cli = Cli::try_parse_from(["jam", "rooms"].into_iter().chain(flags))?;

@@ -1,4 +1,4 @@
-//! Whether nodes are spoken with by TLS, and by what they are known then.
+//! Whether nodes are reached over TLS, and how their certificates are verified.
 
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
@@ -36,7 +36,7 @@ pub struct Server {
     scheme: Scheme,
 }
 
-/// What stands before an address.
+/// The scheme in front of an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Scheme {
     None,
@@ -62,6 +62,7 @@ impl Server {
             Some((scheme, rest)) if scheme.eq_ignore_ascii_case("http") => (Scheme::Http, 80, rest),
             _ => return Ok(Self { address: Address::parse(text)?, scheme: Scheme::None }),
         };
+
         // A path is that of the web page. gRPC is always served at the root.
         let authority = rest.split('/').next().unwrap_or(rest);
         let address = match authority.contains(':') && !authority.ends_with(']') {
@@ -73,9 +74,9 @@ impl Server {
 }
 
 impl TlsArgs {
-    /// This machine, whose connections are encrypted if that is what the flags and the addresses
-    /// say. It is all nodes or none: each of them tells where the others are, and none may lead a
-    /// client to where somebody listens in.
+    /// Returns `world`, with encrypted connections if the flags and the addresses ask for TLS. TLS
+    /// applies to all nodes or to none, because each node reports the others' addresses, and none
+    /// may lead a client to a connection that can be intercepted.
     pub fn apply_to(
         &self,
         world: World,
@@ -90,6 +91,7 @@ impl TlsArgs {
                 None => Ok(world),
             };
         }
+
         let config = self.trust()?.config(world.clock.clone());
         let config = config.map_err(|error| {
             Failure::Usage(format!("can't verify the nodes' certificates: {error}"))
@@ -97,7 +99,7 @@ impl TlsArgs {
         Ok(Connector::new(config, false).apply_to(world))
     }
 
-    /// Whether nodes are spoken with by TLS.
+    /// Whether nodes are reached over TLS.
     pub fn is_wanted(&self, servers: &[Server]) -> Result<bool, Failure> {
         let has = |scheme| servers.iter().any(|server| server.scheme == scheme);
         let has_trust = self.ca.is_some() || self.fingerprint.is_some();
@@ -120,9 +122,11 @@ impl TlsArgs {
             return Ok(Trust::Fingerprint(fingerprint));
         }
         let Some(file) = &self.ca else { return Ok(Trust::System) };
-        let cant = |error| Failure::local(format!("can't use the CA in {}", file.display()), error);
-        let text = std::fs::read(file).map_err(cant)?;
-        let found = certificates(&text).map_err(|why| cant(std::io::Error::other(why)))?;
+
+        let unusable =
+            |error| Failure::local(format!("can't use the CA in {}", file.display()), error);
+        let text = std::fs::read(file).map_err(unusable)?;
+        let found = certificates(&text).map_err(|why| unusable(std::io::Error::other(why)))?;
         Ok(Trust::Authorities(found))
     }
 }
@@ -136,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn all_nodes_are_spoken_with_in_one_way() {
+    fn tls_is_used_for_all_nodes_or_for_none() {
         let none = TlsArgs { ca: None, fingerprint: None };
         let some = TlsArgs { ca: None, fingerprint: Some(Fingerprint::of(b"a certificate")) };
         for (text, without, with) in [
@@ -149,9 +153,11 @@ mod tests {
             assert_eq!(none.is_wanted(&servers(text)).ok(), without, "{text}");
             assert_eq!(some.is_wanted(&servers(text)).ok(), with, "{text}");
         }
+
         for wrong in ["a", "ftp://a:1", "https://", "https://a:", "https://::1", "https://ann@a"] {
             assert!(wrong.parse::<Servers>().is_err(), "{wrong}");
         }
+
         for (url, address) in [
             ("https://a", "a:443"),
             ("https://[::1]/", "[::1]:443"),
@@ -163,11 +169,12 @@ mod tests {
     }
 
     #[test]
-    fn who_spoke_tls_is_not_spoken_with_in_plaintext() {
+    fn a_node_that_was_reached_over_tls_is_not_reached_in_plaintext() {
         let folder = tempfile::tempdir().expect("a folder");
         let none = TlsArgs { ca: None, fingerprint: None };
         let plain = |text| none.apply_to(World::real(), &servers(text), Some(folder.path()));
         assert!(plain("a:1").is_ok());
+
         let met = ["a:1", "b:2", "127.0.0.1:3"]
             .map(|address| Address::parse(address).expect("an address"));
         MetByTls::load(folder.path()).note(&met).expect("written");

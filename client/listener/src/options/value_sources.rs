@@ -1,4 +1,4 @@
-//! Where the values of flags come from, which clap's derive does not tell.
+//! The source of each flag's value, which clap's derive does not expose.
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ use clap::{ArgMatches, Args, Command, FromArgMatches};
 pub struct ValueSources(Option<ArgMatches>);
 
 impl ValueSources {
-    /// Whether the field of this name stands on the command line.
+    /// Whether the field of this name was typed on the command line.
     pub fn is_typed(&self, field: &str) -> bool {
         self.of(field) == Some(ValueSource::CommandLine)
     }

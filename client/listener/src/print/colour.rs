@@ -8,7 +8,7 @@ const PAUSED: Style = AnsiColor::Yellow.on_default();
 const TROUBLE: Style = AnsiColor::Red.on_default();
 const HEADING: Style = Style::new().bold();
 
-/// A line, by the mark that it begins with.
+/// Colours a line according to the mark that it begins with.
 pub fn line(line: &str) -> String {
     let style = match line.chars().next() {
         Some('▶') => PLAYING,
@@ -19,9 +19,9 @@ pub fn line(line: &str) -> String {
     coloured(style, line)
 }
 
-/// Lines, each by the mark that it begins with. `has_heading`: the first one is a heading.
+/// Colours each line according to its mark. With `has_heading`, the first line is a heading.
 pub fn lines(text: &str, has_heading: bool) -> String {
-    let lines = text.lines().enumerate().map(|(place, text)| match place {
+    let lines = text.lines().enumerate().map(|(index, text)| match index {
         0 if has_heading => coloured(HEADING, text),
         _ => line(text),
     });

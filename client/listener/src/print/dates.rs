@@ -19,6 +19,7 @@ impl fmt::Display for Period {
         let first = minute_in(self.from_unix, &self.zone);
         let last = minute_in(self.to_unix - 1, &self.zone);
         let name = self.zone.iana_name();
+
         match (self.from_unix, self.to_unix) {
             (0, 0) => {
                 let now = Timestamp::now().to_zoned(self.zone.clone());
@@ -29,7 +30,11 @@ impl fmt::Display for Period {
             (0, _) => write!(out, "Until {last}")?,
             _ => write!(out, "From {first} to {last}")?,
         }
-        name.filter(|name| *name != "UTC").map_or(Ok(()), |name| write!(out, " ({name})"))
+
+        match name {
+            Some(name) if name != "UTC" => write!(out, " ({name})"),
+            _ => Ok(()),
+        }
     }
 }
 

@@ -20,7 +20,7 @@ pub fn date(episode: &Episode) -> String {
     dates::day(unix.into())
 }
 
-/// What a show has.
+/// How many episodes a show has, and how many of them are unfinished.
 pub fn contents(show: &PodcastShow) -> String {
     let count = text::count(show.episodes as usize, if show.book { "part" } else { "episode" });
     format!("{count}, {} to hear", show.unfinished)

@@ -1,11 +1,11 @@
-//! What `--format` can say of entries and rooms.
+//! The fields of entries and rooms that `--format` can print.
 
 use jam_proto::event::{Entry, Repeat};
 
 use crate::print::template::Field;
 use crate::print::text;
 
-/// What can be said of an entry.
+/// A field of an entry.
 #[derive(Clone, Copy, Debug)]
 pub enum EntryField {
     /// The number in the queue.
@@ -43,7 +43,7 @@ impl Field for EntryField {
 }
 
 impl EntryField {
-    /// What it is for this entry. Tags come from files, so they are cleaned for terminals.
+    /// The field's value for an entry. Tags come from files, so they are cleaned for terminals.
     pub fn of(self, entry: &Entry) -> String {
         match self {
             Self::Entry => entry.id.to_string(),
@@ -59,7 +59,7 @@ impl EntryField {
     }
 }
 
-/// What can be said of a room, and of its current song if there is one.
+/// A field of a room, or of its current song.
 #[derive(Clone, Copy, Debug)]
 pub enum StatusField {
     /// The room's code.
@@ -68,15 +68,15 @@ pub enum StatusField {
     Name,
     /// `playing` or `paused`.
     State,
-    /// How far the current song is, as `1:30`.
+    /// The position in the current song, as `1:30`.
     Position,
-    /// What is played again: `off`, `all` or `one`.
+    /// The repeat mode: `off`, `all` or `one`.
     Repeat,
     /// How many songs are queued, the current one included.
     Songs,
     /// How many people listen.
     Listeners,
-    /// Something of the current song; empty without one.
+    /// A field of the current song. It is empty without one.
     Current(EntryField),
 }
 
@@ -101,7 +101,7 @@ impl Field for StatusField {
     ];
 }
 
-/// As `jam repeat` takes it, and as programs are told.
+/// The name of a repeat mode, as `jam repeat` takes it and as programs get it.
 pub fn repeat_name(repeat: Repeat) -> &'static str {
     match repeat {
         Repeat::Off => "off",

@@ -10,7 +10,7 @@ use jam_proto::wire::v1 as wire;
 use super::text;
 
 pub const WAITING: &str = "waiting for the live sound";
-/// Of the people who must upgrade. More are counted.
+/// The most people who must upgrade that are named. The rest are counted.
 const NAMES_MAX: usize = 5;
 
 /// What is known of live sound outside the log. Both texts come from its sender, and may be empty.
@@ -33,7 +33,7 @@ pub struct LiveStatus {
 
 impl LiveStatus {
     pub fn of(room: &Room, live: &Live, details: &LiveDetails) -> Self {
-        let problem = Some(text::clean(&details.problem)).filter(|it| !it.is_empty());
+        let problem = Some(text::clean(&details.problem)).filter(|problem| !problem.is_empty());
         let silence = match room.stopped() {
             _ if live.hold.is_none() => problem,
             None => Some("paused".to_owned()),
@@ -43,9 +43,12 @@ impl LiveStatus {
         Self { origin, silence }
     }
 
-    /// The same for one player, which `sounds` or not.
+    /// Why one player is silent, if it is. `sounds` says whether that player plays the live sound.
     pub fn silence_here(&self, sounds: bool) -> Option<String> {
-        self.silence.clone().or_else(|| (!sounds).then(|| WAITING.to_owned()))
+        if self.silence.is_none() && !sounds {
+            return Some(WAITING.to_owned());
+        }
+        self.silence.clone()
     }
 }
 
@@ -56,7 +59,7 @@ pub fn what_follows(room: &Room, now: SharedTime) -> String {
     format!("after the live sound: {song}")
 }
 
-/// Who cannot hear live sound, each once.
+/// The distinct users whose players are too old for live sound.
 pub fn outdated(listeners: &[wire::Listener]) -> Vec<&str> {
     let outdated = listeners.iter().filter(|listener| live::must_upgrade(listener));
     let names: BTreeSet<&str> = outdated.map(|listener| listener.user.as_str()).collect();
@@ -120,7 +123,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn an_end_names_only_who_has_asked_for_it() {
+    fn an_end_names_a_user_only_if_one_asked_for_it() {
         let mut room = empty_room();
         start_station(&mut room);
         let ended = |by| changed(by, Change::Ended, room.live().expect("it is live"), "");

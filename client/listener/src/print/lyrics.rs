@@ -10,7 +10,8 @@ use super::text;
 /// The lines that began last. Empty before the first one, and for lyrics without times.
 pub fn current(lyrics: &SongLyrics, position: Flicks) -> Range<usize> {
     let now_ms = position.as_nanos() / 1_000_000;
-    let end = lyrics.lines.partition_point(|it| lyrics.synced && i64::from(it.start_ms) <= now_ms);
+    let end =
+        lyrics.lines.partition_point(|line| lyrics.synced && i64::from(line.start_ms) <= now_ms);
     let begun = &lyrics.lines[..end];
     begun.partition_point(|line| line.start_ms < begun[end - 1].start_ms)..end
 }

@@ -28,17 +28,17 @@ pub struct Output {
 }
 
 impl Output {
-    /// Text, or JSON.
+    /// Prints JSON if `json` is set, and text otherwise.
     pub fn new(json: bool) -> Self {
         Self { json, quiet: false, silent: false }
     }
 
-    /// Nothing is shown: something else says what came of it.
+    /// Prints nothing, for a caller that reports the outcome itself.
     pub fn silent() -> Self {
         Self { json: false, quiet: true, silent: true }
     }
 
-    /// Without remarks.
+    /// Suppresses remarks if `quiet` is set.
     pub fn quiet(self, quiet: bool) -> Self {
         Self { quiet, ..self }
     }
@@ -54,37 +54,39 @@ impl Output {
         !self.json && !self.silent
     }
 
-    /// One result: the object for programs, the text for people.
+    /// Prints one result: `object` for programs, or `text` for people.
     pub fn show(self, object: impl FnOnce() -> Value, text: impl FnOnce() -> String) {
         if self.silent {
             return;
         }
+
         let line = if self.json { object().to_string() } else { text() };
         if let Some(capture) = Capture::current() {
             capture.print(&line);
         } else if let Err(error) = write_result(&line) {
-            // The first error is the one to tell.
+            // This fails if there was an earlier error, which is the one to report.
             let _ = UNWRITTEN.set(error);
         }
     }
 
-    /// A result that is text in any case, as whoever asked for it wants it.
+    /// Prints a result as text, also with `--json`.
     pub fn line(self, text: String) {
         Self { json: false, ..self }.show(|| Value::Null, || text);
     }
 
-    /// The last result of something that has to end also when nobody reads it: a reader that is
-    /// behind gets a second.
+    /// Prints the last result of a command that must end even if nobody reads its output. It waits
+    /// a second at most for a slow reader.
     pub fn show_last(self, object: impl FnOnce() -> Value, text: impl FnOnce() -> String) {
         if wait_until_writable(&io::stdout(), READER_TIMEOUT_SECS) {
             self.show(object, text);
         } else {
-            let _ = UNWRITTEN
-                .set(io::Error::new(io::ErrorKind::TimedOut, "nothing is reading from it"));
+            let error = io::Error::new(io::ErrorKind::TimedOut, "nothing is reading from it");
+            // This fails if there was an earlier error, which is the one to report.
+            let _ = UNWRITTEN.set(error);
         }
     }
 
-    /// A remark for people that is no result; programs don't get it.
+    /// Prints a remark that is not a result. It is left out with `--json` and `--quiet`.
     pub fn remark(self, text: &str) {
         match Capture::current() {
             _ if self.json || self.quiet => {}
@@ -99,13 +101,13 @@ impl Output {
         Self { json: false, quiet: self.silent, ..self }.remark(text);
     }
 
-    /// How it ended badly.
+    /// Prints the failure that ended a command.
     pub fn fail(self, failure: &Failure) {
-        // Where nobody reads results, nobody would read this.
+        // If results could not be written to standard output, this error could not be either.
         let is_for_stdout = self.json && !matches!(failure, Failure::Unwritten { .. });
         let object = error_json(failure).to_string();
         if !is_for_stdout || write_result(&object).is_err() {
-            // Where that can't be written either, the exit code says it.
+            // If standard error can't be written either, only the exit code reports the failure.
             write_remark(&spoken("jam", &failure.to_string()));
         }
     }
@@ -136,11 +138,11 @@ pub fn unwritten() -> Option<&'static io::Error> {
     UNWRITTEN.get()
 }
 
-/// Remarks that standard error did not take since the last one that it took.
+/// How many remarks could not be written to standard error since the last one that could.
 static LOST_REMARKS: AtomicUsize = AtomicUsize::new(0);
 
 /// Writes a remark if it can be written. A full disk or a pipe that nobody reads neither fails nor
-/// holds up a command; what was lost is said before the next remark.
+/// holds up a command. Lost remarks are reported before the next one.
 fn remark_to(stderr: &mut (impl Write + AsStream), text: &str) {
     let lost = LOST_REMARKS.load(Ordering::Relaxed);
     let lines = match lost {
@@ -150,12 +152,13 @@ fn remark_to(stderr: &mut (impl Write + AsStream), text: &str) {
             count(lost, "remark")
         ),
     };
+
     let is_written =
         wait_until_writable(stderr, READER_TIMEOUT_SECS) && write_line(stderr, &lines).is_ok();
     LOST_REMARKS.store(if is_written { 0 } else { lost + 1 }, Ordering::Relaxed);
 }
 
-/// How long a reader that is behind is waited for.
+/// How long to wait for a slow reader.
 const READER_TIMEOUT_SECS: u16 = 1;
 
 /// `{"error": {"code", "message"}}`

@@ -18,7 +18,9 @@ pub fn show(output: Output, rows: &[Row], none: &str) {
     if rows.is_empty() {
         output.remark(none);
     } else if output.is_json() {
-        rows.iter().for_each(|row| output.show(|| json(row), String::new));
+        for row in rows {
+            output.show(|| json(row), String::new);
+        }
     } else {
         output.line(table(rows));
     }
@@ -80,6 +82,7 @@ fn table(rows: &[Row]) -> String {
         ]
     };
     let rest = text::table(&rows.iter().map(cells).collect::<Vec<_>>());
+
     let width = rows.iter().map(|row| row.id.width()).max().unwrap_or(0).min(ID_COLUMNS_MAX);
     let line = |(row, rest): (&Row, &str)| format!("{:width$}  {rest}", text::clean(&row.id));
     rows.iter().zip(rest.lines()).map(line).collect::<Vec<_>>().join("\n")

@@ -2,9 +2,9 @@
 
 use std::fmt::Debug;
 
-/// What can stand between braces.
+/// A value that a template can name between braces.
 pub trait Field: Copy + Debug + Send + Sync + 'static {
-    /// All there are, by name.
+    /// All fields, by name.
     const ALL: &'static [(&'static str, Self)];
 }
 
@@ -27,29 +27,30 @@ impl<F: Field> Template<F> {
     pub fn parse(text: &str) -> Result<Self, String> {
         let mut parts = Vec::new();
         let mut plain = String::new();
-        let mut letters = text.chars().peekable();
-        while let Some(letter) = letters.next() {
-            match letter {
-                '{' | '}' if letters.next_if_eq(&letter).is_some() => plain.push(letter),
+        let mut characters = text.chars().peekable();
+        while let Some(character) = characters.next() {
+            match character {
+                '{' | '}' if characters.next_if_eq(&character).is_some() => plain.push(character),
                 '{' => {
                     let name: String =
-                        std::iter::from_fn(|| letters.next_if(|next| *next != '}')).collect();
-                    if letters.next().is_none() {
+                        std::iter::from_fn(|| characters.next_if(|next| *next != '}')).collect();
+                    if characters.next().is_none() {
                         return Err("a '{' has no closing '}'; write '{{' for a brace".to_owned());
                     }
                     parts.push(Part::Text(std::mem::take(&mut plain)));
                     parts.push(Part::Field(field(name.trim())?));
                 }
-                '\\' if letters.next_if_eq(&'t').is_some() => plain.push('\t'),
-                '\\' if letters.next_if_eq(&'n').is_some() => plain.push('\n'),
-                _ => plain.push(letter),
+                '\\' if characters.next_if_eq(&'t').is_some() => plain.push('\t'),
+                '\\' if characters.next_if_eq(&'n').is_some() => plain.push('\n'),
+                _ => plain.push(character),
             }
         }
+
         parts.push(Part::Text(plain));
         Ok(Self(parts))
     }
 
-    /// The line with what `value` says for each field.
+    /// Fills in each field with the text that `value` returns for it.
     pub fn fill(&self, value: impl Fn(F) -> String) -> String {
         let part = |part: &Part<F>| match part {
             Part::Text(text) => text.clone(),
@@ -93,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_field_names_those_there_are() {
+    fn an_unknown_field_is_refused_with_the_list_of_fields() {
         let refused = filled("{green}").expect_err("there is none");
         assert_eq!(refused, "there is no field 'green'; there are red, blue");
         assert!(filled("{red").is_err_and(|why| why.contains("no closing '}'")));

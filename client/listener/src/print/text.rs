@@ -14,6 +14,11 @@ pub use rules::{
 };
 use unicode_width::{UnicodeWidthChar, UnicodeWidthStr};
 
+/// The widest column of a [`table`].
+const COLUMN_WIDTH_MAX: usize = 60;
+/// The widest song in a queue.
+const SONG_WIDTH_MAX: usize = 56;
+
 /// A path without control characters.
 pub fn path(path: &std::path::Path) -> String {
     jam_files::names::display(path.as_os_str())
@@ -22,7 +27,9 @@ pub fn path(path: &std::path::Path) -> String {
 /// `m:ss`, or `h:mm:ss` from an hour on.
 pub fn clock(position: Flicks) -> String {
     let secs = position.as_nanos().max(0) / 1_000_000_000;
-    let (hours, minutes, seconds) = (secs / 3600, secs / 60 % 60, secs % 60);
+    let hours = secs / 3600;
+    let minutes = secs / 60 % 60;
+    let seconds = secs % 60;
     if hours > 0 {
         format!("{hours}:{minutes:02}:{seconds:02}")
     } else {
@@ -48,7 +55,9 @@ pub fn entry_song(entry: &Entry) -> String {
 pub fn span(ns: i64) -> String {
     const MS: i64 = 1_000_000;
     const S: i64 = 1000 * MS;
-    let (ns, exact) = (ns.max(0), ns as f64);
+
+    let exact = ns as f64;
+    let ns = ns.max(0);
     match ns {
         0..MS => format!("{} µs", ns / 1000),
         MS..10_000_000 => format!("{:.1} ms", exact / 1e6),
@@ -73,15 +82,15 @@ pub fn signed(ns: i64) -> String {
 
 /// How much faster one clock runs than another.
 pub fn ppm(ppm: f64) -> String {
-    // Nobody runs slower by nothing.
+    // A value that rounds to zero is shown without a minus.
     let ppm = if ppm.abs() < 0.05 { 0.0 } else { ppm };
     format!("{ppm:+.1} ppm").replace('-', &MINUS.to_string())
 }
 
-/// The one that people are shown.
+/// The typographic minus sign.
 const MINUS: char = '−';
 
-/// What is known of an output, in milliseconds: positive if it sounds late.
+/// An output's latency correction in words. `ms` is positive if the output sounds late.
 pub fn late(ms: f64) -> String {
     match ms {
         0.0 => "on time".to_owned(),
@@ -90,7 +99,7 @@ pub fn late(ms: f64) -> String {
     }
 }
 
-/// What a listener says of its error; it may not know the time yet.
+/// A listener's error bound. It has none while it does not know the time.
 pub fn error(bound_ns: Option<i64>) -> String {
     bound_ns.map_or_else(|| "not in sync".to_owned(), error_bound)
 }
@@ -118,21 +127,24 @@ pub fn gaps(times: u64, total_ns: i64) -> String {
     }
 }
 
-/// Cut to `width` columns, with an ellipsis where something is missing.
+/// Truncates a text to `width` columns, with an ellipsis if something is cut off.
 pub fn fit(text: &str, width: usize) -> String {
     if text.width() <= width {
         return text.to_owned();
     }
+
     let mut cut = String::new();
     let mut used = 0;
     for symbol in text.chars() {
-        let wide = symbol.width().unwrap_or(0);
-        if used + wide + 1 > width {
+        let symbol_width = symbol.width().unwrap_or(0);
+        // One column stays free for the ellipsis.
+        if used + symbol_width + 1 > width {
             break;
         }
-        used += wide;
+        used += symbol_width;
         cut.push(symbol);
     }
+
     if width > 0 {
         cut.push('…');
     }
@@ -143,10 +155,11 @@ pub fn fit(text: &str, width: usize) -> String {
 /// two spaces.
 pub fn wrap(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
-    // The spaces at its beginning stay.
-    let first = text.len() - text.trim_start().len();
-    let mut line = text[..first].to_owned();
+    // The text's own indentation is kept.
+    let indent = text.len() - text.trim_start().len();
+    let mut line = text[..indent].to_owned();
     let mut is_empty = true;
+
     for word in text.split_whitespace() {
         if !is_empty && line.width() + 1 + word.width() > width {
             lines.push(std::mem::replace(&mut line, "  ".to_owned()));
@@ -158,11 +171,12 @@ pub fn wrap(text: &str, width: usize) -> Vec<String> {
         line.push_str(word);
         is_empty = false;
     }
+
     lines.push(line);
     lines.iter().map(|line| fit(line, width)).collect()
 }
 
-/// Cut or filled to exactly `width` columns.
+/// Truncates or pads a text to exactly `width` columns.
 pub fn pad(text: &str, width: usize) -> String {
     let fitted = fit(text, width);
     let missing = width.saturating_sub(fitted.width());
@@ -176,14 +190,16 @@ pub const EVENING_OVER: &str = "the last song is over; `jam recap` shows the eve
 
 /// Why a room is silent after its last song.
 pub fn evening_over(order: Option<&OrderPage>) -> Option<String> {
-    let is_over = order.is_some_and(|it| it.requests_closed && it.current.is_none());
+    let is_over = order.is_some_and(|order| order.requests_closed && order.current.is_none());
     is_over.then(|| EVENING_OVER.to_owned())
 }
 
-/// Why a room that is not paused has no song, if its play order tells.
+/// Why a room that is not paused has no song, if its play order shows that.
 pub fn ran_out(order: Option<&OrderPage>, playing: bool) -> Option<String> {
-    let list = order.filter(|it| playing && it.current.is_none() && it.from_list == 0);
-    let is_offline = list.and_then(|it| it.list.as_ref()).is_some_and(|it| it.unavailable > 0);
+    let exhausted =
+        order.filter(|order| playing && order.current.is_none() && order.from_list == 0);
+    let is_offline =
+        exhausted.and_then(|order| order.list.as_ref()).is_some_and(|list| list.unavailable > 0);
     let offline = "the list's other songs are offline; they play when their folder is back";
     evening_over(order).or_else(|| is_offline.then(|| offline.to_owned()))
 }
@@ -198,9 +214,10 @@ pub fn table(rows: &[Vec<String>]) -> String {
                 .map(|cell| cell.width())
                 .max()
                 .unwrap_or(0)
-                .min(60)
+                .min(COLUMN_WIDTH_MAX)
         })
         .collect();
+
     let lines: Vec<String> = rows
         .iter()
         .map(|row| {
@@ -248,7 +265,7 @@ fn entry_table(
             };
             vec![
                 format!("{mark} {:>3}", entry.id.0),
-                fit(&entry_song(entry), 56),
+                fit(&entry_song(entry), SONG_WIDTH_MAX),
                 clock(entry.length()),
                 origin(entry),
                 remark(entry.id),
@@ -258,7 +275,7 @@ fn entry_table(
     table(&rows)
 }
 
-/// What a room plays again; `None`: nothing.
+/// Describes a room's repeat mode, or returns `None` if it is off.
 pub fn repeated(repeat: Repeat) -> Option<&'static str> {
     match repeat {
         Repeat::Off => None,
@@ -267,7 +284,7 @@ pub fn repeated(repeat: Repeat) -> Option<&'static str> {
     }
 }
 
-/// What somebody did who set that.
+/// Describes the action of setting a repeat mode.
 pub fn repeating(repeat: Repeat) -> &'static str {
     match repeat {
         Repeat::Off => "turned repeat off",
@@ -276,8 +293,8 @@ pub fn repeating(repeat: Repeat) -> &'static str {
     }
 }
 
-/// Why a room is silent although someone listens; `None`: it is not. `stopped`: who stopped its
-/// clock.
+/// Why a room is silent although someone listens, or `None` if it is not silent. `stopped` is the
+/// action that paused it.
 pub fn silence(playing: bool, current: bool, stopped: Option<&LastAction>) -> Option<String> {
     match (playing, current, stopped) {
         (true, true, _) => None,
@@ -286,8 +303,8 @@ pub fn silence(playing: bool, current: bool, stopped: Option<&LastAction>) -> Op
             Some("paused by the cluster, since nobody was listening".to_owned())
         }
         // Live sound has ended by itself in a room that was paused before it.
-        (false, _, Some(by)) if by.by.name().is_empty() => Some("paused".to_owned()),
-        (false, _, Some(by)) => Some(format!("paused by {}", clean(&by.by))),
+        (false, _, Some(action)) if action.by.name().is_empty() => Some("paused".to_owned()),
+        (false, _, Some(action)) => Some(format!("paused by {}", clean(&action.by))),
         (false, false, None) => {
             Some("nothing is queued and nobody has pressed play yet".to_owned())
         }
@@ -324,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn positions() {
+    fn positions_are_shown_as_a_clock() {
         assert_eq!(clock(Flicks::from_millis(59_999)), "0:59");
         assert_eq!(clock(Flicks::from_secs(185)), "3:05");
         assert_eq!(clock(Flicks::from_secs(3723)), "1:02:03");
@@ -332,7 +349,7 @@ mod tests {
     }
 
     #[test]
-    fn bounds_and_sizes() {
+    fn times_and_sizes_are_shown_in_a_suitable_unit() {
         assert_eq!(error_bound(85_400), "±85 µs");
         assert_eq!(error_bound(1_250_000), "±1.2 ms");
         assert_eq!(error_bound(25_000_000), "±25 ms");
@@ -369,7 +386,8 @@ mod tests {
 
     #[test]
     fn a_queue_lines_up() {
-        let (one, two) = (entry(7, "First", "Ann"), entry(12, "Second\u{1b}[2J", ""));
+        let one = entry(7, "First", "Ann");
+        let two = entry(12, "Second\u{1b}[2J", "");
         let want = "▶   7  Ann — First  3:05  added by ann\n   12  Second [2J   3:05  added by ann";
         assert_eq!(queue(&[one, two], Some(EntryId(7)), true, |_| String::new()), want);
     }

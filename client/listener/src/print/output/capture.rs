@@ -26,7 +26,7 @@ impl Capture {
         CURRENT.scope(self, command).await
     }
 
-    /// That of the command that calls this, if it has one.
+    /// The capture of the calling command, if it has one.
     pub fn current() -> Option<Arc<Self>> {
         CURRENT.try_with(Arc::clone).ok()
     }
@@ -37,7 +37,7 @@ impl Capture {
         self.lock().lines.extend(plain.lines().map(str::to_owned));
     }
 
-    /// This bar says how far the command is from now on.
+    /// Sets the bar that shows the command's progress from now on.
     pub fn show_bar(&self, bar: ProgressBar) {
         self.lock().bar = Some(bar);
     }

@@ -8,7 +8,7 @@ use jam_proto::time::SharedTime;
 
 use super::{clean, count};
 
-/// A refusal names so many of those who could do it.
+/// The most members that a refusal suggests asking.
 const NAMED_MAX: usize = 3;
 
 /// The id of a person who has logged in, in hex.
@@ -41,7 +41,7 @@ pub fn whom_to_ask(room: &Room, command: &Command, at: SharedTime) -> String {
     if names.is_empty() { String::new() } else { format!("; ask {}", names.join(" or ")) }
 }
 
-/// What somebody did to a person.
+/// Describes the action of changing a member, such as `kicked ann`.
 pub fn member_changed(person: &Author, change: MemberChange) -> String {
     let name = clean(person);
     match change {
@@ -52,12 +52,12 @@ pub fn member_changed(person: &Author, change: MemberChange) -> String {
     }
 }
 
-/// What somebody did who changed a setting.
+/// Describes the action of changing a setting.
 pub fn configured(setting: Setting) -> String {
     format!("set {} to {}", setting.name(), setting.value())
 }
 
-/// What somebody did who wrote a note.
+/// Describes the action of writing or removing a note.
 pub fn noted(song: &str, note: &str) -> String {
     match note {
         "" => format!("removed the note from {song}"),
@@ -70,7 +70,7 @@ pub fn tally(votes: usize, needed: u32) -> String {
     format!("{votes} of {}", count(needed as usize, "vote"))
 }
 
-/// Why an entry stands where it does.
+/// Why an entry has its position in the queue.
 pub fn turn(turn: Turn) -> String {
     let lap = turn.lap().unwrap_or_default() + 1;
     match turn {
