@@ -1,9 +1,9 @@
-//! Songs on their way: from this machine's files to the cluster, and from the cluster, in segments,
+//! Transfers of songs: uploads of this machine's files to the cluster, and downloads of segments
 //! into a disk cache.
 //!
-//! [`cache::SongCache`] is the only place that fetches; the player reads along what is here
-//! (`track_source`) and asks first how far it reaches. What to fetch next and at which quality is
-//! thought out in [`plan`] and [`quality`], which are pure.
+//! Only [`cache::SongCache`] fetches. The player asks it how much of a song is available, and reads
+//! the segments as they arrive (`track_source`). The pure modules [`plan`] and [`quality`] decide
+//! what to fetch next, and at which quality.
 
 pub mod cache;
 mod cdn;
@@ -37,20 +37,20 @@ use jam_media::Tags;
 use jam_proto::convert::cut_tag;
 use jam_proto::ids::TrackId;
 
-/// The id of a song's bytes, and how many they are. Reads all of them.
+/// Reads all of a song's bytes, and returns their id and their number.
 pub fn hash(bytes: impl Read) -> io::Result<(TrackId, u64)> {
     let mut hasher = blake3::Hasher::new();
     hasher.update_reader(bytes)?;
     Ok((TrackId(*hasher.finalize().as_bytes()), hasher.count()))
 }
 
-/// What a song is called, by its tags or else its file's name, as a node would have it. None: it is
-/// no song that can be read. Blocks.
+/// The title that a node would give a song: from its tags, or else from its file name. Returns
+/// `None` if the file can't be read as a song. Blocks.
 pub fn title(path: &Path) -> Option<String> {
     Some(title_of(&jam_media::tags(path).ok()?, path))
 }
 
-/// The same, of a file whose tags are known.
+/// As [`title`], for a file whose tags are known.
 pub fn title_of(tags: &Tags, path: &Path) -> String {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let title = tags.title.clone();

@@ -1,8 +1,8 @@
-//! Keeps the songs that are wanted on this machine: fetches their segments in the order in which
-//! they sound, at the quality that the line carries, from any node.
+//! Keeps the wanted songs on this machine. It fetches their segments from any node, in the order in
+//! which they play, at a quality that the connection can sustain.
 //!
-//! What is here plays on whatever happens to the cluster, so fetching early is what carries the
-//! music through an outage.
+//! Cached segments keep playing whatever happens to the cluster, so fetching early is what carries
+//! the music through an outage.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,15 +30,18 @@ use super::window::Window;
 use crate::net::connection::nodes::NodeDirectory;
 use crate::net::news::Reporter;
 
-/// What the nodes have of a song is asked for anew so often, where another quality is wished for.
+/// How often the nodes are asked again for a song's renditions while the desired quality is
+/// missing.
 pub(super) const ASK_AGAIN: Duration = Duration::from_secs(10);
-/// While less is ahead than this, only what sounds next is fetched, and nothing better than the
-/// line carries: seconds.
-pub(super) const THIN_S: f64 = 3.0;
-/// What is fetched ahead while the disk takes nothing: a minute and a half of a CD.
+/// With fewer seconds buffered than this, the segments that play next take priority over all other
+/// downloads.
+pub(super) const LOW_BUFFER_S: f64 = 3.0;
+/// A song that is cached to its end counts as this many more seconds of buffer.
+const COMPLETE_BONUS_S: f64 = 60.0;
+/// How much is fetched ahead while the disk can't be written: a minute and a half of CD audio.
 const MEMORY_BYTES_MAX: u64 = 16 << 20;
 
-/// The songs that are here, and the task that makes them so.
+/// The cached songs, and the task that fetches them.
 pub struct SongCache {
     pub(super) segments: SegmentReader,
     pub(super) fetcher: Fetcher,
@@ -46,21 +49,21 @@ pub struct SongCache {
     pub(super) limit: QualityLimit,
     nodes: Arc<NodeDirectory>,
     pub(super) known: ArcSwap<BTreeMap<TrackId, TrackState>>,
-    /// Which quality the line carries, and of which song it was asked.
+    /// Measures the throughput, and chooses a quality that fits it.
     pub(super) selector: Mutex<BitrateSelector>,
-    /// It was told that segments can't be written. They are kept in memory then, and once is
-    /// enough.
-    pub(super) told_unwritable: AtomicBool,
-    /// The last segment could not be written.
+    /// Whether it was reported that segments can't be written. They are kept in memory then, and
+    /// one report is enough.
+    pub(super) has_reported_unwritable: AtomicBool,
+    /// Whether the last segment could not be written.
     is_unwritable: AtomicBool,
-    /// That of the latest plan.
+    /// The window of the latest plan.
     pub(super) window: ArcSwap<Window>,
     /// Held while a file is written, so that two never count on the same free space.
     writing: Arc<Mutex<()>>,
 }
 
-/// What a fetch brought.
-pub(super) enum Brought {
+/// The result of a successful fetch.
+pub(super) enum Fetched {
     Manifests(Vec<wire::Rendition>),
     Segment,
 }
@@ -85,7 +88,8 @@ impl SongSource for SongCache {
 }
 
 impl SongCache {
-    /// Segments in `disk`, fetched from `nodes`, at most at `quality`.
+    /// Creates a cache that stores segments in `disk`, and fetches them from `nodes` at a quality
+    /// of at most `limit`.
     pub fn new(
         disk: DiskCache,
         nodes: Arc<NodeDirectory>,
@@ -100,14 +104,15 @@ impl SongCache {
             nodes,
             known: ArcSwap::default(),
             selector: Mutex::default(),
-            told_unwritable: AtomicBool::new(false),
+            has_reported_unwritable: AtomicBool::new(false),
             is_unwritable: AtomicBool::new(false),
             window: ArcSwap::default(),
             writing: Arc::default(),
         })
     }
 
-    /// What shows the cluster that this listener has fetched sound; empty: it has not.
+    /// The token that proves to the cluster that this listener has fetched sound. It is empty if
+    /// the listener has not.
     pub fn receipt(&self) -> Vec<u8> {
         self.fetcher.receipt()
     }
@@ -116,118 +121,128 @@ impl SongCache {
     pub async fn run(self: Arc<Self>, wanted: watch::Receiver<Vec<WantedTrack>>) {
         tokio::select! {
             () = self.keep_fetched(wanted) => {}
-            _ = async { tokio::join!(self.keep_checked(), self.earn_receipt()) } => {}
+            ((), ()) = async { tokio::join!(self.keep_checked(), self.earn_receipt()) } => {}
         }
     }
 
     async fn keep_fetched(&self, mut wanted: watch::Receiver<Vec<WantedTrack>>) {
         let mut downloads = Downloads::new(self);
         loop {
-            let wishes = wanted.borrow_and_update().clone();
-            downloads.start_due(&wishes).await;
+            let wanted_tracks = wanted.borrow_and_update().clone();
+            downloads.start_due(&wanted_tracks).await;
             if !downloads.wait(&mut wanted).await {
                 return;
             }
         }
     }
 
-    /// Seconds of sound that are here from where it plays on; a whole song counts as a minute more.
-    pub(super) fn ahead_s(&self, wishes: &[WantedTrack]) -> f64 {
+    /// The seconds of the current song that are buffered, plus [`COMPLETE_BONUS_S`] if that reaches
+    /// its end.
+    pub(super) fn ahead_s(&self, wanted_tracks: &[WantedTrack]) -> f64 {
         let known = self.known.load();
-        wishes.first().map_or(0.0, |wish| {
-            let until = known.get(&wish.track).map_or(0, |one| one.song.here_until(wish.frame));
-            let whole = if until >= wish.frames { 60.0 } else { 0.0 };
-            until.saturating_sub(wish.frame) as f64 / f64::from(wish.rate.max(1)) + whole
+        wanted_tracks.first().map_or(0.0, |wanted| {
+            let until =
+                known.get(&wanted.track).map_or(0, |state| state.song.here_until(wanted.frame));
+            let bonus_s = if until >= wanted.frames { COMPLETE_BONUS_S } else { 0.0 };
+            until.saturating_sub(wanted.frame) as f64 / f64::from(wanted.rate.max(1)) + bonus_s
         })
     }
 
-    /// Whether what is on its way is still of use. While there is time, what was begun is brought
-    /// to its end, also if another quality would be chosen now.
-    pub(super) fn goes_on(&self, job: FetchJob, choices: &Choices, ahead_s: f64) -> bool {
+    /// Whether a running download should continue. It does if it will finish in time, even if
+    /// another quality would be chosen now.
+    pub(super) fn should_continue(&self, job: FetchJob, choices: &Choices, ahead_s: f64) -> bool {
         let FetchJob::Segment(track, quality, index) = job else { return true };
         let known = self.known.load();
         let Some(known) = known.get(&track) else { return false };
         let Some(rendition) = known.song.rendition(quality) else { return false };
+
         let bytes = f64::from(rendition.manifest.segments()[index].bytes);
-        let in_time = self.selector().bytes_per_s().is_none_or(|line| bytes / line < ahead_s);
-        in_time || choices.get(&track).is_none_or(|now| quality <= *now)
+        let in_time =
+            self.selector().bytes_per_s().is_none_or(|throughput| bytes / throughput < ahead_s);
+        in_time || choices.get(&track).is_none_or(|chosen| quality <= *chosen)
     }
 
-    /// The quality of each song; staying with one is about the song that plays.
-    pub(super) fn choose(&self, wishes: &[WantedTrack], ahead_s: f64) -> Choices {
+    /// Chooses each song's quality. The selector remembers only the choice for the current song.
+    pub(super) fn choose(&self, wanted_tracks: &[WantedTrack], ahead_s: f64) -> Choices {
         let known = self.known.load();
         let mut selector = self.selector();
         let mut choices = Choices::new();
-        for (place, wish) in wishes.iter().enumerate() {
-            let offers = known.get(&wish.track).map_or(&[][..], |known| &known.offers);
-            let quality = match place {
+
+        for (position, wanted) in wanted_tracks.iter().enumerate() {
+            let offers = known.get(&wanted.track).map_or(&[][..], |known| &known.offers);
+            let quality = match position {
                 0 => selector.choose(offers, ahead_s),
                 _ => selector.fitting(offers, ahead_s),
             };
             // A song that is repeated is wanted twice.
             if let Some(quality) = quality {
-                choices.entry(wish.track).or_insert(quality);
+                choices.entry(wanted.track).or_insert(quality);
             }
         }
         choices
     }
 
-    /// Whether it is what sounds now, or in a moment.
-    pub(super) fn is_due(&self, job: FetchJob, wishes: &[WantedTrack]) -> bool {
-        let Some(first) = wishes.first().filter(|first| first.track == job.track()) else {
+    /// Whether a job fetches what plays now or in the next few seconds.
+    pub(super) fn is_due(&self, job: FetchJob, wanted_tracks: &[WantedTrack]) -> bool {
+        let Some(first) = wanted_tracks.first().filter(|first| first.track == job.track()) else {
             return false;
         };
         let FetchJob::Segment(track, quality, index) = job else { return true };
+
         let known = self.known.load();
         let rendition = known.get(&track).and_then(|known| known.song.rendition(quality));
         rendition.is_some_and(|rendition| {
             let (start, end) = rendition.span(index);
-            end > first.frame && start < first.frame + THIN_S as u64 * u64::from(first.rate)
+            end > first.frame && start < first.frame + LOW_BUFFER_S as u64 * u64::from(first.rate)
         })
     }
 
     pub(super) fn plan(
         &self,
-        wishes: &[WantedTrack],
+        wanted_tracks: &[WantedTrack],
         choices: &Choices,
         running: &BTreeSet<FetchJob>,
     ) -> Vec<FetchJob> {
         let known = self.known.load();
         let quality = |track: &TrackId| choices.get(track).copied().unwrap_or(Quality::Original);
-        let wishes = before_awaited_rendition(wishes, &known, choices);
+        let wanted_tracks = before_awaited_rendition(wanted_tracks, &known, choices);
         let mut bytes_max = self.segments.disk.kept_bytes_max();
         if self.is_unwritable.load(Ordering::Relaxed) {
             bytes_max = bytes_max.min(MEMORY_BYTES_MAX);
         }
-        let (jobs, window) = plan_with_window(wishes, &known, running, quality, bytes_max);
+
+        let (jobs, window) = plan_with_window(wanted_tracks, &known, running, quality, bytes_max);
         self.window.store(Arc::new(window));
         jobs
     }
 
-    /// What is not wanted any more may be evicted, so it is not promised either. What is new is
-    /// looked for on the disk.
-    pub(super) async fn keep_only(&self, wishes: &[WantedTrack], songs: &mut LocalSongs) {
+    /// Makes the known songs match the wanted ones. A song that is no longer wanted may be evicted,
+    /// so it stops counting as available. For a new song, the manifests on the disk are loaded.
+    pub(super) async fn keep_only(&self, wanted_tracks: &[WantedTrack], songs: &mut LocalSongs) {
         let known = self.known.load_full();
-        let wanted = |track: &TrackId| wishes.iter().any(|wish| wish.track == *track);
-        if known.keys().all(wanted) && wishes.iter().all(|wish| known.contains_key(&wish.track)) {
+        let is_wanted = |track: &TrackId| wanted_tracks.iter().any(|wanted| wanted.track == *track);
+        if known.keys().all(is_wanted)
+            && wanted_tracks.iter().all(|wanted| known.contains_key(&wanted.track))
+        {
             return;
         }
+
         let mut next = BTreeMap::clone(&known);
-        next.retain(|track, _| wanted(track));
-        for wish in wishes {
-            if let Entry::Vacant(place) = next.entry(wish.track) {
-                let song = songs.begin(wish.track, wish.frames, wish.rate);
-                let offers = self.kept_offers(&song).await;
-                place.insert(TrackState { song, offers });
+        next.retain(|track, _| is_wanted(track));
+        for wanted in wanted_tracks {
+            if let Entry::Vacant(vacant) = next.entry(wanted.track) {
+                let song = songs.begin(wanted.track, wanted.frames, wanted.rate);
+                let offers = self.cached_offers(&song).await;
+                vacant.insert(TrackState { song, offers });
             }
         }
         self.known.store(Arc::new(next));
     }
 
-    pub(super) async fn run_job(&self, job: FetchJob) -> Result<Brought, FetchError> {
+    pub(super) async fn run_job(&self, job: FetchJob) -> Result<Fetched, FetchError> {
         match job {
             FetchJob::Manifest(track, quality) => {
-                self.fetcher.manifests(track, quality).await.map(Brought::Manifests)
+                self.fetcher.manifests(track, quality).await.map(Fetched::Manifests)
             }
             FetchJob::Segment(track, quality, index) => self.segment(track, quality, index).await,
         }
@@ -239,33 +254,40 @@ impl SongCache {
         track: TrackId,
         quality: Quality,
         index: usize,
-    ) -> Result<Brought, FetchError> {
+    ) -> Result<Fetched, FetchError> {
         let known = self.known.load().get(&track).map(|known| known.song.clone());
         let Some(rendition) = known.and_then(|song| song.rendition(quality)) else {
             return Err(FetchError::Changed);
         };
         let hash = rendition.manifest.segments()[index].hash;
+
         let disk = self.segments.disk.clone();
         if let Ok(Some(_)) = self.on_disk(move || disk.load(&hash)).await {
             rendition.set_ready(index, true);
-            return Ok(Brought::Segment);
+            return Ok(Fetched::Segment);
         }
+
         let bytes = self.fetcher.segment(track, &rendition, index).await?;
         let bytes = Arc::new(bytes);
         let written = bytes.clone();
         let stored = self.write(bytes.len(), move |disk| disk.store(&hash, &written)).await;
         self.is_unwritable.store(stored.is_err(), Ordering::Relaxed);
-        if stored.inspect_err(|error| self.tell_unwritable(error)).unwrap_or(false) {
+
+        if let Err(error) = &stored {
+            self.report_unwritable(error);
+        }
+        if matches!(stored, Ok(true)) {
             rendition.set_ready(index, true);
         } else {
+            // The segment stays in memory. Those outside the window are freed first.
             release_outside(&self.window.load(), &self.known.load());
             rendition.hold(index, Arc::unwrap_or_clone(bytes));
         }
-        Ok(Brought::Segment)
+        Ok(Fetched::Segment)
     }
 
-    /// Writes a file of so many bytes, after evicting what lies outside the window if need be.
-    /// False: it would exceed the limit.
+    /// Writes a file of `bytes` bytes, after evicting segments outside the window if necessary.
+    /// Returns false if the file would exceed the limit.
     pub(super) async fn write(
         &self,
         bytes: usize,
@@ -275,8 +297,9 @@ impl SongCache {
         let disk = self.segments.disk.clone();
         let window = self.window.load_full();
         let known = self.known.load_full();
+
         let work = move || {
-            let _turn = writing.lock().unwrap_or_else(PoisonError::into_inner);
+            let _guard = writing.lock().unwrap_or_else(PoisonError::into_inner);
             let keep = || {
                 release_outside(&window, &known);
                 window.hashes()
@@ -303,5 +326,7 @@ impl SongCache {
 }
 
 fn release_outside(window: &Window, known: &BTreeMap<TrackId, TrackState>) {
-    known.values().for_each(|known| window.release_others(&known.song));
+    for state in known.values() {
+        window.release_others(&state.song);
+    }
 }

@@ -20,13 +20,13 @@ use super::local::LocalRendition;
 /// nginx holds concurrent requests for a new segment for 500 ms. With less, a whole room would turn
 /// to the nodes.
 const TIMEOUT_MIN: Duration = Duration::from_millis(800);
-/// Less than a segment plays.
+/// This is less than a segment's playing time.
 const TIMEOUT_MAX: Duration = Duration::from_secs(4);
 /// A skip or a seek shortens the timeout of a running request.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// How long the cache is left alone after a failure.
+/// How long the cache is not used after a failure.
 const BACKOFF: Duration = Duration::from_secs(30);
-/// More than the songs that are fetched at a time.
+/// This is more than the number of songs that are fetched at a time.
 const URLS_MAX: usize = 16;
 
 /// A segment to fetch.
@@ -50,7 +50,7 @@ pub(super) struct Cdn {
 struct State {
     /// Signed URLs, the newest first.
     urls: VecDeque<(TrackId, String)>,
-    /// The last manifest came without a URL.
+    /// Whether the last manifest came without a URL.
     is_absent: bool,
     buffered: Duration,
     /// Set from a failure until the next success.
@@ -95,11 +95,13 @@ impl Cdn {
         if !self.state().is_usable() {
             return None;
         }
+
         let (fetched, backoff) = tokio::select! {
             biased;
             fetched = self.fetch(&wanted, renew) => (fetched.transpose()?, BACKOFF),
             backoff = self.time_out() => (Err(anyhow!("it is too slow")), backoff),
         };
+
         let mut state = self.state();
         match &fetched {
             Ok(_) => state.retry_at = state.retry_at.filter(|at| *at > Instant::now()),
@@ -114,8 +116,8 @@ impl Cdn {
         fetched.ok()
     }
 
-    /// Returns the backoff. Missing the shortest timeout earns none, since a cold cache may do
-    /// that.
+    /// Waits until the request has taken too long, and returns the backoff. There is none after the
+    /// shortest timeout, since a cold cache may miss that.
     async fn time_out(&self) -> Duration {
         let began = Instant::now();
         loop {
@@ -127,7 +129,7 @@ impl Cdn {
         }
     }
 
-    /// `None`: no node has signed a URL, which is not the cache's fault.
+    /// Returns `None` if no node has signed a URL, which is not the cache's fault.
     async fn fetch(
         &self,
         wanted: &Wanted<'_>,
@@ -135,13 +137,15 @@ impl Cdn {
     ) -> Result<Option<Vec<u8>>> {
         let refusals = [StatusCode::UNAUTHORIZED, StatusCode::FORBIDDEN];
         let mut response = self.request(wanted).await?;
-        if response.as_ref().is_none_or(|it| refusals.contains(&it.status())) {
+        if response.as_ref().is_none_or(|response| refusals.contains(&response.status())) {
             self.state().urls.retain(|(known, _)| *known != wanted.track);
             renew.await;
             response = self.request(wanted).await?;
         }
+
         let Some(mut response) = response else { return Ok(None) };
         ensure!(response.status() == StatusCode::OK, "it answers {}", response.status());
+
         let manifest = &wanted.rendition.manifest;
         let length = manifest.segments()[wanted.index].bytes as usize;
         let mut bytes = Vec::with_capacity(length);
@@ -154,7 +158,7 @@ impl Cdn {
         Ok(Some(bytes))
     }
 
-    /// `None`: the track has no signed URL.
+    /// Returns `None` if the track has no signed URL.
     async fn request(&self, wanted: &Wanted<'_>) -> Result<Option<Response>> {
         let Some(url) = self.url_of(wanted) else { return Ok(None) };
         let is_secure = url.starts_with("https:");
@@ -181,7 +185,7 @@ impl Cdn {
 }
 
 async fn client(is_secure: bool) -> Result<Client> {
-    // Fails only if there is one already.
+    // This fails only if a provider is installed already.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let build = move || {
         let builder = Client::builder()

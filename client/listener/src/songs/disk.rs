@@ -1,8 +1,9 @@
-//! Segments on this machine's disk, named by their hash, and a bound on what they take together.
+//! The disk cache: segments in files that are named by their hash, with a limit on their total
+//! size.
 //!
-//! Several processes may share the folder: a file appears in one piece and is never written again.
-//! What it holds is checked against its name each time it is read, so a damaged one is as good as
-//! none.
+//! Several processes may share the folder, because a file appears atomically and is never written
+//! again. Its contents are checked against its name on every read, so a damaged file counts as
+//! missing.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -15,12 +16,12 @@ use jam_proto::ids::TrackId;
 use jam_proto::quality::Quality;
 use jam_world::{Meta, Open, World};
 
-/// What a file has more in its name while it is written. Nobody waits for one that is older than a
-/// day.
+/// The suffix of a file while it is written.
 const PART: &str = ".part";
+/// A partial file that is older than this was abandoned, and is removed.
 const PART_KEPT: Duration = Duration::from_secs(24 * 3600);
-/// Bytes that are written between two looks at how much there is.
-const LOOK_EVERY_BYTES: u64 = 16 << 20;
+/// How many bytes are written between two listings of the folder.
+const LIST_EVERY_BYTES: u64 = 16 << 20;
 /// The default of `--cache-mb`.
 pub(crate) const CACHE_MB_DEFAULT: u64 = 1024;
 /// What a player holds in place of a cache: 25 minutes at 256 kbit/s, or 7 of FLAC.
@@ -31,11 +32,11 @@ const MEMORY_BYTES_BESIDE_NODE: u64 = 48 << 20;
 pub struct CacheLimit {
     /// `--cache-mb`, if it was given.
     pub mb: Option<u64>,
-    /// It is a player of `jam host`.
+    /// Whether the player belongs to `jam host`.
     pub is_beside_node: bool,
 }
 
-/// The folder.
+/// The cache's folder.
 #[derive(Clone, Debug)]
 pub struct DiskCache {
     world: World,
@@ -43,8 +44,9 @@ pub struct DiskCache {
     bytes_max: u64,
     /// Nothing is written or evicted, and segments stay in memory.
     is_read_only: bool,
-    /// What the folder held at the last look, and what this process has written since.
+    /// The folder's size in bytes at the last listing.
     listed: Arc<AtomicU64>,
+    /// The bytes that this process has written since then.
     written: Arc<AtomicU64>,
 }
 
@@ -52,7 +54,7 @@ impl DiskCache {
     /// Opens the folder, or makes it. Blocks.
     ///
     /// # Errors
-    /// Those of the disk.
+    /// If the folder can't be created, listed or cleaned up.
     pub fn open(world: &World, folder: PathBuf, bytes_max: u64) -> io::Result<Self> {
         world.disk.make_folder(&folder)?;
         let cache = Self {
@@ -63,6 +65,7 @@ impl DiskCache {
             listed: Arc::default(),
             written: Arc::default(),
         };
+
         cache.drop_old_parts()?;
         cache.evict(&BTreeSet::new(), bytes_max)?;
         Ok(cache)
@@ -79,6 +82,7 @@ impl DiskCache {
         if limit.is_beside_node {
             return Ok(Self { is_read_only: true, ..Self::open(world, folder, u64::MAX)? });
         }
+
         world.disk.make_folder(&folder)?;
         let share = world.disk.free_bytes(&folder).map_or(u64::MAX, |free| free / 20);
         Self::open(world, folder, share.clamp(MEMORY_BYTES_BESIDE_NODE, bytes_max))
@@ -89,15 +93,15 @@ impl DiskCache {
         self.bytes_max
     }
 
-    /// A segment's bytes, if they are here and right. Blocks.
+    /// A segment's bytes, if they are cached and match the hash. Blocks.
     ///
     /// # Errors
-    /// Those of the disk.
+    /// If the disk fails.
     pub fn load(&self, hash: &[u8; 32]) -> io::Result<Option<Vec<u8>>> {
         let Some(bytes) = self.verify(hash)? else { return Ok(None) };
-        // The time of its last use decides what has to go first.
+        // The time of its last use decides what is evicted first.
         match self.world.disk.touch(&self.folder.join(name(hash)), self.world.clock.wall()) {
-            // Another process may have made room just now; the bytes are here.
+            // Another process may have evicted it just now, but the bytes were read already.
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => Ok(Some(bytes)),
         }
@@ -114,43 +118,46 @@ impl DiskCache {
         Ok(Some(bytes))
     }
 
-    /// Keeps a segment that was checked. Blocks.
+    /// Stores a segment that was verified. Blocks.
     ///
     /// # Errors
-    /// Those of the disk.
+    /// If the disk fails.
     pub fn store(&self, hash: &[u8; 32], bytes: &[u8]) -> io::Result<()> {
         self.write(&name(hash), bytes)
     }
 
-    /// A song's manifest at a quality, as it was kept. Blocks.
+    /// A song's stored manifest at one quality. Blocks.
     ///
     /// # Errors
-    /// Those of the disk.
+    /// If the disk fails.
     pub fn load_manifest(&self, track: &TrackId, quality: Quality) -> io::Result<Option<Vec<u8>>> {
         let name = manifest_name(track, quality);
-        let Some(kept) = self.read(&name)? else { return Ok(None) };
-        let whole =
-            kept.split_at_checked(32).filter(|(hash, wire)| blake3::hash(wire).as_bytes() == hash);
-        match whole {
+        let Some(stored) = self.read(&name)? else { return Ok(None) };
+
+        // The file starts with the hash of the manifest.
+        let verified = stored
+            .split_at_checked(blake3::OUT_LEN)
+            .filter(|(hash, wire)| blake3::hash(wire).as_bytes() == hash);
+        match verified {
             Some((_, wire)) => Ok(Some(wire.to_vec())),
             None => self.remove(&name).map(|()| None),
         }
     }
 
-    /// Keeps a manifest. Blocks.
+    /// Stores a manifest. Blocks.
     ///
     /// # Errors
-    /// Those of the disk.
+    /// If the disk fails.
     pub fn store_manifest(&self, track: &TrackId, quality: Quality, wire: &[u8]) -> io::Result<()> {
         let hash = blake3::hash(wire);
         self.write(&manifest_name(track, quality), &[hash.as_bytes(), wire].concat())
     }
 
-    /// Makes room if much was written since the last time: what was not used for longest goes, but
-    /// none of `keep`. Blocks.
+    /// Evicts down to the limit if much was written since the last listing. The least recently used
+    /// files go first, except for those in `keep`. Blocks.
     ///
     /// # Errors
-    /// Those of the disk.
+    /// If the disk fails.
     pub fn tidy(&self, keep: &BTreeSet<[u8; 32]>) -> io::Result<()> {
         if self.written.load(Ordering::Relaxed) < self.slack_bytes() {
             return Ok(());
@@ -168,10 +175,10 @@ impl DiskCache {
     }
 
     fn slack_bytes(&self) -> u64 {
-        LOOK_EVERY_BYTES.min(self.bytes_max / 8)
+        LIST_EVERY_BYTES.min(self.bytes_max / 8)
     }
 
-    /// Evicts what a file of so many bytes needs, and returns whether it fits then. `keep` is
+    /// Evicts enough for a file of `bytes` bytes, and returns whether it fits then. `keep` is
     /// called only before an eviction. The caller must write one file at a time. Blocks.
     pub(super) fn make_room(
         &self,
@@ -181,6 +188,7 @@ impl DiskCache {
         if self.is_read_only {
             return Ok(false);
         }
+
         let written = || self.written.load(Ordering::Relaxed);
         let fits = || self.listed.load(Ordering::Relaxed) + written() + bytes <= self.bytes_max;
         // Other processes may write to the folder too.
@@ -193,7 +201,7 @@ impl DiskCache {
         Ok(fits())
     }
 
-    /// What is in the folder. Notes its size.
+    /// Lists the folder's files, and records their total size.
     fn list(&self) -> io::Result<Vec<(String, Meta)>> {
         let files = self.files()?;
         self.listed.store(files.iter().map(|(_, meta)| meta.len).sum(), Ordering::Relaxed);
@@ -206,6 +214,7 @@ impl DiskCache {
         let mut files = self.list()?;
         files.sort_by_key(|(_, meta)| (meta.modified, meta.len));
         let mut bytes: u64 = files.iter().map(|(_, meta)| meta.len).sum();
+
         for (name, meta) in files {
             if bytes <= bytes_max {
                 break;
@@ -237,8 +246,8 @@ impl DiskCache {
         }
     }
 
-    /// Not synced, which takes seconds on a busy disk while music is waited for: what a power cut
-    /// leaves of it is checked before it is used.
+    /// Writes a file atomically. It is not synced, which takes seconds on a busy disk while the
+    /// player waits. What a power cut leaves of it is verified before it is used.
     fn write(&self, name: &str, bytes: &[u8]) -> io::Result<()> {
         let part = self.folder.join(format!("{name}.{:08x}{PART}", rand::random::<u32>()));
         let disk = &self.world.disk;
@@ -246,8 +255,9 @@ impl DiskCache {
             .open(&part, Open::Anew)
             .and_then(|file| file.write_at(bytes, 0))
             .and_then(|()| disk.rename(&part, &self.folder.join(name)));
+
         if let Err(error) = written {
-            // The first error is the one to tell.
+            // The write's error is the one to report, and a leftover is removed after a day.
             let _ = disk.remove(&part);
             return Err(error);
         }
@@ -255,7 +265,7 @@ impl DiskCache {
         Ok(())
     }
 
-    /// What is in the folder, by name.
+    /// The folder's files, with their names.
     fn files(&self) -> io::Result<Vec<(String, Meta)>> {
         let mut found = self.world.disk.list(&self.folder)?;
         found.retain(|(_, meta)| !meta.is_folder);
@@ -309,7 +319,8 @@ mod tests {
         assert_eq!(cache.load(&hash).expect("readable"), None);
         assert!(!path.exists());
 
-        let (track, small) = (TrackId([7; 32]), Quality::from_wire(24));
+        let track = TrackId([7; 32]);
+        let small = Quality::from_wire(24);
         cache.store_manifest(&track, small, b"list").expect("written");
         assert_eq!(
             cache.load_manifest(&track, small).expect("readable").as_deref(),
@@ -325,10 +336,11 @@ mod tests {
         let (_folder, cache) = cache(25);
         let segments: [&[u8]; 3] = [b"0123456789", b"abcdefghij", b"ABCDEFGHIJ"];
         let hashes: Vec<_> = segments.iter().map(|bytes| store(&cache, bytes)).collect();
-        for (place, hash) in hashes.iter().enumerate() {
-            let used = SystemTime::UNIX_EPOCH + Duration::from_secs(1000 + place as u64);
+        for (index, hash) in hashes.iter().enumerate() {
+            let used = SystemTime::UNIX_EPOCH + Duration::from_secs(1000 + index as u64);
             cache.world.disk.touch(&cache.folder.join(name(hash)), used).expect("set");
         }
+
         cache.tidy(&BTreeSet::from([hashes[0]])).expect("evicts");
         let left: Vec<bool> =
             hashes.iter().map(|hash| cache.load(hash).expect("readable").is_some()).collect();
@@ -343,6 +355,7 @@ mod tests {
             let limit = CacheLimit { mb, is_beside_node: true };
             DiskCache::for_player(&other.world, other.folder.clone(), limit).expect("opens")
         };
+
         let cache = open(None);
         assert!(!cache.make_room(1, BTreeSet::new).expect("nothing to do"));
         assert!(cache.load(&hash).expect("readable").is_some());
@@ -361,6 +374,7 @@ mod tests {
             store(&cache, &[byte; 30]);
             assert!(held() <= 100, "{}", held());
         }
+
         assert!(!cache.make_room(71, || BTreeSet::from([kept])).expect("evicts"));
         assert!(cache.load(&kept).expect("readable").is_some());
         DiskCache::open(&cache.world, cache.folder.clone(), 29).expect("opens");

@@ -1,5 +1,5 @@
-//! The downloads of a [`SongCache`]: which ones run, when the next one starts, and what came of
-//! them.
+//! The downloads of a [`SongCache`]: which ones run, when the next one starts, and how their
+//! results are handled.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,7 +12,7 @@ use jam_proto::ids::TrackId;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::cache::{ASK_AGAIN, Brought, Choices, SongCache, THIN_S};
+use super::cache::{ASK_AGAIN, Choices, Fetched, LOW_BUFFER_S, SongCache};
 use super::fetch::FetchError;
 use super::local::LocalSongs;
 use super::plan::{FetchJob, WantedTrack};
@@ -20,19 +20,20 @@ use super::retry_queue::RetryQueue;
 use super::throughput::ThroughputMeter;
 use crate::net::news::News;
 
-/// Downloads that run at the same time: enough that a long line has no pauses.
+/// How many downloads run at once. This is enough to keep a connection with a long round trip busy.
 const AT_ONCE: usize = 3;
 /// How often the plan is checked while a download runs.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// While more is ahead than this, the line gets a rest after each segment, half as long as that
-/// took: seconds.
-const CALM_S: f64 = 10.0;
-const REST_MAX: Duration = Duration::from_secs(1);
-const REST_MIN: Duration = Duration::from_millis(20);
-/// A line that nothing came over for this long carries nothing.
+/// With more seconds buffered than this, downloads pause after each segment, for half the time that
+/// it took.
+const PAUSE_ABOVE_S: f64 = 10.0;
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+const PAUSE_MIN: Duration = Duration::from_millis(20);
+/// The connection counts as idle once nothing was received for this long.
 const SILENT_AFTER: Duration = Duration::from_secs(1);
-/// A song is reported as ready once this part of a second is cached from where it starts: 50 ms.
-const BEGINS_WITH: u32 = 20;
+/// A song is reported as ready once a second divided by this (50 ms) is cached from where it
+/// starts.
+const READY_DIVISOR: u32 = 20;
 /// A node refuses a song that has just left the queue. So an upcoming one is reported only if it is
 /// still wanted after this time.
 const REFUSAL_GRACE: Duration = Duration::from_secs(1);
@@ -43,27 +44,33 @@ pub(super) struct Downloads<'a> {
     running: FuturesUnordered<BoxFuture<'a, Ended>>,
     handles: BTreeMap<FetchJob, AbortHandle>,
     meter: ThroughputMeter,
-    later: RetryQueue,
-    /// Refusals that were not reported yet, and when each came.
-    refusals: BTreeMap<TrackId, (Instant, String)>,
+    retries: RetryQueue,
+    /// Refusals that were not reported yet.
+    refusals: BTreeMap<TrackId, Refusal>,
     songs: LocalSongs,
     /// When the nodes were last asked for a song's manifests.
     asked_at: BTreeMap<TrackId, Instant>,
     /// Songs that were reported as ready.
     reported: BTreeSet<TrackId>,
     /// Nothing is started before this, unless it is urgent.
-    rest_until: Instant,
-    rests: bool,
-    /// Bytes that the line brought so far, and when the last of them came.
+    pause_until: Instant,
+    is_pausing: bool,
+    /// The bytes that were received so far, and when the last of them came.
     received: u64,
     received_at: Instant,
 }
 
-/// A download that came to its end, or was cancelled.
+/// A node's refusal to send a song.
+struct Refusal {
+    since: Instant,
+    why: String,
+}
+
+/// A download that has ended or was cancelled.
 struct Ended {
     job: FetchJob,
     began: Instant,
-    result: Result<Result<Brought, FetchError>, Aborted>,
+    result: Result<Result<Fetched, FetchError>, Aborted>,
 }
 
 impl<'a> Downloads<'a> {
@@ -74,44 +81,48 @@ impl<'a> Downloads<'a> {
             running: FuturesUnordered::new(),
             handles: BTreeMap::new(),
             meter: ThroughputMeter::new(&cache.fetcher),
-            later: RetryQueue::default(),
+            retries: RetryQueue::default(),
             refusals: BTreeMap::new(),
             songs: LocalSongs::default(),
             asked_at: BTreeMap::new(),
             reported: BTreeSet::new(),
-            rest_until: now,
-            rests: false,
+            pause_until: now,
+            is_pausing: false,
             received: cache.fetcher.received(),
             received_at: now,
         }
     }
 
-    /// Cancels what is of no use any more, and starts what is due of `wishes`.
-    pub(super) async fn start_due(&mut self, wishes: &[WantedTrack]) {
+    /// Cancels the downloads that are no longer useful, and starts those that are due.
+    pub(super) async fn start_due(&mut self, wanted_tracks: &[WantedTrack]) {
         if !self.handles.is_empty() {
-            self.meter.look(&self.cache.fetcher, &self.cache.selector, false);
+            self.meter.sample(&self.cache.fetcher, &self.cache.selector, false);
         }
-        self.cache.keep_only(wishes, &mut self.songs).await;
-        self.forget_unwanted(wishes);
-        self.report_ready(wishes);
-        self.report_refusals(wishes);
-        let ahead_s = self.cache.ahead_s(wishes);
+
+        self.cache.keep_only(wanted_tracks, &mut self.songs).await;
+        self.forget_unwanted(wanted_tracks);
+        self.report_ready(wanted_tracks);
+        self.report_refusals(wanted_tracks);
+
+        let ahead_s = self.cache.ahead_s(wanted_tracks);
         // `ahead_s` has a bonus for a complete song, but the next one is due at its end.
-        let left_s = wishes.first().map_or(0.0, |wish| {
-            wish.frames.saturating_sub(wish.frame) as f64 / f64::from(wish.rate.max(1))
+        let left_s = wanted_tracks.first().map_or(0.0, |wanted| {
+            wanted.frames.saturating_sub(wanted.frame) as f64 / f64::from(wanted.rate.max(1))
         });
         self.cache.fetcher.cdn.set_buffered(Duration::from_secs_f64(ahead_s.min(left_s)));
-        // Once, so that what is cancelled is not planned again in the same turn.
-        let choices = self.cache.choose(wishes, ahead_s);
-        self.cancel_useless(wishes, &choices, ahead_s);
-        let due = self.due(wishes, &choices);
+
+        // Choose only once, so that what is cancelled is not planned again in the same pass.
+        let choices = self.cache.choose(wanted_tracks, ahead_s);
+        self.cancel_useless(wanted_tracks, &choices, ahead_s);
+
+        let due = self.due(wanted_tracks, &choices);
         let at_once = self.at_once();
-        self.rests = ahead_s > CALM_S && Instant::now() < self.rest_until;
-        if ahead_s < THIN_S && self.handles.len() >= at_once {
-            self.make_way(wishes, due.first());
+        self.is_pausing = ahead_s > PAUSE_ABOVE_S && Instant::now() < self.pause_until;
+        if ahead_s < LOW_BUFFER_S && self.handles.len() >= at_once {
+            self.make_way(wanted_tracks, due.first());
         }
         for job in due {
-            if self.handles.len() >= at_once || self.rests {
+            if self.handles.len() >= at_once || self.is_pausing {
                 break;
             }
             if !self.handles.contains_key(&job) {
@@ -120,8 +131,8 @@ impl<'a> Downloads<'a> {
         }
     }
 
-    /// Waits until a download ends, other songs are wanted, or it is time to plan again. False:
-    /// nobody wants songs any more.
+    /// Waits until a download ends, other songs are wanted, or it is time to plan again. Returns
+    /// false if the sender of `wanted` is gone.
     pub(super) async fn wait(&mut self, wanted: &mut watch::Receiver<Vec<WantedTrack>>) -> bool {
         let now = Instant::now();
         tokio::select! {
@@ -129,72 +140,79 @@ impl<'a> Downloads<'a> {
             changed = wanted.changed() => return changed.is_ok(),
             () = self.cache.segments.lost.notified() => {}
             () = sleep(POLL_INTERVAL), if !self.handles.is_empty() => {}
-            // Timers may be early by a little: then the rest is over all the same.
-            () = sleep_until(self.rest_until), if self.rests => self.rest_until = Instant::now(),
-            () = sleep_until(self.later.next(now).unwrap_or(now + ASK_AGAIN)) => {}
+            // A timer may fire a little early, so the pause is ended explicitly.
+            () = sleep_until(self.pause_until), if self.is_pausing => {
+                self.pause_until = Instant::now();
+            }
+            () = sleep_until(self.retries.next(now).unwrap_or(now + ASK_AGAIN)) => {}
         }
         true
     }
 
-    fn forget_unwanted(&mut self, wishes: &[WantedTrack]) {
-        self.asked_at.retain(|track, _| is_wanted(wishes, *track));
-        self.reported.retain(|track| is_wanted(wishes, *track));
-        let tracks: Vec<_> = wishes.iter().map(|wish| wish.track).collect();
+    fn forget_unwanted(&mut self, wanted_tracks: &[WantedTrack]) {
+        self.asked_at.retain(|track, _| is_wanted(wanted_tracks, *track));
+        self.reported.retain(|track| is_wanted(wanted_tracks, *track));
+        let tracks: Vec<_> = wanted_tracks.iter().map(|wanted| wanted.track).collect();
         let due = self.cache.fetcher.set_wanted(&tracks);
-        self.later.retain(|job| is_wanted(wishes, job.track()) && !due.contains(&job.track()));
+        self.retries
+            .retain(|job| is_wanted(wanted_tracks, job.track()) && !due.contains(&job.track()));
     }
 
-    fn report_ready(&mut self, wishes: &[WantedTrack]) {
-        for wish in wishes {
-            let enough = wish.frame + u64::from(wish.rate / BEGINS_WITH);
-            if !self.reported.contains(&wish.track)
-                && self.cache.has(&wish.track, wish.frame, enough)
+    fn report_ready(&mut self, wanted_tracks: &[WantedTrack]) {
+        for wanted in wanted_tracks {
+            let enough = wanted.frame + u64::from(wanted.rate / READY_DIVISOR);
+            if !self.reported.contains(&wanted.track)
+                && self.cache.has(&wanted.track, wanted.frame, enough)
             {
-                self.reported.insert(wish.track);
-                self.cache.reporter.tell(News::SongReady(wish.track));
+                self.reported.insert(wanted.track);
+                self.cache.reporter.tell(News::SongReady(wanted.track));
             }
         }
     }
 
-    fn cancel_useless(&mut self, wishes: &[WantedTrack], choices: &Choices, ahead_s: f64) {
+    fn cancel_useless(&mut self, wanted_tracks: &[WantedTrack], choices: &Choices, ahead_s: f64) {
         let cache = self.cache;
         self.handles.retain(|job, handle| {
-            let goes_on = is_wanted(wishes, job.track()) && cache.goes_on(*job, choices, ahead_s);
-            if !goes_on {
+            let should_continue = is_wanted(wanted_tracks, job.track())
+                && cache.should_continue(*job, choices, ahead_s);
+            if !should_continue {
                 handle.abort();
             }
-            goes_on
+            should_continue
         });
     }
 
-    /// What may start now, the most urgent first.
-    fn due(&self, wishes: &[WantedTrack], choices: &Choices) -> Vec<FetchJob> {
+    /// The jobs that may start now, the most urgent first.
+    fn due(&self, wanted_tracks: &[WantedTrack], choices: &Choices) -> Vec<FetchJob> {
         let now = Instant::now();
-        let passed = self.handles.keys().copied().chain(self.later.lasting(now)).collect();
-        let mut due = self.cache.plan(wishes, choices, &passed);
-        due.extend(self.cache.to_ask_again(wishes, choices, &self.asked_at));
-        due.retain(|job| !self.later.waits(*job, now));
+        let skipped = self.handles.keys().copied().chain(self.retries.refused(now)).collect();
+        let mut due = self.cache.plan(wanted_tracks, choices, &skipped);
+        due.extend(self.cache.to_ask_again(wanted_tracks, choices, &self.asked_at));
+        due.retain(|job| !self.retries.waits(*job, now));
         due
     }
 
-    /// How many downloads may run. A line that nobody knows yet, or that is poor, carries one at a
-    /// time: what else it carries, such as the leader's time, gets its turn before what is not
-    /// urgent. A line that carries nothing keeps nobody from what is on the disk.
+    /// How many downloads may run. A connection that is slow or not measured yet gets one at a
+    /// time, so that other traffic, such as clock probes, does not queue behind downloads that are
+    /// not urgent. While nothing is received, the limit is lifted, so that segments on the disk are
+    /// not held up.
     fn at_once(&mut self) -> usize {
         let received = self.cache.fetcher.received();
         if received != self.received {
-            (self.received, self.received_at) = (received, Instant::now());
+            self.received = received;
+            self.received_at = Instant::now();
         }
-        let carries = self.received_at.elapsed() < SILENT_AFTER;
-        if self.cache.selector().is_poor() && carries { 1 } else { AT_ONCE }
+
+        let is_receiving = self.received_at.elapsed() < SILENT_AFTER;
+        if self.cache.selector().is_poor() && is_receiving { 1 } else { AT_ONCE }
     }
 
-    /// What is due does not wait for what is not: one such download is cancelled for it.
-    fn make_way(&mut self, wishes: &[WantedTrack], first: Option<&FetchJob>) {
+    /// If the `first` job is urgent, cancels one running download that is not.
+    fn make_way(&mut self, wanted_tracks: &[WantedTrack], first: Option<&FetchJob>) {
         let cache = self.cache;
-        if first.is_some_and(|job| cache.is_due(*job, wishes))
+        if first.is_some_and(|job| cache.is_due(*job, wanted_tracks))
             && let Some(other) =
-                self.handles.keys().find(|one| !cache.is_due(**one, wishes)).copied()
+                self.handles.keys().find(|running| !cache.is_due(**running, wanted_tracks)).copied()
             && let Some(handle) = self.handles.remove(&other)
         {
             handle.abort();
@@ -205,8 +223,9 @@ impl<'a> Downloads<'a> {
         if let FetchJob::Manifest(track, _) = job {
             self.asked_at.insert(track, Instant::now());
         }
+
         if self.handles.is_empty() {
-            self.meter.rest(&self.cache.fetcher);
+            self.meter.reset(&self.cache.fetcher);
         }
         let (task, handle) = abortable(self.cache.run_job(job));
         self.handles.insert(job, handle);
@@ -215,33 +234,35 @@ impl<'a> Downloads<'a> {
     }
 
     async fn settle(&mut self, Ended { job, began, result }: Ended) {
+        // A cancelled download has left `handles` already.
         let Ok(result) = result else { return };
         self.handles.remove(&job);
-        self.meter.look(&self.cache.fetcher, &self.cache.selector, true);
-        let rest = (began.elapsed() / 2).min(REST_MAX);
-        self.rest_until = Instant::now() + if rest < REST_MIN { Duration::ZERO } else { rest };
+        self.meter.sample(&self.cache.fetcher, &self.cache.selector, true);
+
+        let pause = (began.elapsed() / 2).min(PAUSE_MAX);
+        self.pause_until = Instant::now() + if pause < PAUSE_MIN { Duration::ZERO } else { pause };
         match result {
-            Ok(brought) => {
-                self.later.done(job);
-                self.take(job, brought).await;
+            Ok(fetched) => {
+                self.retries.done(job);
+                self.take(job, fetched).await;
             }
             Err(error) => self.failed(job, error),
         }
     }
 
-    /// Has the cache know what a download brought.
-    async fn take(&mut self, job: FetchJob, brought: Brought) {
-        let Brought::Manifests(renditions) = brought else { return };
+    /// Adds fetched manifests to the cache. A fetched segment is in it already.
+    async fn take(&mut self, job: FetchJob, fetched: Fetched) {
+        let Fetched::Manifests(renditions) = fetched else { return };
         let Some(known) = self.cache.known.load().get(&job.track()).cloned() else { return };
         if let Err(why) = self.cache.take_manifests(&known, renditions).await {
             let why = format!("a node sent segments that do not match the song: {why}");
-            self.failed(job, FetchError::Lasting(why));
+            self.failed(job, FetchError::Refused(why));
         }
     }
 
-    /// It is tried again later, and nothing else waits for it.
+    /// Schedules a retry of a failed job. No other job waits for it.
     fn failed(&mut self, job: FetchJob, error: FetchError) {
-        let lasting = match error {
+        let refusal = match error {
             FetchError::Changed => {
                 let (FetchJob::Manifest(track, quality) | FetchJob::Segment(track, quality, _)) =
                     job;
@@ -251,21 +272,21 @@ impl<'a> Downloads<'a> {
                 // A node may keep refusing the manifest that another node gives.
                 None
             }
-            FetchError::Lasting(why) => Some(why),
-            FetchError::Passing => None,
+            FetchError::Refused(why) => Some(why),
+            FetchError::Transient => None,
         };
-        if self.later.failed(job, Instant::now(), lasting.is_some())
-            && let Some(why) = lasting
-        {
-            self.refusals.entry(job.track()).or_insert((Instant::now(), why));
+
+        let is_first_refusal = self.retries.failed(job, Instant::now(), refusal.is_some());
+        if is_first_refusal && let Some(why) = refusal {
+            self.refusals.entry(job.track()).or_insert(Refusal { since: Instant::now(), why });
         }
     }
 
-    fn report_refusals(&mut self, wishes: &[WantedTrack]) {
-        self.refusals.retain(|track, (since, why)| {
-            let is_current = wishes.first().is_some_and(|wish| wish.track == *track);
+    fn report_refusals(&mut self, wanted_tracks: &[WantedTrack]) {
+        self.refusals.retain(|track, Refusal { since, why }| {
+            let is_current = wanted_tracks.first().is_some_and(|wanted| wanted.track == *track);
             let is_due = is_current || since.elapsed() >= REFUSAL_GRACE;
-            if is_due && is_wanted(wishes, *track) {
+            if is_due && is_wanted(wanted_tracks, *track) {
                 self.cache.reporter.tell(News::Trouble(std::mem::take(why)));
             }
             !is_due
@@ -273,6 +294,6 @@ impl<'a> Downloads<'a> {
     }
 }
 
-fn is_wanted(wishes: &[WantedTrack], track: TrackId) -> bool {
-    wishes.iter().any(|wish| wish.track == track)
+fn is_wanted(wanted_tracks: &[WantedTrack], track: TrackId) -> bool {
+    wanted_tracks.iter().any(|wanted| wanted.track == track)
 }

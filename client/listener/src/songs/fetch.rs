@@ -1,9 +1,8 @@
 //! Fetches manifests and segments from whichever node gives them. Segments come from the CDN if
 //! there is one.
 //!
-//! A node on this machine is asked first, or else the listener's home node.
-//! If nothing comes from it for [`HEDGE_AFTER`], another one is asked as
-//! well, and whoever is done first has given it.
+//! A node on this machine is asked first, or else the listener's home node. If it sends nothing for
+//! [`HEDGE_AFTER`], another node is asked as well, and the first complete answer wins.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -28,31 +27,31 @@ use crate::error::call_error::CallError;
 use crate::net::connection::Signed;
 use crate::net::connection::nodes::NodeDirectory;
 
-/// Without a byte for so long, another node is asked too: longer than a round trip around the
-/// world, and well within what is rendered ahead.
+/// After this long without a byte, another node is asked too. It is longer than a round trip around
+/// the world, and well within what is rendered ahead.
 const HEDGE_AFTER: Duration = Duration::from_millis(300);
-/// A node that sends nothing for so long is given up.
+/// A request to a node that sends nothing for this long is abandoned.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(5);
-/// Nodes that are asked for the same at once.
+/// The most nodes that are asked for one segment at once.
 const ASKED_AT_ONCE: usize = 2;
-/// A node that failed to give sound, or was outrun, is asked last for this long.
+/// A node that failed to send sound, or was slower than another, is asked last for this long.
 const AVOID_FOR: Duration = Duration::from_secs(20);
 /// The same for a node on this machine, which soon has a song that it lacked.
 const AVOID_LOCAL_FOR: Duration = Duration::from_secs(1);
-/// A song that is not due soon waits so long for a node on this machine, so that it crosses the
-/// network once.
+/// A song that is not due soon waits this long for a node on this machine, so that it crosses the
+/// network only once.
 const AWAIT_LOCAL_FOR: Duration = Duration::from_secs(90);
 
 type Client = SegmentsClient<Signed>;
 
-/// Asks nodes.
+/// Requests manifests and segments from the nodes.
 pub struct Fetcher {
     nodes: Arc<NodeDirectory>,
     avoided: Mutex<BTreeMap<Address, Instant>>,
     /// The songs that are not due soon, and since when they are wanted.
     later: Mutex<BTreeMap<TrackId, Instant>>,
     received: AtomicU64,
-    /// What came with the last segment.
+    /// The receipt that came with the last segment.
     receipt: Mutex<Bytes>,
     pub(super) cdn: Cdn,
 }
@@ -60,16 +59,16 @@ pub struct Fetcher {
 /// Why something was not fetched.
 #[derive(Debug)]
 pub enum FetchError {
-    /// Another node or another moment will do.
-    Passing,
-    /// Someone should hear of it.
-    Lasting(String),
-    /// The song was cut anew since: the manifest has to be fetched again.
+    /// Another node or a later attempt may succeed.
+    Transient,
+    /// The song was refused, for a reason that the user should see.
+    Refused(String),
+    /// The song was segmented again, so its manifest has to be fetched again.
     Changed,
 }
 
 impl Fetcher {
-    /// From these nodes, whichever answer.
+    /// Creates a fetcher that asks any of these nodes.
     pub fn new(nodes: Arc<NodeDirectory>) -> Self {
         Self {
             nodes,
@@ -81,21 +80,21 @@ impl Fetcher {
         }
     }
 
-    /// Bytes of segments that came in so far, also of such as were called off.
+    /// The bytes of segments that were received so far, including cancelled ones.
     pub fn received(&self) -> u64 {
         self.received.load(Ordering::Relaxed)
     }
 
-    /// What shows the cluster that sound was fetched; empty: none was.
+    /// The token that proves to the cluster that sound was fetched. It is empty if none was.
     pub fn receipt(&self) -> Vec<u8> {
         self.receipt.lock().unwrap_or_else(PoisonError::into_inner).to_vec()
     }
 
-    /// What there is of a song, with the manifest of one quality. A node that does not answer does
-    /// not hold up the others.
+    /// Fetches the list of a song's renditions, with the manifest of one quality. A node that does
+    /// not answer does not hold up the others.
     ///
     /// # Errors
-    /// If no node gave it: what the last one said.
+    /// The last node's error, if no node sent it.
     pub async fn manifests(
         &self,
         track: TrackId,
@@ -104,15 +103,17 @@ impl Fetcher {
         if let Some(local) = self.awaited_node(track) {
             return self.manifests_of(&local, track, quality).await;
         }
+
         let order = &self.order();
         let asked = (0..order.len()).map(|turn| async move {
-            let given = self.manifests_of(&order[turn], track, quality).await;
-            given.map(|renditions| (turn, renditions)).inspect_err(|_| self.avoid(&order[turn]))
+            let result = self.manifests_of(&order[turn], track, quality).await;
+            result.map(|renditions| (turn, renditions)).inspect_err(|_| self.avoid(&order[turn]))
         });
+
         let (turn, renditions) = first_success(asked)
             .await
-            .map_err(|mut errors| errors.pop().unwrap_or(FetchError::Passing))?;
-        order[..turn].iter().for_each(|outrun| self.avoid(outrun));
+            .map_err(|mut errors| errors.pop().unwrap_or(FetchError::Transient))?;
+        self.avoid_all(&order[..turn]);
         Ok(renditions)
     }
 
@@ -120,10 +121,13 @@ impl Fetcher {
     /// now current or next.
     pub(super) fn set_wanted(&self, tracks: &[TrackId]) -> Vec<TrackId> {
         let (soon, rest) = tracks.split_at(tracks.len().min(2));
-        let due = soon.iter().copied().filter(|it| self.awaited_node(*it).is_some()).collect();
+        let due =
+            soon.iter().copied().filter(|track| self.awaited_node(*track).is_some()).collect();
+
         let mut later = self.later.lock().unwrap_or_else(PoisonError::into_inner);
-        let since = |it: &TrackId| (*it, later.get(it).copied().unwrap_or_else(Instant::now));
-        *later = rest.iter().filter(|it| !soon.contains(it)).map(since).collect();
+        let since =
+            |track: &TrackId| (*track, later.get(track).copied().unwrap_or_else(Instant::now));
+        *later = rest.iter().filter(|track| !soon.contains(track)).map(since).collect();
         due
     }
 
@@ -132,7 +136,10 @@ impl Fetcher {
         let since = *self.later.lock().unwrap_or_else(PoisonError::into_inner).get(&track)?;
         let all = self.nodes.all();
         let waits = since.elapsed() < AWAIT_LOCAL_FOR && !all.iter().all(is_loopback);
-        all.iter().find(|address| waits && is_loopback(address)).cloned()
+        if !waits {
+            return None;
+        }
+        all.iter().find(|address| is_loopback(address)).cloned()
     }
 
     async fn manifests_of(
@@ -146,7 +153,8 @@ impl Fetcher {
         let mut client = self.client(address);
         let answer = timeout(SILENCE_TIMEOUT, client.manifests(request)).await;
         if let Ok(Ok(response)) = &answer {
-            let header = |name: &str| response.metadata().get(name).and_then(|it| it.to_str().ok());
+            let header =
+                |name: &str| response.metadata().get(name).and_then(|value| value.to_str().ok());
             self.cdn.learn(track, header("jam-cdn"));
             if let Some(Ok(receipt)) = header("jam-receipt").map(hex::decode) {
                 *self.receipt.lock().unwrap_or_else(PoisonError::into_inner) = receipt.into();
@@ -155,10 +163,10 @@ impl Fetcher {
         self.answered(address, answer).map(|reply| reply.renditions)
     }
 
-    /// A segment's bytes; they are still to be checked.
+    /// Fetches a segment's bytes, and verifies them against the manifest.
     ///
     /// # Errors
-    /// If no node that was asked gave it.
+    /// If no node that was asked sent it.
     pub async fn segment(
         &self,
         track: TrackId,
@@ -166,34 +174,36 @@ impl Fetcher {
         index: usize,
     ) -> Result<Vec<u8>, FetchError> {
         let wanted = Wanted { track, rendition, index, received: &self.received };
+        // If this fails, the CDN has no URL, and the nodes are asked below.
         let renew = Box::pin(async move { drop(self.manifests(track, rendition.quality).await) });
         if let Some(bytes) = self.cdn.segment(wanted, renew).await {
             return Ok(bytes);
         }
+
         let order = &self.order();
         if order.is_empty() {
-            return Err(FetchError::Passing);
+            return Err(FetchError::Transient);
         }
-        let heard = AtomicU64::new(0);
+        let progress = AtomicU64::new(0);
         let ask = |turn: usize| {
-            let heard = &heard;
-            async move { (turn, self.ask(&order[turn], track, rendition, index, heard).await) }
+            let progress = &progress;
+            async move { (turn, self.ask(&order[turn], track, rendition, index, progress).await) }
         };
         let mut asked = 1;
         let mut racing = FuturesUnordered::from_iter([ask(0)]);
-        let may_ask = order.len();
-        let mut before = 0;
+        let mut previous_bytes = 0;
+
         loop {
             tokio::select! {
-                Some((turn, given)) = racing.next() => match given {
+                Some((turn, result)) = racing.next() => match result {
                     Ok(bytes) => {
-                        order[..turn].iter().for_each(|outrun| self.avoid(outrun));
+                        self.avoid_all(&order[..turn]);
                         return Ok(bytes);
                     }
                     Err(error) => {
                         self.avoid(&order[turn]);
-                        let last = matches!(error, FetchError::Changed) || asked >= may_ask;
-                        if !last {
+                        let is_last = matches!(error, FetchError::Changed) || asked >= order.len();
+                        if !is_last {
                             racing.push(ask(asked));
                             asked += 1;
                         } else if racing.is_empty() {
@@ -201,11 +211,12 @@ impl Fetcher {
                         }
                     }
                 },
+                // Hedge: if no byte has arrived since the last check, ask another node too.
                 () = sleep(HEDGE_AFTER) => {
-                    let now = heard.load(Ordering::Relaxed);
-                    let silent = now == before;
-                    before = now;
-                    if silent && asked < may_ask && racing.len() < ASKED_AT_ONCE {
+                    let current_bytes = progress.load(Ordering::Relaxed);
+                    let is_silent = current_bytes == previous_bytes;
+                    previous_bytes = current_bytes;
+                    if is_silent && asked < order.len() && racing.len() < ASKED_AT_ONCE {
                         racing.push(ask(asked));
                         asked += 1;
                     }
@@ -214,13 +225,14 @@ impl Fetcher {
         }
     }
 
+    /// Fetches a segment from one node, and adds the bytes to `progress` as they arrive.
     async fn ask(
         &self,
         address: &Address,
         track: TrackId,
         rendition: &LocalRendition,
         index: usize,
-        heard: &AtomicU64,
+        progress: &AtomicU64,
     ) -> Result<Vec<u8>, FetchError> {
         let info = &rendition.manifest.segments()[index];
         let request = wire::SegmentRequest {
@@ -230,9 +242,11 @@ impl Fetcher {
             hash: info.hash.to_vec(),
             offset: 0,
         };
+
         let mut client = self.client(address);
         let answer = timeout(SILENCE_TIMEOUT, client.segment(request)).await;
         let mut chunks = self.answered(address, answer)?;
+
         let mut bytes = Vec::with_capacity(info.bytes as usize);
         loop {
             let next = timeout(SILENCE_TIMEOUT, chunks.message()).await;
@@ -242,7 +256,8 @@ impl Fetcher {
                 Ok(Err(status)) => return Err(self.refused(address, &status)),
                 Err(_) => return Err(self.silent(address)),
             };
-            heard.fetch_add(chunk.data.len() as u64, Ordering::Relaxed);
+
+            progress.fetch_add(chunk.data.len() as u64, Ordering::Relaxed);
             self.received.fetch_add(chunk.data.len() as u64, Ordering::Relaxed);
             bytes.extend_from_slice(&chunk.data);
             if !chunk.receipt.is_empty() {
@@ -252,11 +267,12 @@ impl Fetcher {
                 break;
             }
         }
+
         match rendition.manifest.check(index, &bytes) {
             Ok(_) => Ok(bytes),
             Err(error) => {
                 tracing::warn!(%address, %error, "a node sent data that does not match the song's hash");
-                Err(FetchError::Passing)
+                Err(FetchError::Transient)
             }
         }
     }
@@ -269,6 +285,7 @@ impl Fetcher {
     fn order(&self) -> Vec<Address> {
         let mut order = self.nodes.best_first();
         let has_remote = !order.iter().all(is_loopback);
+
         let mut avoided = self.avoided.lock().unwrap_or_else(PoisonError::into_inner);
         let is_local = |address: &Address| has_remote && is_loopback(address);
         avoided.retain(|address, since| {
@@ -281,6 +298,12 @@ impl Fetcher {
     fn avoid(&self, address: &Address) {
         let mut avoided = self.avoided.lock().unwrap_or_else(PoisonError::into_inner);
         avoided.insert(address.clone(), Instant::now());
+    }
+
+    fn avoid_all(&self, addresses: &[Address]) {
+        for address in addresses {
+            self.avoid(address);
+        }
     }
 
     fn answered<T>(
@@ -300,23 +323,24 @@ impl Fetcher {
         // A member's machine may run a cluster of its own by now, which says nothing about the
         // login at the other nodes.
         if error.is_from_other_cluster() && self.nodes.all().len() > 1 {
-            return FetchError::Passing;
+            return FetchError::Transient;
         }
+
         let CallError { code, message, .. } = error;
         match code.kind() {
             ErrorKind::Refused if code == ErrorCode::ManifestChanged => FetchError::Changed,
             ErrorKind::Refused => {
-                FetchError::Lasting(format!("a song can't be fetched: {message}"))
+                FetchError::Refused(format!("a song can't be fetched: {message}"))
             }
-            ErrorKind::Retryable => FetchError::Passing,
+            ErrorKind::Retryable => FetchError::Transient,
             ErrorKind::Unknown => self.silent(address),
         }
     }
 
     fn silent(&self, address: &Address) -> FetchError {
-        // The next time it is dialled anew.
+        // Closing the connection makes the next request open a new one.
         self.nodes.close_sound(address);
-        FetchError::Passing
+        FetchError::Transient
     }
 }
 
@@ -336,16 +360,16 @@ mod tests {
 
     #[test]
     fn a_node_of_another_cluster_is_reported_only_if_it_is_the_only_one() {
-        let lasts = |nodes: &str, denial: Denial| {
+        let is_reported = |nodes: &str, denial: Denial| {
             let all = nodes.parse::<Addresses>().expect("addresses").0;
             let dialer = Dialer::new(World::real(), Bearer::default());
             let fetcher = Fetcher::new(NodeDirectory::new(dialer, all.clone()));
             let status = denial.code().status(denial.to_string());
-            matches!(fetcher.refused(&all[0], &status), FetchError::Lasting(_))
+            matches!(fetcher.refused(&all[0], &status), FetchError::Refused(_))
         };
-        assert!(!lasts("a:1 b:1", Denial::OtherCluster));
-        assert!(lasts("a:1", Denial::OtherCluster));
-        assert!(lasts("a:1 b:1", Denial::LoggedOut));
+        assert!(!is_reported("a:1 b:1", Denial::OtherCluster));
+        assert!(is_reported("a:1", Denial::OtherCluster));
+        assert!(is_reported("a:1 b:1", Denial::LoggedOut));
     }
 
     #[test]

@@ -1,5 +1,5 @@
-//! What of a song is on this machine: its manifests, and which of their segments are ready to be
-//! played.
+//! The parts of a song that are on this machine: its manifests, and which of their segments are
+//! ready to be played.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,19 +10,19 @@ use jam_media::Manifest;
 use jam_proto::ids::TrackId;
 use jam_proto::quality::Quality;
 
-/// A song, as far as it is here. Whoever plays it reads along while it comes.
+/// A song, as far as it is cached. A player reads it while further segments arrive.
 #[derive(Debug)]
 pub struct LocalSong {
     /// The song.
     pub track: TrackId,
     /// Its committed length.
     pub frames: u64,
-    /// Frames a second.
+    /// Its sample rate, Hz.
     pub rate: u32,
     renditions: ArcSwap<Vec<Arc<LocalRendition>>>,
 }
 
-/// Every song that somebody reads along, whether it is wanted now or not.
+/// Every song that is still in use, whether it is wanted now or not.
 #[derive(Debug, Default)]
 pub struct LocalSongs(BTreeMap<TrackId, Weak<LocalSong>>);
 
@@ -31,21 +31,23 @@ pub struct LocalSongs(BTreeMap<TrackId, Weak<LocalSong>>);
 pub struct LocalRendition {
     /// The quality.
     pub quality: Quality,
-    /// What it is cut into.
+    /// Its list of segments.
     pub manifest: Arc<Manifest>,
     ready: Box<[AtomicBool]>,
-    /// Segments that the disk did not take.
+    /// Segments that could not be stored on the disk.
     held: Mutex<BTreeMap<usize, Vec<u8>>>,
-    /// Of the song: frames a second, and how many.
+    /// The song's sample rate, which may differ from the rendition's.
     rate: u32,
+    /// The song's length at that rate.
     frames: u64,
 }
 
 impl LocalSongs {
-    /// A song that is wanted from now on, and of which nothing is known to be here. Whoever has
-    /// opened it before, when it was wanted earlier, reads what comes now as well.
+    /// Returns an empty song that is wanted from now on. If a player still has it open from an
+    /// earlier time, that instance is reused, so the player sees the new segments too.
     pub fn begin(&mut self, track: TrackId, frames: u64, rate: u32) -> Arc<LocalSong> {
         self.0.retain(|_, song| song.strong_count() > 0);
+
         let opened = self.0.get(&track).and_then(Weak::upgrade);
         let song = match opened.filter(|song| (song.frames, song.rate) == (frames, rate)) {
             Some(song) => {
@@ -60,7 +62,7 @@ impl LocalSongs {
 }
 
 impl LocalSong {
-    /// One of which nothing is here.
+    /// Creates a song without any renditions.
     pub fn new(track: TrackId, frames: u64, rate: u32) -> Self {
         Self { track, frames, rate, renditions: ArcSwap::default() }
     }
@@ -70,46 +72,46 @@ impl LocalSong {
         self.renditions.load_full()
     }
 
-    /// The one of a quality.
+    /// The rendition of one quality, if its manifest is here.
     pub fn rendition(&self, quality: Quality) -> Option<Arc<LocalRendition>> {
-        self.renditions.load().iter().find(|one| one.quality == quality).cloned()
+        self.renditions.load().iter().find(|rendition| rendition.quality == quality).cloned()
     }
 
-    /// Adds a quality, in place of what it was.
+    /// Adds the rendition of a quality, or replaces it.
     pub fn add(&self, quality: Quality, manifest: Manifest) -> Arc<LocalRendition> {
         let ready = manifest.segments().iter().map(|_| AtomicBool::new(false)).collect();
-        let (rate, frames) = (self.rate, self.frames);
         let added = Arc::new(LocalRendition {
             quality,
             manifest: Arc::new(manifest),
             ready,
             held: Mutex::default(),
-            rate,
-            frames,
+            rate: self.rate,
+            frames: self.frames,
         });
+
         let mut all = Vec::clone(&self.renditions.load());
-        all.retain(|one| one.quality != quality);
+        all.retain(|rendition| rendition.quality != quality);
         all.push(added.clone());
-        all.sort_by_key(|one| std::cmp::Reverse(one.quality));
+        all.sort_by_key(|rendition| std::cmp::Reverse(rendition.quality));
         self.renditions.store(Arc::new(all));
         added
     }
 
-    /// Forgets a quality: its manifest is no longer the one that nodes have.
+    /// Forgets a quality, because its manifest is no longer the one that the nodes have.
     pub fn remove(&self, quality: Quality) {
         let mut all = Vec::clone(&self.renditions.load());
-        all.retain(|one| one.quality != quality);
+        all.retain(|rendition| rendition.quality != quality);
         self.renditions.store(Arc::new(all));
     }
 
-    /// Whether all from one frame to another is here, at whatever qualities.
+    /// Whether all frames in `from..to` are ready, at any qualities.
     pub fn covers(&self, from: u64, to: u64) -> bool {
         let renditions = self.renditions.load();
         let mut at = from;
         while at < to.min(self.frames) {
-            let ends = renditions.iter().filter_map(|one| {
-                let index = one.segment_at(at)?;
-                one.is_ready(index).then(|| one.span(index).1)
+            let ends = renditions.iter().filter_map(|rendition| {
+                let index = rendition.segment_at(at)?;
+                rendition.is_ready(index).then(|| rendition.segment_end(index))
             });
             match ends.max() {
                 Some(end) if end > at => at = end,
@@ -119,13 +121,16 @@ impl LocalSong {
         true
     }
 
-    /// Up to where the song is here without a hole from `frame` on, at whatever qualities; `frame`:
-    /// not at all.
+    /// The end of the frames that are ready without a gap from `frame` on, at any qualities. It is
+    /// `frame` if there are none.
     pub fn here_until(&self, frame: u64) -> u64 {
         let renditions = self.renditions.load();
         let mut at = frame;
-        while let Some(further) =
-            renditions.iter().filter_map(|one| one.ready_until(at)).max().filter(|end| *end > at)
+        while let Some(further) = renditions
+            .iter()
+            .filter_map(|rendition| rendition.ready_until(at))
+            .max()
+            .filter(|end| *end > at)
         {
             at = further;
         }
@@ -136,12 +141,12 @@ impl LocalSong {
 impl LocalRendition {
     /// Which segment holds a frame of the song.
     pub fn segment_at(&self, frame: u64) -> Option<usize> {
-        // The last frames of a song may lie behind a rendition's last whole one.
+        // The last frames of a song may come after a rendition's last whole frame.
         let last = self.manifest.frames() - 1;
         self.manifest.segment_at(self.own_frame(frame).min(last))
     }
 
-    /// The first frame of the song that a segment has, and the one behind its last.
+    /// A segment's first frame and the frame after its last, in frames of the song.
     pub fn span(&self, index: usize) -> (u64, u64) {
         let segment = &self.manifest.segments()[index];
         let is_last = index + 1 == self.manifest.segments().len();
@@ -149,24 +154,31 @@ impl LocalRendition {
         (self.song_frame(segment.first_frame), end)
     }
 
-    /// Its own frame at a frame of the song.
+    /// The frame of the song after a segment's last.
+    pub(super) fn segment_end(&self, index: usize) -> u64 {
+        let (_, end) = self.span(index);
+        end
+    }
+
+    /// Converts a frame of the song to a frame of the rendition.
     pub fn own_frame(&self, frame: u64) -> u64 {
         scale(frame, self.manifest.sample_rate(), self.rate)
     }
 
-    /// Whether its frames are the song's.
+    /// Whether it has the song's sample rate.
     pub fn is_in_step(&self) -> bool {
         self.manifest.sample_rate() == self.rate
     }
 
-    /// Frames a second of the song.
+    /// The song's sample rate, Hz.
     pub fn song_rate(&self) -> u32 {
         self.rate
     }
 
-    /// The first frame of the song at or after one of its own.
+    /// The first frame of the song at or after a frame of the rendition.
     fn song_frame(&self, own: u64) -> u64 {
-        let (to, from) = (u128::from(self.rate), u128::from(self.manifest.sample_rate()));
+        let to = u128::from(self.rate);
+        let from = u128::from(self.manifest.sample_rate());
         u64::try_from((u128::from(own) * to).div_ceil(from)).unwrap_or(u64::MAX)
     }
 
@@ -175,21 +187,21 @@ impl LocalRendition {
         self.ready.get(index).is_some_and(|ready| ready.load(Ordering::Acquire))
     }
 
-    /// A segment can be loaded from now on, or no more.
+    /// Sets whether a segment can be loaded.
     pub fn set_ready(&self, index: usize, ready: bool) {
         if let Some(flag) = self.ready.get(index) {
             flag.store(ready, Ordering::Release);
         }
     }
 
-    /// Keeps a segment in memory until it is released: there is no other place for it.
+    /// Keeps a segment in memory until it is released, because it could not be stored on the disk.
     pub fn hold(&self, index: usize, bytes: Vec<u8>) {
         let mut held = self.lock_held();
         held.insert(index, bytes);
         self.set_ready(index, true);
     }
 
-    /// A segment is no longer ready, and leaves memory.
+    /// Marks a segment as not ready, and frees its memory.
     pub(super) fn release(&self, index: usize) {
         let mut held = self.lock_held();
         self.set_ready(index, false);
@@ -205,25 +217,25 @@ impl LocalRendition {
         self.held.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether all from one frame of the song to another is ready.
+    /// Whether all frames of the song in `from..to` are ready.
     pub fn covers(&self, from: u64, to: u64) -> bool {
         let Some(first) = self.segment_at(from) else { return false };
         let last = self.segment_at(to.saturating_sub(1)).unwrap_or(first);
         (first..=last).all(|index| self.is_ready(index))
     }
 
-    /// Up to where it is ready from a frame of the song on.
+    /// The end of the ready segments that follow each other from a frame of the song on.
     fn ready_until(&self, frame: u64) -> Option<u64> {
         if frame >= self.frames {
             return None;
         }
         let first = self.segment_at(frame)?;
         let ready = (first..self.ready.len()).take_while(|index| self.is_ready(*index));
-        ready.last().map(|last| self.span(last).1)
+        ready.last().map(|last| self.segment_end(last))
     }
 }
 
-/// `frame` at `from` frames a second, in whole ones of `to`.
+/// Converts `frame` from the sample rate `from` to the rate `to`, rounding down.
 fn scale(frame: u64, to: u32, from: u32) -> u64 {
     u64::try_from(u128::from(frame) * u128::from(to) / u128::from(from)).unwrap_or(u64::MAX)
 }

@@ -14,6 +14,7 @@ const SUFFIX_COMPONENTS_MAX: usize = 8;
 pub(super) fn locate(folder: &Path, locations: &[&str]) -> Vec<PathBuf> {
     let mut finder = Finder { folder, listings: BTreeMap::new() };
     let found: Vec<_> = locations.iter().map(|location| finder.find(location)).collect();
+
     // `A/01.mp3` and `B/01.mp3` can't both be the `01.mp3` beside the list. Paths under different
     // roots may come from two machines.
     let mut claims = BTreeMap::<_, Option<&str>>::new();
@@ -23,6 +24,7 @@ pub(super) fn locate(folder: &Path, locations: &[&str]) -> Vec<PathBuf> {
             *claim = claim.filter(|first| first == location);
         }
     }
+
     let paths = found.iter().zip(locations).map(|(found, location)| match found {
         Found::Whole(path) => path.clone(),
         Found::BySuffix(path) if claims[&(path, root(location))].is_some() => path.clone(),
@@ -53,11 +55,14 @@ impl Finder<'_> {
         if is_web_address(location) {
             return Found::Whole(location.into());
         }
-        let (folder, mut paths) = (self.folder, spellings(location));
+
+        let folder = self.folder;
+        let mut paths = spellings(location);
         let at_home =
             |path: &PathBuf| Some(std::env::home_dir()?.join(path.strip_prefix("~").ok()?));
         let expanded: Vec<_> = paths.iter().filter_map(at_home).collect();
         paths.extend(expanded);
+
         let exact = paths.iter().map(|path| folder.join(path)).find(|path| path.exists());
         let whole = exact.or_else(|| paths.iter().find_map(|path| self.folded(folder, path)));
         if let Some(path) = whole {
@@ -66,18 +71,27 @@ impl Finder<'_> {
         paths.iter().find_map(|path| self.by_suffix(path)).map_or(Found::Nothing, Found::BySuffix)
     }
 
-    /// The longest end of a path from elsewhere that exists beside the list, or beside the list's
-    /// folder.
+    /// For a path from another machine, the longest suffix that exists beside the list, or beside
+    /// the list's folder.
     fn by_suffix(&mut self, path: &Path) -> Option<PathBuf> {
-        let (folder, parts) = (self.folder, path.components().collect::<Vec<_>>());
+        let folder = self.folder;
+        let parts: Vec<_> = path.components().collect();
+        // Only a path that starts with `/`, `~`, `..` or a drive is searched by its suffix.
         let first = parts.first()?.as_os_str().as_encoded_bytes();
         if !matches!(first, [b'/' | b'~'] | [b'.', b'.'] | [_, b':']) {
             return None;
         }
+
         (1..parts.len().min(SUFFIX_COMPONENTS_MAX + 1)).rev().find_map(|count| {
             let suffix: PathBuf = parts[parts.len() - count..].iter().collect();
-            let beside = self.folded(folder, &suffix);
-            beside.or_else(|| self.folded(&folder.join(".."), &suffix).filter(|_| count > 1))
+            if let Some(beside) = self.folded(folder, &suffix) {
+                return Some(beside);
+            }
+            // A file name alone is not looked for in the parent folder.
+            if count == 1 {
+                return None;
+            }
+            self.folded(&folder.join(".."), &suffix)
         })
     }
 
@@ -105,7 +119,8 @@ fn listing(folder: &Path) -> BTreeMap<String, Option<OsString>> {
     listing
 }
 
-/// The names in a folder, which is the current one if the path is empty. None if it can't be read.
+/// The names in a folder, which is the current one if the path is empty. A folder that can't be
+/// read counts as empty.
 pub(super) fn names_in(folder: &Path) -> Vec<OsString> {
     let entries = std::fs::read_dir(folder.join(".")).into_iter().flatten().flatten();
     entries.map(|entry| entry.file_name()).collect()

@@ -19,14 +19,15 @@ use crate::print::text;
 
 /// A lyrics file.
 pub struct Sidecar {
-    /// As it is shown.
+    /// Its path, for messages.
     path: String,
     /// The text to send, or why there is none.
     text: Result<String, String>,
 }
 
 impl Sidecar {
-    /// Blocks.
+    /// Reads the lyrics file beside a song, if there is one. For a cue `track`, it keeps only that
+    /// track's lines. Blocks.
     pub(crate) fn beside(song: &Path, track: Option<&cue::Track>) -> Option<Self> {
         let path = sidecars_among(song, &names_in(song.parent()?))
             .into_iter()
@@ -48,6 +49,7 @@ impl Sidecar {
             track: id.to_string(),
             text: self.text.clone().map_err(warning)?,
         };
+
         let mut cluster = cluster.clone();
         cluster.allow_slow_answers();
         cluster.extend(patience);
@@ -64,9 +66,12 @@ fn read(path: &Path, track: Option<&cue::Track>) -> Result<String, Box<dyn std::
     if bytes.len() > BYTES_MAX {
         return Err(LyricsError::TooLong.into());
     }
+
     let text = jam_files::decode_text(&bytes);
     let lyrics = Lyrics::parse(&text)?;
     let Some(track) = track else { return Ok(text) };
+
+    // The file covers a whole disc image, so the track's lines are cut out of it.
     let ms = |sectors: u32| (u64::from(sectors) * 1000 / u64::from(SECTORS_PER_SEC)) as u32;
     let end = if track.end == 0 { u32::MAX } else { ms(track.end) };
     let line =

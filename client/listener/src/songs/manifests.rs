@@ -1,4 +1,5 @@
-//! What songs are cut into, as nodes say and as it was kept on the disk.
+//! The manifests of songs, which list their segments. They come from the nodes, and are cached on
+//! the disk.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,93 +15,116 @@ use super::local::{LocalRendition, LocalSong};
 use super::plan::{FetchJob, TrackState, WantedTrack, takes_rendition};
 use super::quality::{Offer, QualityLimit};
 
+/// The qualities whose manifests are looked for on the disk, kbit/s. 0 is the original.
+const CACHED_KBPS: [u32; 5] = [0, 320, 160, 96, 24];
+const BYTES_PER_KBIT: f64 = 125.0;
+
 impl SongCache {
-    /// Songs of which the nodes may have more by now: renditions are made once a listener needs
-    /// them.
+    /// Jobs that ask again for the songs of which the nodes may have more renditions by now.
+    /// Renditions are made only once a listener needs them.
     pub(super) fn to_ask_again(
         &self,
-        wishes: &[WantedTrack],
+        wanted_tracks: &[WantedTrack],
         choices: &Choices,
         asked_at: &BTreeMap<TrackId, Instant>,
     ) -> Vec<FetchJob> {
-        let (known, line) = (self.known.load(), self.selector().bytes_per_s());
-        let wants_small = self.limit != QualityLimit::Original || takes_rendition(wishes, choices);
-        let best = wishes.iter().enumerate().filter_map(|(place, wish)| {
-            let offers = &known.get(&wish.track)?.offers;
+        let known = self.known.load();
+        let throughput = self.selector().bytes_per_s();
+        let wants_small =
+            self.limit != QualityLimit::Original || takes_rendition(wanted_tracks, choices);
+
+        let incomplete = wanted_tracks.iter().enumerate().filter_map(|(position, wanted)| {
+            let offers = &known.get(&wanted.track)?.offers;
             let lacks = match offers.iter().rfind(|offer| offer.quality != Quality::Original) {
+                // The current or the next song uses its best rendition, and the limit allows a
+                // better original.
                 Some(best) => {
-                    place < 2
-                        && choices.get(&wish.track) == Some(&best.quality)
+                    position < 2
+                        && choices.get(&wanted.track) == Some(&best.quality)
                         && best.quality < self.limit.best()
                 }
+                // The song has only its original.
                 None => {
                     let bytes_per_s = offers.first()?.bytes_per_s as f64;
-                    wants_small || line.is_some_and(|line| line < bytes_per_s * 2.0)
+                    wants_small
+                        || throughput.is_some_and(|throughput| throughput < bytes_per_s * 2.0)
                 }
             };
-            lacks.then_some(wish)
+            lacks.then_some(wanted)
         });
-        let due = |wish: &&WantedTrack| {
-            asked_at.get(&wish.track).is_none_or(|at| at.elapsed() >= ASK_AGAIN)
+
+        let due = |wanted: &&WantedTrack| {
+            asked_at.get(&wanted.track).is_none_or(|at| at.elapsed() >= ASK_AGAIN)
         };
-        let unchecked = wishes.iter().filter(|wish| {
-            !asked_at.contains_key(&wish.track)
-                && known.get(&wish.track).is_some_and(|known| may_be_outdated(&known.song))
+        let unchecked = wanted_tracks.iter().filter(|wanted| {
+            !asked_at.contains_key(&wanted.track)
+                && known.get(&wanted.track).is_some_and(|known| may_be_outdated(&known.song))
         });
-        best.chain(unchecked)
+        incomplete
+            .chain(unchecked)
             .filter(due)
-            .map(|wish| FetchJob::Manifest(wish.track, Quality::Original))
+            .map(|wanted| FetchJob::Manifest(wanted.track, Quality::Original))
             .collect()
     }
 
-    /// For the report: the best rendition that this listener would fetch, kbit/s; 0: it fetches
-    /// originals.
+    /// The best rendition that this listener would fetch, kbit/s, for its report. It is 0 if the
+    /// listener fetches originals.
     pub(crate) fn wanted_kbps(&self, playing: Option<Quality>) -> u32 {
         match (self.limit.best(), playing) {
             (Quality::Original, Some(Quality::Opus(kbps))) => {
-                let line_kbps =
-                    self.selector().bytes_per_s().map_or(0, |line| (line / 125.0) as u32);
-                line_kbps.max(kbps.get())
+                let throughput_kbps = self
+                    .selector()
+                    .bytes_per_s()
+                    .map_or(0, |throughput| (throughput / BYTES_PER_KBIT) as u32);
+                throughput_kbps.max(kbps.get())
             }
             (best, _) => best.to_wire(),
         }
     }
 
-    /// What is known of a song from earlier.
-    pub(super) async fn kept_offers(&self, song: &LocalSong) -> Vec<Offer> {
-        let (disk, track) = (self.segments.disk.clone(), song.track);
+    /// Loads a song's manifests from the disk, and returns the allowed qualities among them. A
+    /// manifest that can't be read or is invalid is skipped, so a node is asked for it.
+    pub(super) async fn cached_offers(&self, song: &LocalSong) -> Vec<Offer> {
+        let disk = self.segments.disk.clone();
+        let track = song.track;
         let load = move || {
-            let kept = |kbps| {
+            let load_one = |kbps| {
                 let quality = Quality::from_wire(kbps);
                 Some((quality, disk.load_manifest(&track, quality).ok()??))
             };
-            Ok([0, 320, 160, 96, 24].into_iter().filter_map(kept).collect())
+            Ok(CACHED_KBPS.into_iter().filter_map(load_one).collect())
         };
-        let kept: Vec<(Quality, Vec<u8>)> = self.on_disk(load).await.unwrap_or_default();
-        let offers = kept
+        let cached: Vec<(Quality, Vec<u8>)> = self.on_disk(load).await.unwrap_or_default();
+
+        let offers = cached
             .into_iter()
             .filter_map(|(quality, wire)| add_manifest(song, quality, &wire).ok())
             .map(|added| offer(&added));
         self.limit.allowed(&offers.collect::<Vec<_>>())
     }
 
-    /// Takes what a node says. The error says what is wrong with it.
+    /// Adds the renditions that a node has listed for a song. Fails with the reason if a manifest
+    /// does not match the song.
     pub(super) async fn take_manifests(
         &self,
         known: &TrackState,
         renditions: Vec<wire::Rendition>,
     ) -> Result<(), String> {
-        let (song, track) = (known.song.clone(), known.song.track);
+        let song = known.song.clone();
+        let track = song.track;
         let seconds = (song.frames / u64::from(song.rate.max(1))).max(1);
-        let of = |one: &wire::Rendition| Offer {
-            quality: Quality::from_wire(one.kbps),
-            bytes_per_s: one.bytes / seconds,
+        let to_offer = |rendition: &wire::Rendition| Offer {
+            quality: Quality::from_wire(rendition.kbps),
+            bytes_per_s: rendition.bytes / seconds,
         };
-        let offers = self.limit.allowed(&renditions.iter().map(of).collect::<Vec<_>>());
+        let offers = self.limit.allowed(&renditions.iter().map(to_offer).collect::<Vec<_>>());
+
         for rendition in renditions {
-            let (quality, wire) = (Quality::from_wire(rendition.kbps), rendition.manifest);
-            let kept = song.rendition(quality).map(|one| one.manifest.encode());
-            let unchanged = kept.is_some_and(|kept| blake3::hash(&kept) == rendition.hash[..]);
+            let quality = Quality::from_wire(rendition.kbps);
+            let wire = rendition.manifest;
+            let cached = song.rendition(quality).map(|local| local.manifest.encode());
+            let unchanged =
+                cached.is_some_and(|cached| blake3::hash(&cached) == rendition.hash[..]);
             if wire.is_empty() && !unchanged && quality != Quality::Original {
                 // It was transcoded again, so the plan has to ask for its manifest.
                 song.remove(quality);
@@ -108,12 +132,14 @@ impl SongCache {
             if wire.is_empty() || unchanged {
                 continue;
             }
+
             add_manifest(&song, quality, &wire)?;
             let bytes = blake3::OUT_LEN + wire.len();
-            // Without it the next process asks a node.
+            // If it can't be stored, the next process asks a node for it.
             let _ =
                 self.write(bytes, move |disk| disk.store_manifest(&track, quality, &wire)).await;
         }
+
         self.known.rcu(|all| {
             let mut all = BTreeMap::clone(all);
             if let Some(known) = all.get_mut(&track) {
@@ -125,29 +151,34 @@ impl SongCache {
     }
 }
 
-/// Earlier nodes began some MP3s too early, and their segments are still valid. A rendition's
-/// manifest does not say who made it.
+/// Whether a song's cached manifests may be from an earlier release. Earlier nodes began some MP3s
+/// too early, and their segments are still valid. A rendition's manifest does not say which release
+/// made it.
 fn may_be_outdated(song: &LocalSong) -> bool {
-    let mp3 = song.rendition(Quality::Original).filter(|one| one.manifest.codec() == "mp3");
-    mp3.is_some_and(|one| !one.manifest.is_current() || song.renditions().len() > 1)
+    let mp3 =
+        song.rendition(Quality::Original).filter(|original| original.manifest.codec() == "mp3");
+    mp3.is_some_and(|original| !original.manifest.is_current() || song.renditions().len() > 1)
 }
 
+/// Decodes a manifest, checks that it has the song's length, and adds it to the song.
 fn add_manifest(
     song: &LocalSong,
     quality: Quality,
     wire: &[u8],
 ) -> Result<Arc<LocalRendition>, String> {
     let manifest = Manifest::decode(wire).map_err(|error| error.to_string())?;
-    let (rate, frames) = (manifest.sample_rate(), manifest.frames());
-    let due = match quality {
+    let rate = manifest.sample_rate();
+    let frames = manifest.frames();
+    let expected = match quality {
         Quality::Original => song.frames,
         Quality::Opus(_) => {
             let frames = u128::from(song.frames) * u128::from(rate);
             u64::try_from(frames.div_ceil(u128::from(song.rate))).unwrap_or(u64::MAX)
         }
     };
-    if frames != due || (quality == Quality::Original && rate != song.rate) {
-        return Err(format!("it has {frames} frames at {rate} a second, and the song {due}"));
+
+    if frames != expected || (quality == Quality::Original && rate != song.rate) {
+        return Err(format!("it has {frames} frames at {rate} a second, and the song {expected}"));
     }
     Ok(song.add(quality, manifest))
 }

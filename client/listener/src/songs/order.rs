@@ -1,9 +1,9 @@
-//! Which files `add` means, and in which order.
+//! Finds the files that `jam add` uploads, and their order.
 //!
 //! Files are taken as they are named, and the songs of a playlist or cue sheet as they are listed.
 //! A folder is taken with all that is in it, album by album in the order of their paths, and within
-//! an album by disc, track number and file name. What is no song is left out with a note; whether a
-//! song is fit to be played is for the node to say.
+//! an album by disc, track number and file name. Files that are not songs are left out with a note.
+//! The node decides whether a song can be played.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -24,17 +24,17 @@ use crate::print::text;
 /// The files to add, in order, and those that were left out.
 #[derive(Debug, Default)]
 pub struct Plan {
-    /// To be added. One that a node serves already is there by its address.
+    /// The files to add. A song that a node serves already is listed by its URL.
     pub files: Vec<PathBuf>,
-    /// What a list calls some of them, by their place.
+    /// The titles that a playlist gives some of the files, by their index.
     pub titles: BTreeMap<usize, String>,
-    /// The part that is meant of those that are disc images, by their index.
+    /// The cue track to cut from each file that is a disc image, by the file's index.
     pub tracks: BTreeMap<usize, cue::Track>,
     /// Cue sheets in a folder that can't be used, with the reason.
     pub bad_sheets: Vec<(PathBuf, String)>,
-    /// Found in a folder, but no songs.
+    /// Files in a folder that are not songs.
     pub skipped: Vec<PathBuf>,
-    /// Folders within one that was named.
+    /// The folders within a named one that can't be read.
     pub unread: Vec<Unread>,
 }
 
@@ -47,43 +47,20 @@ pub struct Unread {
     pub why: String,
 }
 
+/// A song in a folder, with the tags that it is sorted by.
+struct TaggedSong {
+    path: PathBuf,
+    tags: Tags,
+}
+
 impl Plan {
-    /// Looks at what the command line names.
+    /// Expands the files, folders, playlists and cue sheets that the command line names.
     pub fn of(named: &[PathBuf]) -> Result<Self, Failure> {
         let mut plan = Self::default();
         for path in named {
-            if path.to_str().is_some_and(jam_files::location::is_web_address) {
-                plan.files.push(path.clone());
-                continue;
-            }
-            let kind = fs::metadata(path).map_err(|error| {
-                let mut what = format!("can't read {}", text::path(path));
-                if error.kind() == io::ErrorKind::NotFound && is_pattern(path) {
-                    what += " (no file matches the pattern, or it is quoted)";
-                }
-                Failure::local(what, error)
-            })?;
-            if kind.is_dir() {
-                plan.add_folder(path).map_err(|error| {
-                    Failure::local(format!("can't read the folder {}", text::path(path)), error)
-                })?;
-            } else if kind.is_file() && playlist::is_list(path) {
-                plan.add_list(path).map_err(|error| {
-                    Failure::local(format!("can't use the playlist {}", text::path(path)), error)
-                })?;
-            } else if kind.is_file() && names::is_cue_sheet(path.as_os_str()) {
-                plan.add_sheet(path).map_err(|error| {
-                    Failure::local(format!("can't use the cue sheet {}", text::path(path)), error)
-                })?;
-            } else if kind.is_file() {
-                plan.files.push(path.clone());
-            } else {
-                return Err(Failure::Usage(format!(
-                    "{} is not a regular file; name a song or a folder of songs",
-                    text::path(path)
-                )));
-            }
+            plan.add_named(path)?;
         }
+
         if plan.files.is_empty() {
             let mut message =
                 "there are no songs in that folder or playlist; name another one".to_owned();
@@ -95,10 +72,49 @@ impl Plan {
         Ok(plan)
     }
 
-    /// A song that is not there is told of when its turn comes.
+    fn add_named(&mut self, path: &Path) -> Result<(), Failure> {
+        if path.to_str().is_some_and(jam_files::location::is_web_address) {
+            self.files.push(path.to_owned());
+            return Ok(());
+        }
+
+        let kind = fs::metadata(path).map_err(|error| {
+            let mut what = format!("can't read {}", text::path(path));
+            if error.kind() == io::ErrorKind::NotFound && is_pattern(path) {
+                what += " (no file matches the pattern, or it is quoted)";
+            }
+            Failure::local(what, error)
+        })?;
+
+        if kind.is_dir() {
+            self.add_folder(path).map_err(|error| {
+                Failure::local(format!("can't read the folder {}", text::path(path)), error)
+            })
+        } else if kind.is_file() && playlist::is_list(path) {
+            self.add_list(path).map_err(|error| {
+                Failure::local(format!("can't use the playlist {}", text::path(path)), error)
+            })
+        } else if kind.is_file() && names::is_cue_sheet(path.as_os_str()) {
+            self.add_sheet(path).map_err(|error| {
+                Failure::local(format!("can't use the cue sheet {}", text::path(path)), error)
+            })
+        } else if kind.is_file() {
+            self.files.push(path.to_owned());
+            Ok(())
+        } else {
+            Err(Failure::Usage(format!(
+                "{} is not a regular file; name a song or a folder of songs",
+                text::path(path)
+            )))
+        }
+    }
+
+    /// Adds the songs of a playlist. A missing song is reported when its turn comes.
     fn add_list(&mut self, path: &Path) -> io::Result<()> {
         for Listed { path, title } in playlist::read(path)? {
-            self.titles.extend(title.map(|title| (self.files.len(), title)));
+            if let Some(title) = title {
+                self.titles.insert(self.files.len(), title);
+            }
             self.files.push(path);
         }
         Ok(())
@@ -111,6 +127,7 @@ impl Plan {
         Ok(())
     }
 
+    /// Adds the tracks that a cue sheet describes for one file.
     fn add_described(&mut self, path: PathBuf, file: cue::File) {
         let is_image = file.is_image();
         for track in file.tracks {
@@ -126,7 +143,9 @@ impl Plan {
     fn add_folder(&mut self, folder: &Path) -> io::Result<()> {
         let mut found = Vec::new();
         walk(folder, &mut found, &mut self.unread)?;
-        let (mut songs, mut images) = (Vec::new(), BTreeMap::new());
+
+        let mut songs = Vec::new();
+        let mut images = BTreeMap::new();
         for path in found {
             if names::is_cue_sheet(path.as_os_str()) {
                 match sheets::read(&path) {
@@ -136,11 +155,12 @@ impl Plan {
                     Err(error) => self.bad_sheets.push((path, error.to_string())),
                 }
             } else if let Some(tags) = tags_of(&path) {
-                songs.push((path, tags));
+                songs.push(TaggedSong { path, tags });
             } else {
                 self.skipped.push(path);
             }
         }
+
         for path in in_tag_order(songs) {
             match images.remove(&path) {
                 Some(file) => self.add_described(path, file),
@@ -152,9 +172,10 @@ impl Plan {
 
     /// The size of the file at `index`; 0 for a cue track, whose size is known once it is cut.
     pub fn bytes(&self, index: usize) -> u64 {
-        let file =
-            fs::metadata(&self.files[index]).ok().filter(|_| !self.tracks.contains_key(&index));
-        file.map_or(0, |file| file.len())
+        if self.tracks.contains_key(&index) {
+            return 0;
+        }
+        fs::metadata(&self.files[index]).map_or(0, |file| file.len())
     }
 }
 
@@ -164,6 +185,7 @@ fn tags_of(path: &Path) -> Option<Tags> {
     if names::is_companion(path.as_os_str()) || !path.exists() {
         return None;
     }
+
     let limits = Limits { secs_max: u64::MAX };
     let converted = |refusal: jam_media::Refusal| {
         let format = Convertible::of(&refusal)?;
@@ -175,21 +197,24 @@ fn tags_of(path: &Path) -> Option<Tags> {
         Ok(Err(refusal)) => converted(refusal),
         Err(_) => None,
     };
+
     let Details { artist, album, album_artist, disc, number, .. } =
         header.unwrap_or_default().details;
     let mut tags = Tags::default();
-    [tags.artist, tags.album, tags.album_artist] =
-        [artist, album, album_artist].map(|tag| (!tag.is_empty()).then_some(tag));
-    [tags.disc_number, tags.track_number] =
-        [disc, number].map(|number| (number > 0).then_some(number));
+    tags.artist = (!artist.is_empty()).then_some(artist);
+    tags.album = (!album.is_empty()).then_some(album);
+    tags.album_artist = (!album_artist.is_empty()).then_some(album_artist);
+    tags.disc_number = (disc > 0).then_some(disc);
+    tags.track_number = (number > 0).then_some(number);
     Some(tags)
 }
 
-/// Every plain file below `folder`, by path. Hidden ones are not meant; links to folders could go
-/// in circles. A folder within it that can't be read goes to `unread`.
+/// Collects every regular file below `folder`, sorted by path. Hidden files are skipped, and so are
+/// links to folders, which could form a cycle. A subfolder that can't be read goes to `unread`.
 fn walk(folder: &Path, found: &mut Vec<PathBuf>, unread: &mut Vec<Unread>) -> io::Result<()> {
     let mut entries: Vec<_> = fs::read_dir(folder)?.collect::<Result<_, _>>()?;
     entries.sort_by(|a, b| names::natural_order(&a.file_name(), &b.file_name()));
+
     for entry in entries {
         if names::is_litter(&entry.file_name()) {
             continue;
@@ -212,15 +237,15 @@ fn walk(folder: &Path, found: &mut Vec<PathBuf>, unread: &mut Vec<Unread>) -> io
     Ok(())
 }
 
-/// `songs` come sorted by path, which decides whatever the tags leave open. Albums of one name are
-/// told apart by their artist; a song that names none is of the album that its folder has under
-/// that name.
+/// Sorts songs by album, disc and track. `songs` must be sorted by path, which breaks ties. Albums
+/// of the same name are distinguished by their artist. A song without an album artist belongs to
+/// the album of that name in its folder.
 ///
 /// An album may span folders, unless they repeat a position: then they are two editions, or discs
 /// without numbers.
-fn in_tag_order(songs: Vec<(PathBuf, Tags)>) -> Vec<PathBuf> {
+fn in_tag_order(songs: Vec<TaggedSong>) -> Vec<PathBuf> {
     let position = |index: usize| {
-        let (path, tags) = &songs[index];
+        let TaggedSong { path, tags } = &songs[index];
         let in_name =
             || Some(Implied::by(path.file_name()?.as_ref()).disc).filter(|disc| *disc > 0);
         let disc = tags
@@ -231,10 +256,14 @@ fn in_tag_order(songs: Vec<(PathBuf, Tags)>) -> Vec<PathBuf> {
         // one.
         (disc.unwrap_or(1), tags.track_number.unwrap_or(u32::MAX))
     };
+
+    // For each album: its rank, which is the index of its first song, and the positions that are
+    // taken.
     let mut albums = BTreeMap::<_, (usize, BTreeSet<(u32, u32)>)>::new();
     let mut keyed = Vec::new();
     for (members, artist) in album_parts(&songs) {
-        let (first, album) = (members[0], songs[members[0]].1.album.as_deref());
+        let first = members[0];
+        let album = songs[first].tags.album.as_deref();
         let positions: BTreeSet<_> = members.iter().map(|index| position(*index)).collect();
         let (rank, taken) = albums.entry((album, artist)).or_insert((first, BTreeSet::new()));
         if album.is_none() || !taken.is_disjoint(&positions) {
@@ -244,23 +273,27 @@ fn in_tag_order(songs: Vec<(PathBuf, Tags)>) -> Vec<PathBuf> {
         taken.extend(positions);
         keyed.extend(members.into_iter().map(|index| (*rank, position(index), index)));
     }
+
     keyed.sort_unstable();
-    keyed.into_iter().map(|(_, _, index)| songs[index].0.clone()).collect()
+    keyed.into_iter().map(|(_, _, index)| songs[index].path.clone()).collect()
 }
 
 /// The indices of the songs of each album in each folder, with the album's artist, in the order of
 /// their first songs.
-fn album_parts(songs: &[(PathBuf, Tags)]) -> Vec<(Vec<usize>, Option<&str>)> {
+fn album_parts(songs: &[TaggedSong]) -> Vec<(Vec<usize>, Option<&str>)> {
     let mut folders = BTreeMap::<_, Vec<(usize, &Tags)>>::new();
-    for (index, (path, tags)) in songs.iter().enumerate() {
+    for (index, TaggedSong { path, tags }) in songs.iter().enumerate() {
         folders.entry((path.parent(), &tags.album)).or_default().push((index, tags));
     }
+
     let mut parts = Vec::new();
     for members in folders.into_values() {
-        let first = members[0].1;
-        let is_solo = members.iter().all(|member| member.1.artist == first.artist);
+        let (_, first) = members[0];
+        let is_solo = members.iter().all(|(_, tags)| tags.artist == first.artist);
+        let solo_artist = if is_solo { first.artist.as_deref() } else { None };
         let named = members.iter().find_map(|&(_, tags)| tags.album_artist.as_deref());
-        let usual = named.or(first.artist.as_deref().filter(|_| is_solo));
+        let usual = named.or(solo_artist);
+
         let mut by_artist = BTreeMap::<_, Vec<usize>>::new();
         for (index, tags) in members {
             by_artist.entry(tags.album_artist.as_deref().or(usual)).or_default().push(index);
@@ -271,7 +304,7 @@ fn album_parts(songs: &[(PathBuf, Tags)]) -> Vec<(Vec<usize>, Option<&str>)> {
     parts
 }
 
-/// Whether a shell would have put other names in its place.
+/// Whether a path has wildcards that a shell would have expanded.
 fn is_pattern(path: &Path) -> bool {
     path.to_string_lossy().contains(['*', '?', '['])
 }
@@ -280,25 +313,20 @@ fn is_pattern(path: &Path) -> bool {
 mod tests {
     use super::*;
 
-    fn song(
-        path: &str,
-        album: Option<&str>,
-        disc: Option<u32>,
-        track: Option<u32>,
-    ) -> (PathBuf, Tags) {
+    fn song(path: &str, album: Option<&str>, disc: Option<u32>, track: Option<u32>) -> TaggedSong {
         let mut tags = Tags::default();
         tags.album = album.map(str::to_owned);
         tags.disc_number = disc;
         tags.track_number = track;
-        (path.into(), tags)
+        TaggedSong { path: path.into(), tags }
     }
 
-    fn ordered(songs: Vec<(PathBuf, Tags)>) -> Vec<String> {
+    fn ordered(songs: Vec<TaggedSong>) -> Vec<String> {
         in_tag_order(songs).into_iter().map(|path| path.display().to_string()).collect()
     }
 
     #[test]
-    fn disc_then_track_then_name() {
+    fn songs_are_sorted_by_disc_then_track_then_name() {
         let songs = vec![
             song("x/a.mp3", Some("A"), Some(2), Some(1)),
             song("x/b.mp3", Some("A"), None, Some(10)),
@@ -326,9 +354,9 @@ mod tests {
     #[test]
     fn albums_of_one_name_are_told_apart_by_their_artist() {
         let by = |artist: Option<&str>, path: &str, track: u32| {
-            let (path, mut tags) = song(path, Some("Greatest Hits"), None, Some(track));
-            tags.album_artist = artist.map(str::to_owned);
-            (path, tags)
+            let mut tagged = song(path, Some("Greatest Hits"), None, Some(track));
+            tagged.tags.album_artist = artist.map(str::to_owned);
+            tagged
         };
         let songs = vec![
             by(Some("Ann"), "a/1.mp3", 2),
@@ -340,16 +368,18 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_leaves_out_what_is_no_song() {
+    fn files_in_a_folder_that_are_not_songs_are_skipped() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         fs::write(folder.path().join("cover.txt"), "no song").expect("written");
         fs::write(folder.path().join(".hidden"), "no song").expect("written");
         fs::create_dir(folder.path().join("sub")).expect("made");
         fs::write(folder.path().join("sub/silence.wav"), wav(1000)).expect("written");
+
         let plan = Plan::of(&[folder.path().to_owned()]).expect("readable");
         assert_eq!(plan.files, [folder.path().join("sub/silence.wav")]);
         assert_eq!(plan.skipped, [folder.path().join("cover.txt")]);
         assert!(Plan::of(&[folder.path().join("nowhere")]).is_err());
+
         let socket = folder.path().join("socket");
         let _listener = std::os::unix::net::UnixListener::bind(&socket).expect("a socket");
         let refused = Plan::of(&[socket]).expect_err("no file").to_string();
@@ -357,17 +387,20 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_that_can_t_be_read_is_told_and_the_rest_is_added() {
+    fn an_unreadable_folder_is_reported_and_the_rest_is_added() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         fs::write(folder.path().join("silence.wav"), wav(1000)).expect("written");
-        // So deep that its path is longer than any call takes: root may read all others.
-        let (name, mode) = ("d".repeat(60), rustix::fs::Mode::RWXU);
+        // Permissions do not stop root, so the folder is nested until its path is too long for any
+        // call.
+        let name = "d".repeat(60);
+        let mode = rustix::fs::Mode::RWXU;
         let mut at = rustix::fd::OwnedFd::from(fs::File::open(folder.path()).expect("a folder"));
         for _ in 0..80 {
             rustix::fs::mkdirat(&at, &name, mode).expect("made");
             let flags = rustix::fs::OFlags::DIRECTORY;
             at = rustix::fs::openat(&at, &name, flags, mode).expect("open");
         }
+
         let plan = Plan::of(&[folder.path().to_owned()]).expect("readable");
         assert_eq!(plan.files, [folder.path().join("silence.wav")]);
         assert_eq!(plan.unread.len(), 1);
@@ -377,12 +410,15 @@ mod tests {
     #[test]
     fn a_list_is_taken_in_its_order_with_its_titles() {
         let folder = tempfile::tempdir().expect("a temporary folder");
-        let (list, song) = (folder.path().join("list.m3u8"), folder.path().join("own.wav"));
+        let list = folder.path().join("list.m3u8");
+        let song = folder.path().join("own.wav");
         fs::write(&list, "#EXTM3U\n2.mp3\n#EXTINF:5,Ann - First\n1.mp3\n").expect("written");
         fs::write(&song, wav(10)).expect("written");
+
         let plan = Plan::of(&[song.clone(), list.clone()]).expect("readable");
         assert_eq!(plan.files, [song, folder.path().join("2.mp3"), folder.path().join("1.mp3")]);
         assert_eq!(plan.titles, BTreeMap::from([(2, "Ann - First".to_owned())]));
+
         fs::write(&list, "#EXTM3U\n#EXT-X-VERSION:3\npart1.ts\n").expect("written");
         let refused = Plan::of(&[list]).expect_err("no songs").to_string();
         assert!(refused.contains("parts of a stream"), "{refused}");

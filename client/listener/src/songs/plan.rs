@@ -1,10 +1,10 @@
-//! What to fetch, in which order: what sounds first, first.
+//! Decides what to fetch, and in which order. What plays first is fetched first.
 //!
-//! The segment that is due, then what follows within half a minute, then the first segment of the
-//! next song, which a skip needs at once; then the rest of both; then more, and last what has
-//! sounded already. The plan ends where the cache is full, also within a song.
+//! The order is: the segment that is due, the rest of the next half minute, the first segment of
+//! the next song (which a skip needs at once), the rest of both songs, further songs, and last what
+//! has played already. The plan ends where the cache is full, even within a song.
 //!
-//! Pure: a plan is made anew whenever something has come, or what is wanted has changed.
+//! Planning is pure. A new plan is made whenever a download ends or the wanted songs change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,20 +21,20 @@ use super::window::Window;
 pub struct WantedTrack {
     /// The song.
     pub track: TrackId,
-    /// From which frame on.
+    /// The frame from which it is played.
     pub frame: u64,
-    /// How many it has.
+    /// Its length in frames.
     pub frames: u64,
-    /// Frames a second.
+    /// Its sample rate, Hz.
     pub rate: u32,
 }
 
 /// Something to fetch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum FetchJob {
-    /// What a song is cut into, at a quality.
+    /// A song's manifest at one quality.
     Manifest(TrackId, Quality),
-    /// A segment of it.
+    /// A song's segment at one quality, by its index.
     Segment(TrackId, Quality, usize),
 }
 
@@ -49,18 +49,19 @@ impl FetchJob {
 /// What is known of one of the songs.
 #[derive(Clone, Debug)]
 pub struct TrackState {
-    /// What of it is here.
+    /// The parts of it that are cached.
     pub song: Arc<LocalSong>,
-    /// Which qualities there are, as far as the listener allows them, from low to high; empty:
-    /// nobody was asked yet.
+    /// The qualities that it has and the listener allows, from low to high. It is empty if no node
+    /// was asked yet.
     pub offers: Vec<Offer>,
 }
 
-/// Jobs that a plan names at most.
+/// The most jobs in one plan.
 pub const JOBS_MAX: usize = 8;
-/// Seconds that come before the rest of a song.
+/// The seconds ahead that are fetched before the rest of a song.
 const NEAR_S: u64 = 30;
-/// Seconds from where it plays, within which any quality will do: a better one would come too late.
+/// Within this many seconds ahead, any cached quality is good enough, because a better one would
+/// come too late.
 const SOON_S: u64 = 6;
 /// Seconds ahead that are fetched however small the cache is. The bitrate selector needs 12 to
 /// choose a better quality.
@@ -70,29 +71,30 @@ const BEHIND_S: u64 = 2;
 
 /// Frames of a wanted song.
 struct Stretch<'a> {
-    wish: &'a WantedTrack,
+    wanted: &'a WantedTrack,
     from: u64,
     to: u64,
     /// Playback needs it, even if it does not fit into the cache.
     is_needed: bool,
 }
 
-/// The next jobs, the most urgent first, besides those that are `running`. `quality`: what each
-/// song is fetched at. `bytes_max`: what the segments of all songs may take, unless the next few
-/// seconds need more.
+/// The next jobs, the most urgent first, without those that are `running`. `quality` gives the
+/// quality at which a song is fetched. `bytes_max` limits the segments of all songs, unless the
+/// next few seconds need more.
 pub fn plan(
-    wishes: &[WantedTrack],
+    wanted_tracks: &[WantedTrack],
     known: &BTreeMap<TrackId, TrackState>,
     running: &BTreeSet<FetchJob>,
     quality: impl Fn(&TrackId) -> Quality,
     bytes_max: u64,
 ) -> Vec<FetchJob> {
-    plan_with_window(wishes, known, running, quality, bytes_max).0
+    let (jobs, _) = plan_with_window(wanted_tracks, known, running, quality, bytes_max);
+    jobs
 }
 
 /// As [`plan`], and the segments that must not be evicted meanwhile.
 pub(super) fn plan_with_window(
-    wishes: &[WantedTrack],
+    wanted_tracks: &[WantedTrack],
     known: &BTreeMap<TrackId, TrackState>,
     running: &BTreeSet<FetchJob>,
     quality: impl Fn(&TrackId) -> Quality,
@@ -100,38 +102,43 @@ pub(super) fn plan_with_window(
 ) -> (Vec<FetchJob>, Window) {
     let window = Window::default();
     let mut plan = Plan { known, running, quality: &quality, jobs: Vec::new(), window };
-    let Some(first) = wishes.first() else { return (plan.jobs, plan.window) };
-    let ahead = stretches_ahead(first, &wishes[1..]);
+    let Some(first) = wanted_tracks.first() else { return (plan.jobs, plan.window) };
+
+    // What playback needs enters the window first, regardless of the limit.
+    let ahead = stretches_ahead(first, &wanted_tracks[1..]);
     let behind = first.frame.saturating_sub(BEHIND_S * u64::from(first.rate));
     plan.admit(first, behind, first.frame, u64::MAX);
     for needed in ahead.iter().filter(|stretch| stretch.is_needed) {
-        plan.admit(needed.wish, needed.from, needed.to, u64::MAX);
+        plan.admit(needed.wanted, needed.from, needed.to, u64::MAX);
     }
-    for Stretch { wish, from, to, is_needed } in ahead {
-        let to = if is_needed { to } else { plan.admit(wish, from, to, bytes_max) };
-        plan.range(wish, from, to);
+
+    for Stretch { wanted, from, to, is_needed } in ahead {
+        let to = if is_needed { to } else { plan.admit(wanted, from, to, bytes_max) };
+        plan.add_missing(wanted, from, to);
     }
-    // What has sounded serves only a seek. It is fetched whole or not at all, and leaves space for
-    // earlier songs.
+
+    // What has played is useful only for a seek. It is fetched completely or not at all, and leaves
+    // space for earlier songs.
     if plan.window.bytes() + plan.bytes_behind(first) <= bytes_max / 2 {
         let to = plan.admit(first, 0, first.frame, bytes_max);
-        plan.range(first, 0, to);
+        plan.add_missing(first, 0, to);
     }
     (plan.jobs, plan.window)
 }
 
-/// All that is still to sound, the most urgent first. Stretches overlap.
+/// All frames that are still to be played, the most urgent first. Stretches overlap.
 fn stretches_ahead<'a>(first: &'a WantedTrack, following: &'a [WantedTrack]) -> Vec<Stretch<'a>> {
-    let rest = |wish: &'a WantedTrack| Stretch {
-        wish,
-        from: wish.frame,
-        to: wish.frames,
+    let rest = |wanted: &'a WantedTrack| Stretch {
+        wanted,
+        from: wanted.frame,
+        to: wanted.frames,
         is_needed: false,
     };
-    let head = |wish: &'a WantedTrack, seconds: u64, is_needed: bool| {
-        let to = (wish.frame + seconds * u64::from(wish.rate)).min(wish.frames);
-        Stretch { to, is_needed, ..rest(wish) }
+    let head = |wanted: &'a WantedTrack, seconds: u64, is_needed: bool| {
+        let to = (wanted.frame + seconds * u64::from(wanted.rate)).min(wanted.frames);
+        Stretch { to, is_needed, ..rest(wanted) }
     };
+
     let left_s = first.frames.saturating_sub(first.frame) / u64::from(first.rate.max(1));
     let mut stretches = vec![head(first, NEEDED_S, true), head(first, NEAR_S, false)];
     if let Some(next) = following.first() {
@@ -145,31 +152,32 @@ fn stretches_ahead<'a>(first: &'a WantedTrack, following: &'a [WantedTrack]) -> 
 
 /// Whether the current song is fetched as a rendition.
 pub(super) fn takes_rendition(
-    wishes: &[WantedTrack],
+    wanted_tracks: &[WantedTrack],
     choices: &BTreeMap<TrackId, Quality>,
 ) -> bool {
-    let current = wishes.first().and_then(|wish| choices.get(&wish.track));
+    let current = wanted_tracks.first().and_then(|wanted| choices.get(&wanted.track));
     current.is_some_and(|quality| *quality != Quality::Original)
 }
 
-/// The wishes before the first song that is about to get a rendition, and is not near. Its original
-/// would waste the link.
+/// The wanted songs before the first one that is far ahead and is about to get a rendition.
+/// Fetching its original would waste bandwidth.
 pub(super) fn before_awaited_rendition<'a>(
-    wishes: &'a [WantedTrack],
+    wanted_tracks: &'a [WantedTrack],
     known: &BTreeMap<TrackId, TrackState>,
     choices: &BTreeMap<TrackId, Quality>,
 ) -> &'a [WantedTrack] {
-    if !takes_rendition(wishes, choices) {
-        return wishes;
+    if !takes_rendition(wanted_tracks, choices) {
+        return wanted_tracks;
     }
+
     let mut starts_in_s = 0;
-    let awaited = wishes.iter().position(|wish| {
+    let awaited = wanted_tracks.iter().position(|wanted| {
         let is_far = starts_in_s > NEAR_S;
-        starts_in_s += wish.frames.saturating_sub(wish.frame) / u64::from(wish.rate.max(1));
-        let lowest = known.get(&wish.track).and_then(|state| state.offers.first());
+        starts_in_s += wanted.frames.saturating_sub(wanted.frame) / u64::from(wanted.rate.max(1));
+        let lowest = known.get(&wanted.track).and_then(|state| state.offers.first());
         is_far && lowest.is_some_and(|offer| offer.quality == Quality::Original)
     });
-    &wishes[..awaited.unwrap_or(wishes.len())]
+    &wanted_tracks[..awaited.unwrap_or(wanted_tracks.len())]
 }
 
 struct Plan<'a> {
@@ -182,53 +190,60 @@ struct Plan<'a> {
 
 impl Plan<'_> {
     /// Returns the frame up to which a song fits into the window.
-    fn admit(&mut self, wish: &WantedTrack, from: u64, to: u64, bytes_max: u64) -> u64 {
-        let Some(known) = self.known.get(&wish.track) else { return from };
-        let quality = (self.quality)(&wish.track);
-        self.window.admit(&known.song, quality, from, to.min(wish.frames), bytes_max)
+    fn admit(&mut self, wanted: &WantedTrack, from: u64, to: u64, bytes_max: u64) -> u64 {
+        let Some(known) = self.known.get(&wanted.track) else { return from };
+        let quality = (self.quality)(&wanted.track);
+        self.window.admit(&known.song, quality, from, to.min(wanted.frames), bytes_max)
     }
 
-    /// Adds what is missing of a song from one frame to another.
-    fn range(&mut self, wish: &WantedTrack, from: u64, to: u64) {
+    /// Adds jobs for the missing frames of a song in `from..to`.
+    fn add_missing(&mut self, wanted: &WantedTrack, from: u64, to: u64) {
         if self.jobs.len() >= JOBS_MAX || from >= to {
             return;
         }
-        let Some(known) = self.known.get(&wish.track) else { return };
+
+        let Some(known) = self.known.get(&wanted.track) else { return };
         if known.offers.is_empty() {
-            return self.add(FetchJob::Manifest(wish.track, Quality::Original));
+            return self.add(FetchJob::Manifest(wanted.track, Quality::Original));
         }
-        let quality = (self.quality)(&wish.track);
+        let quality = (self.quality)(&wanted.track);
         let Some(chosen) = known.song.rendition(quality) else {
-            return self.add(FetchJob::Manifest(wish.track, quality));
+            return self.add(FetchJob::Manifest(wanted.track, quality));
         };
-        let soon = wish.frame + SOON_S * u64::from(wish.rate);
+
+        let soon = wanted.frame + SOON_S * u64::from(wanted.rate);
         let renditions = known.song.renditions();
         let mut at = from;
         while at < to && self.jobs.len() < JOBS_MAX {
-            let ready = |one: &Arc<LocalRendition>| {
-                let index = one.segment_at(at)?;
-                let good = at < soon || one.quality >= quality;
-                let comes =
-                    self.running.contains(&FetchJob::Segment(wish.track, one.quality, index));
-                (comes || good && one.is_ready(index)).then(|| one.span(index).1)
+            // The end of a rendition's segment at this frame, if that segment needs no new job.
+            let covered_until = |rendition: &Arc<LocalRendition>| {
+                let index = rendition.segment_at(at)?;
+                let is_good_enough = at < soon || rendition.quality >= quality;
+                let is_running = self.running.contains(&FetchJob::Segment(
+                    wanted.track,
+                    rendition.quality,
+                    index,
+                ));
+                let is_covered = is_running || (is_good_enough && rendition.is_ready(index));
+                is_covered.then(|| rendition.segment_end(index))
             };
-            at = match renditions.iter().filter_map(ready).max() {
+            at = match renditions.iter().filter_map(covered_until).max() {
                 Some(end) => end,
                 None => {
                     let Some(index) = chosen.segment_at(at) else { return };
-                    self.add(FetchJob::Segment(wish.track, quality, index));
-                    chosen.span(index).1
+                    self.add(FetchJob::Segment(wanted.track, quality, index));
+                    chosen.segment_end(index)
                 }
             };
         }
     }
 
-    /// What a song takes up to where it plays, at the quality that is chosen.
-    fn bytes_behind(&self, wish: &WantedTrack) -> u64 {
-        let Some(known) = self.known.get(&wish.track) else { return 0 };
-        let quality = (self.quality)(&wish.track);
+    /// The estimated bytes of a song before its current position, at the chosen quality.
+    fn bytes_behind(&self, wanted: &WantedTrack) -> u64 {
+        let Some(known) = self.known.get(&wanted.track) else { return 0 };
+        let quality = (self.quality)(&wanted.track);
         let chosen = known.offers.iter().find(|offer| offer.quality == quality);
-        let seconds = wish.frame / u64::from(wish.rate.max(1));
+        let seconds = wanted.frame / u64::from(wanted.rate.max(1));
         chosen.map_or(0, |offer| offer.bytes_per_s * seconds)
     }
 

@@ -22,7 +22,7 @@ pub const AUDIO: &str = "/audio/";
 pub struct Listed {
     /// Its file, or its address.
     pub path: PathBuf,
-    /// What the list calls it, mostly with the artist in front.
+    /// Its title in the list, usually with the artist in front.
     pub title: Option<String>,
 }
 
@@ -34,7 +34,7 @@ pub fn is_list(path: &Path) -> bool {
 /// The songs of a list.
 ///
 /// # Errors
-/// If it can't be read, or is no list of songs.
+/// If it can't be read, or is not a list of songs.
 pub fn read(path: &Path) -> io::Result<Vec<Listed>> {
     let text = lists::read_text(std::fs::File::open(path)?)?;
     let format = Format::detect(&text).or(Format::of(path)).filter(|format| *format != Format::Cue);
@@ -44,6 +44,7 @@ pub fn read(path: &Path) -> io::Result<Vec<Listed>> {
 fn parse(format: Format, text: &str, folder: &Path) -> io::Result<Vec<Listed>> {
     let list = lists::parse(format, text)
         .map_err(|why| io::Error::new(io::ErrorKind::InvalidData, why))?;
+
     // An XSPF track may have no location. It is then reported as missing, under its title.
     let named = list
         .entries
@@ -55,20 +56,24 @@ fn parse(format: Format, text: &str, folder: &Path) -> io::Result<Vec<Listed>> {
     Ok(paths.into_iter().zip(titles).map(|(path, title)| Listed { path, title }).collect())
 }
 
-/// The song that a node serves under this address, if it is one of ours.
-pub fn track_at(place: &Path) -> Option<TrackId> {
-    let address = place.to_str()?.split('?').next()?;
-    let (_, name) = address.contains("://").then(|| address.split_once(AUDIO))??;
+/// The song that a node serves at this URL, if it is a node's URL of a song.
+pub fn track_at(location: &Path) -> Option<TrackId> {
+    let address = location.to_str()?.split('?').next()?;
+    if !address.contains("://") {
+        return None;
+    }
+    let (_, name) = address.split_once(AUDIO)?;
     Some(TrackId(*blake3::Hash::from_hex(name).ok()?.as_bytes()))
 }
 
-/// An address in a list was that of a song which the cluster had.
-pub fn gone(place: &Path) -> Failure {
-    let message = format!("the cluster does not have the song of {} (any more)", text::path(place));
+/// The failure for a list's URL of a song that the cluster does not have any more.
+pub fn gone(location: &Path) -> Failure {
+    let message =
+        format!("the cluster does not have the song of {} (any more)", text::path(location));
     Failure::refused(ErrorCode::TrackGone, message)
 }
 
-/// The title that a list gives a song, whose artist is shown apart.
+/// A list's title without a leading `artist`, who is shown separately.
 pub fn title_without(artist: &str, listed: &str) -> String {
     let rest =
         listed.strip_prefix(artist).and_then(|rest| rest.trim_start().strip_prefix(['-', '–']));
@@ -84,19 +89,21 @@ pub fn new_title(listed: &str, path: &Path, [title, artist, album]: [&str; 3]) -
     if [path.file_name(), path.file_stem()].into_iter().flatten().any(|name| fold(name) == folded) {
         return None;
     }
+
     let mut tags = [title, artist, album].map(|tag| fold(tag.as_ref()));
     let has_title = folded.contains(&tags[0]);
     // One tag may be a part of another.
     tags.sort_by_key(|tag| std::cmp::Reverse(tag.len()));
     let rest = tags.iter().fold(folded.clone(), |rest, tag| rest.replace(tag.as_str(), ""));
     let is_filler = |c: char| c.is_ascii_digit() || " -–—.:/|,_()[]".contains(c);
-    // A number at the end is no track number, as in `Morning 2`.
+    // A number at the end, as in `Morning 2`, is not a track number.
     let ends_with_tag = tags
         .iter()
         .any(|tag| !tag.is_empty() && folded.trim_end_matches([')', ']']).ends_with(tag.as_str()));
     if has_title && ends_with_tag && rest.chars().all(is_filler) {
         return None;
     }
+
     let listed = listed.strip_suffix(&format!(" - {artist}")).unwrap_or(listed);
     Some(jam_proto::convert::cut_tag(title_without(artist, listed)))
         .filter(|title| !title.trim().is_empty())
@@ -111,7 +118,8 @@ pub fn address_of(entry: &Entry, node: &Address) -> String {
 pub fn write(entries: &[Entry], node: &Address) -> String {
     let mut list = "#EXTM3U".to_owned();
     for entry in entries {
-        let (secs, url) = (entry.length().as_secs_f64(), address_of(entry, node));
+        let secs = entry.length().as_secs_f64();
+        let url = address_of(entry, node);
         list += &format!("\n{}", record(&entry.title, &entry.artist, secs, &url));
     }
     list
@@ -119,7 +127,8 @@ pub fn write(entries: &[Entry], node: &Address) -> String {
 
 /// The two lines of one song.
 pub fn record(title: &str, artist: &str, secs: f64, url: &str) -> String {
-    let (title, artist) = (text::clean(title), text::clean(artist));
+    let title = text::clean(title);
+    let artist = text::clean(artist);
     let name = if artist.is_empty() { title } else { format!("{artist} - {title}") };
     format!("#EXTINF:{},{name}\n{url}", secs.round())
 }
@@ -140,11 +149,12 @@ mod tests {
     }
 
     #[test]
-    fn lists_as_players_write_them() {
+    fn lists_are_read_as_players_write_them() {
         let text =
             "#EXTM3U\r\n#EXTINF:185,Ann - First\r\nalbum/1.mp3\r\n\r\n# by hand\r\n/else/2.mp3\r\n";
         let want = [named("/music/album/1.mp3", "Ann - First"), named("/else/2.mp3", "")];
         assert_eq!(songs(text), want);
+
         let odd = "#EXTINF:-1 group=\"a, b\",Third, live\nfile:///my%20music/3.mp3\nsub\\4.mp3\n#EXTINF:7\n5.mp3";
         let want = [
             named("/my music/3.mp3", "Third, live"),
@@ -155,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn letters_of_any_age() {
+    fn utf_8_and_legacy_encodings_are_decoded() {
         assert_eq!(decode("\u{feff}Küche".as_bytes()), "Küche");
         assert_eq!(decode(b"K\xfcche"), "Küche");
     }

@@ -44,7 +44,7 @@ pub struct Prepared {
     /// A picture, if the bytes to send have none.
     pub(crate) cover: Option<Bytes>,
     pub lyrics: Option<Sidecar>,
-    /// The user must become its uploader, also if they may hear it already.
+    /// Whether the user must become its uploader, even if they may hear it already.
     pub as_own: bool,
     _temporary: Option<Arc<NamedTempFile>>,
 }
@@ -52,18 +52,35 @@ pub struct Prepared {
 /// Prepares one song after another, and keeps what the next one of the album needs again.
 #[derive(Default)]
 pub struct Preparer {
-    converted: Option<(PathBuf, Arc<NamedTempFile>)>,
-    /// By the folder or disc image that it came from.
-    cover: Option<(PathBuf, Option<Bytes>)>,
+    converted: Option<Converted>,
+    cover: Option<CachedCover>,
+}
+
+/// The last file that was converted.
+struct Converted {
+    original: PathBuf,
+    flac: Arc<NamedTempFile>,
+}
+
+/// The result of the last search for a cover.
+struct CachedCover {
+    /// The folder or disc image that was searched.
+    origin: PathBuf,
+    picture: Option<Bytes>,
 }
 
 impl Preparer {
     /// Prepares the file at `index` of a plan.
     pub async fn prepare(&mut self, plan: &Plan, index: usize) -> Result<Prepared, Failure> {
-        let (path, track) = (plan.files[index].clone(), plan.tracks.get(&index).cloned());
+        let path = plan.files[index].clone();
+        let track = plan.tracks.get(&index).cloned();
+
+        // The preparer moves to the blocking thread, and comes back with the result.
         let mut preparer = std::mem::take(self);
-        let work =
-            tokio::task::spawn_blocking(move || (preparer.read(&path, track.as_ref()), preparer));
+        let work = tokio::task::spawn_blocking(move || {
+            let prepared = preparer.read(&path, track.as_ref());
+            (prepared, preparer)
+        });
         let (prepared, preparer) =
             work.await.map_err(|error| unreadable(&plan.files[index], error.into()))?;
         *self = preparer;
@@ -74,17 +91,21 @@ impl Preparer {
         let before = check_file(original, track.is_some())?;
         // The limits apply to the tracks of an image, not to the whole.
         let limits = Limits { secs_max: if track.is_some() { u64::MAX } else { SONG_SECS_MAX } };
-        let (mut path, mut temporary) = (original.to_owned(), None);
+        let mut path = original.to_owned();
+        let mut temporary = None;
+
         let mut header = jam_media::read_header(open(&path)?, limits);
         if let Some(refusal) = header.as_ref().err().cloned() {
             if let Some(format) = Convertible::of(&refusal) {
                 let flac = self.convert(original, format, &refusal)?;
-                (path, temporary) = (flac.path().to_owned(), Some(flac));
+                path = flac.path().to_owned();
+                temporary = Some(flac);
                 header = Ok(jam_media::read_header(open(&path)?, limits).map_err(unsupported)?);
             } else {
                 check_offer(original, before.size(), refusal)?;
             }
         }
+
         let cover = match (&header, track) {
             (Ok(Header { has_cover: false, details, .. }), _) => {
                 own_picture(original).or_else(|| {
@@ -98,17 +119,22 @@ impl Preparer {
             }
             _ => None,
         };
+
         if let Some(track) = track {
             let own = header.and_then(|image| track.header(&image)).map_err(unsupported)?;
             let wav = cut(&path, track, &own)?;
-            (path, temporary, header) = (wav.path().to_owned(), Some(Arc::new(wav)), Ok(own));
+            path = wav.path().to_owned();
+            temporary = Some(Arc::new(wav));
+            header = Ok(own);
         }
+
         let file = Steady::of(&path)?;
         let (id, bytes) = super::hash(open(&path)?).map_err(|error| unreadable(original, error))?;
         before.check(original)?;
         if bytes != file.size() {
             return Err(changed(original));
         }
+
         let name = names::display(original.file_name().unwrap_or_default());
         let details = header.map(|header| titled(header.details, &name));
         let lyrics = Sidecar::beside(original, track);
@@ -123,19 +149,31 @@ impl Preparer {
         format: Convertible,
         refusal: &Refusal,
     ) -> Result<Arc<NamedTempFile>, Failure> {
-        if let Some((_, flac)) = self.converted.as_ref().filter(|(last, _)| last == path) {
-            return Ok(flac.clone());
+        if let Some(last) = &self.converted
+            && last.original == path
+        {
+            return Ok(last.flac.clone());
         }
+
         let ffmpeg =
             Ffmpeg::find(&std::env::temp_dir()).ok_or_else(|| unsupported(refusal.clone()))?;
         let flac = Arc::new(ffmpeg.convert(path, format).map_err(unsupported)?);
-        self.converted = Some((path.to_owned(), flac.clone()));
+        self.converted = Some(Converted { original: path.to_owned(), flac: flac.clone() });
         Ok(flac)
     }
 
+    /// The cover of a folder or disc image. `find` is called only if the previous song had another
+    /// `origin`.
     fn cover(&mut self, origin: &Path, find: impl FnOnce() -> Option<Bytes>) -> Option<Bytes> {
-        self.cover.take_if(|last| last.0.as_path() != origin);
-        self.cover.get_or_insert_with(|| (origin.to_owned(), find())).1.clone()
+        if let Some(last) = &self.cover
+            && last.origin == origin
+        {
+            return last.picture.clone();
+        }
+
+        let picture = find();
+        self.cover = Some(CachedCover { origin: origin.to_owned(), picture: picture.clone() });
+        picture
     }
 }
 
@@ -144,12 +182,14 @@ fn check_file(path: &Path, is_image: bool) -> Result<Steady, Failure> {
         let message = "Jam does not download songs here; give an http or https address to `jam add` itself, or save the song as a file";
         return Err(Failure::refused(ErrorCode::UnsupportedSong, message));
     }
+
     let file = Steady::of(path)?;
     if !path.is_file() {
         return Err(unreadable(path, std::io::Error::other("it is not a regular file")));
     }
     if file.size() > SONG_BYTES_MAX && !is_image {
-        let (path, limit) = (text::path(path), text::bytes(SONG_BYTES_MAX));
+        let path = text::path(path);
+        let limit = text::bytes(SONG_BYTES_MAX);
         return Err(Failure::refused(
             ErrorCode::Limit,
             format!("{path} is larger than {limit}, the limit for a song"),
@@ -158,7 +198,7 @@ fn check_file(path: &Path, is_image: bool) -> Result<Steady, Failure> {
     Ok(file)
 }
 
-/// Fails unless a file that was refused here is worth the node's opinion.
+/// Fails unless a file that was refused here is still worth offering to the node.
 fn check_offer(path: &Path, bytes: u64, refusal: Refusal) -> Result<(), Failure> {
     let mut head = Vec::new();
     open(path)?.take(512).read_to_end(&mut head).map_err(|error| unreadable(path, error))?;
@@ -167,6 +207,7 @@ fn check_offer(path: &Path, bytes: u64, refusal: Refusal) -> Result<(), Failure>
             format!("this is a {format} archive, not a song; unpack it, and add the folder");
         return Err(Failure::refused(ErrorCode::UnsupportedSong, message));
     }
+
     // Older nodes take some foreign formats for noise.
     if bytes > OFFERED_BYTES_MAX || matches!(refusal, Refusal::TooLong { .. } | Refusal::Foreign(_))
     {
@@ -183,6 +224,7 @@ fn cut(image: &Path, track: &cue::Track, header: &Header) -> Result<NamedTempFil
         );
         return Err(Failure::refused(ErrorCode::UnsupportedSong, message));
     }
+
     let mut wav = NamedTempFile::with_prefix("jam-track-")
         .map_err(|error| Failure::local("can't create a temporary file; check TMPDIR", error))?;
     jam_media::write_excerpt(open(image)?, track.start, track.end, &header.details, &mut wav)
@@ -200,7 +242,8 @@ fn titled(mut details: Details, file_name: &str) -> Details {
 
 /// The picture that has the song's name.
 fn own_picture(song: &Path) -> Option<Bytes> {
-    let (stem, all) = (names::stem_key(song.file_name()?), names_in(song.parent()?));
+    let stem = names::stem_key(song.file_name()?);
+    let all = names_in(song.parent()?);
     let own = all.iter().filter(|name| names::is_picture(name) && names::stem_key(name) == stem);
     read_picture(song.with_file_name(own.min()?))
 }
@@ -210,8 +253,9 @@ fn cover_beside(song: &Path, tags: &Details) -> Option<Bytes> {
     let folder = system::real_path(&song.parent()?.join(".")).ok()?;
     let is_disc = folder.file_name().and_then(names::disc_number).is_some()
         || layout::is_within_album(&folder, &tags.album, &tags.artist);
-    // The only picture in a home folder is no cover.
+    // The only picture in a home folder is not a cover.
     let is_home = std::env::home_dir().is_some_and(|home| home == folder);
+
     let mut list = |folder: &Path| -> covers::Listing {
         let mut all = names_in(folder);
         all.retain(|name| {
@@ -224,11 +268,14 @@ fn cover_beside(song: &Path, tags: &Details) -> Option<Bytes> {
 }
 
 fn read_picture(path: PathBuf) -> Option<Bytes> {
-    fs::metadata(&path).ok().filter(|it| it.is_file() && it.len() <= names::PICTURE_BYTES_MAX)?;
+    let metadata = fs::metadata(&path).ok()?;
+    if !metadata.is_file() || metadata.len() > names::PICTURE_BYTES_MAX {
+        return None;
+    }
     fitted(fs::read(&path).ok()?)
 }
 
-/// The picture, small enough for one message.
+/// The picture, scaled down if it does not fit into one message.
 fn fitted(picture: Vec<u8>) -> Option<Bytes> {
     jam_media::picture_type(&picture)?;
     if picture.len() <= CHUNK_BYTES_MAX {

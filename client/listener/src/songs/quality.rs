@@ -1,11 +1,10 @@
-//! Which quality to fetch: as good as the line carries and the listener allows, and not another one
-//! every moment.
+//! Chooses the quality to fetch: the best that the connection sustains and the listener allows,
+//! without switching all the time.
 //!
-//! Pure: what was measured goes in, a choice comes out. The line is known by what it carried
-//! lately; a choice has to leave some of that over, more where little sound is ahead. Going up
-//! takes more than staying, so that it does not go to and fro (the buffer and the throughput
-//! together, as in Huang et al., "A Buffer-Based Approach to Rate Adaptation", SIGCOMM 2014, and in
-//! hls.js).
+//! The choice is pure, and depends on the recently measured throughput. A quality must leave some
+//! of that unused, and more if little sound is buffered. Switching up needs more headroom than
+//! staying, so that the choice does not oscillate. It uses the buffer and the throughput together,
+//! as in Huang et al., "A Buffer-Based Approach to Rate Adaptation", SIGCOMM 2014, and in hls.js.
 
 use jam_proto::quality::Quality;
 
@@ -26,7 +25,7 @@ pub enum QualityLimit {
 }
 
 impl QualityLimit {
-    /// The best one that it allows.
+    /// The best quality that it allows.
     #[doc(hidden)]
     pub fn best(self) -> Quality {
         let kbps = match self {
@@ -39,7 +38,8 @@ impl QualityLimit {
         Quality::from_wire(kbps)
     }
 
-    /// Of these renditions, those that are allowed. If none is, the smallest: sound comes first.
+    /// The allowed ones among these renditions, from low to high. If none is allowed, it returns
+    /// the smallest, so that there is sound.
     pub fn allowed(self, offers: &[Offer]) -> Vec<Offer> {
         let max = self.best();
         let mut allowed: Vec<Offer> =
@@ -61,11 +61,12 @@ pub struct Offer {
     pub bytes_per_s: u64,
 }
 
-/// Chooses.
+/// Measures the throughput, and chooses a quality that fits it.
 #[derive(Clone, Debug, Default)]
 pub struct BitrateSelector {
-    /// Bytes a second that the line carried, lately and over a longer time.
+    /// A moving average of the throughput that reacts quickly, bytes a second.
     fast: Option<f64>,
+    /// The same over a longer time.
     slow: Option<f64>,
     chosen: Option<Quality>,
 }
@@ -73,59 +74,59 @@ pub struct BitrateSelector {
 /// Weights of the newest measurement.
 const FAST_WEIGHT: f64 = 0.5;
 const SLOW_WEIGHT: f64 = 0.15;
-/// A quick measurement of fewer bytes is mostly one of the round trip. One full message of a node
+/// A quick measurement of fewer bytes mostly measures the round trip. One full message of a node
 /// has a few more.
 pub const MEASURED_BYTES_MIN: u64 = 16_000;
-/// Of what the line carries, the share that a quality may take: to stay with it, and to go up to
-/// it.
+/// The share of the throughput that a quality may take to be kept.
 const STAY_SHARE: f64 = 0.9;
+/// The share of the throughput that a better quality may take to be chosen.
 const UP_SHARE: f64 = 0.6;
-/// While less is ahead than this, only half of these: seconds.
-const THIN_S: f64 = 8.0;
-/// While less is ahead than this, nothing better is begun: seconds.
+/// With fewer seconds buffered than this, both shares are multiplied by [`LOW_BUFFER_FACTOR`].
+const LOW_BUFFER_S: f64 = 8.0;
+const LOW_BUFFER_FACTOR: f64 = 0.5;
+/// With fewer seconds buffered than this, no better quality is chosen.
 const UP_FROM_S: f64 = 12.0;
-/// A line that one segment after the other fills: bytes a second.
+/// Below this throughput, one download at a time fills the connection.
 const POOR_BYTES_PER_S: f64 = 100e3;
-/// While nothing is ahead, and after something had to be waited for.
-const THIN_SHARE: f64 = 0.5;
 
 impl BitrateSelector {
-    /// The line carried so many bytes within so many seconds.
+    /// Records that `bytes` were received within `seconds`.
     pub fn measured(&mut self, bytes: u64, seconds: f64) {
         let rate = bytes as f64 / seconds.max(1e-6);
         let mix = |old: Option<f64>, weight: f64| {
             Some(old.map_or(rate, |old| old + (rate - old) * weight))
         };
-        (self.fast, self.slow) = (mix(self.fast, FAST_WEIGHT), mix(self.slow, SLOW_WEIGHT));
+        self.fast = mix(self.fast, FAST_WEIGHT);
+        self.slow = mix(self.slow, SLOW_WEIGHT);
     }
 
-    /// So few bytes came that it took no longer than a round trip: the line carries as much as
-    /// that, or more.
+    /// Records a transfer so small that it took only a round trip. Its rate is only a lower bound
+    /// of the throughput.
     pub fn at_least(&mut self, bytes: u64, seconds: f64) {
         let rate = bytes as f64 / seconds.max(1e-6);
-        if self.bytes_per_s().is_none_or(|line| rate > line) {
+        if self.bytes_per_s().is_none_or(|throughput| rate > throughput) {
             self.measured(bytes, seconds);
         }
     }
 
-    /// Nothing comes, though something should.
+    /// Records that nothing arrives, although a download is running.
     pub fn stalled(&mut self) {
         self.fast = Some(self.fast.unwrap_or(0.0) / 4.0);
         self.slow = self.slow.or(self.fast);
     }
 
-    /// Bytes a second that may be counted on.
+    /// A cautious estimate of the throughput, bytes a second.
     pub fn bytes_per_s(&self) -> Option<f64> {
         Some(self.fast?.min(self.slow?))
     }
 
-    /// Whether the line is so poor that one fetch at a time fills it.
+    /// Whether the connection is so slow that one fetch at a time fills it.
     pub fn is_poor(&self) -> bool {
-        self.bytes_per_s().is_none_or(|line| line < POOR_BYTES_PER_S)
+        self.bytes_per_s().is_none_or(|throughput| throughput < POOR_BYTES_PER_S)
     }
 
-    /// Chooses from what is allowed (sorted from low to high), with so many seconds of sound ahead,
-    /// and stays with it.
+    /// Chooses from the `allowed` offers (sorted from low to high) with `ahead_s` seconds buffered,
+    /// and remembers the choice.
     pub fn choose(&mut self, allowed: &[Offer], ahead_s: f64) -> Option<Quality> {
         let fitting = self.fitting(allowed, ahead_s)?;
         if self.bytes_per_s().is_some() {
@@ -134,22 +135,22 @@ impl BitrateSelector {
         Some(fitting)
     }
 
-    /// What it would choose.
+    /// As [`Self::choose`], without remembering the choice.
     pub fn fitting(&self, allowed: &[Offer], ahead_s: f64) -> Option<Quality> {
         let best = allowed.last()?;
-        let Some(line) = self.bytes_per_s() else {
-            // Nothing is known: the best there is, until that takes too long.
+        let Some(throughput) = self.bytes_per_s() else {
+            // Without a measurement, start with the best, until that takes too long.
             return Some(best.quality);
         };
-        let thin = if ahead_s < THIN_S { THIN_SHARE } else { 1.0 };
-        let now = self.chosen;
+
+        let buffer_factor = if ahead_s < LOW_BUFFER_S { LOW_BUFFER_FACTOR } else { 1.0 };
         let fits = |offer: &&Offer| {
-            let share = match now {
-                Some(now) if offer.quality > now && ahead_s < UP_FROM_S => return false,
-                Some(now) if offer.quality > now => UP_SHARE,
+            let share = match self.chosen {
+                Some(chosen) if offer.quality > chosen && ahead_s < UP_FROM_S => return false,
+                Some(chosen) if offer.quality > chosen => UP_SHARE,
                 _ => STAY_SHARE,
             };
-            offer.bytes_per_s as f64 <= line * share * thin
+            offer.bytes_per_s as f64 <= throughput * share * buffer_factor
         };
         allowed.iter().rev().find(fits).or(allowed.first()).map(|offer| offer.quality)
     }
@@ -172,14 +173,14 @@ mod tests {
         selector.choose(&ladder(), ahead_s).map(Quality::to_wire)
     }
 
-    fn after(line: f64) -> BitrateSelector {
+    fn measured_at(throughput: f64) -> BitrateSelector {
         let mut selector = BitrateSelector::default();
-        (0..40).for_each(|_| selector.measured(100_000, 100_000.0 / line));
+        (0..40).for_each(|_| selector.measured(100_000, 100_000.0 / throughput));
         selector
     }
 
     #[test]
-    fn a_cap_is_kept_and_sound_comes_first() {
+    fn a_limit_is_kept_unless_it_would_leave_no_sound() {
         let of = |limit: QualityLimit| -> Vec<u32> {
             limit.allowed(&ladder()).iter().map(|offer| offer.quality.to_wire()).collect()
         };
@@ -191,8 +192,8 @@ mod tests {
     }
 
     #[test]
-    fn the_best_that_the_line_carries() {
-        let of = |line: f64, ahead: f64| kbps(&mut after(line), ahead);
+    fn the_best_quality_that_fits_the_throughput_is_chosen() {
+        let of = |throughput: f64, ahead: f64| kbps(&mut measured_at(throughput), ahead);
         assert_eq!(kbps(&mut BitrateSelector::default(), 0.0), Some(0));
         assert_eq!(of(10e6, 0.0), Some(0));
         assert_eq!(of(50e3, 30.0), Some(320));
@@ -202,19 +203,22 @@ mod tests {
     }
 
     #[test]
-    fn it_goes_up_late_and_down_early_and_never_to_and_fro() {
-        let mut selector = after(15e3);
+    fn quality_rises_late_and_falls_early_and_does_not_oscillate() {
+        let mut selector = measured_at(15e3);
         assert_eq!(kbps(&mut selector, 30.0), Some(96));
-        // The line gets better, but there is little ahead.
+
+        // The throughput rises, but little is buffered.
         (0..60).for_each(|_| selector.measured(100_000, 0.01));
         assert_eq!(kbps(&mut selector, 5.0), Some(96));
         assert_eq!(kbps(&mut selector, 20.0), Some(0));
-        // Just enough to stay, and not enough to go up to.
-        let mut selector = after(50e3);
+
+        // This is just enough to keep the quality, and not enough to switch up to it.
+        let mut selector = measured_at(50e3);
         assert_eq!(kbps(&mut selector, 30.0), Some(320));
         for _ in 0..10 {
             assert_eq!(kbps(&mut selector, 30.0), Some(320));
         }
+
         (0..3).for_each(|_| selector.stalled());
         assert_eq!(kbps(&mut selector, 30.0), Some(24));
         (0..60).for_each(|_| selector.measured(100_000, 100_000.0 / 60e3));

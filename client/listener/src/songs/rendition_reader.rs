@@ -1,4 +1,5 @@
-//! A song at one quality, at the song's own rate: segment after segment through one decoder.
+//! Decodes a song at one quality, segment after segment with one decoder, and resamples it to the
+//! song's own rate.
 
 use std::sync::Arc;
 
@@ -8,10 +9,10 @@ use jam_media::SegmentDecoder;
 use super::local::LocalRendition;
 use super::track_source::SegmentReader;
 
-/// What reads segments.
+/// Reads one rendition at the song's sample rate.
 pub(super) struct RenditionReader {
     rendition: Arc<LocalRendition>,
-    /// The segment that is read: the decoder may be a little ahead of it.
+    /// The segment that is being read. The decoder may be a little ahead of it.
     index: usize,
     feed: FrameReader,
     converter: Option<Converter>,
@@ -20,23 +21,24 @@ pub(super) struct RenditionReader {
 /// The frames of a rendition, at its own rate.
 struct FrameReader {
     decoder: SegmentDecoder,
-    /// What the decoder has.
+    /// The index of the segment that the decoder has.
     taken: usize,
-    /// What it takes next.
+    /// The index and the bytes of the segment that the decoder gets next.
     next: Option<(usize, Vec<u8>)>,
     /// Frames of silence that come first.
     silence: u64,
 }
 
-/// To the song's rate.
+/// Resamples a rendition to the song's rate.
 struct Converter {
     resampler: Resampler,
-    /// Own frames for each of the song's.
+    /// The rendition's frames for each frame of the song.
     step: f64,
 }
 
 impl RenditionReader {
-    /// At a frame of the song; `None`: it can't be loaded.
+    /// Opens a rendition at a frame of the song. Returns `None` if the segment there can't be
+    /// loaded or decoded.
     pub(super) fn open(
         rendition: &Arc<LocalRendition>,
         frame: u64,
@@ -51,6 +53,7 @@ impl RenditionReader {
             .take(index, bytes)
             .inspect_err(|error| tracing::warn!("a segment can't be decoded: {error}"))
             .ok()?;
+
         let mut feed = FrameReader { decoder, taken: index, next: None, silence: 0 };
         let converter = if rendition.is_in_step() {
             feed.decoder.seek(frame);
@@ -58,8 +61,9 @@ impl RenditionReader {
         } else {
             Some(feed.begin(rendition, index, frame))
         };
+
         let mut reader = Self { rendition: rendition.clone(), index, feed, converter };
-        // Early, so that there is time to fetch one that went bad.
+        // Load the next segment early, so that there is time to fetch it again if it is corrupt.
         reader.prepare(segments);
         Some(reader)
     }
@@ -68,33 +72,35 @@ impl RenditionReader {
         &self.rendition
     }
 
-    /// The song's frame behind the segment that is read.
+    /// The frame of the song after the current segment.
     pub(super) fn end(&self) -> u64 {
-        self.rendition.span(self.index).1
+        self.rendition.segment_end(self.index)
     }
 
-    /// Whether the segment after that one is loaded.
-    pub(super) fn goes_on(&self) -> bool {
+    /// Whether the next segment is loaded.
+    pub(super) fn has_next_segment(&self) -> bool {
         self.feed.taken > self.index || self.feed.next.is_some()
     }
 
-    /// Loads the segment after that one, if it is here. Whether it is loaded.
+    /// Loads the next segment if it is ready, and returns whether it is loaded.
     pub(super) fn prepare(&mut self, segments: &SegmentReader) -> bool {
-        if !self.goes_on() {
+        if !self.has_next_segment() {
             let index = self.index + 1;
             self.feed.next = segments.load(&self.rendition, index).map(|bytes| (index, bytes));
         }
-        self.goes_on()
+        self.has_next_segment()
     }
 
-    /// Goes on to the segment after that one; `false`: it is not here, or there is none.
-    pub(super) fn pass(&mut self) -> bool {
-        let goes_on = self.goes_on();
-        self.index += usize::from(goes_on);
-        goes_on
+    /// Moves to the next segment. Returns false if that is not loaded, or if there is none.
+    pub(super) fn advance(&mut self) -> bool {
+        if !self.has_next_segment() {
+            return false;
+        }
+        self.index += 1;
+        true
     }
 
-    /// Reads frames of the song. What is not here is silence.
+    /// Reads frames of the song. Missing frames are silence.
     pub(super) fn read(&mut self, out: &mut [f32]) {
         match &mut self.converter {
             Some(converter) => converter.resampler.run(out, converter.step, &mut self.feed),
@@ -104,17 +110,22 @@ impl RenditionReader {
 }
 
 impl FrameReader {
-    /// Goes to the place from which a converter needs it.
+    /// Creates a converter that starts at a frame of the song, and seeks to the first frame that it
+    /// needs.
     fn begin(&mut self, rendition: &LocalRendition, index: usize, frame: u64) -> Converter {
-        let (own, song) = (rendition.manifest.sample_rate(), rendition.song_rate());
+        let own = rendition.manifest.sample_rate();
+        let song = rendition.song_rate();
         let mut resampler = Resampler::new(own, song);
         let step = f64::from(own) / f64::from(song);
-        // Whole frames and the rest, exactly.
+
+        // The exact position in the rendition, as whole frames and a fraction.
         let whole = rendition.own_frame(frame);
         let rest = u128::from(frame) * u128::from(own) - u128::from(whole) * u128::from(song);
         let fraction = rest as f64 / f64::from(song);
+
         let preroll = resampler.preroll();
         resampler.begin(preroll as f64 + fraction, step);
+        // Preroll from before the segment's first frame is replaced by silence.
         let first = rendition.manifest.segments()[index].first_frame;
         self.silence = (first + preroll).saturating_sub(whole);
         self.decoder.seek((whole + self.silence) - preroll);
@@ -128,17 +139,22 @@ impl Input for FrameReader {
         let (silent, mut rest) = out.split_at_mut(silence);
         silent.fill(0.0);
         self.silence -= (silence / CHANNELS) as u64;
+
         while !rest.is_empty() {
             let count = self.decoder.read(rest);
             rest = &mut rest[count * CHANNELS..];
             if count > 0 {
                 continue;
             }
-            let took = self.next.take().is_some_and(|(index, bytes)| {
-                self.taken = index;
-                self.decoder.take(index, bytes).is_ok()
-            });
-            if !took {
+
+            let has_more = match self.next.take() {
+                Some((index, bytes)) => {
+                    self.taken = index;
+                    self.decoder.take(index, bytes).is_ok()
+                }
+                None => false,
+            };
+            if !has_more {
                 rest.fill(0.0);
                 return;
             }

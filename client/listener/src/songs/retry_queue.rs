@@ -1,4 +1,4 @@
-//! Fetches that failed, and when each is tried again: later each time.
+//! Failed fetches, and when each is retried. The pause grows with each failure.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use super::plan::FetchJob;
 
 const PAUSE_MAX: Duration = Duration::from_secs(3);
 
-/// What waits for another try.
+/// The jobs that wait for a retry.
 #[derive(Debug, Default)]
 pub(super) struct RetryQueue(BTreeMap<FetchJob, Waiting>);
 
@@ -18,42 +18,42 @@ pub(super) struct RetryQueue(BTreeMap<FetchJob, Waiting>);
 struct Waiting {
     until: Instant,
     backoff: Backoff,
-    /// The song's own trouble, not that of the line.
-    is_lasting: bool,
+    /// Whether the song itself was refused, as opposed to a failure of the connection.
+    is_refused: bool,
 }
 
 impl RetryQueue {
-    /// A fetch failed. Whether this is the first that is heard of a lasting trouble.
-    pub(super) fn failed(&mut self, job: FetchJob, now: Instant, is_lasting: bool) -> bool {
+    /// Records a failure. Returns true if it is a refusal, and the job's previous failure was not.
+    pub(super) fn failed(&mut self, job: FetchJob, now: Instant, is_refused: bool) -> bool {
         let waiting = self.0.entry(job).or_insert_with(|| Waiting {
             until: now,
             backoff: Backoff::default(),
-            is_lasting: false,
+            is_refused: false,
         });
-        let is_new = is_lasting && !waiting.is_lasting;
+        let is_new = is_refused && !waiting.is_refused;
         waiting.until = now + waiting.backoff.next_pause(PAUSE_MAX);
-        waiting.is_lasting = is_lasting;
+        waiting.is_refused = is_refused;
         is_new
     }
 
-    /// It was done, or there is nothing left to do.
+    /// Forgets a job that has succeeded, or has nothing left to do.
     pub(super) fn done(&mut self, job: FetchJob) {
         self.0.remove(&job);
     }
 
-    /// Whether it is to be left alone for now.
+    /// Whether a job must still wait for its retry.
     pub(super) fn waits(&self, job: FetchJob, now: Instant) -> bool {
         self.0.get(&job).is_some_and(|waiting| waiting.until > now)
     }
 
-    /// Fetches that wait for what may never come: nothing else has to wait for them.
-    pub(super) fn lasting(&self, now: Instant) -> impl Iterator<Item = FetchJob> {
-        let lasting =
-            self.0.iter().filter(move |(_, waiting)| waiting.is_lasting && waiting.until > now);
-        lasting.map(|(job, _)| *job)
+    /// The refused jobs that are waiting. They may never succeed, so no other job waits for them.
+    pub(super) fn refused(&self, now: Instant) -> impl Iterator<Item = FetchJob> {
+        let refused =
+            self.0.iter().filter(move |(_, waiting)| waiting.is_refused && waiting.until > now);
+        refused.map(|(job, _)| *job)
     }
 
-    /// When the next one may be tried again.
+    /// When the next job may be retried.
     pub(super) fn next(&self, now: Instant) -> Option<Instant> {
         self.0.values().map(|waiting| waiting.until).filter(|until| *until > now).min()
     }
@@ -72,29 +72,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_waits_for_itself_longer_each_time_and_a_trouble_is_told_once() {
-        let (gone, late) = (
-            FetchJob::Manifest(TrackId([1; 32]), Quality::Original),
-            FetchJob::Segment(TrackId([2; 32]), Quality::Original, 3),
-        );
-        let mut later = RetryQueue::default();
+    fn each_job_backs_off_separately_and_a_refusal_is_reported_once() {
+        let gone = FetchJob::Manifest(TrackId([1; 32]), Quality::Original);
+        let late = FetchJob::Segment(TrackId([2; 32]), Quality::Original, 3);
+        let mut retries = RetryQueue::default();
         let now = Instant::now();
-        assert!(later.failed(gone, now, true));
-        assert!(!later.failed(gone, now, true));
-        assert!(!later.failed(late, now, false));
-        assert!(later.waits(gone, now) && later.waits(late, now));
-        assert!(!later.waits(late, now + PAUSE_MAX));
-        assert_eq!(later.lasting(now).collect::<Vec<_>>(), [gone]);
-        assert!(later.next(now).is_some_and(|until| until <= now + PAUSE_MAX));
-        assert_eq!(later.next(now + PAUSE_MAX), None);
+        assert!(retries.failed(gone, now, true));
+        assert!(!retries.failed(gone, now, true));
+        assert!(!retries.failed(late, now, false));
+        assert!(retries.waits(gone, now) && retries.waits(late, now));
+        assert!(!retries.waits(late, now + PAUSE_MAX));
+        assert_eq!(retries.refused(now).collect::<Vec<_>>(), [gone]);
+        assert!(retries.next(now).is_some_and(|until| until <= now + PAUSE_MAX));
+        assert_eq!(retries.next(now + PAUSE_MAX), None);
 
         for _ in 0..10 {
-            later.failed(late, now, false);
+            retries.failed(late, now, false);
         }
-        assert!(later.waits(late, now + PAUSE_MAX / 3));
-        later.done(late);
-        assert!(!later.waits(late, now));
-        later.retain(|job| job.track() != gone.track());
-        assert!(!later.waits(gone, now));
+        assert!(retries.waits(late, now + PAUSE_MAX / 3));
+        retries.done(late);
+        assert!(!retries.waits(late, now));
+        retries.retain(|job| job.track() != gone.track());
+        assert!(!retries.waits(gone, now));
     }
 }

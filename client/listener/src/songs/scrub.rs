@@ -1,5 +1,5 @@
-//! Reads what is here once more, since what was right when it came may go bad on the disk, and
-//! tells what is wrong with that.
+//! Verifies the cached segments again and again, since they may become corrupt on the disk, and
+//! reports problems with the cache.
 
 use std::io;
 use std::sync::Arc;
@@ -13,22 +13,23 @@ use super::local::LocalRendition;
 use super::window::SegmentId;
 use crate::net::news::News;
 
-/// One of the segments that are ready is read so often.
+/// One of the ready segments is verified this often.
 const REREAD_EVERY: Duration = Duration::from_secs(1);
 
 impl SongCache {
-    /// Reads what is ready in turn, for ever. What has gone bad is fetched again.
+    /// Verifies the ready segments in turn, for ever. A corrupt one is fetched again.
     pub(super) async fn keep_checked(&self) {
         let mut last = None;
         loop {
             sleep(REREAD_EVERY).await;
-            let Some((place, rendition)) = self.next_ready(last) else { continue };
-            last = Some(place);
+            let Some((segment, rendition)) = self.next_ready(last) else { continue };
+            last = Some(segment);
+
             let segments = self.segments.clone();
-            let read = move || Ok(segments.verify(&rendition, place.2).map(drop));
+            let read = move || Ok(segments.verify(&rendition, segment.index).map(drop));
             let is_missing = matches!(self.on_disk(read).await, Ok(None));
-            // One outside the window may just have been evicted.
-            if is_missing && self.window.load().contains(place) {
+            // A segment outside the window may just have been evicted.
+            if is_missing && self.window.load().contains(segment) {
                 self.reporter.tell(News::Trouble(
                     "a song in the cache is corrupt; it is fetched again".to_owned(),
                 ));
@@ -36,16 +37,17 @@ impl SongCache {
         }
     }
 
-    /// A segment could not be written: it is kept in memory, as all that come after it.
-    pub(super) fn tell_unwritable(&self, error: &io::Error) {
-        if !self.told_unwritable.swap(true, Ordering::Relaxed) {
+    /// Reports, once, that a segment could not be written. It is kept in memory, like those after
+    /// it.
+    pub(super) fn report_unwritable(&self, error: &io::Error) {
+        if !self.has_reported_unwritable.swap(true, Ordering::Relaxed) {
             self.reporter.tell(News::Trouble(format!(
                 "can't write the song cache: {error}; songs are kept in memory; free some space or pass --cache-dir"
             )));
         }
     }
 
-    /// The one behind the last one; the first one behind the very last.
+    /// The ready segment that follows `last`. After the final one, it starts over with the first.
     pub(super) fn next_ready(
         &self,
         last: Option<SegmentId>,
@@ -56,10 +58,10 @@ impl SongCache {
             for rendition in known.song.renditions().iter() {
                 let count = rendition.manifest.segments().len();
                 for index in (0..count).filter(|index| rendition.is_ready(*index)) {
-                    let place = (*track, rendition.quality, index);
-                    let least = if Some(place) > last { &mut next } else { &mut first };
-                    if least.as_ref().is_none_or(|(least, _)| place < *least) {
-                        *least = Some((place, rendition.clone()));
+                    let segment = SegmentId { track: *track, quality: rendition.quality, index };
+                    let least = if Some(segment) > last { &mut next } else { &mut first };
+                    if least.as_ref().is_none_or(|(least, _)| segment < *least) {
+                        *least = Some((segment, rendition.clone()));
                     }
                 }
             }

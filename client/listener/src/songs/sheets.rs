@@ -11,10 +11,12 @@ use super::locate::{locate, names_in};
 /// The files of a sheet, each with its path here.
 pub(super) fn read(path: &Path) -> io::Result<Vec<(PathBuf, cue::File)>> {
     let sheet = cue::parse(&lists::read_text(File::open(path)?)?).map_err(io::Error::other)?;
-    let (folder, name) =
-        (path.parent().unwrap_or(Path::new("")), path.file_name().unwrap_or_default());
+    let folder = path.parent().unwrap_or(Path::new(""));
+    let name = path.file_name().unwrap_or_default();
+
     let written: Vec<&str> = sheet.files.iter().map(|file| file.name.as_str()).collect();
-    let (located, siblings) = (locate(folder, &written), names_in(folder));
+    let located = locate(folder, &written);
+    let siblings = names_in(folder);
     let files = located.into_iter().zip(sheet.files).map(|(path, file)| {
         let renamed = if path.is_file() { None } else { file.find(name, &siblings) };
         (renamed.map_or(path, |name| folder.join(name)), file)

@@ -1,5 +1,5 @@
-//! Files that must not change while they are sent: what is hashed first and read again later must
-//! be the same.
+//! Detects files that change during their upload. The bytes that are hashed first must be those
+//! that are sent later.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
@@ -13,7 +13,7 @@ use crate::print::text;
 /// An older file is complete even if it is open, as in a program that goes on sharing a download.
 const OPEN_MAX: Duration = Duration::from_secs(300);
 
-/// What a file was like before it was read.
+/// A file's size and modification time before it was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Steady {
     size: u64,
@@ -21,7 +21,7 @@ pub struct Steady {
 }
 
 impl Steady {
-    /// Looks at a file.
+    /// Reads a file's metadata.
     pub(crate) fn of(path: &Path) -> Result<Self, Failure> {
         let unreadable = |error| Failure::local(format!("can't read {}", text::path(path)), error);
         let meta = std::fs::metadata(path).map_err(unreadable)?;
@@ -33,7 +33,7 @@ impl Steady {
         self.size
     }
 
-    /// Refuses a file that is not as it was: somebody records it, downloads it or changes its tags.
+    /// Fails if the file has changed, as when it is being recorded, downloaded or tagged.
     pub(crate) fn check(self, path: &Path) -> Result<(), Failure> {
         if Self::of(path)? == self { Ok(()) } else { Err(changed(path)) }
     }
@@ -48,7 +48,8 @@ pub fn expect_complete(path: &Path) -> Result<(), Failure> {
     if age.is_some_and(|age| age >= OPEN_MAX) {
         return Ok(());
     }
-    // The file itself is the only path below its own.
+
+    // This lists the open files at or below a path, which for a file is only itself.
     let is_open = |real: PathBuf| !system::files_open_for_writing(&real).is_empty();
     if system::real_path(path).is_ok_and(is_open) {
         let message =
@@ -58,7 +59,7 @@ pub fn expect_complete(path: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// It is another file by now.
+/// The failure for a file that has changed since it was first read.
 pub(crate) fn changed(path: &Path) -> Failure {
     let message =
         format!("{} changed while it was read; add it once it is complete", text::path(path));
@@ -80,6 +81,7 @@ mod tests {
         let file = File::create(&path).expect("is made");
         let refused = expect_complete(&path).expect_err("it is open");
         assert!(refused.to_string().contains("still being written"), "{refused}");
+
         file.set_modified(SystemTime::now() - OPEN_MAX).expect("it is ours");
         assert!(expect_complete(&path).is_ok(), "a finished download that is shared");
         file.set_modified(SystemTime::now()).expect("it is ours");
@@ -95,6 +97,7 @@ mod tests {
         file.write_all(b"half").expect("writes");
         let half = Steady::of(&path).expect("it is there");
         assert!(half.check(&path).is_ok());
+
         file.write_all(b" and half").expect("writes");
         let refused = half.check(&path).expect_err("it grew");
         assert_eq!(refused.code(), ErrorCode::Changed);

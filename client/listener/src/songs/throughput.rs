@@ -1,4 +1,4 @@
-//! Measures what the line carries, for the choice of a quality.
+//! Measures the throughput of downloads, for the choice of a quality.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -8,12 +8,12 @@ use tokio::time::Instant;
 use super::fetch::Fetcher;
 use super::quality::{BitrateSelector, MEASURED_BYTES_MIN};
 
-/// If fewer bytes come within so long, they are a measurement all the same.
+/// After this long, even fewer than [`MEASURED_BYTES_MIN`] count as a measurement.
 const SLOW: Duration = Duration::from_millis(500);
-/// If none come within so long, the line stalls.
+/// After this long without a byte, the connection counts as stalled.
 const STALLED: Duration = Duration::from_millis(1500);
 
-/// What the line carried since the last look.
+/// The start of the current measurement.
 pub(super) struct ThroughputMeter {
     received: u64,
     at: Instant,
@@ -24,19 +24,22 @@ impl ThroughputMeter {
         Self { received: fetcher.received(), at: Instant::now() }
     }
 
-    /// Nothing is on its way.
-    pub(super) fn rest(&mut self, fetcher: &Fetcher) {
+    /// Starts a new measurement.
+    pub(super) fn reset(&mut self, fetcher: &Fetcher) {
         *self = Self::new(fetcher);
     }
 
-    /// Something has come, or `is_done`.
-    pub(super) fn look(
+    /// Passes the current measurement to the selector, if it is conclusive. `is_done` says that a
+    /// download has just ended.
+    pub(super) fn sample(
         &mut self,
         fetcher: &Fetcher,
         selector: &Mutex<BitrateSelector>,
         is_done: bool,
     ) {
-        let (bytes, took) = (fetcher.received() - self.received, self.at.elapsed());
+        let bytes = fetcher.received() - self.received;
+        let took = self.at.elapsed();
+
         let mut selector = selector.lock().unwrap_or_else(PoisonError::into_inner);
         if bytes >= MEASURED_BYTES_MIN || (bytes > 0 && took >= SLOW) {
             selector.measured(bytes, took.as_secs_f64());
@@ -47,6 +50,6 @@ impl ThroughputMeter {
         } else {
             return;
         }
-        self.rest(fetcher);
+        self.reset(fetcher);
     }
 }

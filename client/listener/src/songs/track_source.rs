@@ -1,9 +1,9 @@
-//! A song as samples, read along while its segments come, at the best quality that is here.
+//! A song's samples, which are read while its segments arrive, at the best quality that is cached.
 //!
-//! Whether and where the song is here is for the player to ask first; a hole in it is silence. From
-//! one quality to another it goes within a segment's last moments, in a short cross-fade of two
-//! decoders: the qualities are the same sound on the same time line, so nothing is to be heard but,
-//! maybe, the difference.
+//! The player must ask first which frames are available, because missing ones are silence. The
+//! quality changes only in a segment's last moments, with a short cross-fade between two decoders.
+//! All qualities have the same sound on the same timeline, so only the difference in quality can be
+//! audible.
 
 use std::sync::Arc;
 
@@ -22,37 +22,44 @@ pub struct TrackSource {
     /// The frame that is read next.
     at: u64,
     current: Option<RenditionReader>,
-    /// The end of the segment for which it is decided what follows.
+    /// The end of the last segment for which the following quality was chosen.
     decided: u64,
-    /// What it goes over to, and from which frame on.
-    next: Option<(RenditionReader, u64)>,
-    /// What the other one sounds like meanwhile.
+    /// The running cross-fade to another quality.
+    next: Option<Switch>,
+    /// The samples of the other quality during a cross-fade.
     mixed: Vec<f32>,
     failure: Option<String>,
-    /// Frames that were not here.
+    /// How many frames were missing.
     missing: u64,
 }
 
-/// Where segments are, and who is to hear of those that are not.
+/// A change to another quality.
+struct Switch {
+    reader: RenditionReader,
+    /// The frame at which the cross-fade begins.
+    from: u64,
+}
+
+/// Loads segments, and signals those that can't be loaded.
 #[derive(Clone)]
 pub struct SegmentReader {
     /// The files.
     pub disk: DiskCache,
-    /// Told when one that was promised can't be loaded.
+    /// Notified when a segment that was marked as ready can't be loaded.
     pub lost: Arc<Notify>,
 }
 
-/// A cross-fade lasts for 10 ms. It begins so long before the segment ends that it is over 10 ms
-/// before.
+/// A cross-fade lasts for 10 ms. It begins 20 ms before the segment ends.
 const FADES_PER_SECOND: u32 = 100;
-/// Of what is to follow so much has to be here for going over to it: half a second.
-const WORTH_IT: u32 = 2;
-/// So many frames before a segment that is here may be missing: what a resampler wants before its
-/// first frame.
+/// Another quality is used only if it is cached for a second divided by this beyond the current
+/// segment.
+const SWITCH_AHEAD_DIVISOR: u32 = 2;
+/// This many frames may be missing before a ready segment without counting as a failure. They are
+/// the preroll that a resampler needs before its first frame.
 const SMALL_GAP: u64 = 1024;
 
 impl SegmentReader {
-    /// Loads a segment. Blocks. If it is not there or not right, it is ready no more.
+    /// Loads a segment. Blocks. One that is missing or corrupt is marked as not ready.
     pub fn load(&self, rendition: &LocalRendition, index: usize) -> Option<Vec<u8>> {
         self.read(rendition, index, DiskCache::load)
     }
@@ -74,12 +81,14 @@ impl SegmentReader {
         if let Some(held) = rendition.held(index) {
             return Some(held);
         }
+
         let hash = &rendition.manifest.segments().get(index)?.hash;
         match from_disk(&self.disk, hash) {
             Ok(Some(bytes)) => return Some(bytes),
             Ok(None) => tracing::warn!("a segment in the song cache is missing or corrupt"),
             Err(error) => tracing::warn!("can't read the song cache: {error}"),
         }
+
         rendition.set_ready(index, false);
         self.lost.notify_one();
         None
@@ -87,7 +96,7 @@ impl SegmentReader {
 }
 
 impl TrackSource {
-    /// At its beginning.
+    /// Opens a song at its beginning.
     pub fn new(song: Arc<LocalSong>, segments: SegmentReader) -> Self {
         Self {
             song,
@@ -108,6 +117,7 @@ impl TrackSource {
             self.current = self.open();
         }
         let Some(current) = &mut self.current else { return self.gap(out) };
+
         let wanted = (out.len() / CHANNELS) as u64;
         let fade = u64::from(self.song.rate / FADES_PER_SECOND).max(1);
         let end = current.end();
@@ -117,20 +127,22 @@ impl TrackSource {
             current.read(&mut out[..count as usize * CHANNELS]);
             return count;
         }
+
         if self.next.is_none() && self.decided != end && end < self.song.frames {
             self.decided = end;
             self.decide(end, fade);
         }
         match &self.next {
-            Some((_, from)) => self.cross(out, *from, fade),
+            Some(switch) => self.cross(out, switch.from, fade),
             None => self.read_to(out, end),
         }
     }
 
-    /// What follows the segment that is read: at the best quality that is here.
+    /// Chooses the best cached quality for what follows the current segment, and starts a
+    /// cross-fade if that is another one.
     fn decide(&mut self, end: u64, fade: u64) {
         let Some(current) = &mut self.current else { return };
-        let far = (end + u64::from(self.song.rate / WORTH_IT)).min(self.song.frames);
+        let far = (end + u64::from(self.song.rate / SWITCH_AHEAD_DIVISOR)).min(self.song.frames);
         for rendition in self.song.renditions().iter() {
             if Arc::ptr_eq(rendition, current.rendition()) {
                 if current.prepare(&self.segments) {
@@ -138,9 +150,9 @@ impl TrackSource {
                 }
             } else if self.at + fade + fade / 2 <= end
                 && rendition.covers(self.at, far)
-                && let Some(next) = RenditionReader::open(rendition, self.at, &self.segments)
+                && let Some(reader) = RenditionReader::open(rendition, self.at, &self.segments)
             {
-                self.next = Some((next, self.at));
+                self.next = Some(Switch { reader, from: self.at });
                 return;
             }
         }
@@ -152,8 +164,9 @@ impl TrackSource {
         let count = ((out.len() / CHANNELS) as u64).min(end.saturating_sub(self.at));
         current.read(&mut out[..count as usize * CHANNELS]);
         if self.at + count >= end {
-            if current.pass() {
-                // Early, so that there is time to fetch one that went bad.
+            if current.advance() {
+                // Load the next segment early, so that there is time to fetch it again if it is
+                // corrupt.
                 current.prepare(&self.segments);
             } else {
                 self.current = None;
@@ -162,20 +175,22 @@ impl TrackSource {
         count
     }
 
-    /// Reads both, and goes from one to the other.
+    /// Reads both qualities, and cross-fades from the current one to the next.
     fn cross(&mut self, out: &mut [f32], from: u64, fade: u64) -> u64 {
-        let (Some(current), Some((next, _))) = (&mut self.current, &mut self.next) else {
+        let (Some(current), Some(switch)) = (&mut self.current, &mut self.next) else {
             return 0;
         };
+
         let passed = self.at - from;
         let count = ((out.len() / CHANNELS) as u64).min(fade - passed);
         let out = &mut out[..count as usize * CHANNELS];
         current.read(out);
         self.mixed.resize(out.len(), 0.0);
-        next.read(&mut self.mixed);
+        switch.reader.read(&mut self.mixed);
         cross_fade(out, &self.mixed, passed, fade);
+
         if passed + count == fade {
-            self.current = self.next.take().map(|(next, _)| next);
+            self.current = self.next.take().map(|switch| switch.reader);
             self.decided = 0;
         }
         count
@@ -186,7 +201,7 @@ impl TrackSource {
         all.iter().find_map(|rendition| RenditionReader::open(rendition, self.at, &self.segments))
     }
 
-    /// Silence where nothing is here.
+    /// Outputs silence for frames that are not cached, and returns their number.
     fn gap(&mut self, out: &mut [f32]) -> u64 {
         let wanted = (out.len() / CHANNELS) as u64;
         let all = self.song.renditions();
@@ -195,6 +210,7 @@ impl TrackSource {
             let (start, _) = rendition.span(index);
             (rendition.is_ready(index) && start > self.at).then(|| start - self.at)
         });
+
         let count = match soon.min() {
             Some(gap) => wanted.min(gap),
             None => {
@@ -211,8 +227,10 @@ impl TrackSource {
 impl SampleSource for TrackSource {
     fn seek(&mut self, frame: u64) {
         if frame != self.at {
-            (self.current, self.next) = (None, None);
-            (self.at, self.decided) = (frame, 0);
+            self.current = None;
+            self.next = None;
+            self.at = frame;
+            self.decided = 0;
         }
     }
 

@@ -1,5 +1,5 @@
-//! Sending a song's bytes to the cluster: only what it lacks, going on where an earlier attempt
-//! ended.
+//! Uploads a song. Only the bytes that the cluster lacks are sent, so an interrupted upload
+//! resumes.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -29,8 +29,10 @@ use crate::net::connection::{ClusterConnection, NodeClient};
 use crate::print::text;
 use crate::songs::prepare::Prepared;
 
-/// Bytes in one message. Small enough for a progress bar that moves on a slow line.
+/// The bytes in one message. It is small enough for a progress bar to move on a slow connection.
 const CHUNK_BYTES: usize = 64 << 10;
+/// An attempt that sends more than this has made progress, which restarts the time limit.
+const PROGRESS_BYTES: u64 = 16 * CHUNK_BYTES as u64;
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 /// How often the node is asked how far it has checked a song.
 const CHECK_POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -38,7 +40,7 @@ const CHECK_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How far an upload is.
 #[derive(Clone, Copy, Debug)]
 pub enum Stage {
-    /// The cluster has so many bytes, or they are on their way.
+    /// This many bytes were sent, or the cluster had them already.
     Sent(u64),
     /// All were sent, and the node has done this percentage of its work.
     Checked(u32),
@@ -46,11 +48,11 @@ pub enum Stage {
 
 /// A song that the cluster holds, durably and on a majority.
 pub struct Uploaded {
-    /// What the cluster made of it.
+    /// The track that the cluster has made of it.
     pub track: wire::Track,
-    /// Bytes that went over the line for it; 0: the cluster had it.
+    /// The bytes that were sent for it. It is 0 if the cluster had the song.
     pub bytes_sent: u64,
-    /// Milliseconds that are missing at its end; 0 also if the cluster had it.
+    /// The milliseconds that are missing at its end. It is also 0 if the cluster had the song.
     pub missing_ms: u64,
 }
 
@@ -90,15 +92,15 @@ async fn have_as(
     id: TrackId,
     as_own: bool,
 ) -> Result<wire::HaveReply, Failure> {
-    let ask = cluster.ask("whether the cluster has the song", async |door, _| {
-        door.songs().have(request_as(wire::HaveRequest { id: id.to_wire() }, as_own)).await
+    let ask = cluster.ask("whether the cluster has the song", async |node, _| {
+        node.songs().have(request_as(wire::HaveRequest { id: id.to_wire() }, as_own)).await
     });
     ask.await
 }
 
-/// Brings one file to the cluster, which must stay as it was before it was hashed. Gives up when
-/// for `patience` no byte got through; what has arrived by then is not sent again by the next run.
-/// `progress` hears how far it is. If a node's disk is full, `cluster` switches to another node.
+/// Uploads one file, which must not have changed since it was hashed. Gives up after `patience`
+/// without progress. The next run does not send again what has arrived by then. `progress` is
+/// called as the upload advances. If a node's disk is full, `cluster` switches to another node.
 pub async fn upload(
     cluster: &mut ClusterConnection,
     song: &Prepared,
@@ -109,6 +111,7 @@ pub async fn upload(
     let mut backoff = Backoff::default();
     let mut give_up = Instant::now() + patience;
     let mut full = BTreeSet::new();
+
     loop {
         cluster.extend(patience);
         let before = upload.bytes_sent();
@@ -129,7 +132,8 @@ pub async fn upload(
                 return Err(no_space(&full, "no other node could take it"));
             }
         };
-        if upload.bytes_sent() > before + CHUNK_BYTES as u64 * 16 {
+
+        if upload.bytes_sent() > before + PROGRESS_BYTES {
             give_up = Instant::now() + patience;
             backoff.reset();
         }
@@ -144,9 +148,10 @@ pub async fn upload(
                 ),
             ));
         }
+
         sleep(backoff.next_pause(PAUSE_MAX)).await;
-        // Whether the old node is still there shows in the next question.
         if full.is_empty() {
+            // If no node is found, the next attempt shows whether the old one is still there.
             let _ = cluster.refind().await;
         } else {
             cluster.switch_node(&full).await;
@@ -163,18 +168,18 @@ fn no_space(full: &BTreeSet<u64>, elsewhere: &str) -> Failure {
     Failure::refused(ErrorCode::DiskFull, message)
 }
 
-/// A file on its way to the cluster.
+/// A file that is being uploaded.
 struct Upload<'a> {
     song: &'a Prepared,
     progress: Arc<dyn Fn(Stage) + Send + Sync>,
-    /// Bytes that went over the line, in all attempts.
+    /// The bytes that were sent in all attempts.
     sent: Arc<AtomicU64>,
 }
 
 /// How an attempt ended, unless it was refused for good.
 enum Attempt {
     Done(Uploaded),
-    /// The line broke, which says this of it.
+    /// The connection broke, for this reason.
     BrokeOff(String),
     /// This node has no space for the song. A majority of the others may have.
     DiskFull,
@@ -214,6 +219,7 @@ impl Upload<'_> {
             let bytes_sent = self.bytes_sent();
             return Ok(Attempt::Done(Uploaded { track, bytes_sent, missing_ms: 0 }));
         }
+
         let start = wire::UploadStart {
             id: self.song.id.to_wire(),
             bytes: self.song.file.size(),
@@ -221,9 +227,10 @@ impl Upload<'_> {
             file_name: self.song.name.clone(),
         };
         let all_sent = self.bytes_sent() + start.bytes - start.offset;
+
         // An older node would take the picture for the start of the song.
-        let cover =
-            self.song.cover.clone().filter(|_| cluster.status().level >= FeatureLevel::LIBRARY.0);
+        let takes_cover = cluster.status().level >= FeatureLevel::LIBRARY.0;
+        let cover = if takes_cover { self.song.cover.clone() } else { None };
         let chunks = chunks(
             &self.song.path,
             start,
@@ -235,10 +242,12 @@ impl Upload<'_> {
         let chunks = chunks.map_err(|error| {
             Failure::local(format!("can't read {}", text::path(&self.song.path)), error)
         })?;
+
         let mut request = request_as(chunks, self.song.as_own);
         if cover.is_some() {
             request.metadata_mut().insert(COVER_METADATA, MetadataValue::from_static("1"));
         }
+
         // No time limit: the node checks the song before it answers. A node that is gone is noticed
         // by the connection's keep-alive.
         let mut songs = cluster.door().songs();
@@ -247,7 +256,8 @@ impl Upload<'_> {
             sent = songs.upload(request) => sent,
             never = self.follow_check(cluster.door(), all_sent) => match never {},
         };
-        // Whatever came of it then is about other bytes.
+
+        // If the file has changed meanwhile, the result is about other bytes than were hashed.
         self.song.file.check(&self.song.path)?;
         match sent {
             Ok(reply) => {
@@ -259,7 +269,7 @@ impl Upload<'_> {
                 Ok(Attempt::Done(Uploaded { track, bytes_sent, missing_ms }))
             }
             Err(status) => {
-                // What was sent may have taken longer than a question may.
+                // The upload may have outlasted the deadline, which the check for a majority needs.
                 cluster.extend(patience);
                 let error = CallError::of(&status);
                 if error.code == ErrorCode::DiskFull {
@@ -269,7 +279,7 @@ impl Upload<'_> {
                     return Ok(Attempt::Throttled(error.wait));
                 }
                 if error.kind() == ErrorKind::Refused
-                    || error.code == ErrorCode::NoQuorum && !cluster.is_majority_here().await
+                    || (error.code == ErrorCode::NoQuorum && !cluster.is_majority_here().await)
                 {
                     return Err(error.into());
                 }
@@ -279,13 +289,16 @@ impl Upload<'_> {
     }
 }
 
-/// At least 1, if there are any.
+/// Converts frames to milliseconds. Any number above 0 gives at least 1.
 fn in_ms(frames: u64, sample_rate: u32) -> u64 {
+    if frames == 0 {
+        return 0;
+    }
     let ms = frames.saturating_mul(1000) / u64::from(sample_rate.max(1));
-    ms.max(u64::from(frames > 0))
+    ms.max(1)
 }
 
-/// The messages of one attempt, read from the file as the line takes them.
+/// The messages of one attempt. The file is read as fast as the connection takes them.
 async fn chunks(
     path: &Path,
     start: wire::UploadStart,
@@ -297,21 +310,26 @@ async fn chunks(
     let at = start.offset;
     file.seek(SeekFrom::Start(at)).await?;
     progress(Stage::Sent(at));
-    // What a file has grown by meanwhile is no part of the song.
+
+    // Bytes that were appended to the file meanwhile are not part of the song.
     let left = start.bytes.saturating_sub(at);
     let state = (file.take(left), Some(start), at);
     Ok(futures_util::stream::unfold(state, move |(mut file, start, mut at)| {
-        let (sent, progress, cover) = (sent.clone(), progress.clone(), cover.clone());
+        let sent = sent.clone();
+        let progress = progress.clone();
+        let cover = cover.clone();
         async move {
             if start.is_some() {
                 return Some((wire::UploadChunk { start, data: cover }, (file, None, at)));
             }
+
             let mut data = vec![0; CHUNK_BYTES];
-            // A file that can't be read on ends here, and the node says how much is missing.
+            // A read error ends the upload here, and the node reports how much is missing.
             let count = file.read(&mut data).await.unwrap_or(0);
             if count == 0 {
                 return None;
             }
+
             data.truncate(count);
             at += count as u64;
             sent.fetch_add(count as u64, Ordering::Relaxed);

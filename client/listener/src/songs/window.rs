@@ -8,16 +8,21 @@ use jam_proto::quality::Quality;
 
 use super::local::{LocalRendition, LocalSong};
 
-/// A segment's song, quality and index.
-pub(super) type SegmentId = (TrackId, Quality, usize);
+/// Identifies a segment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct SegmentId {
+    pub track: TrackId,
+    pub quality: Quality,
+    pub index: usize,
+}
 
 /// Segments that are here or are to be fetched.
 #[derive(Debug, Default)]
 pub(super) struct Window {
     hashes: BTreeMap<SegmentId, [u8; 32]>,
     bytes: u64,
-    /// Something did not fit. Nothing less urgent takes the remaining space, since it would soon be
-    /// evicted again.
+    /// Whether a segment did not fit. Nothing less urgent then takes the remaining space, since it
+    /// would soon be evicted again.
     is_full: bool,
 }
 
@@ -37,10 +42,11 @@ impl Window {
         let Some(chosen) = song.rendition(quality).or_else(|| renditions.first().cloned()) else {
             return if self.is_full { from } else { to };
         };
+
         let mut at = from;
         while at < to {
             let Some(index) = chosen.segment_at(at) else { return at };
-            let end = chosen.span(index).1.max(at + 1);
+            let end = chosen.segment_end(index).max(at + 1);
             let mut segments = vec![(&*chosen, index)];
             for other in renditions.iter().filter(|other| other.quality != chosen.quality) {
                 segments.extend(ready_within(other, at, end).map(|index| (&**other, index)));
@@ -60,19 +66,25 @@ impl Window {
         segments: &[(&LocalRendition, usize)],
         bytes_max: u64,
     ) -> bool {
+        let id = |rendition: &LocalRendition, index| SegmentId {
+            track,
+            quality: rendition.quality,
+            index,
+        };
         let added: u64 = segments
             .iter()
-            .filter(|(rendition, index)| !self.contains((track, rendition.quality, *index)))
+            .filter(|(rendition, index)| !self.contains(id(rendition, *index)))
             .map(|(rendition, index)| u64::from(rendition.manifest.segments()[*index].bytes))
             .sum();
         if added > 0 && (self.is_full || self.bytes + added > bytes_max) {
             self.is_full = true;
             return false;
         }
+
         self.bytes += added;
         for (rendition, index) in segments {
             let hash = rendition.manifest.segments()[*index].hash;
-            self.hashes.insert((track, rendition.quality, *index), hash);
+            self.hashes.insert(id(rendition, *index), hash);
         }
         true
     }
@@ -89,12 +101,13 @@ impl Window {
         self.hashes.values().copied().collect()
     }
 
-    /// Stops promising the player a song's segments outside the window. This must come before they
-    /// are evicted.
+    /// Marks a song's segments outside the window as not ready, so that the player does not count
+    /// on them. This must come before they are evicted.
     pub(super) fn release_others(&self, song: &LocalSong) {
         for rendition in song.renditions().iter() {
             for index in 0..rendition.manifest.segments().len() {
-                if !self.contains((song.track, rendition.quality, index)) {
+                let segment = SegmentId { track: song.track, quality: rendition.quality, index };
+                if !self.contains(segment) {
                     rendition.release(index);
                 }
             }

@@ -16,7 +16,7 @@ fn tone(seconds: f64) -> f64 {
     0.4 * (TAU * 331.7 * seconds).sin() + 0.3 * (TAU * 2503.1 * seconds).cos()
 }
 
-/// The song at a rate, and a little quieter, so that one can be told from the other.
+/// The song at a sample rate and a level. Different levels make the qualities distinguishable.
 fn segments(rate: u32, frames: u64, level: f64) -> (Manifest, Vec<Vec<u8>>) {
     let mut whole = std::io::Cursor::new(Vec::new());
     let spec = hound::WavSpec {
@@ -31,6 +31,7 @@ fn segments(rate: u32, frames: u64, level: f64) -> (Manifest, Vec<Vec<u8>>) {
         (0..2).for_each(|_| writer.write_sample(sample).expect("a cursor takes all"));
     }
     writer.finalize().expect("a cursor takes all");
+
     let length = whole.get_ref().len() as u64;
     whole.set_position(0);
     let mut segments = Vec::new();
@@ -50,7 +51,7 @@ struct Fixture {
     segments: SegmentReader,
 }
 
-/// How much quieter the small one is.
+/// The level of the small rendition, relative to the original.
 const SMALL: f64 = 0.5;
 
 impl Fixture {
@@ -64,6 +65,7 @@ impl Fixture {
             }
             song.add(quality, manifest)
         };
+
         let original = add(Quality::Original, segments(RATE, FRAMES, 1.0));
         let frames = (FRAMES * 48_000).div_ceil(u64::from(RATE));
         let small = add(Quality::from_wire(96), segments(48_000, frames, SMALL));
@@ -77,7 +79,8 @@ impl Fixture {
 }
 
 fn ready(rendition: &LocalRendition, from_s: u64, to_s: u64) {
-    let (from, to) = (from_s * u64::from(RATE), (to_s * u64::from(RATE)).min(FRAMES));
+    let from = from_s * u64::from(RATE);
+    let to = (to_s * u64::from(RATE)).min(FRAMES);
     let last = rendition.segment_at(to - 1).expect("within the song");
     for index in rendition.segment_at(from).expect("within the song")..=last {
         rendition.set_ready(index, true);
@@ -85,28 +88,31 @@ fn ready(rendition: &LocalRendition, from_s: u64, to_s: u64) {
 }
 
 fn read_to(sound: &mut TrackSource, frame: u64, heard: &mut Vec<f32>) {
-    let mut some = [0.0; 2 * 333];
+    let mut block = [0.0; 2 * 333];
     while sound.at < frame {
         let wanted = (frame - sound.at).min(333) as usize * 2;
-        let count = sound.read(&mut some[..wanted]);
-        heard.extend(some[..count * 2].chunks(2).map(|frame| frame[0]));
+        let count = sound.read(&mut block[..wanted]);
+        heard.extend(block[..count * 2].chunks(2).map(|frame| frame[0]));
     }
 }
 
-/// How far what was heard from frame `from` on is from the tone at its best level between the two,
-/// at most; and what that level is over time.
+/// Fits the tone's level to each block of what was heard from frame `from` on. Returns the largest
+/// deviation from the tone outside cross-fades, and each block's level.
 fn compare(heard: &[f32], from: u64) -> (f64, Vec<f64>) {
-    let (mut worst, mut levels): (f64, _) = (0.0, Vec::new());
-    for (n, some) in heard.chunks(512).enumerate() {
+    let mut worst: f64 = 0.0;
+    let mut levels = Vec::new();
+    for (n, block) in heard.chunks(512).enumerate() {
         let at = |k: usize| tone((from as usize + n * 512 + k) as f64 / f64::from(RATE));
-        let (mut with, mut own) = (0.0, 0.0);
-        for (k, sample) in some.iter().enumerate() {
-            with += f64::from(*sample) * at(k);
-            own += at(k) * at(k);
+        let mut correlation = 0.0;
+        let mut energy = 0.0;
+        for (k, sample) in block.iter().enumerate() {
+            correlation += f64::from(*sample) * at(k);
+            energy += at(k) * at(k);
         }
-        let level = with / own;
+        let level = correlation / energy;
+
         let off =
-            some.iter().enumerate().map(|(k, sample)| (f64::from(*sample) - level * at(k)).abs());
+            block.iter().enumerate().map(|(k, sample)| (f64::from(*sample) - level * at(k)).abs());
         // In a cross-fade the level changes within the block.
         let steady = (level - 1.0).abs() < 0.001 || (level - SMALL).abs() < 0.001;
         worst = worst.max(if steady { off.fold(0.0, f64::max) } else { 0.0 });
@@ -126,7 +132,7 @@ fn steps(heard: &[f32]) -> (f64, f64) {
 }
 
 #[test]
-fn another_rate_lies_on_the_songs_line() {
+fn a_rendition_at_another_rate_is_aligned_with_the_song() {
     let fixture = Fixture::new();
     ready(&fixture.small, 0, SECONDS);
     for from in [0, 1, 44_100 * 5 + 17, FRAMES - 3000] {
@@ -144,7 +150,7 @@ fn another_rate_lies_on_the_songs_line() {
 }
 
 #[test]
-fn it_goes_up_and_down_without_click_or_gap() {
+fn quality_goes_down_and_up_without_a_click_or_a_gap() {
     let fixture = Fixture::new();
     // Down where the original ends, and up where it is there again.
     ready(&fixture.original, 0, 5);
@@ -174,14 +180,15 @@ fn it_goes_up_and_down_without_click_or_gap() {
 }
 
 #[test]
-fn what_goes_bad_is_replaced_by_another_quality() {
+fn a_lost_segment_is_replaced_by_another_quality() {
     let fixture = Fixture::new();
     ready(&fixture.original, 0, SECONDS);
     ready(&fixture.small, 0, SECONDS);
-    // Its file is gone, and it is still promised.
+    // The segment's file is removed while it is still marked as ready.
     let second = fixture.original.segment_at(6 * u64::from(RATE)).expect("within the song");
     let hash = blake3::Hash::from(fixture.original.manifest.segments()[second].hash);
     std::fs::remove_file(fixture._folder.path().join(hash.to_string())).expect("removed");
+
     let mut sound = fixture.sound();
     let mut heard = Vec::new();
     read_to(&mut sound, FRAMES, &mut heard);
@@ -190,11 +197,11 @@ fn what_goes_bad_is_replaced_by_another_quality() {
     let (own, most) = steps(&heard);
     assert!(most <= own * 1.01, "a click: {most} against {own}");
     let silent = heard[1000..heard.len() - 1000].chunks(64);
-    assert!(silent.into_iter().all(|some| some.iter().any(|sample| *sample != 0.0)));
+    assert!(silent.into_iter().all(|block| block.iter().any(|sample| *sample != 0.0)));
 }
 
 #[test]
-fn what_is_not_here_is_silence_that_is_counted() {
+fn missing_frames_are_silence_and_are_counted() {
     let fixture = Fixture::new();
     ready(&fixture.original, 0, 5);
     let here = fixture.song.here_until(0);
