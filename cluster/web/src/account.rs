@@ -47,8 +47,10 @@ pub async fn account(
     extensions: Extensions,
     body: Bytes,
 ) -> Result<Response, HttpError> {
-    let (accounts, from) = (&web.accounts, &extensions);
+    let accounts = &web.accounts;
+    let from = &extensions;
     let done = |_: tonic::Response<Done>| json!({});
+
     let answer = match parse(&body)? {
         action @ (Action::Show | Action::Export) => {
             let with_rooms = matches!(action, Action::Export);
@@ -70,6 +72,7 @@ pub async fn account(
             let request = wire::ForgetRequest { who: Some(Who::Person(person.0)) };
             done(accounts.forget(call(from, request)).await?)
         }
+
         Action::People => {
             let reply = accounts.list_people(call(from, Default::default())).await?;
             json!({"people": Value::from_iter(reply.get_ref().people.iter().map(person))})
@@ -88,6 +91,7 @@ pub async fn account(
             done(accounts.withdraw(call(from, wire::WithdrawRequest { invite: invite.0 })).await?)
         }
     };
+
     Ok(respond(&answer))
 }
 
@@ -102,16 +106,29 @@ impl From<Purpose> for purpose::Kind {
 }
 
 fn me(me: &wire::MeReply) -> Value {
-    let devices = me.devices.iter().map(|it| {
-        json!({"id": hex::encode(&it.id), "name": it.name, "seen_unix": it.seen_unix, "is_this": it.is_this})
+    let devices = me.devices.iter().map(|device| {
+        json!({
+            "id": hex::encode(&device.id),
+            "name": device.name,
+            "seen_unix": device.seen_unix,
+            "is_this": device.is_this,
+        })
     });
-    let rooms = me.rooms.iter().map(|it| {
-        json!({"room": it.room, "name": it.name, "created": it.created, "added": it.added, "last_action": it.last_action})
+    let rooms = me.rooms.iter().map(|room| {
+        json!({
+            "room": room.room,
+            "name": room.name,
+            "created": room.created,
+            "added": room.added,
+            "last_action": room.last_action,
+        })
     });
+    let roles = me.roles.iter().map(|role| json!({"room": role.room, "role": role.role}));
+
     json!({
         "person": me.person.as_ref().map(person),
         "devices": Value::from_iter(devices),
-        "roles": Value::from_iter(me.roles.iter().map(|it| json!({"room": it.room, "role": it.role}))),
+        "roles": Value::from_iter(roles),
         "uploads": Value::from_iter(me.uploads.iter().map(hex::encode)),
         "rooms": Value::from_iter(rooms),
         "play_queue": me.play_queue,

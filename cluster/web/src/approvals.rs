@@ -73,12 +73,16 @@ pub async fn wait(
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, HttpError> {
-    let (Waiting { attempt, offer, is_wall }, directory) = (parse(&body)?, &web.accounts.directory);
-    let (token, from) = (first_token(attempt), origin::address_prefix(&call(&extensions, ())));
+    let Waiting { attempt, offer, is_wall } = parse(&body)?;
+    let directory = &web.accounts.directory;
+    let token = first_token(attempt);
+    let from = origin::address_prefix(&call(&extensions, ()));
+
     let polled = directory.poll_approval(token, device_name(&headers), is_wall, offer, from);
     let Some(pending) = polled.await? else {
         return start_login(&web, &extensions, &headers, attempt).await;
     };
+
     let id = hex::decode(&pending.person).ok().and_then(|id| PersonId::from_wire(&id).ok());
     let approver = directory.group.read(|shard| Some(shard.people().get(id?)?.name.shown.clone()));
     let wall = Some(pending.wall).filter(|path| !path.is_empty());
@@ -91,23 +95,27 @@ pub async fn approval(
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, HttpError> {
-    let (Request { key, action }, directory) = (parse(&body)?, &web.accounts.directory);
+    let Request { key, action } = parse(&body)?;
+    let directory = &web.accounts.directory;
     let caller = Caller::of(&web, &extensions, &headers).await?;
     let person = hex::encode(caller.person.id.0);
     let step = |kind| ApprovalStep { key: key.clone(), person: person.clone(), kind: Some(kind) };
+
     let kind = match action {
         Action::Open => directory.limits.codes.take(caller.person.id).map(|()| Kind::Open(true))?,
         Action::Decline => Kind::Decline(true),
         Action::Show | Action::Approve { .. } => Kind::Show(true),
     };
     let entry = directory.step_approval(step(kind)).await?;
+
     if let Action::Approve { name, code, wall } = action {
         caller.expect_cookie()?;
         let confirmed = entry.applicant.as_ref().filter(|applicant| {
             applicant.name == name && entry.code == code && applicant.is_wall == wall.is_some()
         });
-        let other = "the confirmation does not match the device that is waiting; start again";
-        let applicant = confirmed.ok_or_else(|| ApiError::Invalid(other.to_owned()))?;
+        let mismatch = "the confirmation does not match the device that is waiting; start again";
+        let applicant = confirmed.ok_or_else(|| ApiError::Invalid(mismatch.to_owned()))?;
+
         if let Some(wall) = wall {
             let path = wall_path(directory, &wall)?;
             directory.step_approval(step(Kind::SendWall(path))).await?;
@@ -115,8 +123,14 @@ pub async fn approval(
             log_in(directory, caller, applicant).await?;
         }
     }
-    let device = entry.applicant.as_ref().map(|it| {
-        json!({"name": it.name, "code": entry.code, "is_wall": it.is_wall, "address": it.address})
+
+    let device = entry.applicant.as_ref().map(|applicant| {
+        json!({
+            "name": applicant.name,
+            "code": entry.code,
+            "is_wall": applicant.is_wall,
+            "address": applicant.address,
+        })
     });
     Ok(respond(&json!({"device": device})))
 }
@@ -127,6 +141,7 @@ async fn log_in(directory: &Directory, by: Caller, applicant: &Applicant) -> Res
     if by.person.devices.keys().any(|id| id.0[..] == applicant.device[..]) {
         return Ok(());
     }
+
     let admit = Admit {
         person: by.person.id.to_wire(),
         password: by.person.password,

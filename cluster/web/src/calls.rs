@@ -81,11 +81,13 @@ pub async fn qr(
 ) -> Result<Response, HttpError> {
     web.accounts.directory.limits.account.take(Requester::of(&extensions).person())?;
     let Qr { text } = parse(&body)?;
-    let code = Some(text)
-        .filter(|text| text.len() <= QR_BYTES_MAX)
-        .and_then(|text| QrCode::new(text).ok());
+
     let too_long = || ApiError::Invalid(format!("a QR code may have {QR_BYTES_MAX} bytes"));
-    let code = code.ok_or_else(too_long)?;
+    if text.len() > QR_BYTES_MAX {
+        return Err(too_long().into());
+    }
+    let code = QrCode::new(text).map_err(|_| too_long())?;
+
     let modules = code.to_colors();
     let rows = modules.chunks(code.width()).map(|row| {
         row.iter().map(|module| if *module == Color::Dark { '1' } else { '0' }).collect::<String>()

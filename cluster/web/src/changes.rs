@@ -25,8 +25,13 @@ pub(super) struct Versioned {
 impl Versioned {
     /// The next version, or `None` if the message is the same.
     pub fn followed_by(&self, message: &impl Serialize) -> Option<Arc<Self>> {
-        let whole = Some(encode(message)).filter(|whole| *whole != self.whole)?;
-        let (value, mut changes) = (json!(message), self.changes.clone());
+        let whole = encode(message);
+        if whole == self.whole {
+            return None;
+        }
+
+        let value = json!(message);
+        let mut changes = self.changes.clone();
         if self.version > 0 {
             changes.push_back(encode(&change(&self.value, &value)));
         }
@@ -43,17 +48,25 @@ impl Versioned {
     /// The messages that bring a page up to date from version `known`.
     pub fn since(&self, known: usize, takes_changes: bool) -> Vec<Bytes> {
         let behind = self.version - known;
-        let first = self.changes.len().checked_sub(behind).filter(|_| takes_changes || behind == 0);
-        first
-            .map(|first| self.changes.range(first..))
-            .filter(|changes| changes.clone().map(Bytes::len).sum::<usize>() <= self.whole.len())
-            .map_or_else(|| vec![self.whole.clone()], |changes| changes.cloned().collect())
+        if behind == 0 {
+            return Vec::new();
+        }
+
+        if takes_changes && let Some(first) = self.changes.len().checked_sub(behind) {
+            let changes = self.changes.range(first..);
+            let bytes: usize = changes.clone().map(Bytes::len).sum();
+            if bytes <= self.whole.len() {
+                return changes.cloned().collect();
+            }
+        }
+        vec![self.whole.clone()]
     }
 }
 
 /// The message `change`. Both versions have the same fields.
 fn change(old: &Value, new: &Value) -> Value {
-    let (mut set, mut lists) = (Map::new(), Map::new());
+    let mut set = Map::new();
+    let mut lists = Map::new();
     for (name, value) in new.as_object().into_iter().flatten() {
         match (&old[name], value) {
             (old, new) if old == new => None,
@@ -91,7 +104,9 @@ mod tests {
     fn receive(page: &mut Value, message: &[u8]) {
         let message: Value = serde_json::from_slice(message).expect("JSON");
         let Some(set) = message["set"].as_object() else { return *page = message };
-        set.iter().for_each(|(name, value)| page[name] = value.clone());
+        for (name, value) in set {
+            page[name] = value.clone();
+        }
         for (name, parts) in message["lists"].as_object().expect("lists") {
             let items = |part: &Value| match serde_json::from_value::<(usize, usize)>(part.clone())
             {
@@ -103,20 +118,22 @@ mod tests {
     }
 
     proptest! {
-        #[test]
-        fn a_page_has_the_newest_version_however_many_it_missed(
-            versions in vec((vec(0..6_u8, 0..12), 0..6_u8), 1..40),
-        ) {
-            let (mut newest, mut page, mut known) = (Arc::<Versioned>::default(), Value::Null, 0);
-            for (ids, turn) in versions {
-                newest = newest.followed_by(&room(&ids)).unwrap_or(newest);
-                if turn == 0 {
-                    newest.since(known, true).iter().for_each(|it| receive(&mut page, it));
-                    known = newest.version;
-                    prop_assert_eq!(&page, &room(&ids));
-                    prop_assert!(newest.since(known, false).is_empty());
+            #[test]
+            fn a_page_has_the_newest_version_however_many_it_missed(
+                versions in vec((vec(0..6_u8, 0..12), 0..6_u8), 1..40),
+            ) {
+                let (mut newest, mut page, mut known) = (Arc::<Versioned>::default(), Value::Null, 0);
+                for (ids, turn) in versions {
+                    newest = newest.followed_by(&room(&ids)).unwrap_or(newest);
+                    if turn == 0 {
+    for message in newest.since(known, true) {
+                            receive(&mut page, &message);
+                        }
+                        known = newest.version;
+                        prop_assert_eq!(&page, &room(&ids));
+                        prop_assert!(newest.since(known, false).is_empty());
+                    }
                 }
             }
         }
-    }
 }

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::messages::Failure;
 use super::socket::Visitor;
 
-/// A page repeats what is unknown, so it need not wait long.
+/// A page resends a command whose outcome is unknown, so it need not wait long.
 const DEADLINE_MS: u32 = 2_000;
 
 /// What a page asks on the room's socket. Each gets one [`Answer`].
@@ -148,6 +148,7 @@ impl Ask {
                 return Ok(Answer::default());
             }
         };
+
         let request = SubmitRequest {
             session,
             number,
@@ -159,11 +160,12 @@ impl Ask {
         if let Some(wire::Rejection { code, message, .. }) = reply.rejection {
             return Err(HttpError { code: ErrorCode::from(code.as_str()), message, wait_ms: None });
         }
+
         let entry = (reply.entry > 0).then_some(reply.entry);
-        let closed_link = reply.closed_link.map(|it| ClosedLink {
-            role: it.role,
-            uses: it.uses,
-            expires_unix: it.expires_unix,
+        let closed_link = reply.closed_link.map(|link| ClosedLink {
+            role: link.role,
+            uses: link.uses,
+            expires_unix: link.expires_unix,
         });
         Ok(Answer { revision: Some(reply.revision), entry, closed_link, error: None })
     }

@@ -26,15 +26,18 @@ impl Caller {
         extensions: &Extensions,
         headers: &HeaderMap,
     ) -> Result<Self, ApiError> {
-        let (who, directory) = (Requester::of(extensions), &web.accounts.directory);
+        let who = Requester::of(extensions);
+        let directory = &web.accounts.directory;
         let Actor::Device(device) = who.actor() else { return Err(Denial::NeedsLogin.into()) };
         directory.limits.account.take(who.person())?;
+
         directory.catch_up().await?;
         let person = directory.group.read(|shard| shard.people().of_device(device).cloned());
         let person = person.ok_or(Denial::LoggedOut)?;
         if person.kind == Kind::Guest {
             return Err(Denial::NeedsAccount.into());
         }
+
         let current = person.devices.get(&device).and_then(|it| it.refresh.last());
         let has_cookie = read(web, headers).is_some_and(|token| current == Some(&token.hash()));
         Ok(Self { person, device, has_cookie })
@@ -55,6 +58,7 @@ pub(super) fn read(web: &Web, headers: &HeaderMap) -> Option<RefreshToken> {
     if let Some((_, value)) = cookies(headers).find(|(name, _)| *name == own) {
         return parse(value);
     }
+
     let others = cookies(headers).filter(|(name, _)| name.starts_with(PREFIX));
     let tokens = others.filter_map(|(_, value)| parse(value));
     let known = tokens.filter_map(|token| Some((position(web, &token)?, token)));
@@ -83,12 +87,16 @@ fn parse(value: &str) -> Option<RefreshToken> {
 
 /// The value of `Set-Cookie`. Without a token, it removes the cookie.
 pub(super) fn write(web: &Web, asked: &HeaderMap, token: Option<RefreshToken>) -> String {
-    let (value, secs) =
-        token.map_or((String::new(), 0), |token| (hex::encode(token.0), DEVICE_IDLE_SECS_MAX));
-    // By the page's own word, which is also right behind a proxy.
+    let (value, secs) = match token {
+        Some(token) => (hex::encode(token.0), DEVICE_IDLE_SECS_MAX),
+        None => (String::new(), 0),
+    };
+
+    // The page's origin has the right scheme even behind a proxy.
     let origin = asked.get(header::ORIGIN).and_then(|it| it.to_str().ok()).unwrap_or_default();
     let secure = if origin.starts_with("https:") { "; Secure" } else { "" };
-    let (name, base) = (name(web), web.settings.origins.base_path_at(origin));
+    let name = name(web);
+    let base = web.settings.origins.base_path_at(origin);
     format!(
         "{name}={value}; Max-Age={secs}; Path={base}/web/session; HttpOnly; SameSite=Strict{secure}"
     )

@@ -20,15 +20,15 @@ use tokio::time::{Instant, sleep, timeout};
 use super::view::{Here, RoomView, Spans};
 use crate::changes::Versioned;
 
-/// Songs end, and renditions are made, without an event. A feed looks so often for that.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// Between two states, so that a flood of commands costs a bounded number of them.
-const REST: Duration = Duration::from_millis(20);
-/// A room with so many pages here hears of new members once in [`LOOK_EVERY`]. Each message costs a
-/// write per page, which delays clock probes, and a party brings several guests a second.
+/// How often a feed checks for songs that have ended and for new renditions, which have no event.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The least time between two updates, which bounds the cost of a flood of commands.
+const UPDATE_GAP: Duration = Duration::from_millis(20);
+/// A room with so many pages here hears of new members once in [`CHECK_INTERVAL`]. Each message
+/// costs a write per page, which delays clock probes, and a party brings several guests a second.
 const CROWD_PAGES: usize = 50;
 /// The fields of `room` that an arrival changes.
-const OF_MEMBERS: [&str; 3] = ["members", "revision", "stamp_ns"];
+const MEMBER_FIELDS: [&str; 3] = ["members", "revision", "stamp_ns"];
 /// The newest batches that are searched for a deciding vote, which bounds the cost of a flood.
 const VOTE_BATCHES: usize = 8;
 const GRPC_PREFIX_BYTES: usize = 5;
@@ -38,6 +38,13 @@ const GRPC_PREFIX_BYTES: usize = 5;
 pub struct Feed {
     pub(super) room: Arc<Versioned>,
     pub(super) here: Arc<Versioned>,
+}
+
+/// What a feed finds when it reads its room.
+enum Reading<View> {
+    Changed(View),
+    Unchanged,
+    Gone,
 }
 
 /// The feeds of the rooms that have a page here.
@@ -57,6 +64,7 @@ impl Feeds {
         if let Some(feed) = feeds.get(code) {
             return Some(feed.subscribe());
         }
+
         let events = self.rooms.subscribe_here(code)?;
         let (feed, receiver) = watch::channel(Feed::default());
         feeds.insert(code.clone(), feed.clone());
@@ -88,55 +96,63 @@ impl Feeds {
         mut events: Subscription,
         feed: watch::Sender<Feed>,
     ) {
-        let (mut revision, mut spans) = (0, Spans::default());
-        let (mut sent_at, mut is_deferred) = (Instant::now(), false);
+        let mut revision = 0;
+        let mut spans = Spans::default();
+        let mut sent_at = Instant::now();
+        let mut is_deferred = false;
         let mut vote_skip = None;
-        while self.keeps(&code, &feed) {
+
+        while self.remove_unless_watched(&code, &feed) {
             let batches = events.all_after(revision);
-            let last = batches.last().map(|batch| (batch.last, batch.stamp));
-            vote_skip = batches
-                .iter()
-                .rev()
-                .take(VOTE_BATCHES)
-                .find_map(|it| vote_skip_in(it))
-                .or(vote_skip);
+            let mut newest = batches.iter().rev().take(VOTE_BATCHES);
+            vote_skip = newest.find_map(|batch| vote_skip_in(batch)).or(vote_skip);
+
             let now = self.rooms.clock.now();
-            let view = self.rooms.group.read(|shard| {
-                let room = shard.room(&code)?;
-                let fresh = (room.revision().0, Spans::settled(shard, room, now));
-                let stamp = last.filter(|(last, _)| *last == fresh.0).map(|(_, stamp)| stamp);
-                let has_changed = is_deferred || fresh.0 != revision || fresh.1 != spans;
-                (revision, spans) = fresh;
-                Some(
-                    has_changed
-                        .then(|| RoomView::of(shard, room, now, stamp).with_vote_skip(vote_skip)),
-                )
+            let reading = self.rooms.group.read(|shard| {
+                let Some(room) = shard.room(&code) else { return Reading::Gone };
+                let new_revision = room.revision().0;
+                let new_spans = Spans::settled(shard, room, now);
+                let has_changed = is_deferred || new_revision != revision || new_spans != spans;
+                revision = new_revision;
+                spans = new_spans;
+                if !has_changed {
+                    return Reading::Unchanged;
+                }
+
+                let last_batch = batches.last().filter(|batch| batch.last == revision);
+                let stamp = last_batch.map(|batch| batch.stamp);
+                Reading::Changed(RoomView::of(shard, room, now, stamp).with_vote_skip(vote_skip))
             });
-            match view {
-                Some(Some(view)) => {
+
+            match reading {
+                Reading::Changed(view) => {
                     let last = feed.borrow().room.clone();
                     let room = last.followed_by(&view).unwrap_or_else(|| last.clone());
                     is_deferred = feed.receiver_count() >= CROWD_PAGES
-                        && sent_at.elapsed() < LOOK_EVERY
-                        && room.equals_except(&last, &OF_MEMBERS);
+                        && sent_at.elapsed() < CHECK_INTERVAL
+                        && room.equals_except(&last, &MEMBER_FIELDS);
                     if !is_deferred {
                         sent_at = Instant::now();
                         feed.send_modify(|feed| feed.room = room);
                     }
-                    batches.iter().for_each(|batch| events.deliver(batch));
-                    sleep(REST).await;
+
+                    for batch in &batches {
+                        events.deliver(batch);
+                    }
+                    sleep(UPDATE_GAP).await;
                 }
-                Some(None) => {}
-                // Each page finds out why it is gone.
-                None => feed.send_modify(|_| {}),
+                Reading::Unchanged => {}
+                // This wakes the pages, and each finds out why the room is gone.
+                Reading::Gone => feed.send_modify(|_| {}),
             }
-            // Either way it is time to look.
-            let _ = timeout(LOOK_EVERY, events.changed()).await;
+
+            // The room is read again after an event and after the timeout alike.
+            let _ = timeout(CHECK_INTERVAL, events.changed()).await;
         }
     }
 
-    /// Whether a feed still has a page. If not, it is gone from now on.
-    fn keeps(&self, code: &RoomCode, feed: &watch::Sender<Feed>) -> bool {
+    /// Removes a feed that has no page left. Returns whether it stays.
+    fn remove_unless_watched(&self, code: &RoomCode, feed: &watch::Sender<Feed>) -> bool {
         let mut feeds = self.lock();
         let is_closed = feed.is_closed();
         if is_closed {
@@ -155,9 +171,9 @@ impl Feeds {
 fn vote_skip_in(batch: &Batch) -> Option<SharedTime> {
     let message = WatchMessage::decode(batch.message.get(GRPC_PREFIX_BYTES..)?).ok()?;
     let watch_message::Kind::Events(batch) = message.kind? else { return None };
-    batch.events.iter().find_map(|it| match &it.kind {
+    batch.events.iter().find_map(|event| match &event.kind {
         Some(event::Kind::Voted(vote)) if vote.votes >= vote.needed => {
-            Some(SharedTime(it.effective_at))
+            Some(SharedTime(event.effective_at))
         }
         _ => None,
     })

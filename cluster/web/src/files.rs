@@ -79,6 +79,7 @@ pub async fn page(State(web): State<Arc<Web>>, uri: Uri, headers: HeaderMap) -> 
     let Some(document) = DOCUMENTS.get(uri.path().matches('/').skip(1).count()) else {
         return (StatusCode::NOT_FOUND, "the page has no such view\n").into_response();
     };
+
     let cdn = web.accounts.directory.settings.cdn_url.as_deref();
     let policies = [
         (header::CONTENT_SECURITY_POLICY, content_policy(&web.origins(), cdn)),
@@ -140,6 +141,7 @@ impl File {
             (header::ETAG, tag),
             (header::VARY, "accept-encoding"),
         ];
+
         if known.is_some_and(|known| known.contains(tag)) {
             (StatusCode::NOT_MODIFIED, headers).into_response()
         } else if gzip::is_accepted(asked) {

@@ -125,7 +125,7 @@ impl Web {
             .route(paths::PREVIEW, post(links::preview))
             .route(paths::ROOM_SOCKET, get(room::connect))
             .route(paths::TIME_SOCKET, get(probes::connect))
-            .route(paths::ROOM_SOCKET, post(polling::open::<room::Told>))
+            .route(paths::ROOM_SOCKET, post(polling::open::<room::SentState>))
             .route(paths::TIME_SOCKET, post(polling::open::<probes::Probes>))
             .route(paths::SESSION_APPROVAL, post(approvals::approval))
             .route(paths::SESSION_METHODS, post(login_methods::methods))
@@ -150,7 +150,7 @@ impl Web {
             .with_state(self)
     }
 
-    /// Tells the leader of this node's pages, for as long as the node runs.
+    /// Reports this node's pages to the leader, for as long as the node runs.
     pub async fn relay(self: Arc<Self>) {
         self.relay.run(&self.rooms, &self.feeds).await;
     }
@@ -174,9 +174,11 @@ impl Web {
     }
 }
 
+/// The patterns for this origin's port on any host, and for any port on its host.
 fn neighbours(origin: &str) -> Option<[String; 2]> {
     let uri: http::Uri = origin.parse().ok()?;
-    let (scheme, port) = (uri.scheme_str()?, uri.port_u16().map(|port| format!(":{port}")));
+    let scheme = uri.scheme_str()?;
+    let port = uri.port_u16().map(|port| format!(":{port}"));
     Some([
         format!("{scheme}://*{}", port.unwrap_or_default()),
         format!("{scheme}://{}:*", uri.host()?),

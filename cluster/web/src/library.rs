@@ -1,4 +1,4 @@
-//! What a page finds in the cluster, and brings to it: rooms, songs by their words, and uploads.
+//! The routes that list rooms, search for songs, and take uploads.
 
 use std::sync::Arc;
 
@@ -71,19 +71,30 @@ pub async fn search(
     extensions: Extensions,
     body: Bytes,
 ) -> Result<Response, HttpError> {
-    let (Search { room, words, offset }, who) = (parse(&body)?, Requester::of(&extensions));
+    let Search { room, words, offset } = parse(&body)?;
+    let who = Requester::of(&extensions);
     let room = RoomCode::parse(&room).map_err(ApiError::from)?;
     who.expect_enter(&room).await?;
+
     look(&web, &who, move |shard, person| {
         let words = jam_search::fold(&words);
         let found = known_to(shard, person, Some(&room)).filter_map(|id| {
             let track = shard.track(&id)?;
-            let text = jam_search::fold(&format!("{} {} {}", track.title, track.artist, track.album));
-            let length_ms = Flicks::from_frames(track.frames, track.sample_rate).as_nanos() / 1_000_000;
-            words.split_whitespace().take(WORDS_MAX).all(|word| text.contains(word)).then(|| {
-                json!({"track": id.to_string(), "title": track.title, "artist": track.artist, "length_ms": length_ms})
-            })
+            let text =
+                jam_search::fold(&format!("{} {} {}", track.title, track.artist, track.album));
+            if !words.split_whitespace().take(WORDS_MAX).all(|word| text.contains(word)) {
+                return None;
+            }
+
+            let length = Flicks::from_frames(track.frames, track.sample_rate);
+            Some(json!({
+                "track": id.to_string(),
+                "title": track.title,
+                "artist": track.artist,
+                "length_ms": length.as_nanos() / 1_000_000,
+            }))
         });
+
         let mut found = found.skip(offset);
         let songs = Value::from_iter(found.by_ref().take(SONGS_FOUND_MAX));
         json!({"songs": songs, "more": found.next().is_some()})
@@ -91,13 +102,15 @@ pub async fn search(
     .await
 }
 
-/// Looks through all rooms, where that holds up nothing else.
+/// Answers with the result of a read that may visit every room. It runs off the threads that serve
+/// clients.
 pub(super) async fn look(
     web: &Web,
     who: &Requester,
     look: impl FnOnce(&Shard, Option<PersonId>) -> Value + Send + 'static,
 ) -> Result<Response, HttpError> {
-    let (person, state) = (who.person(), web.rooms.group.read(Shard::clone));
+    let person = who.person();
+    let state = web.rooms.group.read(Shard::clone);
     web.accounts.directory.limits.account.take(person)?;
     let found = web.rooms.encoder.prepare(move || look(&state, person)).await;
     Ok(respond(&found.map_err(|error| ApiError::Unavailable(error.to_string()))?))
@@ -113,17 +126,18 @@ pub async fn upload(
 ) -> Result<Response, HttpError> {
     let bytes = headers.get(header::CONTENT_LENGTH).and_then(|it| it.to_str().ok()?.parse().ok());
     let unknown_length = || ApiError::Invalid("an upload needs a Content-Length".to_owned());
-    let (bytes, who) = (bytes.ok_or_else(unknown_length)?, Requester::of(&extensions));
+    let bytes = bytes.ok_or_else(unknown_length)?;
+    let who = Requester::of(&extensions);
     who.expect_upload(bytes).await?;
+
     let name = headers
         .get("jam-file-name")
         .map(|name| percent_decode(name.as_bytes()).decode_utf8_lossy());
-    let (file, from) = (
-        (bytes, name.unwrap_or_default().into_owned()),
-        origin::address_prefix(&call(&extensions, ())),
-    );
-    let added = web.blobs.upload_unnamed(file, from, body.into_data_stream()).await;
+    let name = name.unwrap_or_default().into_owned();
+    let from = origin::address_prefix(&call(&extensions, ()));
+    let added = web.blobs.upload_unnamed((bytes, name), from, body.into_data_stream()).await;
     let track = added.map_err(Status::from)?.track;
+
     let id = TrackId::from_wire(&track.id).map_err(ApiError::from)?;
     if !who.may_hear(id) {
         who.uploaded(id).await?;

@@ -62,12 +62,16 @@ fn describe(shard: &Shard, id: InviteId, now: SharedTime) -> Option<Value> {
     found["expires_unix"] = json!(shard.people().invite_expires_unix(id));
     match &invite.purpose {
         Purpose::Room(code, role) => {
-            let room = shard.room(code).filter(|_| admits_guests(shard, id))?;
+            if !admits_guests(shard, id) {
+                return None;
+            }
+            let room = shard.room(code)?;
             found["room"] = json!(code.to_string());
             found["name"] = json!(room.name());
             found["host"] = json!(room.owner().map(|owner| owner.name()));
             found["role"] = json!(role.as_str());
-            // Whoever only looks is seen by nobody, so they learn no guest's name.
+            // Somebody who only previews the link is invisible to the room, so they learn no
+            // guest's name.
             found["members"] = json!(room.members().len());
             let song = shard.guest_access().song_for_invite(shard.core(), code, now);
             found["song"] =

@@ -49,11 +49,13 @@ pub async fn methods(
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, HttpError> {
-    let (action, directory) = (parse::<Action>(&body)?, &web.accounts.directory);
+    let action = parse::<Action>(&body)?;
+    let directory = &web.accounts.directory;
     let caller = Caller::of(&web, &extensions, &headers).await?;
     if !matches!(action, Action::Show) {
         caller.expect_cookie()?;
     }
+
     let asks_password = asks_password(directory, &caller.person).await?;
     match action {
         Action::Show => return Ok(respond(&describe(&web, &caller.person, asks_password))),
@@ -66,9 +68,10 @@ pub async fn methods(
             let hashed = directory.passwords.hash(&password).await?;
             directory.change(Actor::Device(caller.device), Kind::SetPassword(hashed)).await?;
         }
+
         Action::BeginLink { secret, password } => {
-            let (name, from) =
-                (&caller.person.name.folded, origin::address_prefix(&call(&extensions, ())));
+            let name = &caller.person.name.folded;
+            let from = origin::address_prefix(&call(&extensions, ()));
             if asks_password
                 && directory.check_password(name, &password, from).await?.id != caller.person.id
             {
@@ -76,6 +79,7 @@ pub async fn methods(
             }
             return Ok(oidc::begin(&web, &headers, link_secret(&caller, secret)).await?);
         }
+
         Action::Link { secret, state, code } => {
             let secret = link_secret(&caller, secret);
             let (identity, _) = oidc::finish(&web, &headers, secret, state, code).await?;

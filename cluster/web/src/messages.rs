@@ -1,4 +1,4 @@
-//! What pages send and are sent, but for the room itself, which is in `view`.
+//! Parts of the messages on a page's sockets. The room itself is in `view`.
 
 use jam_engine::error::http_error::HttpError;
 use jam_proto::author::Author;

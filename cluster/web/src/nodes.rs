@@ -24,12 +24,21 @@ pub fn router(cluster: ClusterService) -> HttpRoutes<()> {
 
 async fn failover(State(cluster): State<ClusterService>) -> Response {
     let reply = cluster.rebalancer().survival().await;
-    let machines = reply.machines.iter().map(|it| {
-        json!({"node": it.node, "name": it.name, "is_away": it.is_away, "survives_loss": it.survives_loss, "waits_for": it.waits_for})
+    let machines = reply.machines.iter().map(|machine| {
+        json!({
+            "node": machine.node,
+            "name": machine.name,
+            "is_away": machine.is_away,
+            "survives_loss": machine.survives_loss,
+            "waits_for": machine.waits_for,
+        })
     });
-    respond(
-        &json!({"machines": Value::from_iter(machines), "overview": reply.overview, "has_quorum": reply.has_quorum}),
-    )
+
+    respond(&json!({
+        "machines": Value::from_iter(machines),
+        "overview": reply.overview,
+        "has_quorum": reply.has_quorum,
+    }))
 }
 
 async fn status(
@@ -37,8 +46,15 @@ async fn status(
     extensions: Extensions,
 ) -> Result<Response, HttpError> {
     let status = cluster.status(call(&extensions, ClusterStatusRequest {})).await?.into_inner();
-    let nodes = status.nodes.iter().map(|it| {
-        json!({"id": it.place, "address": it.address, "role": it.role, "alive": it.alive, "is_drained": it.is_drained, "is_edge": place::is_edge(it.id)})
+    let nodes = status.nodes.iter().map(|node| {
+        json!({
+            "id": node.place,
+            "address": node.address,
+            "role": node.role,
+            "alive": node.alive,
+            "is_drained": node.is_drained,
+            "is_edge": place::is_edge(node.id),
+        })
     });
     Ok(respond(&json!({"nodes": Value::from_iter(nodes), "split_warning": status.split_warning})))
 }
@@ -48,8 +64,8 @@ async fn inspect(
     extensions: Extensions,
 ) -> Result<Response, HttpError> {
     let reply = cluster.inspect(call(&extensions, InspectRequest {})).await?.into_inner();
-    let reports = reply.reports.iter().map(|it| {
-        let disk = it.disk.map(|disk| {
+    let reports = reply.reports.iter().map(|report| {
+        let disk = report.disk.map(|disk| {
             json!({
                 "free_bytes": disk.free_bytes,
                 "is_full": disk.is_full,
@@ -60,11 +76,11 @@ async fn inspect(
             })
         });
         json!({
-            "node": place::of(it.id),
-            "version": it.version,
-            "songs_missing": it.songs_missing,
-            "stall": it.stall,
-            "store_problem": it.store_problem,
+            "node": place::of(report.id),
+            "version": report.version,
+            "songs_missing": report.songs_missing,
+            "stall": report.stall,
+            "store_problem": report.store_problem,
             "disk": disk,
         })
     });

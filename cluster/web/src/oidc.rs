@@ -48,12 +48,15 @@ pub async fn log_in(
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, HttpError> {
-    let (directory, oidc) = (&web.accounts.directory, configured(&web)?);
+    let directory = &web.accounts.directory;
+    let oidc = configured(&web)?;
     directory.limits.address.take(origin::address_prefix(&call(&extensions, ())))?;
+
     let (secret, state, code, attempt) = match parse(&body)? {
         Action::Begin { secret } => return Ok(begin(&web, &headers, secret).await?),
         Action::Finish { secret, state, code, attempt } => (secret, state, code, attempt),
     };
+
     let token = first_token(attempt);
     // A code works once, so a repeated request must not redeem it again.
     directory.catch_up().await?;
@@ -69,6 +72,7 @@ pub async fn log_in(
             directory.log_in_identity(identity, device, oidc.registers.then_some(names));
         logged_in.await.map_err(explain_refusal)?;
     }
+
     start_login(&web, &extensions, &headers, attempt).await
 }
 
@@ -79,7 +83,8 @@ pub(super) async fn begin(
     secret: [u8; 32],
 ) -> Result<Response, ApiError> {
     web.accounts.directory.expect_daily("single sign-on").await?;
-    let (oidc, attempt) = (configured(web)?, attempt_of(web, headers, secret)?);
+    let oidc = configured(web)?;
+    let attempt = attempt_of(web, headers, secret)?;
     let url = oidc.provider.begin(attempt).await.map_err(|error| report(web, &error))?;
     Ok(respond(&json!({"url": url})))
 }
@@ -92,7 +97,8 @@ pub(super) async fn finish(
     state: String,
     code: String,
 ) -> Result<(Identity, Vec<String>), ApiError> {
-    let (provider, attempt) = (&configured(web)?.provider, attempt_of(web, headers, secret)?);
+    let provider = &configured(web)?.provider;
+    let attempt = attempt_of(web, headers, secret)?;
     let claims =
         provider.finish(attempt, state, code).await.map_err(|error| report(web, &error))?;
     Ok((Identity { issuer: provider.issuer().to_owned(), subject: claims.subject }, claims.names))

@@ -50,11 +50,14 @@ pub fn router(
     music: &[MusicFolder],
     backups: Option<&BackupSchedule>,
 ) -> HttpRoutes<()> {
-    let folders =
-        music.iter().filter(|it| it.server.is_none()).map(|it| match it.has_chosen_name {
-            true => format!("{}={}", it.name, it.path.display()),
-            false => it.path.display().to_string(),
-        });
+    let local_folders = music.iter().filter(|folder| folder.server.is_none());
+    let folders = local_folders.map(|folder| {
+        if folder.has_chosen_name {
+            format!("{}={}", folder.name, folder.path.display())
+        } else {
+            folder.path.display().to_string()
+        }
+    });
     let setup = match machines.setup {
         Setup::Manual => "manual",
         Setup::Founder(_) => "founder",
@@ -69,6 +72,7 @@ pub fn router(
         "has_subsonic": music.iter().any(|it| it.server.is_some()),
         "backup_every_secs": backups.map(|it| it.every.as_secs()),
     });
+
     let downloads = Arc::new(Semaphore::new(backup::DOWNLOADS_MAX));
     HttpRoutes::default()
         .route(paths::INSTALLATION, post(installation))
@@ -81,11 +85,14 @@ async fn installation(
     State(operator): State<Arc<Operator>>,
     extensions: Extensions,
 ) -> Result<Response, HttpError> {
-    let (who, cluster) = (Requester::of(&extensions), &operator.machines.cluster);
+    let who = Requester::of(&extensions);
+    let cluster = &operator.machines.cluster;
     if who.person().is_none() || !cluster.group.read(|state| who.operates(state)) {
         return Err(ApiError::from(Denial::NeedsOperator).into());
     }
-    let (directory, id) = (&operator.web.accounts.directory, cluster.cluster_id.clone());
+
+    let directory = &operator.web.accounts.directory;
+    let id = cluster.cluster_id.clone();
     let host = directory.in_folder(move |disk, data| HostFolder::read(disk, data, &id)).await;
     let mut reply = operator.settings.clone();
     reply["host"] = json!(host.map_err(unavailable)?);
@@ -98,9 +105,12 @@ async fn join_token(
     headers: HeaderMap,
 ) -> Result<Response, HttpError> {
     Caller::of(&operator.web, &extensions, &headers).await?.expect_cookie()?;
-    let (machines, lifetime_secs) = (&operator.machines, JOIN_TOKEN_SECS);
+
+    let machines = &operator.machines;
+    let lifetime_secs = JOIN_TOKEN_SECS;
     let request = call(&extensions, InviteMachineRequest { lifetime_secs });
     let reply = machines.invite(request).await?.into_inner();
+
     // Below this level, the joining machine may be too old to read a room in its token.
     let names_room = !reply.room.is_empty()
         && machines.cluster.group.read(Shard::level) >= FeatureLevel::HOUSEHOLD;

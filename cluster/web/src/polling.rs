@@ -110,6 +110,7 @@ pub async fn poll(
     let mailbox = web.mailboxes.find(socket)?;
     let messages = messages.into_iter().map(|message| encode(&message)).collect();
     mailbox.accept(Batch { received, first, messages })?;
+
     if close {
         mailbox.close();
     }
@@ -117,6 +118,7 @@ pub async fn poll(
         // After the timeout, the response has no messages.
         let _ = timeout(WAIT_TIMEOUT, mailbox.wait_for_outgoing()).await;
     }
+
     let mut batch = mailbox.outgoing();
     if !wait {
         batch.messages.clear();
@@ -162,11 +164,13 @@ impl Mailboxes {
                 "this node serves {limit} polled sockets, its limit (--max-connections); try another node"
             )));
         }
+
         let own = entries.values().filter(|it| it.person.is_some() && it.person == entry.person);
         if own.count() >= SOCKETS_PER_PERSON_MAX {
             let why = "you have too many pages open at this node; close some";
             return Err(ApiError::Unavailable(why.to_owned()));
         }
+
         let id: SocketId = rand::random();
         entries.insert(id, entry);
         Ok(Registration { mailboxes: self.clone(), id })

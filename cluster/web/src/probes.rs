@@ -76,6 +76,7 @@ impl Conversation for Probes {
         let mut exchange = Exchange::new(web.time.clone(), visitor.admitted.who.clone(), origin);
         cpu_share::expect_first_probe();
         let page = web.relay.add_page();
+
         loop {
             let message = socket.receive().await?;
             let received_ns = web.time.clock.raw_ns();
@@ -83,9 +84,8 @@ impl Conversation for Probes {
                 Sent::Probe { seq, immediate } => {
                     exchange.admit_message(immediate, received_ns)?;
                     cpu_share::wait_between_stamps().await;
-                    socket
-                        .send(encode(&Reply::from(exchange.stamped_reply(seq, received_ns))))
-                        .await?;
+                    let reply = Reply::from(exchange.stamped_reply(seq, received_ns));
+                    socket.send(encode(&reply)).await?;
                 }
                 Sent::Report(report) => {
                     exchange.admit_message(false, received_ns)?;
@@ -94,6 +94,7 @@ impl Conversation for Probes {
                         let why = "a device name cannot contain control characters";
                         return Err(ApiError::Invalid(why.to_owned()).into());
                     }
+
                     let mut report = report.of(&visitor);
                     if exchange.check_report(&mut report)?.is_some() {
                         page.report(report, exchange.measured);

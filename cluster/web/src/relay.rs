@@ -1,6 +1,6 @@
-//! Tells the leader of this node's pages. A page talks to one node only, and the leader must count
-//! it: for the idle pause, for votes, for the lead, and for who is here. The answer says who else
-//! listens.
+//! Reports this node's pages to the leader. A page talks to one node only, and the leader must
+//! count it for the idle pause, for votes, for the lead time and for the list of listeners. The
+//! answer says who else listens.
 //!
 //! An edge counts its pages itself, beside its other listeners, and sends the leader summaries of
 //! them all.
@@ -20,11 +20,11 @@ use tokio::time::Instant;
 
 use super::feeds::Feeds;
 
-const EVERY: Duration = Duration::from_secs(1);
-/// A page reports each second. One that has stopped is not told of any more.
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+/// A page reports each second. One that has stopped for this long is left out.
 const REPORT_KEPT: Duration = Duration::from_secs(3);
-/// So many pages, and as many rooms, go in one call: a few hundred kilobytes.
-const IN_ONE_CALL: usize = 1_000;
+/// The most pages, and the most rooms, in one call. That is a few hundred kilobytes.
+const ITEMS_PER_CALL: usize = 1_000;
 
 /// The last report of each page.
 #[derive(Default)]
@@ -32,9 +32,14 @@ pub struct Relay(Mutex<Pages>);
 
 #[derive(Default)]
 struct Pages {
-    reports: BTreeMap<u64, (PageReport, Instant)>,
-    /// Since the leader was last told.
+    reports: BTreeMap<u64, LastReport>,
+    /// The pages that have left since the last report to the leader.
     gone: Vec<u64>,
+}
+
+struct LastReport {
+    report: PageReport,
+    received_at: Instant,
 }
 
 /// One page. It leaves when this is dropped.
@@ -53,7 +58,8 @@ impl RelayedPage<'_> {
             has_sound: measured.has_sound,
             rtt_ns: measured.rtt_ns,
         };
-        self.relay.lock().reports.insert(self.id, (report, Instant::now()));
+        let last = LastReport { report, received_at: Instant::now() };
+        self.relay.lock().reports.insert(self.id, last);
     }
 }
 
@@ -71,18 +77,20 @@ impl Relay {
         RelayedPage { relay: self, id: rand::random() }
     }
 
-    /// Runs for as long as the node does. What does not reach the leader is made good a second
-    /// later.
+    /// Runs for as long as the node does. A report that does not reach the leader is replaced by
+    /// the next one, a second later.
     pub async fn run(&self, rooms: &RoomsService, feeds: &Feeds) {
         let outbox = Outbox::new(rooms.group.status().id);
         let mut link = LeaderLink { rooms, rtt: Duration::ZERO, outbox, known: BTreeMap::new() };
+
         loop {
-            poll::pause(EVERY).await;
+            poll::pause(REPORT_INTERVAL).await;
             let wanted: BTreeSet<_> = feeds.rooms().into_iter().chain(rooms.here.rooms()).collect();
             link.known.retain(|code, _| wanted.contains(code));
             if let Err(error) = link.round(self, Vec::from_iter(wanted)).await {
                 tracing::debug!(%error, "could not report this node's listeners to the leader");
             }
+
             for (code, listeners) in &link.known {
                 feeds.tell_listeners(code, listeners);
                 rooms.here.publish(code, listeners);
@@ -90,12 +98,12 @@ impl Relay {
         }
     }
 
-    /// The fresh reports, with the way to the leader added to their round trips, and the pages that
+    /// The fresh reports, with the round trip to the leader added to their own, and the pages that
     /// have left.
     fn take(&self, leader_rtt: Duration) -> (Vec<PageReport>, Vec<u64>) {
         let mut pages = self.lock();
-        let fresh = pages.reports.values().filter(|(_, at)| at.elapsed() < REPORT_KEPT);
-        let reports = fresh.map(|(report, _)| PageReport {
+        let fresh = pages.reports.values().filter(|last| last.received_at.elapsed() < REPORT_KEPT);
+        let reports = fresh.map(|LastReport { report, .. }| PageReport {
             rtt_ns: report.rtt_ns + leader_rtt.as_nanos() as i64,
             ..report.clone()
         });
@@ -108,9 +116,9 @@ impl Relay {
     }
 }
 
-/// Takes as many as go in one call.
-fn last<T>(all: &mut Vec<T>) -> Vec<T> {
-    all.split_off(all.len().saturating_sub(IN_ONE_CALL))
+/// Takes as many items from the end as fit in one call.
+fn take_for_call<T>(all: &mut Vec<T>) -> Vec<T> {
+    all.split_off(all.len().saturating_sub(ITEMS_PER_CALL))
 }
 
 /// What this node and the leader know of each other's listeners.
@@ -130,12 +138,14 @@ impl LeaderLink<'_> {
         } else {
             self.send_pages(relay).await?;
         }
+
         while !wanted.is_empty() {
-            let codes = last(&mut wanted);
+            let codes = take_for_call(&mut wanted);
             let version = |code: &RoomCode| self.known.get(code).map_or(0, |it| it.version);
             let versions = codes.iter().map(version).collect();
             let rooms = codes.iter().map(RoomCode::to_string).collect();
             let reply = self.call(PagesRequest { rooms, versions, ..Default::default() }).await?;
+
             for (code, page) in codes.into_iter().zip(reply.rooms) {
                 let known = self.known.entry(code).or_default();
                 if page.version == 0 || page.version != known.version {
@@ -151,9 +161,9 @@ impl LeaderLink<'_> {
         let mut guests = self.rooms.presence.local_guests();
         while !(pages.is_empty() && gone.is_empty() && guests.is_empty()) {
             let request = PagesRequest {
-                pages: last(&mut pages),
-                gone: last(&mut gone),
-                guests: last(&mut guests).iter().map(|id| id.to_wire().into()).collect(),
+                pages: take_for_call(&mut pages),
+                gone: take_for_call(&mut gone),
+                guests: take_for_call(&mut guests).iter().map(|id| id.to_wire().into()).collect(),
                 ..PagesRequest::default()
             };
             self.call(request).await?;
@@ -179,7 +189,7 @@ impl LeaderLink<'_> {
 
     async fn call(&mut self, request: PagesRequest) -> Result<PagesReply, ApiError> {
         let (reply, rtt) = self.rooms.exchange_presence(request).await?;
-        // The call's own work is in it, so a shorter one is nearer to the truth.
+        // A sample includes the work of the call, so the estimate falls at once and rises slowly.
         self.rtt = rtt.min(self.rtt + rtt.saturating_sub(self.rtt) / 4);
         Ok(reply)
     }

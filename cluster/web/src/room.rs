@@ -1,4 +1,4 @@
-//! `/web/room`: the room goes down whenever it changes, and commands come up.
+//! `/web/room`: the node sends the room whenever it changes, and the page sends commands.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,36 +33,40 @@ const BYTE_EVERY: Duration = Duration::from_micros(10);
 const BYTES_BURST: u32 = 1_000_000;
 
 pub async fn connect(State(web): State<Arc<Web>>, request: Request) -> Response {
-    accept::<Told>(web, request)
+    accept::<SentState>(web, request)
 }
 
 /// What a page was last sent.
 #[derive(Default)]
-pub struct Told {
+pub struct SentState {
     room_version: usize,
     here_version: usize,
     you: Option<(Author, Role, Settings)>,
     removed: Vec<RemovedRequest>,
 }
 
-impl Conversation for Told {
+impl Conversation for SentState {
     async fn hold(web: &Web, socket: &mut Socket, visitor: Visitor) -> Result<(), End> {
-        let (mut origins, mut members) =
-            (visitor.origins.clone(), web.rooms.group.status_changes());
+        let mut origins = visitor.origins.clone();
+        let mut members = web.rooms.group.status_changes();
         members.mark_changed();
-        let (mut told, mut feed) = (Self::default(), subscribe(web, &visitor).await?);
+
+        let mut sent_state = Self::default();
+        let mut feed = subscribe(web, &visitor).await?;
         feed.mark_changed();
+
         let mut alive = interval(ALIVE_EVERY);
         alive.set_missed_tick_behavior(MissedTickBehavior::Delay);
         // A session has one command in flight. Boxed, since most pages never send one.
         let mut answering = Fuse::terminated();
         let mut budget = Bucket::new(BYTES_BURST, BYTE_EVERY, Instant::now());
         let mut over_budget = Fuse::terminated();
+
         loop {
             tokio::select! {
                 Ok(()) = feed.changed(), if over_budget.is_terminated() => {
                     let newest = feed.borrow_and_update().clone();
-                    let bytes = told.tell(web, socket, &visitor, newest).await?;
+                    let bytes = sent_state.send_updates(web, socket, &visitor, newest).await?;
                     let wait = budget.reserve(bytes as u32, Instant::now());
                     if !wait.is_zero() {
                         over_budget = sleep(wait).boxed().fuse();
@@ -90,10 +94,10 @@ impl Conversation for Told {
     }
 }
 
-impl Told {
-    /// Sends what is new in `feed`. The right to it is judged after it was made, so nothing from
-    /// after a kick goes out. Returns the number of bytes.
-    async fn tell(
+impl SentState {
+    /// Sends what is new in `feed`. The right to see it is checked after it was made, so nothing
+    /// from after a kick goes out. Returns the number of bytes.
+    async fn send_updates(
         &mut self,
         web: &Web,
         socket: &mut Socket,
@@ -113,9 +117,10 @@ impl Told {
         if let Some(you) = you {
             socket.send(encode(&you)).await?;
         }
+
         let mut bytes = 0;
         if feed.room.version != self.room_version {
-            bytes += self.tell_removals(web, socket, visitor, &author).await?;
+            bytes += self.send_removals(web, socket, visitor, &author).await?;
         }
         for (newest, sent) in
             [(feed.room, &mut self.room_version), (feed.here, &mut self.here_version)]
@@ -130,7 +135,7 @@ impl Told {
     }
 
     /// Sends the visitor's removed requests if they have changed. Returns the number of bytes.
-    async fn tell_removals(
+    async fn send_removals(
         &mut self,
         web: &Web,
         socket: &mut Socket,
@@ -139,12 +144,11 @@ impl Told {
     ) -> Result<usize, End> {
         let user = User::of(author);
         // The page may get the state that closes requests only after this message.
-        let (removed, is_closed) = web.rooms.group.read(|it| {
-            (
-                removed::requests_of(it, &visitor.room, &user),
-                it.evenings().are_requests_closed(&visitor.room),
-            )
+        let (removed, is_closed) = web.rooms.group.read(|state| {
+            let removed = removed::requests_of(state, &visitor.room, &user);
+            (removed, state.evenings().are_requests_closed(&visitor.room))
         });
+
         if removed == self.removed {
             return Ok(0);
         }
@@ -169,6 +173,7 @@ async fn subscribe(web: &Web, visitor: &Visitor) -> Result<watch::Receiver<Feed>
         );
         return Err(ApiError::Unavailable(full));
     }
+
     if let Some(feed) = web.feeds.subscribe(&visitor.room) {
         return Ok(feed);
     }

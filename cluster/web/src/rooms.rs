@@ -11,6 +11,7 @@ use jam_engine::error::api_error::ApiError;
 use jam_engine::error::http_error::HttpError;
 use jam_people::Requester;
 use jam_proto::error_code::ErrorCode;
+use jam_proto::event::Entry;
 use jam_proto::ids::RoomCode;
 use jam_proto::playing::listed;
 use jam_proto::room::Room;
@@ -47,6 +48,13 @@ struct Query {
     title: Option<String>,
 }
 
+struct TimedEntry<'a> {
+    index: usize,
+    /// The total length of the entries before it.
+    before_ms: i64,
+    entry: &'a Entry,
+}
+
 /// The code follows from the session, so a retry makes no second room.
 pub async fn create(
     State(web): State<Arc<Web>>,
@@ -60,6 +68,7 @@ pub async fn create(
         .finalize_xof()
         .fill(&mut bits);
     let room = RoomCode::from_random(u64::from_le_bytes(bits)).to_string();
+
     let open = OpenSessionRequest { session: session.to_vec(), user, deadline_ms: 0 };
     web.rooms.open_session(call(&extensions, open)).await?;
     let request = SubmitRequest {
@@ -69,6 +78,7 @@ pub async fn create(
         command: Some(wire::Command { kind: Some(Kind::Create(wire::CreateRoom { name })) }),
         deadline_ms: 0,
     };
+
     match web.rooms.apply(&Requester::of(&extensions), request, false).await?.rejection {
         Some(wire::Rejection { code, message, .. }) => {
             Err(HttpError { code: ErrorCode::from(code.as_str()), message, wait_ms: None })
@@ -84,30 +94,36 @@ pub async fn queue(
     extensions: Extensions,
     body: Bytes,
 ) -> Result<Response, HttpError> {
-    let (Query { room, offset, history, entry, title }, now) =
-        (parse(&body)?, web.rooms.clock.now());
+    let Query { room, offset, history, entry: wanted_id, title } = parse(&body)?;
+    let now = web.rooms.clock.now();
+
     read(&web, &extensions, &room, move |shard, room| {
         let at = now.max(room.last_effective());
-        let all = match history {
-            true => listed(room.history_at(at).into_iter().rev()).collect(),
-            false => room.queue_at(at),
+        let all = if history {
+            listed(room.history_at(at).into_iter().rev()).collect()
+        } else {
+            room.queue_at(at)
         };
-        let timed = all.iter().enumerate().scan(0, |sum_ms, (index, it)| {
+
+        let timed = all.iter().enumerate().scan(0, |sum_ms, (index, entry)| {
             let before_ms = *sum_ms;
-            *sum_ms += it.length().as_nanos() / 1_000_000;
-            Some((index, before_ms, it))
+            *sum_ms += entry.length().as_nanos() / 1_000_000;
+            Some(TimedEntry { index, before_ms, entry })
         });
-        let matching = timed.filter(|(_, _, it)| {
-            entry.is_none_or(|id| id == it.id.0)
-                && title.as_ref().is_none_or(|title| *title == it.title)
+        let matching = timed.filter(|TimedEntry { entry, .. }| {
+            wanted_id.is_none_or(|id| id == entry.id.0)
+                && title.as_ref().is_none_or(|title| *title == entry.title)
         });
-        let page = matching.skip(offset).take(PAGE_ENTRIES).map(|(index, before_ms, it)| {
-            let mut view = json!(EntryView::of(shard, room, it));
+
+        let page = matching.skip(offset).take(PAGE_ENTRIES).map(|timed| {
+            let TimedEntry { index, before_ms, entry } = timed;
+            let mut view = json!(EntryView::of(shard, room, entry));
+
             view["index"] = json!(index);
             view["before_ms"] = json!(before_ms);
             if history {
                 let origin =
-                    shard.evenings().origin_of(shard.core(), shard.orders(), room.code(), it);
+                    shard.evenings().origin_of(shard.core(), shard.orders(), room.code(), entry);
                 view["requested"] = json!(!origin.by.is_empty());
                 view["list"] = json!(origin.list);
             }
@@ -141,8 +157,10 @@ async fn read(
     room: &str,
     read: impl FnOnce(&Shard, &Room) -> Value + Send + 'static,
 ) -> Result<Response, HttpError> {
-    let (code, who) = (RoomCode::parse(room).map_err(ApiError::from)?, Requester::of(extensions));
+    let code = RoomCode::parse(room).map_err(ApiError::from)?;
+    let who = Requester::of(extensions);
     who.expect_enter(&code).await?;
+
     let room = web
         .rooms
         .group

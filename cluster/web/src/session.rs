@@ -1,10 +1,10 @@
 //! `/web/session`: how a page gets an access token. Its refresh token stays in a cookie that no
 //! script can read.
 //!
-//! `jam` draws its next refresh token and writes it down first, so that a repeat is harmless. A
-//! page can't, since it never sees the token. So it sends a random salt that it keeps, and the next
-//! token follows from the old one and the salt. A thief who has only the cookie comes to another
-//! token, and is found out as any thief is.
+//! `jam` draws its next refresh token and saves it first, so that a retry is harmless. A page
+//! cannot, since it never sees the token. So it sends a random salt that it keeps, and the next
+//! token follows from the old one and the salt. A thief who has only the cookie derives a different
+//! token, which reveals the theft.
 
 use std::sync::Arc;
 
@@ -87,13 +87,16 @@ pub async fn session(
         refresh_token: token.0.to_vec(),
         ..Credentials::default()
     };
+
     let (login, token) = match parse(&body)? {
         Action::Renew { renewal } => {
-            let login = describe(auth.0.renew(&renewal).await?);
+            let (login, renewal) = auth.directory.renew(&renewal).await?;
+            let login = describe(login, &renewal);
             return Ok(respond(
                 &json!({"login": login, "needs_login": needs_login(&web, &extensions)}),
             ));
         }
+
         Action::Enter { name, invite, attempt } => {
             let token = first_token(attempt);
             let credentials = Credentials { invite, ..credentials(name, token) };
@@ -110,7 +113,8 @@ pub async fn session(
             (auth.recover(call(&extensions, credentials)).await?, token)
         }
         Action::Redeem { secret, attempt } => {
-            let (token, invite) = (first_token(attempt), secret.to_vec());
+            let token = first_token(attempt);
+            let invite = secret.to_vec();
             let credentials = Credentials { invite, ..credentials(String::new(), token) };
             (auth.log_in(call(&extensions, credentials)).await?, token)
         }
@@ -119,34 +123,53 @@ pub async fn session(
             let credentials = Credentials { password, ..credentials(name, token) };
             (auth.log_in(call(&extensions, credentials)).await?, token)
         }
-        Action::Resume { salt } => {
-            let Some(old) = cookie::read(&web, &headers) else {
-                return Ok(answer(&web, &extensions, &headers, None));
-            };
-            let token = old.successor(blake3::keyed_hash(&salt, &old.0).into());
-            let request = RefreshRequest {
-                refresh_token: old.0.to_vec(),
-                next: token.0.to_vec(),
-                ..Default::default()
-            };
-            match auth.refresh(call(&extensions, request)).await {
-                Err(ended) if ErrorCode::of(&ended) == Some(ErrorCode::LoggedOut) => {
-                    return Ok(answer(&web, &extensions, &headers, None));
-                }
-                // A guest was away for too long. The cookie stays, since this node's date may be
-                // wrong.
-                Err(lapsed) if ErrorCode::of(&lapsed) == Some(ErrorCode::InviteVoid) => {
-                    let needs_login = needs_login(&web, &extensions);
-                    return Ok(respond(
-                        &json!({"login": null, "needs_login": needs_login, "lapsed": true}),
-                    ));
-                }
-                login => (login?, token),
-            }
-        }
+        Action::Resume { salt } => return resume(&web, &extensions, &headers, salt).await,
     };
-    let renewal = auth.0.renewal_for(login.get_ref()).await?;
-    Ok(answer(&web, &extensions, &headers, Some((describe((login.into_inner(), renewal)), token))))
+
+    answer_with_login(&web, &extensions, &headers, login.into_inner(), token).await
+}
+
+/// Continues the login in the cookie, with the next refresh token.
+async fn resume(
+    web: &Web,
+    extensions: &Extensions,
+    headers: &HeaderMap,
+    salt: [u8; 32],
+) -> Result<Response, HttpError> {
+    let Some(old) = cookie::read(web, headers) else {
+        return Ok(answer(web, extensions, headers, None));
+    };
+
+    let auth = AuthService { directory: web.accounts.directory.clone() };
+    let token = old.successor(blake3::keyed_hash(&salt, &old.0).into());
+    let request = RefreshRequest {
+        refresh_token: old.0.to_vec(),
+        next: token.0.to_vec(),
+        ..Default::default()
+    };
+
+    match auth.refresh(call(extensions, request)).await {
+        Err(ended) if ErrorCode::of(&ended) == Some(ErrorCode::LoggedOut) => {
+            Ok(answer(web, extensions, headers, None))
+        }
+        // A guest was away for too long. The cookie stays, since this node's date may be wrong.
+        Err(lapsed) if ErrorCode::of(&lapsed) == Some(ErrorCode::InviteVoid) => {
+            let needs_login = needs_login(web, extensions);
+            Ok(respond(&json!({"login": null, "needs_login": needs_login, "lapsed": true})))
+        }
+        login => answer_with_login(web, extensions, headers, login?.into_inner(), token).await,
+    }
+}
+
+async fn answer_with_login(
+    web: &Web,
+    extensions: &Extensions,
+    headers: &HeaderMap,
+    login: Login,
+    token: RefreshToken,
+) -> Result<Response, HttpError> {
+    let renewal = web.accounts.directory.renewal_for(&login).await?;
+    Ok(answer(web, extensions, headers, Some((describe(login, &renewal), token))))
 }
 
 /// Gives a browser its tokens, once the log has the device of its attempt.
@@ -156,17 +179,18 @@ pub(super) async fn start_login(
     headers: &HeaderMap,
     attempt: [u8; 32],
 ) -> Result<Response, HttpError> {
-    let (auth, first) =
-        (AuthService { directory: web.accounts.directory.clone() }, first_token(attempt));
+    let auth = AuthService { directory: web.accounts.directory.clone() };
+    let first = first_token(attempt);
     let token = first.successor(blake3::keyed_hash(&attempt, &first.0).into());
+
     let request = RefreshRequest {
         refresh_token: first.0.to_vec(),
         next: token.0.to_vec(),
         ..Default::default()
     };
+
     let login = auth.refresh(call(extensions, request)).await?.into_inner();
-    let renewal = auth.0.renewal_for(&login).await?;
-    Ok(answer(web, extensions, headers, Some((describe((login, renewal)), token))))
+    answer_with_login(web, extensions, headers, login, token).await
 }
 
 /// Ends this browser's login. A guest is forgotten then.
@@ -191,7 +215,9 @@ pub(super) fn device_name(headers: &HeaderMap) -> String {
         ("CriOS", "Chrome"),
         ("Safari", "Safari"),
     ];
-    let browser = browsers.iter().find(|it| agent.contains(it.0)).map_or(DEVICE, |it| it.1);
+
+    let known = browsers.into_iter().find(|(marker, _)| agent.contains(marker));
+    let browser = known.map_or(DEVICE, |(_, name)| name);
     let systems = ["iPhone", "iPad", "Android", "Windows", "Mac", "Linux"];
     match systems.into_iter().find(|system| agent.contains(*system)) {
         Some(system) => format!("{browser} on {system}"),
@@ -207,7 +233,7 @@ pub(super) fn first_token(attempt: [u8; 32]) -> RefreshToken {
     token
 }
 
-/// Without a login, the cookie goes.
+/// Without a login, the response removes the cookie.
 fn answer(
     web: &Web,
     extensions: &Extensions,
@@ -225,10 +251,14 @@ fn needs_login(web: &Web, extensions: &Extensions) -> bool {
 }
 
 /// A login and its renewal credential, as a page gets them.
-fn describe(
-    (Login { access_token, lifetime_secs, person, .. }, renewal): (Login, String),
-) -> Value {
+fn describe(login: Login, renewal: &str) -> Value {
+    let Login { access_token, lifetime_secs, person, .. } = login;
     let person =
         person.map(|it| json!({"id": hex::encode(it.id), "name": it.name, "kind": it.kind}));
-    json!({"access_token": access_token, "lifetime_secs": lifetime_secs, "person": person, "renewal": renewal})
+    json!({
+        "access_token": access_token,
+        "lifetime_secs": lifetime_secs,
+        "person": person,
+        "renewal": renewal,
+    })
 }

@@ -1,5 +1,4 @@
-//! What both sockets share: the hello with the token, bounds on what comes and goes, and the last
-//! word.
+//! What both sockets share: the `hello` with the token, the limits on messages, and the `bye`.
 //!
 //! A socket is a WebSocket or a series of HTTP requests. A [`Conversation`] can't tell which, so
 //! its checks apply to both.
@@ -39,17 +38,17 @@ use super::messages::Failure;
 /// A page that takes nothing for so long is dropped, as a watcher is.
 const SLOW_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Who is at a socket, and for which room.
+/// The person at a socket, and the room that they have opened.
 pub struct Visitor {
     pub admitted: Admitted,
-    /// Those of the request, with who has come in.
+    /// The extensions of the request, with the authenticated requester added.
     pub extensions: Extensions,
     pub room: RoomCode,
-    /// What somebody without a login goes by.
+    /// The name of somebody without a login.
     pub user: String,
-    /// It understands the message `change`.
+    /// Whether the page understands the message `change`.
     pub takes_changes: bool,
-    /// The nodes that it was told of.
+    /// The URLs of the nodes that the page was last sent.
     pub origins: Vec<String>,
 }
 
@@ -67,12 +66,14 @@ impl Visitor {
                 format!("this node speaks version {VERSION} of the web API; load the page again");
             return Err(ApiError::Invalid(other));
         }
+
         let admitted = admission.authenticate(&token)?;
         let room = RoomCode::parse(&room)?;
         if admitted.who.person().is_none() {
             check_user_name(&user)?;
         }
         admitted.who.expect_enter(&room).await?;
+
         extensions.insert(admitted.who.clone());
         let origins = web.node_urls();
         Ok(Self { admitted, extensions, room, user, takes_changes: changes, origins })
@@ -126,6 +127,7 @@ pub fn accept<C: Conversation>(web: Arc<Web>, mut request: Request) -> Response 
         let sentence = "this is a WebSocket: connect with an HTTP/1.1 upgrade request\n";
         return (StatusCode::UPGRADE_REQUIRED, sentence).into_response();
     };
+
     let line = web.rooms.lines.of(RemoteAddress::of(&extensions));
     tokio::spawn(tasks.task(async move {
         let Ok(upgraded) = upgrading.await else { return };
@@ -164,6 +166,7 @@ impl Socket {
         // Also at a drained node: the welcome names the other nodes.
         self.send(welcome(web, &visitor)).await?;
         let _connected = visitor.admitted.who.guest().map(|it| web.rooms.presence.connect(it));
+
         let mut intake = web.rooms.intake.clone();
         tokio::select! {
             biased;
@@ -203,6 +206,7 @@ impl Socket {
         if self.send(encode(&bye)).await.is_err() {
             return;
         }
+
         let closing = async {
             match &mut self.transport {
                 Transport::WebSocket(socket) => socket.close().await,

@@ -31,6 +31,7 @@ pub async fn issue(
     if !matches!(Selection::parse(&song), Some(Selection::Song(_))) {
         return Err(ApiError::Invalid("name a song by its id, such as song-7".to_owned()).into());
     }
+
     let given = headers.get(header::AUTHORIZATION).and_then(|it| it.to_str().ok());
     let token = given.and_then(|it| it.split_whitespace().next_back());
     let person = Requester::of(&extensions).person();

@@ -65,6 +65,7 @@ impl Checks {
         });
         let check = Check { answer: answer.boxed().shared(), progress };
         self.lock().insert(upload, check.clone());
+
         let checks = self.clone();
         let unclaimed = check.clone();
         tokio::spawn(async move {
@@ -96,6 +97,7 @@ pub async fn piece(
 ) -> Result<Response, HttpError> {
     let who = Requester::of(&extensions);
     who.expect_upload(bytes).await?;
+
     // Nobody can continue, and so obtain, another person's upload.
     let name = json!([who.person().map(|id| hex::encode(id.0)), key, bytes]).to_string();
     let file_name = headers.get("jam-file-name").map(|name| name.as_bytes()).unwrap_or_default();
@@ -106,14 +108,16 @@ pub async fn piece(
         file_name: percent_decode(file_name).decode_utf8_lossy().into_owned(),
         origin: origin::address_prefix(&call(&extensions, ())),
     };
+
     let has_flag = |flag: &str| uri.query().is_some_and(|all| all.split('&').any(|it| it == flag));
     let song_bytes = if has_flag("cover") { bytes.saturating_sub(offset) } else { u64::MAX };
     let (data, cover) = split_cover(body, song_bytes);
+
     let upload = start.id;
-    let running = web.checks.lock().get(&upload).filter(|_| offset > 0).cloned();
+    let running = if offset > 0 { web.checks.lock().get(&upload).cloned() } else { None };
     let check = match running {
         Some(check) => {
-            // A browser takes an early answer for a network error.
+            // The body is read first, because a browser takes an early answer for a network error.
             let _ = timeout(REPEAT_TIMEOUT, data.count()).await;
             check
         }
@@ -122,6 +126,7 @@ pub async fn piece(
             Piece::Last(file) => web.checks.begin(upload, who, *file, cover()),
         },
     };
+
     if has_flag("progress") && timeout(REPORT_AFTER, check.answer.clone()).await.is_err() {
         return Ok(respond(&json!({"held": bytes, "percent": check.progress.percent()})));
     }
@@ -154,13 +159,15 @@ fn split_cover(
     body: Body,
     mut song_bytes: u64,
 ) -> (impl Stream<Item = Result<Bytes, axum::Error>> + Unpin, impl FnOnce() -> Option<Cover>) {
-    let ((sender, picture), mut cover_bytes) = (mpsc::channel(), 0);
+    let (sender, picture) = mpsc::channel();
+    let mut cover_bytes = 0;
     let song = body.into_data_stream().map_ok(move |mut chunk| {
         let own = song_bytes.min(chunk.len() as u64) as usize;
         song_bytes -= own as u64;
         cover_bytes += chunk.len() - own;
         if own < chunk.len() && cover_bytes <= COVER_BYTES_MAX {
-            sender.send(chunk.split_off(own)).ok();
+            // Without a receiver, nobody wants the cover.
+            let _ = sender.send(chunk.split_off(own));
         }
         chunk
     });

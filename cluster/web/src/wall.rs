@@ -52,7 +52,8 @@ pub async fn link(
     extensions: Extensions,
     body: Bytes,
 ) -> Result<Response, HttpError> {
-    let (Wall { room, key, create }, who) = (parse(&body)?, Requester::of(&extensions));
+    let Wall { room, key, create } = parse(&body)?;
+    let who = Requester::of(&extensions);
     let room = RoomCode::parse(&room).map_err(ApiError::from)?;
     let directory = web.accounts.directory.clone();
     directory.limits.account.take(who.person())?;
@@ -60,9 +61,11 @@ pub async fn link(
     if create {
         directory.catch_up().await?;
     }
+
     let purpose = Purpose::Room(room.clone(), Role::Guest);
     let now = directory.now_unix() / 60;
-    let (wanted, state) = (purpose.clone(), directory.group.read(Shard::clone));
+    let wanted = purpose.clone();
+    let state = directory.group.read(Shard::clone);
     let uses = state.settings().cap(Cap::InviteUses) as u32;
     let search = web.rooms.encoder.prepare(move || {
         let links = |from: i64| {
@@ -83,6 +86,7 @@ pub async fn link(
     });
     let [open, unused, latest] =
         search.await.map_err(|error| ApiError::Unavailable(error.to_string()))?;
+
     let mut open = open.map(|(_, secret)| secret);
     if open.is_none()
         && let (Some((ended, _)), Some((_, next))) = (&latest, &unused)
@@ -90,11 +94,13 @@ pub async fn link(
         let next = InviteSecret::from_wire(next).map_err(ApiError::from)?;
         open = Box::pin(link_after_ban(&web, &room, *ended, next)).await?.map(|it| it.0.to_vec());
     }
+
     if create && open.is_none() {
         let (_, secret) =
             unused.ok_or(ApiError::RateLimited { what: "new wall links", wait_ms: 60_000 })?;
         open = Some(secret.clone());
-        let (purpose, lifetime_secs) = (Some(purpose.to_wire()), 60 * LIFETIME_MINUTES as u32);
+        let purpose = Some(purpose.to_wire());
+        let lifetime_secs = 60 * LIFETIME_MINUTES as u32;
         let request = InviteRequest { secret, purpose, lifetime_secs, uses };
         web.accounts.invite(call(&extensions, request)).await?;
     }

@@ -37,6 +37,7 @@ pub(super) async fn prepare(
 ) -> Result<Response, HttpError> {
     drop(admit(&operator, &extensions, &headers).await?);
     let cookie = download_cookie(&headers).ok_or_else(|| ApiError::from(Denial::NeedsLogin))?;
+
     let cluster = &operator.machines.cluster;
     let state = cluster.group.read(Shard::clone);
     let measure = move || {
@@ -49,7 +50,9 @@ pub(super) async fn prepare(
 
 pub(super) async fn download(
     State(operator): State<Arc<Operator>>,
-    (uri, headers, extensions): (Uri, HeaderMap, Extensions),
+    uri: Uri,
+    headers: HeaderMap,
+    extensions: Extensions,
 ) -> Result<Response, HttpError> {
     let who = Requester::of(&extensions);
     let permit = admit(&operator, &extensions, &headers).await?;
@@ -58,11 +61,13 @@ pub(super) async fn download(
         Some("songs") => true,
         Some(_) => return Err(ApiError::Invalid("the only parameter is ?songs".to_owned()).into()),
     };
+
     let cluster = operator.machines.cluster.clone();
     let (head, shard) = cluster.current().await?;
     // The work goes on if the browser hangs up, so it holds the permit.
     let encode = move || (Download::new(jam_backup::State::of(head, shard), with_songs), permit);
     let (file, permit) = cluster.reporter.world.heavy(encode).await.map_err(unavailable)?;
+
     let bytes = file.bytes;
     let frames = file.stream(move |id| {
         let pieces = cluster.song(id).flatten_stream();
@@ -71,6 +76,7 @@ pub(super) async fn download(
     let transfer = Transfer { operator, who, frames, bytes_left: bytes, _permit: permit };
     let body = stream::try_unfold(transfer, Transfer::advance)
         .inspect_err(|error| tracing::warn!(%error, "the download of a backup failed"));
+
     let headers = [
         (header::CONTENT_TYPE, "application/octet-stream"),
         (header::CONTENT_DISPOSITION, "attachment"),
@@ -110,6 +116,7 @@ impl Transfer {
         let Some(frame) = self.frames.try_next().await.map_err(io::Error::other)? else {
             return Ok(None);
         };
+
         self.bytes_left -= frame.len() as u64;
         // A body is not polled again once it has reached its length.
         if self.bytes_left == 0 {

@@ -128,6 +128,7 @@ impl Queues {
         if batch.messages.iter().any(|message| message.len() > MESSAGE_BYTES_MAX) {
             return Err(message_too_long());
         }
+
         let repeated = usize::try_from(self.received - batch.first).unwrap_or(usize::MAX);
         let new = batch.messages.len().saturating_sub(repeated);
         if self.inbox.len() + new > INBOX_MESSAGES_MAX {
@@ -135,8 +136,10 @@ impl Queues {
                 "at most {INBOX_MESSAGES_MAX} messages can wait on one socket; wait for their answers"
             )));
         }
+
         self.inbox.extend(batch.messages.into_iter().skip(repeated));
         self.received += new as u64;
+
         while self.acknowledged < batch.received {
             self.outbox.pop_front();
             self.acknowledged += 1;
