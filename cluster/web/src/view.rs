@@ -21,11 +21,11 @@ use serde::Serialize;
 use super::live::{LiveFailure, LiveView};
 use super::messages::Person;
 
-/// From the last command on. A page plays on by these while it has no node.
+/// The spans that are sent after the last command's. A page plays on by these while it has no node.
 const SPANS_AHEAD: usize = 8;
 /// Spans begin so long ago, since an output's clock may be behind.
 const PAST: Flicks = Flicks::from_millis(500);
-/// Of entries, of members and of voters.
+/// The most entries, members and voters that a message lists.
 const LISTED_MAX: usize = 100;
 
 /// The message `room`.
@@ -164,7 +164,7 @@ struct Member {
 }
 
 impl Spans {
-    /// Of a room at `now`. The shard says which renditions its songs have.
+    /// The spans of a room at `now`. The shard says which renditions its songs have.
     pub fn of(shard: &Shard, room: &Room, now: SharedTime) -> Self {
         Self::from(shard, room, now - PAST)
     }
@@ -178,7 +178,7 @@ impl Spans {
     fn from(shard: &Shard, room: &Room, time: SharedTime) -> Self {
         let commanded = room.spans(time).take_while(|span| span.from < room.last_effective());
         let spans = room.spans(time).take(commanded.count() + SPANS_AHEAD).map(|span| Span {
-            // Before its first piece a room was silent since ever.
+            // The silence before a room's first piece has no beginning.
             from_ns: span.from.max(SharedTime(0)).as_nanos(),
             until_ns: span.until.map(SharedTime::as_nanos),
             playing: span.playing,
@@ -214,6 +214,7 @@ impl RoomView {
         let playing = Playing::at(room, at);
         let votes = playing.sound.id().map(|entry| room.votes(entry)).unwrap_or_default();
         let members = room.members().into_iter().take(LISTED_MAX);
+
         Self {
             revision: room.revision().0,
             stamp_ns: stamp.map(SharedTime::as_nanos),
@@ -288,7 +289,8 @@ impl You {
     /// The rights are what [`room::may`] says of a command of each kind, about the song or the
     /// person of somebody else.
     pub fn of(person: &Author, role: Role, room: &Room) -> Self {
-        let (entry, track) = (EntryId(0), TrackId([0; 32]));
+        let entry = EntryId(0);
+        let track = TrackId([0; 32]);
         let add = |next| Command::Enqueue { track, next, title: String::new() };
         let kick = Command::Member { person: Author::default(), change: MemberChange::Kick };
         let commands = [
@@ -304,6 +306,7 @@ impl You {
             ("kick", kick),
             ("manage", Command::Close),
         ];
+
         // A guest whose songs all wait still has the right, and is told of the limit when they add
         // one.
         let mut settings: Settings = *room.settings();
@@ -311,13 +314,14 @@ impl You {
         let allows = |command| {
             room::may(person, role, &settings, command, room, room.last_effective()).is_ok()
         };
-        let judged = commands.iter().map(|(name, command)| (*name, allows(command)));
+
+        let by_command = commands.iter().map(|(name, command)| (*name, allows(command)));
         let by_role = [
             ("edit_own", role >= Role::Guest),
             ("invite", role >= settings.invite),
             ("live", role >= Role::FOR_LIVE),
         ];
-        let may = judged.chain(by_role).filter_map(|(name, may)| may.then_some(name));
+        let may = by_command.chain(by_role).filter_map(|(name, may)| may.then_some(name));
         Self { person: person.into(), role: role.as_str(), may: may.collect() }
     }
 }
