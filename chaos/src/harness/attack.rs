@@ -1,5 +1,5 @@
-//! One client that attacks: what `jam-chaos run hostile` lets loose on a cluster, in a process of
-//! its own.
+//! One hostile client, which `jam-chaos run hostile` starts against its cluster in a process of its
+//! own.
 //!
 //! Each attack is bounded in connections and requests in flight, and ends when its time is over or
 //! it is killed.
@@ -16,20 +16,22 @@ use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep, timeout_at};
 
-/// How the sessions of attackers begin, so that no judge takes them for somebody's whose commands
-/// were made up.
+/// The prefix of attackers' session ids. It keeps the checkers from mistaking an attacker's
+/// commands for ones that the cluster made up.
 pub const SESSION_MARK: &[u8] = b"attacker";
-/// Where attackers connect from: they have a line of their own, as they would in a network.
+/// The source address of attackers. It differs from that of other clients, as it would on a real
+/// network.
 pub const FROM: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 66);
-/// Between two lines that say what was done so far.
-const TELL_EVERY: Duration = Duration::from_millis(500);
-/// Between two looks at the processor's time.
+/// The interval between two printed totals of `ACTIONS`.
+const PRINT_INTERVAL: Duration = Duration::from_millis(500);
+/// The iterations of the busy loop between two readings of the CPU time.
 const SPINS: u32 = 10_000;
-const BREAK: Duration = Duration::from_millis(1);
-/// What this process has done so far: connections, batches of frames, requests.
-static DEEDS: AtomicU64 = AtomicU64::new(0);
+/// How long a burning thread sleeps when the process has used its share.
+const BURN_PAUSE: Duration = Duration::from_millis(1);
+/// The number of this process's actions so far: connections, batches of frames and requests.
+static ACTIONS: AtomicU64 = AtomicU64::new(0);
 
-/// What it does.
+/// The kind of attack.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "kebab-case")]
 pub enum Attack {
@@ -60,7 +62,7 @@ pub enum Attack {
 }
 
 impl Attack {
-    /// What it is called, in scenarios and on the command line.
+    /// Its name in scenarios and on the command line.
     pub fn name(self) -> String {
         let value = self.to_possible_value().expect("none is hidden");
         value.get_name().to_owned()
@@ -93,7 +95,7 @@ impl Attacker {
     /// Attacks until the time is over.
     ///
     /// # Errors
-    /// If the arguments make no sense; what the nodes do to an attacker is no error.
+    /// If the arguments are invalid. Being refused or disconnected by the nodes is no error.
     pub fn run(&self) -> anyhow::Result<()> {
         let track = blake3::Hash::from_hex(&self.track).context("--track is not a hash")?;
         let until = Instant::now() + Duration::from_secs(self.secs);
@@ -102,15 +104,17 @@ impl Attacker {
             room: self.room.clone(),
             track: track.as_bytes().to_vec(),
         };
+
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
+        // The timeout is the only way in which an attack ends.
         let _ = runtime.block_on(async {
-            timeout_at(until, async { tokio::join!(self.attack(&target), tell()) }).await
+            timeout_at(until, async { tokio::join!(self.attack(&target), print_actions()) }).await
         });
         runtime.shutdown_background();
         Ok(())
     }
 
-    /// Without an end.
+    /// Attacks until the future is dropped.
     async fn attack(&self, target: &calls::Target) {
         match self.attack {
             Attack::Burn => burn(f64::from(self.burn) / 100.0).await,
@@ -131,42 +135,45 @@ impl Attacker {
     }
 }
 
-/// Something was done to a node.
-fn did() {
-    DEEDS.fetch_add(1, Ordering::Relaxed);
+/// Counts one action against a node.
+fn count_action() {
+    ACTIONS.fetch_add(1, Ordering::Relaxed);
 }
 
-/// Says how much, for whoever judges: an attacker that does nothing proves nothing.
-async fn tell() {
+/// Prints the number of actions regularly. The runner checks it, because an attacker that does
+/// nothing proves nothing.
+async fn print_actions() {
     loop {
-        sleep(TELL_EVERY).await;
-        println!("{}", DEEDS.load(Ordering::Relaxed));
+        sleep(PRINT_INTERVAL).await;
+        println!("{}", ACTIONS.load(Ordering::Relaxed));
     }
 }
 
-/// So many cores, of the two of a small machine.
+/// Uses as much CPU time as this many cores provide, up to the two cores of a small machine.
 async fn burn(cores: f64) {
-    did();
+    count_action();
     let began = Instant::now();
     let spin = || {
         tokio::task::spawn_blocking(move || {
             loop {
-                // Of the whole process, so that one thread makes good what the other one did not
-                // get.
+                // The CPU time is that of the whole process, so one thread makes up for time that
+                // the other did not get.
                 if used_secs() < began.elapsed().as_secs_f64() * cores {
                     for spin in 0..SPINS {
                         std::hint::black_box(spin);
                     }
                 } else {
-                    std::thread::sleep(BREAK);
+                    std::thread::sleep(BURN_PAUSE);
                 }
             }
         })
     };
+
+    // The threads never finish, so there is no result to handle.
     let _ = tokio::join!(spin(), spin());
 }
 
-/// Processor time of this process, s.
+/// The CPU time of this process, in seconds.
 fn used_secs() -> f64 {
     let used = rustix::time::clock_gettime(rustix::time::ClockId::ProcessCPUTime);
     used.tv_sec as f64 + used.tv_nsec as f64 / 1e9

@@ -1,41 +1,42 @@
-//! The certificates of a run's nodes, and what may be wrong with them.
+//! The certificates of a run's nodes, and the flaws that can be put into them.
 
 use std::time::{Duration, SystemTime};
 
 use jam_certs::{Authority, NotMade, PemPair};
 use serde::{Deserialize, Serialize};
 
-/// What the cluster is called in them.
+/// The cluster's name in the certificates.
 pub const CLUSTER: &str = "chaos";
 
 const DAY: Duration = Duration::from_secs(86_400);
-/// They were made so long ago: clocks of a simulation are off by up to a year.
+/// How far the certificates are backdated, because the clocks of a simulation are off by up to a
+/// year.
 const AGE: Duration = Duration::from_secs(2 * 365 * 86_400);
-/// How long they hold.
+/// How long a certificate is valid.
 const LIFETIME: Duration = Duration::from_secs(9 * 365 * 86_400);
-/// What one still holds that ends soon.
+/// The remaining validity of a certificate with [`Flaw::EndsSoon`].
 const LEFT: Duration = Duration::from_secs(3);
 
 /// What is wrong with a node's certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Flaw {
-    /// Its file was written in part.
+    /// Its file is truncated.
     HalfWritten,
-    /// The key belongs to another one.
+    /// The key belongs to another certificate.
     Swapped,
     /// It names another node.
     WrongName,
-    /// A CA has signed it that nobody trusts.
+    /// An untrusted CA has signed it.
     WrongCa,
-    /// It ended yesterday.
+    /// It expired yesterday.
     Expired,
-    /// It ends in a few seconds, so a node that is started now can use it for as long.
+    /// It expires in a few seconds, so a node that starts now can use it until then.
     EndsSoon,
 }
 
 impl Flaw {
-    /// All there are.
+    /// All flaws.
     pub const ALL: [Self; 6] = [
         Self::HalfWritten,
         Self::Swapped,
@@ -49,33 +50,33 @@ impl Flaw {
 /// Makes the certificates of a cluster.
 pub struct Certificates {
     authority: Authority,
-    stranger: Authority,
+    untrusted: Authority,
     made: SystemTime,
     /// The certificate of the CA, in PEM format.
     pub ca: String,
 }
 
 impl Certificates {
-    /// With a CA of their own.
+    /// Creates a new CA for the cluster.
     ///
     /// # Errors
-    /// The library refuses.
+    /// If the CA can't be generated.
     pub fn new(now: SystemTime) -> Result<Self, NotMade> {
         let made = now - AGE;
         let name = || CLUSTER.parse().expect("a name");
-        let (authority, kept) = Authority::make(name(), made)?;
-        let (stranger, _) = Authority::make(name(), made)?;
-        Ok(Self { authority, stranger, made, ca: kept.certificate })
+        let (authority, ca_pair) = Authority::make(name(), made)?;
+        let (untrusted, _) = Authority::make(name(), made)?;
+        Ok(Self { authority, untrusted, made, ca: ca_pair.certificate })
     }
 
-    /// One for the node at a place, which is reached at 127.0.0.1 or by a node's name; `now`: by
-    /// that node's clock.
+    /// Issues a certificate for a node, which is reached at 127.0.0.1 or by its node name. `now` is
+    /// the time on that node's clock.
     ///
     /// # Errors
-    /// The library refuses.
+    /// If the certificate can't be generated.
     pub fn issue(
         &self,
-        place: u64,
+        node_id: u64,
         flaw: Option<Flaw>,
         now: SystemTime,
     ) -> Result<PemPair, NotMade> {
@@ -85,8 +86,9 @@ impl Certificates {
             Some(Flaw::EndsSoon) => age + LEFT,
             _ => LIFETIME,
         };
-        let authority = if flaw == Some(Flaw::WrongCa) { &self.stranger } else { &self.authority };
-        let named = if flaw == Some(Flaw::WrongName) { place + 1 } else { place };
+        let authority = if flaw == Some(Flaw::WrongCa) { &self.untrusted } else { &self.authority };
+        let named = if flaw == Some(Flaw::WrongName) { node_id + 1 } else { node_id };
+
         let hosts = ["127.0.0.1".to_owned()];
         let issue = || authority.issue(named, &hosts, lifetime, self.made);
         let mut pair = issue()?.pair;
@@ -106,13 +108,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_wrong_is_found_by_whoever_reads_them() {
+    fn parsing_detects_the_flaws_that_need_no_ca() {
         let now = SystemTime::now();
         let certificates = Certificates::new(now).expect("a CA");
         let read = |flaw, now| {
             let pair = certificates.issue(1, flaw, now).expect("a certificate");
             Pair::parse(pair.certificate.as_bytes(), pair.key.as_bytes(), now)
         };
+
         for off in [Duration::ZERO, 365 * DAY] {
             for now in [now + off, now - off] {
                 assert!(read(None, now).is_ok());
@@ -120,6 +123,7 @@ mod tests {
                 assert!(read(Some(Flaw::EndsSoon), now).is_ok(), "for a while");
             }
         }
+
         assert!(matches!(read(Some(Flaw::HalfWritten), now), Err(Unusable::NoCertificate)));
         assert!(matches!(read(Some(Flaw::Swapped), now), Err(Unusable::NoPair(_))));
         for flaw in [Flaw::WrongName, Flaw::WrongCa] {

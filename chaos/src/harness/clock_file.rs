@@ -8,24 +8,24 @@ use serde::{Deserialize, Serialize};
 
 use crate::history::seed::Stream;
 
-/// What becomes of a saved clock.
+/// The kinds of damage to a saved clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Harm {
-    /// Nothing is left of it.
+    /// The file is lost.
     Lost,
     /// A bit flips.
     Flipped,
-    /// Its time is off by up to 40 days, of another boot, and its checksum is right: as if a node
-    /// had written it so.
+    /// Its time is off by up to 40 days and belongs to another boot, but its checksum is right, as
+    /// if a node had written it that way.
     Wrong,
 }
 
-/// How far off a wrong one is at most, s.
+/// The largest error of a wrong clock.
 const WRONG_SECS_MAX: i64 = 40 * 86_400;
 
 impl Harm {
-    /// What a file holds after that.
+    /// The content of a clock file after this damage.
     pub fn done_to(self, bytes: &[u8], draws: &mut Stream) -> Vec<u8> {
         let mut harmed = bytes.to_vec();
         match self {
@@ -37,10 +37,11 @@ impl Harm {
             }
             Self::Wrong => {
                 let off = Flicks::from_secs(draws.within(-WRONG_SECS_MAX..=WRONG_SECS_MAX));
-                // One that can't be used before can't be made worse.
+                // A file that is already unreadable stays as it is.
                 if let Ok(mut saved) = Saved::parse(bytes) {
                     saved.shared = saved.shared.saturating_add(off.0);
                     saved.boot_id = "another boot".to_owned();
+                    // A clock that was just parsed can always be written again.
                     harmed = saved.to_text().unwrap_or_default();
                 }
             }
@@ -77,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_can_be_read_and_the_rest_cannot() {
+    fn a_wrong_clock_parses_but_a_lost_or_flipped_one_does_not() {
         let text = saved().to_text().expect("it is text");
         let mut draws = Stream::new(1, "clock files");
         for _ in 0..100 {
@@ -92,13 +93,13 @@ mod tests {
 
     #[test]
     fn both_files_are_known_by_their_names() {
-        for (name, is) in [
+        for (name, expected) in [
             ("data/clock.json", true),
             ("data/clock.synced.json", true),
             ("data/clock.json.new", false),
             ("data/identity.json", false),
         ] {
-            assert_eq!(is_clock_file(Path::new(name)), is, "{name}");
+            assert_eq!(is_clock_file(Path::new(name)), expected, "{name}");
         }
     }
 }

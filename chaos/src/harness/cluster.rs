@@ -1,8 +1,7 @@
-//! A real cluster and real listeners: processes of their own, on 127.0.0.1, in one temporary
-//! folder.
+//! A real cluster and real listeners, as separate processes on 127.0.0.1 in one temporary folder.
 //!
-//! Everything is done the way people do it, through `jamd` and `jam`. What is still running when a
-//! cluster is dropped is killed.
+//! Everything is done the way people do it, through `jamd` and `jam`. Dropping a cluster kills the
+//! processes that still run.
 
 mod join_process;
 mod terminal;
@@ -27,17 +26,19 @@ pub use terminal::Terminal;
 /// takes: machines that run tests are busy.
 pub const TIMEOUT: Duration = Duration::from_secs(90);
 
-/// The exit code of `jam` if the outcome is not known.
-const UNKNOWN: i32 = 3;
+/// The exit code of `jam` if the outcome is unknown.
+const EXIT_UNKNOWN: i32 = 3;
+/// How many lines of the log are quoted to explain why a node exited.
+const LAST_LINES: usize = 5;
 
 /// How nodes are reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wires {
-    /// Clients and nodes come to one port.
+    /// Clients and other nodes use the same port.
     OnePort,
-    /// Nodes have another one.
+    /// Other nodes use a separate peer port.
     TwoPorts,
-    /// The same, with TLS at both.
+    /// There are two ports, both with TLS.
     Encrypted,
 }
 
@@ -45,10 +46,10 @@ pub enum Wires {
 pub struct LocalCluster {
     dir: PathBuf,
     bin: PathBuf,
-    /// How those within this process reach the nodes.
+    /// The [`World`] through which clients within this process reach the nodes.
     pub world: World,
     tls: Option<Tls>,
-    /// Where nodes reach each other, if not at the ports for clients.
+    /// The nodes' separate peer ports. It is empty if they have none.
     peer_ports: Vec<u16>,
     flags: Vec<String>,
     nodes: Nodes,
@@ -60,13 +61,13 @@ impl LocalCluster {
         Self::start_with(dir, count, &[])
     }
 
-    /// The same, with more flags for each `jamd`. In them, `{origins}` stands for the URLs of all
-    /// nodes.
+    /// Like [`Self::start`], with more flags for each `jamd`. In them, `{origins}` stands for the
+    /// URLs of all nodes.
     pub fn start_with(dir: &Path, count: usize, flags: &[&str]) -> anyhow::Result<Self> {
         Self::start_on(Wires::OnePort, dir, count, flags)
     }
 
-    /// The same, where nodes are reached so.
+    /// Like [`Self::start_with`], with a choice of ports and TLS.
     pub fn start_on(
         wires: Wires,
         dir: &Path,
@@ -78,8 +79,8 @@ impl LocalCluster {
         Ok(cluster)
     }
 
-    /// As [`Self::start_with`], without the wait: nodes that require logins tell nobody who leads
-    /// until `host` has one.
+    /// Like [`Self::start_with`], without waiting for a leader. Nodes that require logins don't
+    /// reveal their leader until the user `host` has logged in.
     pub fn spawn(dir: &Path, count: usize, flags: &[&str]) -> anyhow::Result<Self> {
         Self::spawn_on(Wires::OnePort, dir, count, flags)
     }
@@ -92,7 +93,7 @@ impl LocalCluster {
         Ok(cluster)
     }
 
-    /// Ports, folders and certificates for nodes, none of which runs yet.
+    /// Prepares the ports, folders and certificates of the nodes, without starting any.
     pub(crate) fn prepare(
         wires: Wires,
         dir: &Path,
@@ -106,6 +107,7 @@ impl LocalCluster {
             Some(tls) => tls.connector()?.apply_to(World::real()),
             None => World::real(),
         };
+
         let peer_ports = free_ports(if wires == Wires::OnePort { 0 } else { count })?;
         let flags = flags.iter().map(|flag| (*flag).to_owned()).collect();
         let nodes = Nodes::new(dir, count)?;
@@ -125,19 +127,21 @@ impl LocalCluster {
         self.start_node_with(node, &[])
     }
 
-    /// As [`Self::start_node`], with more flags for this node and this start only.
+    /// Like [`Self::start_node`], with more flags for this node and this start only.
     pub fn start_node_with(&mut self, node: usize, flags: &[&str]) -> anyhow::Result<()> {
-        let own_ports = !self.peer_ports.is_empty();
         let peer_address = |node: usize| self.peer_address(node);
-        let own_door = own_ports.then(|| ["--peer-listen".to_owned(), peer_address(node)]);
-        let certificates = self.tls.as_ref().map(|tls| tls.node_flags(node as u64));
-        let origins: Vec<String> = self.nodes.ids().map(|node| self.url(node)).collect();
         let mut jamd = program(self.bin.join("jamd"));
-        jamd.arg(self.nodes.peers_flag(peer_address))
-            .args(flags)
-            .args(own_door.into_iter().flatten())
-            .args(certificates.into_iter().flatten())
-            .args(self.flags.iter().map(|flag| flag.replace("{origins}", &origins.join(","))));
+        jamd.arg(self.nodes.peers_flag(peer_address)).args(flags);
+        if !self.peer_ports.is_empty() {
+            jamd.arg("--peer-listen").arg(self.peer_address(node));
+        }
+        if let Some(tls) = &self.tls {
+            jamd.args(tls.node_flags(node as u64));
+        }
+
+        let origins: Vec<String> = self.nodes.ids().map(|node| self.url(node)).collect();
+        jamd.args(self.flags.iter().map(|flag| flag.replace("{origins}", &origins.join(","))));
+
         self.nodes.start(node, &mut jamd).context("can't start jamd")
     }
 
@@ -150,6 +154,7 @@ impl LocalCluster {
         }
         self.jam(&["cluster", "add-edge", &edge.to_string()])?;
         self.start_node_with(edge, &[&["--edge"], flags].concat())?;
+
         wait_until("the edge to be ready", || {
             self.check_running()?;
             let status = self.status()?;
@@ -158,7 +163,7 @@ impl LocalCluster {
         })
     }
 
-    /// SIGKILL, as a crash would.
+    /// Kills a node with SIGKILL, as a crash would.
     pub fn kill(&mut self, node: usize) -> anyhow::Result<()> {
         ensure!(self.nodes.kill(node)?, "the node is down already");
         Ok(())
@@ -190,7 +195,7 @@ impl LocalCluster {
         self.nodes.ids().filter_map(|node| self.nodes.child(node)).map(Child::id)
     }
 
-    /// The servers, as `--servers` takes them.
+    /// The addresses of all nodes, as the value of `--servers`.
     pub fn servers(&self) -> String {
         let scheme = if self.tls.is_some() { "https://" } else { "" };
         let all = self.nodes.ids().map(|node| format!("{scheme}{}", self.address(node)));
@@ -213,34 +218,35 @@ impl LocalCluster {
             let status = self.status()?;
             let nodes = status["nodes"].as_array().map_or(&[][..], Vec::as_slice);
             let applied = |node: &Value| node["applied"].as_u64();
-            let level = nodes
+            let is_up_to_date = nodes
                 .iter()
                 .all(|node| node["alive"] == true && applied(node) == applied(&nodes[0]));
             // A restarted node answers from its last saved state until there is a leader again.
             let has_leader = status["leader"].as_u64().is_some_and(|leader| leader > 0);
-            Ok((has_leader && level && nodes.len() == self.nodes.ids().count()).then_some(()))
+            let is_complete = nodes.len() == self.nodes.ids().count();
+            Ok((has_leader && is_up_to_date && is_complete).then_some(()))
         })
     }
 
-    /// What `jam cluster status` says; null if nobody answers.
+    /// The output of `jam cluster status`, or null if it printed no JSON because no node answers.
     fn status(&self) -> anyhow::Result<Value> {
         let output = self.command("host").args(["--json", "cluster", "status"]).output()?;
         Ok(serde_json::from_slice(&output.stdout).unwrap_or_default())
     }
 
-    /// Fails if a node has ended by itself, with what it logged last.
+    /// Fails if a node has exited unexpectedly, and quotes its last log lines.
     pub fn check_running(&mut self) -> anyhow::Result<()> {
         for node in self.nodes.ids() {
             if let Some(status) = self.nodes.exited(node)? {
                 let log = self.nodes.log(node);
-                let last: Vec<&str> = log.lines().rev().take(5).collect();
+                let last: Vec<&str> = log.lines().rev().take(LAST_LINES).collect();
                 bail!("node {node} exited with {status}: {last:?}");
             }
         }
         Ok(())
     }
 
-    /// The node that leads, as soon as one of those that run does.
+    /// Waits until one of the running nodes leads, and returns its id.
     pub fn wait_for_leader(&mut self) -> anyhow::Result<usize> {
         wait_until("a leader", || {
             self.check_running()?;
@@ -250,37 +256,40 @@ impl LocalCluster {
         })
     }
 
-    /// Runs `jam` as user `host`; answers the last JSON line it printed. Repeats it as people
-    /// would: while there is no majority nothing was changed, and what is unknown is applied at
-    /// most once.
+    /// Runs `jam` as the user `host`, and returns the last JSON line that it printed.
+    ///
+    /// It retries as a person would: without a majority nothing was changed, and a command with an
+    /// unknown outcome is applied at most once.
     pub fn jam(&self, args: &[&str]) -> anyhow::Result<Value> {
         wait_until(&format!("jam {args:?} to be acknowledged"), || {
             let output =
                 self.command("host").arg("--json").args(args).stdin(Stdio::null()).output()?;
-            let (out, err) =
-                (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+            let out = String::from_utf8_lossy(&output.stdout);
+            let err = String::from_utf8_lossy(&output.stderr);
             let last = serde_json::from_str(out.lines().last().unwrap_or("null"))
                 .with_context(|| format!("jam {args:?} printed no JSON: {out}{err}"))?;
+
             if output.status.success() {
                 return Ok(Some(last));
             }
+
             let is_refused = |code| out.contains(&format!(r#""code":"{code}""#));
-            let later = is_refused("no_quorum")
+            let may_retry = is_refused("no_quorum")
                 || is_refused("no_leader")
-                || output.status.code() == Some(UNKNOWN);
-            ensure!(later, "jam {args:?} exited with {}: {out}{err}", output.status);
+                || output.status.code() == Some(EXIT_UNKNOWN);
+            ensure!(may_retry, "jam {args:?} exited with {}: {out}{err}", output.status);
             Ok(None)
         })
     }
 
-    /// Somebody who joins `room`, on a sound card in software that is `drift_ppm` off.
+    /// Starts a listener in `room`, on a virtual sound card that drifts by `drift_ppm`.
     pub fn listen(&self, user: &str, room: &str, drift_ppm: i32) -> anyhow::Result<JoinProcess> {
         let wav = self.dir.join(format!("{user}.wav"));
         let output = format!("virtual:drift={drift_ppm},wav={}", wav.display());
         self.join(user, room, &output, true)
     }
 
-    /// As [`Self::listen`], with only one node in `--servers`.
+    /// Like [`Self::listen`], with only one node in `--servers`.
     pub fn listen_at(
         &self,
         node: usize,
@@ -296,7 +305,7 @@ impl LocalCluster {
         JoinProcess::start(command, &self.dir, user)
     }
 
-    /// Somebody who joins `room` and leaves neither a recording nor a trace.
+    /// Starts a listener in `room` that writes neither a recording nor a trace.
     pub fn listen_unrecorded(&self, user: &str, room: &str) -> anyhow::Result<JoinProcess> {
         self.join(user, room, "virtual", false)
     }
@@ -316,7 +325,7 @@ impl LocalCluster {
         JoinProcess::start(command, &self.dir, user)
     }
 
-    /// `jam`, as this user of this cluster.
+    /// A `jam` command that runs as this user against this cluster.
     pub fn command(&self, user: &str) -> Command {
         self.command_at(&self.servers(), user)
     }
@@ -332,19 +341,20 @@ impl LocalCluster {
     }
 }
 
-/// Looks again and again until there is something to see, or [`TIMEOUT`] is over.
+/// Calls `poll` until it returns a value or an error, or [`TIMEOUT`] has passed. `what` names the
+/// awaited event in the error of a timeout.
 pub fn wait_until<T>(
     what: &str,
-    mut look: impl FnMut() -> anyhow::Result<Option<T>>,
+    mut poll: impl FnMut() -> anyhow::Result<Option<T>>,
 ) -> anyhow::Result<T> {
     let begun = Instant::now();
     loop {
-        let looked = Instant::now();
-        if let Some(found) = look()? {
+        let poll_begun = Instant::now();
+        if let Some(found) = poll()? {
             return Ok(found);
         }
         ensure!(begun.elapsed() < TIMEOUT, "timed out waiting for {what}");
-        std::thread::sleep(poll_pause(begun.elapsed(), looked.elapsed()));
+        std::thread::sleep(poll_pause(begun.elapsed(), poll_begun.elapsed()));
     }
 }
 
@@ -354,7 +364,7 @@ pub fn monotonic_ns() -> i64 {
     now.tv_sec * 1_000_000_000 + now.tv_nsec
 }
 
-/// The folder of `jamd` and `jam`: the one of this very executable, or, in tests, the one above.
+/// The folder of `jamd` and `jam`. It is that of the current executable or, in tests, its parent.
 pub fn binaries() -> anyhow::Result<PathBuf> {
     let own = std::env::current_exe()?;
     let here = own.parent().context("an executable lies in a folder")?;

@@ -9,7 +9,7 @@ use tempfile::TempDir;
 
 use super::cluster::{JoinProcess, LocalCluster, wait_until};
 
-/// The machine on which the account, an operator's, was made.
+/// The machine on which the account was registered. The account is an operator's.
 pub const DESK: &str = "host";
 
 /// A cluster with that account. Each machine has a state folder of its own.
@@ -25,10 +25,13 @@ impl Household {
         let dir = tempfile::tempdir()?;
         let flags = [flags, &["--renditions=none"]].concat();
         let home = Self { cluster: LocalCluster::start_with(dir.path(), nodes, &flags)?, dir };
+
         fs::write(home.path("password"), "correct horse")?;
+        // One of the nodes writes the first operator's setup code to a file.
         let claim = |node| fs::read_to_string(home.path(&format!("node{node}/claim"))).ok();
         let claim = wait_until("a claim", || Ok((1..=nodes).find_map(claim)))?;
         home.jam(DESK, &["register", "ann", "--invite", &claim])?;
+
         for machine in machines {
             home.jam(machine, &["login", "ann", "--device", machine])?;
         }
@@ -40,16 +43,18 @@ impl Household {
         self.dir.path().join(name)
     }
 
-    /// What a command prints. If it fails, the error has that text.
+    /// Runs `jam` on a machine, and returns its output. If it fails, the error includes that
+    /// output.
     pub fn text(&self, machine: &str, words: &[&str]) -> Result<String> {
         let password = File::open(self.path("password"))?;
         let output = self.cluster.command(machine).args(words).stdin(password).output()?;
-        let (text, errors) = (String::from_utf8(output.stdout)?, String::from_utf8(output.stderr)?);
+        let text = String::from_utf8(output.stdout)?;
+        let errors = String::from_utf8(output.stderr)?;
         ensure!(output.status.success(), "{machine}: {words:?}: {text}{errors}");
         Ok(text)
     }
 
-    /// The same with `--json`, as an array of its lines.
+    /// Like [`Self::text`] with `--json`. Returns the lines as an array.
     pub fn jam(&self, machine: &str, words: &[&str]) -> Result<Value> {
         let text = self.text(machine, &[&["--json"], words].concat())?;
         Ok(text.lines().map(serde_json::from_str::<Value>).collect::<Result<_, _>>()?)
@@ -58,7 +63,8 @@ impl Household {
     /// Starts `jam listen`, `jam here` or `jam join` on a virtual device whose clock is `drift_ppm`
     /// off.
     pub fn player(&self, machine: &str, words: &[&str], drift_ppm: i32) -> Result<JoinProcess> {
-        let (dir, mut command) = (self.dir.path(), self.cluster.command(machine));
+        let dir = self.dir.path();
+        let mut command = self.cluster.command(machine);
         let output = format!("virtual:drift={drift_ppm},wav={}/{machine}.wav", dir.display());
         command.args(words).args(["--headless", "--output", &output, "--trace"]);
         command.arg(JoinProcess::trace_path(dir, machine));
@@ -67,9 +73,12 @@ impl Household {
 
     /// Waits until the speakers are these, oldest first. A `*` after a name means that it sounds.
     pub fn expect_speakers(&self, wanted: &[&str]) -> Result<()> {
-        let shown = |it: &Value| {
-            Some(format!("{}{}", it["name"].as_str()?, if it["sounds"] == true { "*" } else { "" }))
+        let shown = |speaker: &Value| {
+            let name = speaker["name"].as_str()?;
+            let mark = if speaker["sounds"] == true { "*" } else { "" };
+            Some(format!("{name}{mark}"))
         };
+
         let mut seen: Vec<String> = Vec::new();
         let found = wait_until(&format!("the speakers {wanted:?}"), || {
             let list = self.jam(DESK, &["speakers"])?;

@@ -12,44 +12,55 @@ use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
 use crate::harness::cluster::monotonic_ns;
 
+/// How long each thread sleeps between two readings of the clock.
 const NAP: Duration = Duration::from_millis(5);
+/// A longer gap between two readings is a pause.
 const PAUSE_NS: i64 = 20_000_000;
 
 /// One thread for each processor.
 pub(super) struct PauseDetector(Vec<JoinHandle<Vec<(i64, i64)>>>);
 
 impl PauseDetector {
-    /// Watches until `over` is set.
-    pub(super) fn start(over: &Arc<AtomicBool>) -> Self {
+    /// Watches until `is_stopped` is set.
+    pub(super) fn start(is_stopped: &Arc<AtomicBool>) -> Self {
+        // If the processors can't be listed, none is watched, and no pause excuses anything.
         let allowed = sched_getaffinity(None).unwrap_or_default();
         let processors = (0..CpuSet::MAX_CPU).filter(|processor| allowed.is_set(*processor));
         let spawn = |processor| {
-            let over = over.clone();
-            std::thread::spawn(move || watch(processor, &over))
+            let is_stopped = is_stopped.clone();
+            std::thread::spawn(move || watch(processor, &is_stopped))
         };
         Self(processors.map(spawn).collect())
     }
 
-    /// The pauses in order: CLOCK_MONOTONIC nanoseconds, from and to.
+    /// Waits for the threads, and returns the start and end of each pause, sorted, in
+    /// CLOCK_MONOTONIC nanoseconds.
     pub(super) fn join(self) -> Vec<(i64, i64)> {
-        let threads = self.0.into_iter();
-        let mut pauses: Vec<_> = threads.flat_map(|it| it.join().unwrap_or_default()).collect();
+        let mut pauses = Vec::new();
+        for thread in self.0 {
+            // A thread that panicked has printed that, and its pauses excuse nothing.
+            pauses.extend(thread.join().unwrap_or_default());
+        }
         pauses.sort_unstable();
         pauses
     }
 }
 
-fn watch(processor: usize, over: &AtomicBool) -> Vec<(i64, i64)> {
+/// Records the pauses of one processor. It records none if this thread can't get real-time priority
+/// on that processor.
+fn watch(processor: usize, is_stopped: &AtomicBool) -> Vec<(i64, i64)> {
     let mut pauses = Vec::new();
     let mut only = CpuSet::new();
     only.set(processor);
-    // A thread of normal priority would take the players' own work for pauses.
+
+    // A thread of normal priority would mistake the players' own work for pauses.
     let is_raised = jam_world::system::raise_thread_priority().is_ok();
     if !is_raised || sched_setaffinity(None, &only).is_err() {
         return pauses;
     }
+
     let mut before_ns = monotonic_ns();
-    while !over.load(Ordering::Relaxed) {
+    while !is_stopped.load(Ordering::Relaxed) {
         sleep(NAP);
         let now_ns = monotonic_ns();
         if now_ns - before_ns > PAUSE_NS {

@@ -1,8 +1,8 @@
-//! Was the machine itself too busy to play music? A thread that needs a little time, often, as a
-//! player does, and notes when it did not get it.
+//! Detects when the machine itself was too busy to play music. A thread needs a little CPU time at
+//! short intervals, as a player does, and records when it did not get it.
 //!
 //! A recording made on a machine that runs other work may have gaps that no player could have
-//! prevented. The detector tells these from the player's own.
+//! prevented. The detector distinguishes these from the player's own.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,17 +12,17 @@ use std::time::Duration;
 use crate::harness::cluster::monotonic_ns;
 use crate::harness::pause_detector::PauseDetector;
 
-/// It asks for this much time…
+/// The CPU time that the thread uses in each round.
 const WORK_NS: i64 = 1_000_000;
-/// … this often.
+/// How long it sleeps in each round.
 const NAP: Duration = Duration::from_millis(20);
-/// Players hold 160 ms of sound. Whoever waits this long for a twentieth of a processor is not
-/// alone.
+/// A round that takes longer is a stall. Players buffer 160 ms of sound, and a thread that waits
+/// this long for a twentieth of a processor is competing with other work.
 const STALL_NS: i64 = 80_000_000;
-/// What a stall upsets may be heard this much later, when the sound that was ready has run out, or
-/// until it has been caught up with.
+/// A stall may be audible for this long after it: when the buffered sound runs out, and until the
+/// player has caught up.
 const AFTERMATH_NS: i64 = 500_000_000;
-/// Until a player whose card ran dry in a short pause is in step again.
+/// How long a player needs to get back in step after its sound card ran dry in a short pause.
 const PAUSE_AFTERMATH_NS: i64 = 300_000_000;
 /// Stalls may excuse half of a run, or this much of a short one.
 const EXCUSED_FLOOR_NS: i64 = 3_000_000_000;
@@ -30,14 +30,15 @@ const EXCUSED_FLOOR_NS: i64 = 3_000_000_000;
 /// A running detector.
 pub struct StallDetector {
     begun_ns: i64,
-    over: Arc<AtomicBool>,
+    is_stopped: Arc<AtomicBool>,
     thread: JoinHandle<Vec<(i64, i64)>>,
     pauses: PauseDetector,
 }
 
-/// When the machine stalled: CLOCK_MONOTONIC nanoseconds, from and to.
+/// The stalls of the machine during a run.
 #[derive(Debug, Default)]
 pub struct Stalls {
+    /// The start and end of each stall, in CLOCK_MONOTONIC nanoseconds.
     spans: Vec<(i64, i64)>,
     /// The short pauses of single processors, in order.
     pauses: Vec<(i64, i64)>,
@@ -45,20 +46,25 @@ pub struct Stalls {
 }
 
 impl StallDetector {
-    /// Starts to look.
+    /// Starts the detector's threads.
     pub fn start() -> Self {
-        let over = Arc::new(AtomicBool::new(false));
-        let seen = over.clone();
-        let thread = std::thread::spawn(move || look(&seen));
-        Self { begun_ns: monotonic_ns(), pauses: PauseDetector::start(&over), over, thread }
+        let is_stopped = Arc::new(AtomicBool::new(false));
+        let thread_is_stopped = is_stopped.clone();
+        let thread = std::thread::spawn(move || watch(&thread_is_stopped));
+
+        let begun_ns = monotonic_ns();
+        let pauses = PauseDetector::start(&is_stopped);
+        Self { begun_ns, is_stopped, thread, pauses }
     }
 
-    /// Ends it.
+    /// Stops the detector, and returns what it found. It warns if stalls cover too much of the run.
     pub fn stop(self) -> Stalls {
-        self.over.store(true, Ordering::Relaxed);
+        self.is_stopped.store(true, Ordering::Relaxed);
+        // A thread that panicked has printed that, and its stalls excuse nothing.
         let spans = self.thread.join().unwrap_or_default();
         let mut stalls = Stalls::new(spans, monotonic_ns() - self.begun_ns);
         stalls.pauses = self.pauses.join();
+
         if stalls.are_too_many() || stalls.cover_too_much(&stalls.pauses, PAUSE_AFTERMATH_NS) {
             report_too_busy("stalls of the machine cover over half of the run");
         }
@@ -66,7 +72,8 @@ impl StallDetector {
     }
 }
 
-/// Also tells `scripts/test`, which then reports a failure of this run as "too busy to tell".
+/// Prints a warning, and also writes it for `scripts/test`, which then reports a failure of this
+/// run as "too busy to tell".
 fn report_too_busy(reason: &str) {
     eprintln!("{reason}; repeat it on an idle one");
     if let Some(path) = std::env::var_os("TOO_BUSY_LOG")
@@ -103,8 +110,11 @@ impl Stalls {
         self.cover_too_much(&self.spans, AFTERMATH_NS)
     }
 
+    /// Whether the spans and their aftermaths cover more of the run than may be excused. Overlaps
+    /// count once.
     fn cover_too_much(&self, spans: &[(i64, i64)], aftermath_ns: i64) -> bool {
-        let (mut excused_ns, mut counted_until) = (0, i64::MIN);
+        let mut excused_ns = 0;
+        let mut counted_until = i64::MIN;
         for &(from, to) in spans {
             let until = (to + aftermath_ns).max(counted_until);
             excused_ns += until - from.max(counted_until);
@@ -113,26 +123,28 @@ impl Stalls {
         excused_ns > EXCUSED_FLOOR_NS.max(self.watched_ns / 2)
     }
 
-    /// All of them: CLOCK_MONOTONIC nanoseconds, from and to.
+    /// The start and end of each stall, in CLOCK_MONOTONIC nanoseconds.
     pub fn spans(&self) -> impl Iterator<Item = (i64, i64)> {
         self.spans.iter().copied()
     }
 
-    /// How many there were.
+    /// The number of stalls.
     pub fn count(&self) -> usize {
         self.spans.len()
     }
 }
 
-fn look(over: &AtomicBool) -> Vec<(i64, i64)> {
+/// Alternates between sleeping and working, and returns the rounds that took too long.
+fn watch(is_stopped: &AtomicBool) -> Vec<(i64, i64)> {
     let mut stalls = Vec::new();
-    while !over.load(Ordering::Relaxed) {
+    while !is_stopped.load(Ordering::Relaxed) {
         let begun = monotonic_ns();
         sleep(NAP);
         let until = thread_cpu_ns() + WORK_NS;
         while thread_cpu_ns() < until {
             std::hint::spin_loop();
         }
+
         let now = monotonic_ns();
         if now - begun > STALL_NS {
             stalls.push((begun, now));

@@ -1,4 +1,4 @@
-//! What the nodes of a run and their clients need to speak TLS with each other.
+//! The certificate files and settings with which a run's nodes and clients use TLS.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -18,7 +18,7 @@ pub struct Tls {
 }
 
 impl Tls {
-    /// Makes them for as many nodes.
+    /// Creates a CA, and certificates for this many nodes.
     ///
     /// # Errors
     /// If the disk fails.
@@ -26,25 +26,28 @@ impl Tls {
         let folder = dir.join("certificates");
         fs::create_dir_all(&folder).with_context(|| format!("can't make {}", folder.display()))?;
         let tls = Self { folder, certificates: Certificates::new(SystemTime::now())? };
+
         tls.write("ca.pem", &tls.certificates.ca)?;
-        (1..=nodes).try_for_each(|place| tls.certify(place, None))?;
+        for node_id in 1..=nodes {
+            tls.certify(node_id, None)?;
+        }
         Ok(tls)
     }
 
-    /// Gives a node a certificate, in place of the one that it has.
+    /// Writes a new certificate for a node, replacing its current one.
     ///
     /// # Errors
     /// If the disk fails.
-    pub fn certify(&self, place: u64, flaw: Option<Flaw>) -> anyhow::Result<()> {
-        let pair = self.certificates.issue(place, flaw, SystemTime::now())?;
-        self.write(&format!("{place}-key.pem"), &pair.key)?;
-        self.write(&format!("{place}.pem"), &pair.certificate)
+    pub fn certify(&self, node_id: u64, flaw: Option<Flaw>) -> anyhow::Result<()> {
+        let pair = self.certificates.issue(node_id, flaw, SystemTime::now())?;
+        self.write(&format!("{node_id}-key.pem"), &pair.key)?;
+        self.write(&format!("{node_id}.pem"), &pair.certificate)
     }
 
-    /// The flags of the node at a place, for both of its doors.
-    pub fn node_flags(&self, place: u64) -> Vec<String> {
-        let certificate = self.path(&format!("{place}.pem"));
-        let key = self.path(&format!("{place}-key.pem"));
+    /// The flags that enable TLS on a node's client port and peer port.
+    pub fn node_flags(&self, node_id: u64) -> Vec<String> {
+        let certificate = self.path(&format!("{node_id}.pem"));
+        let key = self.path(&format!("{node_id}-key.pem"));
         [
             ("--cert", certificate.clone()),
             ("--key", key.clone()),
@@ -58,15 +61,15 @@ impl Tls {
         .collect()
     }
 
-    /// The file with the CA.
+    /// The path of the CA's certificate.
     pub fn ca(&self) -> String {
         self.path("ca.pem")
     }
 
-    /// Encrypts the connections of those within this process.
+    /// A connector that encrypts the connections of clients within this process.
     ///
     /// # Errors
-    /// The library refuses.
+    /// If the CA's certificate can't be used.
     pub fn connector(&self) -> anyhow::Result<Arc<Connector>> {
         let authorities = jam_certs::certificates(self.certificates.ca.as_bytes())?;
         let trusting = Trust::Authorities(authorities).config(World::real().clock)?;

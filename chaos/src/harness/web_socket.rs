@@ -8,24 +8,25 @@ use tokio_tungstenite::tungstenite::Message;
 use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
-/// Thousands of them are open in a benchmark.
+/// The buffer is small because a benchmark opens thousands of sockets.
 const READ_BUFFER_BYTES: usize = 8 << 10;
 
-/// One socket.
+/// One WebSocket to a node.
 pub struct WebSocket(WebSocketStream<Stream>);
 
 impl WebSocket {
-    /// Opens `/web/room` or `/web/time` at `HOST:PORT`, and says nothing yet.
+    /// Opens `/web/room` or `/web/time` at `HOST:PORT`, without sending a message yet.
     pub async fn open(world: &World, address: &str, path: &str) -> anyhow::Result<Self> {
         let stream = jam_link::open(world.net.clone(), address.to_owned()).await?;
         let config = WebSocketConfig::default().read_buffer_size(READ_BUFFER_BYTES);
-        // A node answers only to names that it knows, and a simulated one does not know its
-        // machine's.
+        // A node answers only to host names that it knows, and a simulated node does not know its
+        // machine's name.
         let url = format!("ws://localhost{path}");
-        Ok(Self(client_async_with_config(url, stream, Some(config)).await?.0))
+        let (socket, _response) = client_async_with_config(url, stream, Some(config)).await?;
+        Ok(Self(socket))
     }
 
-    /// Sends the first message. Without a token one goes by the name `user`.
+    /// Sends the first message. Without a token, the client goes by the name `user`.
     pub async fn hello(mut self, room: &str, token: &str, user: &str) -> anyhow::Result<Self> {
         let hello =
             json!({"type": "hello", "version": 1, "room": room, "token": token, "user": user});
@@ -38,21 +39,23 @@ impl WebSocket {
         Ok(self.0.send(Message::text(message.to_string())).await?)
     }
 
-    /// The next message, as it came.
+    /// The next text message, unparsed.
     pub async fn text(&mut self) -> anyhow::Result<String> {
         loop {
-            if let Message::Text(text) = self.0.next().await.context("the node ended it")?? {
+            let message = self.0.next().await.context("the node ended it")??;
+            if let Message::Text(text) = message {
                 return Ok(text.as_str().to_owned());
             }
         }
     }
 
-    /// The next message.
+    /// The next message, parsed as JSON.
     pub async fn next(&mut self) -> anyhow::Result<Value> {
-        Ok(serde_json::from_str(&self.text().await?)?)
+        let text = self.text().await?;
+        Ok(serde_json::from_str(&text)?)
     }
 
-    /// The next message of a type. A `bye` before it is an error.
+    /// Skips to the next message of a type, and returns it. A `bye` before it is an error.
     pub async fn until(&mut self, kind: &str) -> anyhow::Result<Value> {
         loop {
             match self.next().await? {

@@ -1,4 +1,4 @@
-//! Attacks by requests that anybody may make.
+//! Attacks that consist of requests which any client may make.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -26,47 +26,51 @@ use tokio::time::sleep;
 use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::transport::Channel;
 
-use super::{SESSION_MARK, did, raw};
+use super::{SESSION_MARK, count_action, raw};
 use crate::coded_noise::{position_coded, wav};
 use crate::harness::reach;
 
-/// Sessions of one attacker, so that no limit of one session holds it up.
+/// The number of sessions of one attacker, so that no per-session limit holds it up.
 const SESSIONS: usize = 40;
+const SESSION_ID_BYTES: usize = 16;
 const ENQUEUES_IN_FLIGHT: usize = 400;
-/// Entries of the room with a long queue.
+/// The length of the queue in the attacker's own room.
 const ENTRIES: u64 = 8_000;
-/// Nodes don't take them as fast as they are sent, and what comes after is what counts.
+/// The time limit for filling that queue. Nodes accept entries more slowly than they are sent, and
+/// the attack proper only comes afterwards.
 const FILLING_MAX: Duration = Duration::from_secs(12);
 const WATCHERS: usize = 150;
 const STATUSES_AT_ONCE: usize = 100;
 const LISTS_AT_ONCE: usize = 200;
 const FETCHES: usize = 256;
-/// Of its own song.
+/// The sample rate of the attacker's own song.
 const RATE: u32 = 8000;
+/// The number of slow uploads.
 const DRIPS: usize = 32;
+/// The size that each slow upload declares.
 const PROMISED_BYTES: u64 = 400 << 20;
 const DRIP_EVERY: Duration = Duration::from_secs(1);
 const LIARS: usize = 8;
-/// How far away they say they are: an answer to a probe comes so late.
+/// How long a lying listener delays its next probe, in order to appear far away.
 const LIE: Duration = Duration::from_millis(2900);
 const TRANSFERS: u64 = 30;
 const ANSWER_BYTES_MAX: usize = 64 << 20;
-/// After an answer that was a refusal.
-const REST: Duration = Duration::from_millis(20);
+/// The pause after a refused request.
+const RETRY_AFTER: Duration = Duration::from_millis(20);
 
-/// Whom it attacks.
+/// The cluster under attack.
 #[derive(Clone, Debug)]
 pub struct Target {
-    /// The nodes.
+    /// The addresses of the nodes.
     pub servers: Vec<String>,
-    /// Where people listen.
+    /// The room in which people listen.
     pub room: String,
-    /// A song that the cluster has.
+    /// The hash of a song that the cluster has.
     pub track: Vec<u8>,
 }
 
 impl Target {
-    /// A connection of its own to one node after the other.
+    /// A new connection. Consecutive numbers go to one node after the other.
     fn channel(&self, number: usize) -> Channel {
         let server = &self.servers[number % self.servers.len()];
         reach::node(&raw::world(), server, Options::default())
@@ -77,7 +81,7 @@ impl Target {
     }
 }
 
-/// A session, with its next number.
+/// A session, with the number of its next command.
 struct Session {
     rooms: RoomsClient<Channel>,
     id: Vec<u8>,
@@ -85,17 +89,18 @@ struct Session {
 }
 
 impl Session {
+    /// Returns `None` if the node refuses, in which case the attack uses the other sessions.
     async fn open(target: &Target, number: usize) -> Option<Self> {
         let mut rooms = target.rooms(number);
         let id = blake3::hash(format!("{} {number}", std::process::id()).as_bytes());
-        let id = [SESSION_MARK, &id.as_bytes()[..16 - SESSION_MARK.len()]].concat();
+        let id = [SESSION_MARK, &id.as_bytes()[..SESSION_ID_BYTES - SESSION_MARK.len()]].concat();
         let user = "attacker".to_owned();
         let request = OpenSessionRequest { session: id.clone(), user, deadline_ms: 0 };
         rooms.open_session(request).await.ok()?;
         Some(Self { rooms, id, next: AtomicU64::new(1) })
     }
 
-    /// Whether it was done.
+    /// Submits a command, and returns whether it succeeded.
     async fn submit(&self, room: &str, kind: Kind) -> bool {
         let request = SubmitRequest {
             session: self.id.clone(),
@@ -105,21 +110,25 @@ impl Session {
             deadline_ms: 0,
         };
         let done = self.rooms.clone().submit(request).await.is_ok();
-        did();
+        count_action();
         done
     }
 }
 
-/// A song of its own with the longest tags that there may be, since a room's queue has them with
-/// each entry. Answers with its hash.
+/// Uploads a song with the longest tags that are allowed, because a room's queue repeats them in
+/// each entry. Returns its hash, or `None` if the upload fails.
 async fn upload_with_tags(target: &Target) -> Option<Vec<u8>> {
     let mut bytes = wav(&position_coded(std::process::id().into(), RATE, 1.0), 1, RATE);
+
+    // Append a RIFF chunk with title, artist and album, and correct the length in the file's
+    // header.
     let chunk =
         |name: &[u8; 4], data: &[u8]| [name, &(data.len() as u32).to_le_bytes()[..], data].concat();
     let tags = [b"INAM", b"IART", b"IPRD"].map(|name| chunk(name, &[b'x'; TAG_BYTES_MAX]));
     bytes.extend(chunk(b"LIST", &[b"INFO".to_vec(), tags.concat()].concat()));
     let length = (bytes.len() as u32 - 8).to_le_bytes();
     bytes[4..8].copy_from_slice(&length);
+
     let id = blake3::hash(&bytes).as_bytes().to_vec();
     let start = UploadStart { id: id.clone(), bytes: bytes.len() as u64, ..UploadStart::default() };
     let whole = UploadChunk { start: Some(start), data: bytes.into() };
@@ -127,61 +136,69 @@ async fn upload_with_tags(target: &Target) -> Option<Vec<u8>> {
     Some(id)
 }
 
-/// A room of its own with a queue of one song, as long as wanted, or as there is time for; many at
-/// one time.
+/// Creates a room and enqueues one song `entries` times, many at once, or until the time is up.
+/// Returns the room's code.
 async fn fill(target: &Target, entries: u64, time: Duration) -> String {
     let code = RoomCode::from_random(u64::from(std::process::id()) << 32).as_str().to_owned();
     let opened = join_all((0..SESSIONS).map(|number| Session::open(target, number))).await;
     let sessions: Vec<Arc<Session>> = opened.into_iter().flatten().map(Arc::new).collect();
     let Some(first) = sessions.first() else { return code };
+
     let track = upload_with_tags(target).await.unwrap_or_else(|| target.track.clone());
     first.submit(&code, Kind::Create(CreateRoom { name: "long".to_owned() })).await;
+
     let enqueue = |number: u64| {
         let session = sessions[number as usize % sessions.len()].clone();
-        let (code, track) = (code.clone(), track.clone());
+        let code = code.clone();
+        let track = track.clone();
         async move {
-            if !session
-                .submit(&code, Kind::Enqueue(Enqueue { track, next: false, ..Default::default() }))
-                .await
-            {
-                sleep(REST).await;
+            let command = Kind::Enqueue(Enqueue { track, next: false, ..Default::default() });
+            if !session.submit(&code, command).await {
+                sleep(RETRY_AFTER).await;
             }
         }
     };
+
     let entries = stream::iter(0..entries).take_until(sleep(time));
     entries.map(enqueue).buffer_unordered(ENQUEUES_IN_FLIGHT).count().await;
     code
 }
 
+/// Enqueues songs without end.
 pub async fn enqueues(target: &Target) {
     fill(target, u64::MAX, Duration::MAX).await;
 }
 
+/// Opens many watches of a room with a long queue, and never reads them.
 pub async fn watchers(target: &Target) {
     let room = fill(target, ENTRIES, FILLING_MAX).await;
     let watch = |number| {
-        let (mut rooms, room) = (target.rooms(number), room.clone());
+        let mut rooms = target.rooms(number);
+        let room = room.clone();
         async move {
             let watch = rooms.watch(WatchRequest { room, ..WatchRequest::default() }).await;
-            did();
+            count_action();
             watch
         }
     };
-    // Open, and nobody reads them.
+
+    // The streams stay open and unread until the attack ends.
     let held = join_all((0..WATCHERS).map(watch)).await;
     std::future::pending::<()>().await;
     drop(held);
 }
 
+/// Keeps asking for the status of a room with a long queue.
 pub async fn statuses(target: &Target) {
     let room = fill(target, ENTRIES, FILLING_MAX).await;
     let ask = |number: usize| {
-        let (mut rooms, room) = (target.rooms(number), room.clone());
+        let mut rooms = target.rooms(number);
+        let room = room.clone();
         async move {
             loop {
-                did();
+                count_action();
                 if rooms.status(StatusRequest { room: room.clone() }).await.is_err() {
-                    sleep(REST).await;
+                    sleep(RETRY_AFTER).await;
                 }
             }
         }
@@ -189,14 +206,15 @@ pub async fn statuses(target: &Target) {
     join_all((0..STATUSES_AT_ONCE).map(ask)).await;
 }
 
+/// Keeps asking for the list of rooms.
 pub async fn lists(target: &Target) {
     let ask = |number: usize| {
         let mut rooms = target.rooms(number);
         async move {
             loop {
-                did();
+                count_action();
                 if rooms.list_rooms(ListRoomsRequest::default()).await.is_err() {
-                    sleep(REST).await;
+                    sleep(RETRY_AFTER).await;
                 }
             }
         }
@@ -204,22 +222,25 @@ pub async fn lists(target: &Target) {
     join_all((0..LISTS_AT_ONCE).map(ask)).await;
 }
 
+/// Opens many downloads on one connection, and never reads them.
 pub async fn fetches(target: &Target) {
     let songs = SongsClient::new(target.channel(0));
     let fetch = |_| {
-        let (mut songs, id) = (songs.clone(), target.track.clone());
+        let mut songs = songs.clone();
+        let id = target.track.clone();
         async move {
             let fetch = songs.fetch(FetchRequest { id, ..FetchRequest::default() }).await;
-            did();
+            count_action();
             fetch
         }
     };
+
     let held = join_all((0..FETCHES).map(fetch)).await;
     std::future::pending::<()>().await;
     drop(held);
 }
 
-/// Drips of songs that nobody has, each of which promises much.
+/// Uploads unknown songs that declare a large size and then arrive one byte at a time.
 pub async fn uploads(target: &Target) {
     let drip = |number: usize| {
         let mut songs = SongsClient::new(target.channel(number));
@@ -235,36 +256,43 @@ pub async fn uploads(target: &Target) {
                     sleep(DRIP_EVERY).await;
                     chunk
                 });
-                did();
+
+                count_action();
+                // The node is expected to end the upload with an error. The next attempt follows
+                // either way.
                 let _ = songs.upload(stream::iter([first]).chain(more)).await;
-                sleep(REST).await;
+                sleep(RETRY_AFTER).await;
             }
         }
     };
     join_all((0..DRIPS).map(drip)).await;
 }
 
-/// Fetches a segment of a song. Answers with what shows that.
+/// Fetches a segment of a song, and returns the receipt that proves it. Returns `None` if any step
+/// fails.
 async fn fetch_sound(target: &Target, number: usize) -> Option<Vec<u8>> {
     let mut segments = SegmentsClient::new(target.channel(number));
     let track = target.track.clone();
-    // The original.
+
+    // A bitrate of 0 means the original.
     let request = ManifestsRequest { track: track.clone(), kbps: vec![0] };
     let found = segments.manifests(request).await.ok()?.into_inner().renditions;
     let original = found.into_iter().find(|rendition| rendition.kbps == 0)?;
     let hash = Manifest::decode(&original.manifest).ok()?.segments().first()?.hash.to_vec();
+
     let request = SegmentRequest { track, hash, ..SegmentRequest::default() };
     let mut chunks = segments.segment(request).await.ok()?.into_inner();
     let mut receipt = Vec::new();
     while let Some(chunk) = chunks.message().await.ok()? {
         receipt = chunk.receipt.into();
     }
-    did();
+    count_action();
     Some(receipt)
 }
 
-/// Listeners that have fetched sound, so that they have a say, answer each time reply late, and
-/// need for ever to play a change or don't say what they need.
+/// Listeners that try to lengthen the room's lead. Each fetches sound so that its reports count,
+/// and follows each time reply with a late probe. Half of them claim to need forever to play a
+/// change, and the others don't say what they need.
 pub async fn liars(target: &Target) {
     let lie = |number: usize| {
         let mut time = TimeClient::new(target.channel(number));
@@ -272,9 +300,10 @@ pub async fn liars(target: &Target) {
         async move {
             loop {
                 let Some(receipt) = fetch_sound(target, number).await else {
-                    sleep(REST).await;
+                    sleep(RETRY_AFTER).await;
                     continue;
                 };
+
                 let (send, probes) = mpsc::unbounded_channel();
                 let report = ListenerReport {
                     receipt,
@@ -287,16 +316,18 @@ pub async fn liars(target: &Target) {
                 };
                 let probe =
                     |seq| TimeProbe { seq, immediate: seq > 1, report: Some(report.clone()) };
-                // The receiver is there.
+                // This can't fail, because the receiver is still here.
                 let _ = send.send(probe(1));
                 let Ok(replies) = time.sync(UnboundedReceiverStream::new(probes)).await else {
-                    sleep(REST).await;
+                    sleep(RETRY_AFTER).await;
                     continue;
                 };
+
                 let mut replies = replies.into_inner();
                 while let Ok(Some(reply)) = replies.message().await {
                     sleep(LIE).await;
-                    did();
+                    count_action();
+                    // If the call has ended, the next read ends this loop.
                     let _ = send.send(probe(reply.seq + 1));
                 }
             }
@@ -305,14 +336,14 @@ pub async fn liars(target: &Target) {
     join_all((0..LIARS).map(lie)).await;
 }
 
-/// Moves the leader, again and again.
+/// Transfers leadership from node to node, `TRANSFERS` times.
 pub async fn transfers(target: &Target) {
     let mut cluster = ClusterClient::new(target.channel(0));
     for number in 0..TRANSFERS {
         let to = number % target.servers.len() as u64 + 1;
-        did();
+        count_action();
         if cluster.transfer(TransferRequest { to }).await.is_err() {
-            sleep(REST).await;
+            sleep(RETRY_AFTER).await;
         }
     }
     std::future::pending().await

@@ -28,6 +28,7 @@ pub struct Terminal {
     dir: TempDir,
 }
 
+/// The emulated screen, and the number of frames that were drawn on it.
 struct Shown {
     parser: Parser<Title>,
     frames: u64,
@@ -48,6 +49,8 @@ impl Terminal {
     pub fn open(command: &Command, columns: u16, rows: u16) -> anyhow::Result<Self> {
         let dir = tempfile::tempdir().context("can't make a temporary folder")?;
         let [device, pid] = ["device", "pid"].map(|name| quoted(dir.path().join(name).as_os_str()));
+
+        // A job that Ctrl-Z has stopped gives the code 148, which is 128 + SIGTSTP.
         let mut shell = in_shell(command, |line| {
             format!(
                 "stty cols {columns} rows {rows}; tty >{device}; set -m
@@ -58,6 +61,7 @@ impl Terminal {
         });
         let mut shell = shell.stdout(Stdio::piped()).spawn().context("can't start `script`")?;
         let (keyboard, output) = shell.stdin.take().zip(shell.stdout.take()).context("no pipes")?;
+
         let parser = Parser::new_with_callbacks(rows, columns, 0, Title::default());
         let shown = Arc::new(Mutex::new(Shown { parser, frames: 0 }));
         let filled = shown.clone();
@@ -65,27 +69,28 @@ impl Terminal {
         Ok(Self { shell, keyboard, shown, dir })
     }
 
-    /// Types something.
+    /// Types keys.
     pub fn press(&mut self, keys: &str) -> anyhow::Result<()> {
         Ok(self.keyboard.write_all(keys.as_bytes())?)
     }
 
-    /// Changes the size of the window, and fills it with `leftover`: terminals differ in what they
-    /// make of the old cells.
+    /// Changes the size of the window, and fills it with `leftover`, because terminals differ in
+    /// what they do with the old cells.
     pub fn resize(&self, columns: u16, rows: u16, leftover: char) -> anyhow::Result<()> {
         let mut shown = lock(&self.shown);
         shown.parser.screen_mut().set_size(rows, columns);
         let cells = leftover.to_string().repeat(usize::from(columns) * usize::from(rows));
         shown.parser.process(format!("\x1b[H{cells}").as_bytes());
         drop(shown);
+
         let size = ["cols".into(), columns.to_string(), "rows".into(), rows.to_string()];
-        let resized =
-            Command::new("stty").args(["-F", &self.noted("device")?]).args(size).status()?;
+        let device = self.read_shell_file("device")?;
+        let resized = Command::new("stty").args(["-F", &device]).args(size).status()?;
         ensure!(resized.success(), "stty can't resize the terminal");
         Ok(())
     }
 
-    /// What it shows now.
+    /// The current content of the screen.
     pub fn screen(&self) -> Screen {
         lock(&self.shown).parser.screen().clone()
     }
@@ -100,17 +105,17 @@ impl Terminal {
         lock(&self.shown).frames
     }
 
-    /// The program's process.
+    /// The program's process id.
     pub fn pid(&self) -> anyhow::Result<u32> {
-        Ok(self.noted("pid")?.parse()?)
+        Ok(self.read_shell_file("pid")?.parse()?)
     }
 
-    /// Waits until it shows a text, and returns all that it shows then.
+    /// Waits until the screen contains a text, and returns the whole screen at that moment.
     pub fn shows(&self, wanted: &str) -> anyhow::Result<String> {
         self.wait_for(wanted, |text| text.contains(wanted))
     }
 
-    /// The same for any condition on its rows.
+    /// Like [`Self::shows`], for any condition on the screen's text.
     pub fn wait_for(&self, what: &str, wanted: impl Fn(&str) -> bool) -> anyhow::Result<String> {
         let text = || {
             let shown = lock(&self.shown);
@@ -120,8 +125,10 @@ impl Terminal {
         found.with_context(|| format!("the terminal shows:\n{}", text()))
     }
 
-    fn noted(&self, name: &str) -> anyhow::Result<String> {
+    /// Waits until the shell has written a whole line to a file, and returns that line.
+    fn read_shell_file(&self, name: &str) -> anyhow::Result<String> {
         wait_until(&format!("the terminal's {name}"), || {
+            // The file may not exist yet.
             let text = fs::read_to_string(self.dir.path().join(name)).unwrap_or_default();
             Ok(text.strip_suffix('\n').map(str::to_owned))
         })
@@ -130,23 +137,27 @@ impl Terminal {
 
 impl Drop for Terminal {
     fn drop(&mut self) {
-        // It may have ended by itself; either way it is gone.
+        // It may have exited already.
         let _ = self.shell.kill();
+        // This only reaps it; the exit status does not matter.
         let _ = self.shell.wait();
     }
 }
 
-/// Shows what the program writes, and each frame only when it is whole.
+/// Feeds the program's output to the emulated screen. A frame is held back until it is complete.
 fn show(mut output: impl Read, shown: &Mutex<Shown>) {
-    let (mut held, mut bytes) = (Vec::new(), [0; 1 << 16]);
+    let mut held = Vec::new();
+    let mut bytes = [0; 1 << 16];
     while let Ok(count @ 1..) = output.read(&mut bytes) {
         held.extend(&bytes[..count]);
         let last = |mark: &[u8]| held.windows(mark.len()).rposition(|window| window == mark);
-        let open = last(FRAME_BEGINS).filter(|begun| Some(*begun) > last(FRAME_ENDS));
-        let whole: Vec<u8> = held.drain(..open.unwrap_or(held.len())).collect();
+        let open_frame = last(FRAME_BEGINS).filter(|begun| Some(*begun) > last(FRAME_ENDS));
+        let whole: Vec<u8> = held.drain(..open_frame.unwrap_or(held.len())).collect();
+
         let mut shown = lock(shown);
-        shown.frames +=
-            whole.windows(FRAME_ENDS.len()).filter(|it| *it == FRAME_ENDS).count() as u64;
+        let frame_ends = whole.windows(FRAME_ENDS.len()).filter(|window| *window == FRAME_ENDS);
+        shown.frames += frame_ends.count() as u64;
+
         shown.parser.process(&whole);
     }
 }
