@@ -1,16 +1,20 @@
 //! Real clusters: processes, sockets and disks that are broken on purpose, under load.
 //!
-//! | what | file |
+//! | Topic | Modules |
 //! | --- | --- |
-//! | a kind of run, as people write it | [`scenario`], [`fault`] |
-//! | what is going to break in one run, and when | [`schedule`] |
-//! | one run, and its folder | [`run`], [`perform`] |
-//! | who takes part | [`stage`], [`managed_node`], [`listener_process`], [`stuck`], [`impostor`], `backups`, `guests`, [`attackers`] with [`crate::harness::attack`], and [`crate::workload`] |
-//! | who breaks it | [`director`], by [`proxy_mesh`], [`links`] and [`machine`] |
-//! | who leads | [`status_poller`] |
-//! | one history of it all | [`gather`] |
-//! | how it stands | [`verdict`], [`figures`], [`under_attack`], `between_stalls`, and [`crate::promises`] |
-//! | the command line | [`command`], [`batch`] and its [`totals`], [`selftest`] |
+//! | Scenario files and kinds of fault | [`scenario`], [`fault`] |
+//! | Which faults one run injects, and when | [`schedule`] |
+//! | One run and its folder | [`run`], [`perform`] |
+//! | Starting the participants | [`stage`] |
+//! | Nodes | [`managed_node`], [`impostor`] |
+//! | Clients | [`listener_process`], [`stuck`], `backups`, `guests`, [`crate::workload`] |
+//! | Hostile clients | [`attackers`], [`crate::harness::attack`] |
+//! | Fault injection | [`director`], through [`proxy_mesh`], [`links`] and [`machine`] |
+//! | Finding the leader | [`status_poller`] |
+//! | Merging all records into one history | [`gather`] |
+//! | Measurements | [`figures`], [`under_attack`], `between_stalls` |
+//! | The verdict | [`verdict`], [`crate::promises`] |
+//! | The command line | [`command`], [`batch`] and its [`totals`], [`selftest`] |
 
 mod announced;
 pub mod attackers;
@@ -44,3 +48,6 @@ pub mod totals;
 pub mod under_attack;
 pub mod verdict;
 mod wifi;
+
+/// The exit code of a command that succeeded without checking any promise.
+const EXIT_SUCCESS: u8 = 0;

@@ -1,4 +1,5 @@
-//! How far ahead of their time commands were announced: everybody in the room waits for so long.
+//! The lead of commands: how long before taking effect they were announced. Everybody in the room
+//! waits that long for a change.
 
 use std::ops::Range;
 
@@ -10,13 +11,15 @@ use prost::Message;
 use super::between_stalls::stalls_of;
 use crate::history::{Entry, History, What};
 
-/// Of the commands for a room that were applied in a stretch of true time, the one that was
-/// announced furthest ahead, ms. `None`: there were none outside stalls of the machine.
-pub fn furthest_ms(history: &History, room: &str, within: &Range<i64>) -> Option<f64> {
+/// The longest lead, in milliseconds, of the commands for `room` that were applied within a span of
+/// the run. Returns `None` if there were no such commands outside stalls of the machine.
+pub fn max_lead_ms(history: &History, room: &str, span_ns: &Range<i64>) -> Option<f64> {
     let stalls = stalls_of(history);
-    let counts = |at_ns| within.contains(&at_ns) && !stalls.overlap(at_ns, at_ns);
+    let is_measured = |at_ns| span_ns.contains(&at_ns) && !stalls.overlap(at_ns, at_ns);
+
+    // A batch that does not decode has no commands to measure.
     let batches = history.records.iter().filter_map(|record| match &record.what {
-        What::Applied { entry: Entry::Batch(bytes), .. } if counts(record.at_ns) => {
+        What::Applied { entry: Entry::Batch(bytes), .. } if is_measured(record.at_ns) => {
             LogBatch::decode(bytes.0.as_slice()).ok()
         }
         _ => None,
@@ -27,6 +30,7 @@ pub fn furthest_ms(history: &History, room: &str, within: &Range<i64>) -> Option
         }
         _ => None,
     });
+
     leads.max().map(|lead| Flicks(lead).as_nanos() as f64 / 1e6)
 }
 
@@ -39,8 +43,8 @@ pub mod tests {
 
     const MS: i64 = 1_000_000;
 
-    /// A command that a node applied.
-    pub fn announced(history: &mut History, at_ms: i64, room: &str, ahead_ms: i64) {
+    /// Records that a node applied a command with a lead of `ahead_ms`.
+    pub fn push_command(history: &mut History, at_ms: i64, room: &str, ahead_ms: i64) {
         let command = RoomCommand { room: room.to_owned(), ..RoomCommand::default() };
         let entry = LogEntry {
             proposed_stamp: 5,
@@ -48,20 +52,22 @@ pub mod tests {
             op: Some(Op::Command(command)),
             ..LogEntry::default()
         };
+
         let batch = LogBatch { entries: vec![entry] }.encode_to_vec();
         let entry = Entry::Batch(Hex(batch));
         history.push(at_ms * MS, What::Applied { node: 1, life: 1, index: 7, term: 1, entry });
     }
 
     #[test]
-    fn what_counts_is_the_room_and_the_time() {
+    fn only_commands_for_the_room_and_within_the_span_count() {
         let mut history = History::default();
         for (at_ms, room, ahead_ms) in
             [(5, "R", 900), (10, "R", 400), (11, "Q", 800), (12, "R", 500), (20, "R", 700)]
         {
-            announced(&mut history, at_ms, room, ahead_ms);
+            push_command(&mut history, at_ms, room, ahead_ms);
         }
-        assert_eq!(furthest_ms(&history, "R", &(10 * MS..20 * MS)), Some(500.0));
-        assert_eq!(furthest_ms(&history, "Q", &(0..11 * MS)), None);
+
+        assert_eq!(max_lead_ms(&history, "R", &(10 * MS..20 * MS)), Some(500.0));
+        assert_eq!(max_lead_ms(&history, "Q", &(0..11 * MS)), None);
     }
 }

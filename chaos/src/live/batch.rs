@@ -1,4 +1,4 @@
-//! Run after run: `jam-chaos soak` and `shrink`.
+//! Commands that perform many runs: `jam-chaos soak` and `shrink`.
 
 use std::fs;
 use std::path::PathBuf;
@@ -8,6 +8,7 @@ use anyhow::{Context, bail, ensure};
 use clap::Args;
 use serde_json::json;
 
+use super::EXIT_SUCCESS;
 use super::perform::perform;
 use super::scenario::Scenario;
 use super::schedule::Schedule;
@@ -49,25 +50,29 @@ pub struct Soak {
 }
 
 impl Soak {
-    /// Runs seed after seed; the exit code.
+    /// Runs one seed after another until the time is up. Returns the exit code.
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
         ensure!(self.hours > 0.0, WrongUsage("--hours must be more than 0".to_owned()));
         let scenarios: Result<Vec<Scenario>, _> =
             self.scenarios.iter().map(|name| Scenario::find(name)).collect();
         let scenarios = scenarios.map_err(wrong_usage)?;
+
         let until = Instant::now() + Duration::from_secs_f64(self.hours * 3600.0);
         let mut totals = Totals::default();
         for (seed, scenario) in (self.seed..).zip(scenarios.iter().cycle()) {
             if Instant::now() >= until {
                 break;
             }
+
             let schedule = Schedule::of(scenario, seed);
             let again = format!("jam-chaos run {} --seed {seed}", scenario.name);
             let (judgement, dir) = perform(&schedule, &again, &self.keep, false)?;
             totals.count(&schedule, &judgement);
             totals.write(&self.keep.join("totals.json"))?;
+
             output.say(format_args!("{} {seed}: {}", scenario.name, judgement.word()));
             output.result_of(&dir)?;
+
             let is_broken = judgement.outcome == Outcome::Broken;
             if is_broken {
                 output.say(&judgement.explained);
@@ -78,18 +83,22 @@ impl Soak {
                     .with_context(|| format!("can't remove {}", dir.display()))?;
             }
         }
+
         output.say(&totals);
         output.result(|| json!({"totals": totals}));
-        Ok(match (totals.broken, totals.inconclusive) {
-            (0, 0) => 0,
-            (0, _) => 2,
-            _ => 1,
-        })
+
+        let worst = match (totals.broken, totals.inconclusive) {
+            (0, 0) => Outcome::Held,
+            (0, _) => Outcome::Inconclusive,
+            _ => Outcome::Broken,
+        };
+        Ok(worst.exit_code())
     }
 }
 
 impl Shrink {
-    /// Leaves faults out of a schedule for as long as it still breaks a promise.
+    /// Removes faults from a schedule for as long as it still breaks a promise. Returns the exit
+    /// code.
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
         let mut small = Schedule::read(&self.schedule).map_err(wrong_usage)?;
         if !self.breaks(&small)? {
@@ -99,30 +108,34 @@ impl Shrink {
                 self.tries
             );
         }
-        let mut share = small.faults.len().div_ceil(2);
-        while share > 0 {
-            let mut at = 0;
-            while at < small.faults.len() {
+
+        // Try to remove each chunk of consecutive faults, then repeat with chunks half as long.
+        let mut chunk_len = small.faults.len().div_ceil(2);
+        while chunk_len > 0 {
+            let mut start = 0;
+            while start < small.faults.len() {
                 let mut attempt = small.clone();
-                let end = (at + share).min(attempt.faults.len());
-                attempt.faults.drain(at..end);
+                let end = (start + chunk_len).min(attempt.faults.len());
+                attempt.faults.drain(start..end);
                 if self.breaks(&attempt)? {
                     output.say(format_args!("broken with {} of the faults", attempt.faults.len()));
                     small = attempt;
                 } else {
-                    at += share;
+                    start += chunk_len;
                 }
             }
-            share /= 2;
+            chunk_len /= 2;
         }
+
         let path = self.schedule.with_extension("small.json");
         small.write(&path)?;
         output.say(&small);
         output.say(format_args!("again: jam-chaos replay {}", path.display()));
         output.result(|| json!({"schedule": path, "faults": small.faults.len()}));
-        Ok(0)
+        Ok(EXIT_SUCCESS)
     }
 
+    /// Whether the schedule breaks a promise in any of the tries.
     fn breaks(&self, schedule: &Schedule) -> anyhow::Result<bool> {
         for _ in 0..self.tries {
             let (judgement, dir) = perform(schedule, "", &self.keep, false)?;

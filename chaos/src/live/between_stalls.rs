@@ -8,18 +8,20 @@ use serde::Deserialize;
 use crate::harness::stall_detector::Stalls;
 use crate::history::{History, What};
 
-/// Cuts a history off where its run ended, and appends the stalls. All arguments are in
+/// Drops the records after the end of the run, and appends the stalls. All arguments are in
 /// CLOCK_MONOTONIC.
-pub(super) fn close(history: &mut History, stalls: &Stalls, begun_ns: i64, ended_ns: i64) {
+pub(super) fn finish_history(history: &mut History, stalls: &Stalls, begun_ns: i64, ended_ns: i64) {
     let end_ns = ended_ns - begun_ns;
     history.records.retain(|record| record.at_ns <= end_ns);
-    for (from_ns, until_ns) in stalls.spans() {
-        let (from_ns, until_ns) = (from_ns - begun_ns, until_ns - begun_ns);
+
+    for (from_mono_ns, until_mono_ns) in stalls.spans() {
+        let from_ns = from_mono_ns - begun_ns;
+        let until_ns = until_mono_ns - begun_ns;
         history.push(history.end_ns(), What::Stalled { from_ns, until_ns });
     }
 }
 
-/// The stalls of a history, on its own clock.
+/// The stalls that a history records, in nanoseconds since the start of the run.
 pub(super) fn stalls_of(history: &History) -> Stalls {
     let spans = history.records.iter().filter_map(|record| match record.what {
         What::Stalled { from_ns, until_ns } => Some((from_ns, until_ns)),
@@ -38,16 +40,17 @@ pub(super) fn compare_trace(
     struct Line {
         mono_ns: i64,
     }
+
     let is_stalled = |line: &str| {
         serde_json::from_str(line).is_ok_and(|Line { mono_ns }| stalls.overlap(mono_ns, mono_ns))
     };
     let lines: String = trace.split_inclusive('\n').filter(|line| !is_stalled(line)).collect();
-    let between = agreement(&listener.heard, &lines)?;
-    listener.trace = listener.trace.map(|Agreement { untold_ns, underruns, .. }| Agreement {
-        untold_ns,
-        underruns,
-        ..between
-    });
+
+    // The silences and underruns remain those of the whole trace.
+    let between_stalls = agreement(&listener.heard, &lines)?;
+    if let Some(Agreement { untold_ns, underruns, .. }) = listener.trace {
+        listener.trace = Some(Agreement { untold_ns, underruns, ..between_stalls });
+    }
     Ok(())
 }
 
@@ -55,11 +58,14 @@ pub(super) fn compare_trace(
 pub(super) fn compare_listeners(listeners: &[Listener], stalls: &Stalls) -> Report {
     let mut report = report(listeners, None);
     let named = |name: &str| listeners.iter().find(|listener| listener.name == name);
+
     for pair in &mut report.skews {
-        pair.all = named(&pair.names.0).zip(named(&pair.names.1)).and_then(|(a, b)| {
-            let (from_ns, to_ns) = common_span(&[&a.heard, &b.heard])?;
-            let counts = |at_ns| a.knows.same(&b.knows, at_ns) && !stalls.overlap(at_ns, at_ns);
-            skew_where(&a.heard, &b.heard, from_ns, to_ns, counts)
+        let (first_name, second_name) = &pair.names;
+        pair.all = named(first_name).zip(named(second_name)).and_then(|(first, second)| {
+            let (from_ns, to_ns) = common_span(&[&first.heard, &second.heard])?;
+            let is_measured =
+                |at_ns| first.knows.same(&second.knows, at_ns) && !stalls.overlap(at_ns, at_ns);
+            skew_where(&first.heard, &second.heard, from_ns, to_ns, is_measured)
         });
     }
     report
@@ -79,11 +85,13 @@ mod tests {
     const RATE: usize = 48_000;
     const TENTH_NS: i64 = 100_000_000;
 
-    /// Hears eight seconds, the fifth of them early by some frames. The trace does not admit that.
+    /// A listener that hears eight seconds, the fifth of them early by some frames. Its trace does
+    /// not show that.
     fn listener(name: &str, early_frames: usize, stalls: &Stalls) -> Listener {
         let mut draws = Stream::new(1, "noise");
         let noise: Vec<_> = (0..9 * RATE).map(|_| draws.within(-2000..=2000) as f32).collect();
         let samples: Vec<f32> = noise.windows(8).map(|window| window.iter().sum()).collect();
+
         let played =
             (0..8 * RATE).map(|at| samples[at + if at / RATE == 4 { early_frames } else { 0 }]);
         let index = vec![(0, 0), (8 * RATE as u64, 80 * TENTH_NS as u64)];
@@ -91,6 +99,7 @@ mod tests {
         let recording = Recording::from_parts(sample_rate, played.collect(), index);
         let song = Song { name: "noise".into(), track: "ab".into(), sample_rate, samples };
         let heard = listen(&Reference::new(vec![song], sample_rate), recording);
+
         let line = |tenth: i64| {
             let line = json!({
                 "mono_ns": tenth * TENTH_NS, "frame": tenth * RATE as i64 / 10,
@@ -99,6 +108,7 @@ mod tests {
             line.to_string() + "\n"
         };
         let trace: String = (1..80).map(line).collect();
+
         let mut listener = Listener::new(name.into(), heard, Some(&trace)).expect("a trace");
         compare_trace(&mut listener, &trace, stalls).expect("a trace");
         listener
@@ -122,7 +132,7 @@ mod tests {
         let mut history = History::default();
         history.push(800, What::Phase(Phase::Liveness));
         history.push(901, What::Phase(Phase::Healed));
-        close(&mut history, &Stalls::new(vec![(200, 300), (950, 1010)], 910), 100, 1000);
+        finish_history(&mut history, &Stalls::new(vec![(200, 300), (950, 1010)], 910), 100, 1000);
         assert_eq!(Vec::from_iter(stalls_of(&history).spans()), [(100, 200), (850, 910)]);
         assert_eq!((history.phase(Phase::Healed), history.end_ns()), (None, 800));
     }

@@ -16,7 +16,7 @@ use super::perform::perform;
 use super::scenario::Scenario;
 use super::schedule::Schedule;
 use super::verdict::{Judgement, judge};
-use super::{household, wifi};
+use super::{EXIT_SUCCESS, household, wifi};
 use crate::history::History;
 use crate::history::output::{Output, WrongUsage, wrong_usage};
 use crate::report::Facts;
@@ -73,42 +73,76 @@ pub struct Doctor {}
 
 /// `jam-chaos list`.
 pub fn list(output: Output) {
-    let scheduled = Scenario::all().into_iter().map(|it| (it.needs_volumes(), it.name, it.about));
-    let household = (false, household::NAME.to_owned(), household::ABOUT.to_owned());
-    let wifi = (true, wifi::NAME.to_owned(), wifi::ABOUT.to_owned());
-    for (takes_root, name, about) in scheduled.chain([household, wifi]) {
-        let root = if takes_root { " (needs root)" } else { "" };
+    let print = |name: &str, about: &str, needs_root: bool| {
+        let root = if needs_root { " (needs root)" } else { "" };
         output.say(format_args!("{name:12} {about}{root}"));
-        output.result(|| json!({"scenario": name, "about": about, "takes_root": takes_root}));
+        output.result(|| json!({"scenario": name, "about": about, "takes_root": needs_root}));
+    };
+
+    for scenario in Scenario::all() {
+        print(&scenario.name, &scenario.about, scenario.needs_volumes());
     }
+    print(household::NAME, household::ABOUT, false);
+    print(wifi::NAME, wifi::ABOUT, true);
 }
 
 impl Doctor {
-    /// Says what this machine allows, and cleans up after runs that were killed.
+    /// Prints which faults this machine supports, and cleans up after runs that were killed.
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
-        let tidied = tidy_orphans(&folder()?);
+        let cleanups = tidy_orphans(&folder()?);
         let findings = doctor::examine();
-        tidied.iter().for_each(|line| output.say(format_args!("cleaned up: {line}")));
+
+        for line in &cleanups {
+            output.say(format_args!("cleaned up: {line}"));
+        }
         output.say(doctor::table(&findings));
-        findings.iter().for_each(|finding| output.result(|| json!(finding)));
-        Ok(0)
+        for finding in &findings {
+            output.result(|| json!(finding));
+        }
+        Ok(EXIT_SUCCESS)
     }
 }
 
 impl Run {
-    /// Runs a scenario; the exit code.
+    /// Runs a scenario, and returns the exit code.
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
         if [household::NAME, wifi::NAME].contains(&self.scenario.as_str()) {
-            if self.lasts.is_some()
-                || !self.only.is_empty()
-                || self.nodes.or(self.clients).is_some()
-            {
-                let why = "this scenario takes only --seed, --keep and --dry";
-                return Err(WrongUsage(why.to_owned()).into());
-            }
-            let run = if self.scenario == wifi::NAME { wifi::run } else { household::run };
-            return run(self.seed.unwrap_or_else(drawn), &self.keep, self.dry, output);
+            return self.run_scripted(output);
         }
+
+        let scenario = self.load_scenario()?;
+        let seed = self.seed.unwrap_or_else(random_seed);
+        let schedule = Schedule::of(&scenario, seed);
+        output.say(format_args!("{} with seed {seed}: {}", scenario.name, scenario.about));
+        output.say(&schedule);
+        if self.dry {
+            return Ok(EXIT_SUCCESS);
+        }
+
+        let again = self.repeat_command(seed);
+        let (judgement, dir) = perform(&schedule, &again, &self.keep, output.is_text())?;
+        print_result(output, &judgement, &dir)?;
+        output.say(format_args!("again: {again}"));
+        Ok(judgement.outcome.exit_code())
+    }
+
+    /// Runs one of the scenarios that are written in code and have no schedule.
+    fn run_scripted(&self, output: Output) -> anyhow::Result<u8> {
+        let has_overrides = self.lasts.is_some()
+            || !self.only.is_empty()
+            || self.nodes.is_some()
+            || self.clients.is_some();
+        if has_overrides {
+            let why = "this scenario takes only --seed, --keep and --dry";
+            return Err(WrongUsage(why.to_owned()).into());
+        }
+
+        let run = if self.scenario == wifi::NAME { wifi::run } else { household::run };
+        run(self.seed.unwrap_or_else(random_seed), &self.keep, self.dry, output)
+    }
+
+    /// Loads the scenario, and applies the flags that override it.
+    fn load_scenario(&self) -> anyhow::Result<Scenario> {
         let mut scenario = Scenario::find(&self.scenario).map_err(wrong_usage)?;
         if !self.only.is_empty() {
             scenario = scenario.only(&self.only).map_err(wrong_usage)?;
@@ -116,75 +150,77 @@ impl Run {
         scenario.secs = self.lasts.map_or(scenario.secs, |lasts| lasts.as_secs());
         scenario.cluster.nodes = self.nodes.unwrap_or(scenario.cluster.nodes);
         scenario.load.clients = self.clients.unwrap_or(scenario.load.clients);
+
         scenario.check().map_err(wrong_usage)?;
-        let seed = self.seed.unwrap_or_else(drawn);
-        let schedule = Schedule::of(&scenario, seed);
-        output.say(format_args!("{} with seed {seed}: {}", scenario.name, scenario.about));
-        output.say(&schedule);
-        if self.dry {
-            return Ok(0);
-        }
-        let mut again = format!("jam-chaos run {} --seed {seed}", self.scenario);
+        Ok(scenario)
+    }
+
+    /// The command line that repeats this run.
+    fn repeat_command(&self, seed: u64) -> String {
+        let mut command = format!("jam-chaos run {} --seed {seed}", self.scenario);
         if !self.only.is_empty() {
-            again += &format!(" --only {}", self.only.join(","));
+            command += &format!(" --only {}", self.only.join(","));
         }
-        let lasts = self.lasts.map(|lasts| lasts.as_secs());
-        for (flag, value) in
-            [("--for", lasts), ("--nodes", self.nodes), ("--clients", self.clients)]
-        {
+
+        let secs = self.lasts.map(|lasts| lasts.as_secs());
+        let overrides = [("--for", secs), ("--nodes", self.nodes), ("--clients", self.clients)];
+        for (flag, value) in overrides {
             if let Some(value) = value {
-                again += &format!(" {flag} {value}");
+                command += &format!(" {flag} {value}");
             }
         }
-        let (judgement, dir) = perform(&schedule, &again, &self.keep, output.is_text())?;
-        tell(output, &judgement, &dir)?;
-        output.say(format_args!("again: {again}"));
-        Ok(judgement.outcome.exit_code())
+        command
     }
 }
 
 impl Replay {
-    /// Runs a schedule; the exit code.
+    /// Runs a schedule, and returns the exit code.
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
         let schedule = Schedule::read(&self.schedule).map_err(wrong_usage)?;
         let again = format!("jam-chaos replay {}", self.schedule.display());
         output.say(&schedule);
+
         let (judgement, dir) = perform(&schedule, &again, &self.keep, output.is_text())?;
-        tell(output, &judgement, &dir)?;
+        print_result(output, &judgement, &dir)?;
         Ok(judgement.outcome.exit_code())
     }
 }
 
 impl Check {
-    /// Judges a run anew from what it left; the exit code.
+    /// Checks a run again from the files in its folder, and returns the exit code.
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
         let schedule = Schedule::read(&self.dir.join("schedule.json")).map_err(wrong_usage)?;
+
         let path = self.dir.join("history.jsonl");
         let file = fs::File::open(&path)
             .map_err(|error| WrongUsage(format!("can't read {}: {error}", path.display())))?;
         let history = History::read(std::io::BufReader::new(file))
             .with_context(|| format!("{} is not a history", path.display()))?;
+
         let path = self.dir.join("facts.json");
         let facts: Facts = match fs::read(&path) {
             Ok(bytes) => serde_json::from_slice(&bytes)
                 .with_context(|| format!("{} is damaged; remove it", path.display()))?,
+            // The history can be checked without the facts, which an interrupted run lacks.
             Err(_) => Facts::default(),
         };
+
         let judgement = judge(&schedule, facts, &history);
         judgement.write(&self.dir, &history)?;
-        tell(output, &judgement, &self.dir)?;
+        print_result(output, &judgement, &self.dir)?;
         Ok(judgement.outcome.exit_code())
     }
 }
 
-/// What came of a run, which lies in this folder.
-fn tell(output: Output, judgement: &Judgement, dir: &Path) -> anyhow::Result<()> {
+/// Prints the result of the run whose files are in `dir`.
+fn print_result(output: Output, judgement: &Judgement, dir: &Path) -> anyhow::Result<()> {
     output.say(&judgement.explained);
     output.say(format_args!("{}: {}", judgement.word(), dir.join("report.html").display()));
     output.result_of(dir)
 }
 
-fn drawn() -> u64 {
+/// A seed of at most six digits, taken from the clock. Any value will do.
+fn random_seed() -> u64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::from(now.subsec_nanos()) % 1_000_000
 }

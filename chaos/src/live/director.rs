@@ -1,4 +1,4 @@
-//! Breaks what the schedule says, waits until it is broken, and heals it.
+//! Injects the faults of a schedule, waits until they take effect, and heals them.
 
 mod disks;
 mod operating;
@@ -15,14 +15,14 @@ use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
 use super::attackers::{Aim, Attackers};
-use super::fault::{Direction, FaultKind};
+use super::fault::{Direction, FaultKind, Others};
 use super::impostor::Impostors;
 use super::links::Gate;
 use super::listener_process::ListenerProcess;
 use super::machine::journal::Journal;
 use super::managed_node::ManagedNode;
 use super::proxy_mesh::ProxyMesh;
-use super::ring::across;
+use super::ring::non_adjacent_pairs;
 use super::schedule::Fault;
 use super::status_poller::ClusterStatus;
 use super::stuck;
@@ -33,109 +33,130 @@ use crate::history::seed::Stream;
 use crate::history::{Stop, What};
 use crate::workload::Orders;
 
-/// A node that ended is started again after so long, as a supervisor does.
+/// A process that exited is restarted after this delay, as a supervisor would do.
 const RESTART_AFTER: Duration = Duration::from_millis(500);
-/// For a fault to have an effect that can be seen.
+/// How long to wait for a fault to have a visible effect.
 const EFFECT_TIMEOUT: Duration = Duration::from_secs(1);
-/// For a node to be back.
-const BACK_TIMEOUT: Duration = Duration::from_secs(20);
+/// How long to wait for a restarted node to answer.
+const RESTART_TIMEOUT: Duration = Duration::from_secs(20);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
-/// Between two jumps of a wall clock that strobes.
-const STROBE_EVERY: Duration = Duration::from_millis(40);
+/// The interval between two jumps of a strobing wall clock.
+const STROBE_INTERVAL: Duration = Duration::from_millis(40);
 const NO_CERTIFICATES: &str = "the nodes have no certificates";
-/// What a node says that will not use its disk again.
-const GIVEN_UP: &str = "Move the data folder away";
+/// Part of the exit message of a node that refuses to use its disk again.
+const DISK_ABANDONED: &str = "Move the data folder away";
 
-/// What the director has in hand.
+/// The processes, links and disks of a run, and the faults that are active on them.
+///
+/// A fault is identified by its number, which is its index in the schedule.
 pub struct Director {
-    /// Where all is written down.
+    /// Records the history of the run.
     pub recorder: HistoryRecorder,
-    /// Of all draws.
+    /// The seed of all random draws.
     pub seed: u64,
     /// The run's folder.
     pub dir: PathBuf,
-    /// The nodes, by place.
+    /// The nodes, by node id.
     pub managed_nodes: BTreeMap<u64, ManagedNode>,
-    /// Those who listen.
+    /// The `jam join` processes.
     pub listener_processes: Vec<ListenerProcess>,
     /// The links.
     pub mesh: ProxyMesh,
     /// The nodes' certificates, if they have any.
     pub tls: Option<Tls>,
-    /// How the cluster is.
+    /// The latest status of the cluster.
     pub standing: watch::Receiver<ClusterStatus>,
-    /// Whoever replaces nodes.
+    /// Instructions for the simulated operators, who replace, remove and add nodes.
     pub orders: Orders,
-    /// What must be undone.
+    /// Records what must be undone after the run.
     pub journal: Arc<Journal>,
-    /// The place whose disk was damaged or lost: there is one at most, or what a majority has could
-    /// be gone.
+    /// The id of the node whose disk was damaged or lost. A run has at most one, because otherwise
+    /// data that a majority stored could be lost.
     pub spoilt: Option<u64>,
-    /// The places that are to be removed, by fault.
+    /// The ids of the nodes that are being removed, by fault number.
     pub leaving: BTreeMap<usize, u64>,
-    /// Faults in effect, with the places that they are about.
+    /// The ids of the nodes that each active fault targets, by fault number.
     pub begun: BTreeMap<usize, Vec<u64>>,
-    /// Watchers that take nothing.
+    /// Watchers that never read their streams, by fault number.
     pub stuck: BTreeMap<usize, JoinHandle<()>>,
-    /// Processes on copied and old folders.
+    /// Processes that run on copied or obsolete data folders.
     pub impostors: Impostors,
     /// Processes that attack.
     pub attackers: Attackers,
-    /// Whom these attack.
+    /// The target of the attackers.
     pub aim: Aim,
-    /// Listeners that ended by themselves, and when they join again.
+    /// When each listener that exited unexpectedly joins again, by name.
     pub rejoins: BTreeMap<String, Instant>,
-    /// Nodes that ended by themselves, and when they are started again.
+    /// When each node that exited unexpectedly is restarted, by node id.
     pub restarts: BTreeMap<u64, Instant>,
 }
 
 impl Director {
-    /// Breaks something.
+    /// Injects a fault, and waits until it takes effect. A fault that would destroy a disk or
+    /// remove a node is skipped if the cluster can't afford that now.
     pub async fn begin(&mut self, number: usize, fault: &Fault) -> anyhow::Result<()> {
         let kind = &fault.what;
-        let mut places = self.places(kind, fault.pick);
+        let mut targets = self.targets(kind, fault.pick);
         if matches!(kind, FaultKind::Rot { .. } | FaultKind::Wipe { .. } | FaultKind::Zombie { .. })
         {
-            let place = self.spoilt.unwrap_or(places[0]);
-            if !self.all_there(kind, place) {
+            // All faults that destroy data hit the same node.
+            let node_id = self.spoilt.unwrap_or(targets[0]);
+            if !self.may_destroy_data(kind, node_id) {
                 return Ok(());
             }
-            self.spoilt = Some(place);
-            places = vec![place];
+            self.spoilt = Some(node_id);
+            targets = vec![node_id];
         }
-        if matches!(kind, FaultKind::Leave { .. }) && !self.may_leave(&places) {
+        if matches!(kind, FaultKind::Leave { .. }) && !self.may_leave(&targets) {
             return Ok(());
         }
-        let affects = self.affected(kind, &places);
-        let text = format!("{kind}{}", named(&places));
+
+        let affects = self.affected(kind, &targets);
+        let text = format!("{kind}{}", node_suffix(&targets));
         self.recorder.note(What::FaultBegun { fault: number as u64, text, affects });
-        let kept = self.mesh.kept_bytes();
-        self.begun.insert(number, places.clone());
-        for &place in &places {
-            self.break_node(number, kind, place, fault.pick)
-                .with_context(|| format!("can't begin: {kind}{}", named(&[place])))?;
+        let blocked_before = self.mesh.kept_bytes();
+        self.begun.insert(number, targets.clone());
+
+        for &node_id in &targets {
+            self.break_node(number, kind, node_id, fault.pick)
+                .with_context(|| format!("can't begin: {kind}{}", node_suffix(&[node_id])))?;
         }
-        match kind {
+        self.break_cluster_or_client(number, fault, &targets).await?;
+
+        self.wait_for_effect(kind, blocked_before).await;
+        Ok(())
+    }
+
+    /// Injects the faults that do not act on one node at a time, and ignores the others.
+    async fn break_cluster_or_client(
+        &mut self,
+        number: usize,
+        fault: &Fault,
+        targets: &[u64],
+    ) -> anyhow::Result<()> {
+        match &fault.what {
             FaultKind::Bridge => {
-                let other = self.others(places[0])[0];
-                self.mesh.part(number, places[0], other);
+                let other = self.others(targets[0])[0];
+                self.mesh.part(number, targets[0], other);
             }
             FaultKind::Ring => {
-                let places: Vec<u64> = self.managed_nodes.keys().copied().collect();
-                for (one, other) in across(&places) {
+                let node_ids: Vec<u64> = self.managed_nodes.keys().copied().collect();
+                for (one, other) in non_adjacent_pairs(&node_ids) {
                     self.mesh.part(number, one, other);
                 }
             }
             FaultKind::RollingRestart => self.rolling_restart().await?,
+
             FaultKind::ListenerCrash if !self.listener_processes.is_empty() => {
-                let which = fault.pick as usize % self.listener_processes.len();
-                self.listener_processes[which].kill()?;
+                let index = fault.pick as usize % self.listener_processes.len();
+                self.listener_processes[index].kill()?;
             }
             FaultKind::CacheRot { how } if !self.listener_processes.is_empty() => {
-                let which = fault.pick as usize % self.listener_processes.len();
+                let index = fault.pick as usize % self.listener_processes.len();
                 let mut draws = Stream::new(self.seed, &format!("cache rot {}", fault.pick));
-                self.listener_processes[which].spoil_cache(*how, &mut draws)?;
+                self.listener_processes[index].spoil_cache(*how, &mut draws)?;
             }
+
             FaultKind::StuckWatcher => {
                 let world = self.mesh.connect_here(&format!("stuck{number}")).await?;
                 let watcher = stuck::watch(world, self.mesh.addresses(), fault.pick);
@@ -143,41 +164,50 @@ impl Director {
             }
             FaultKind::Attack { attack } => {
                 let secs = fault.until_ms.saturating_sub(fault.at_ms).div_ceil(1000);
-                let here = (self.dir.as_path(), self.recorder.now_ns());
-                self.attackers.begin(number, *attack, &self.aim, secs, here)?;
+                let now_ns = self.recorder.now_ns();
+                self.attackers.begin(
+                    number,
+                    *attack,
+                    &self.aim,
+                    secs,
+                    (self.dir.as_path(), now_ns),
+                )?;
             }
             _ => {}
         }
-        self.wait_for_effect(kind, kept).await;
         Ok(())
     }
 
-    /// What keeps bytes back has an effect once there are more of them than the `kept` ones.
-    async fn wait_for_effect(&self, kind: &FaultKind, kept: u64) {
-        let keeps_bytes = match kind {
+    /// Waits until a fault that drops or holds bytes has done so, that is, until the count of such
+    /// bytes differs from `blocked_before`. Returns at once for other faults.
+    async fn wait_for_effect(&self, kind: &FaultKind, blocked_before: u64) {
+        let blocks_bytes = match kind {
             FaultKind::Cut { .. } | FaultKind::Bridge | FaultKind::Ring => true,
             FaultKind::Links { way, .. } => way.gate != Gate::Open,
             _ => false,
         };
-        if keeps_bytes {
-            let effective = async {
-                while self.mesh.kept_bytes() == kept {
-                    sleep(POLL_INTERVAL).await;
-                }
-            };
-            // Where nobody has anything to say, nothing is lost.
-            let _ = timeout(EFFECT_TIMEOUT, effective).await;
+        if !blocks_bytes {
+            return;
         }
+
+        let effective = async {
+            while self.mesh.kept_bytes() == blocked_before {
+                sleep(POLL_INTERVAL).await;
+            }
+        };
+        // A timeout is no error: an idle link has no bytes to lose.
+        let _ = timeout(EFFECT_TIMEOUT, effective).await;
     }
 
+    /// Injects a fault into one of its target nodes.
     fn break_node(
         &mut self,
         number: usize,
         kind: &FaultKind,
-        place: u64,
+        node_id: u64,
         pick: u64,
     ) -> anyhow::Result<()> {
-        let managed = self.managed_nodes.get_mut(&place).context("there is no such node")?;
+        let managed = self.managed_nodes.get_mut(&node_id).context("there is no such node")?;
         match kind {
             FaultKind::Kill { .. } => {
                 managed.down.insert(number);
@@ -185,19 +215,21 @@ impl Director {
             }
             FaultKind::Power { .. } => {
                 managed.down.insert(number);
-                // Nobody hears that it is gone.
-                self.mesh.cut(number, place, Direction::Both, super::fault::Others::All);
+                // The links are cut first, so that no peer sees the connections close.
+                self.mesh.cut(number, node_id, Direction::Both, Others::All);
                 managed.cut_power()?;
             }
             FaultKind::Stop { .. } => managed.freeze(number)?,
+
             FaultKind::Cut { direction, from, .. } => {
-                self.mesh.cut(number, place, *direction, *from);
+                self.mesh.cut(number, node_id, *direction, *from);
             }
-            FaultKind::Links { way, .. } => self.mesh.worsen(number, place, way),
-            FaultKind::Reset { .. } => self.mesh.reset(place),
-            FaultKind::HalfOpen { .. } => self.mesh.half_open(number, place),
+            FaultKind::Links { way, .. } => self.mesh.worsen(number, node_id, way),
+            FaultKind::Reset { .. } => self.mesh.reset(node_id),
+            FaultKind::HalfOpen { .. } => self.mesh.half_open(number, node_id),
+
             FaultKind::Certificate { flaw, restarts, .. } => {
-                self.tls.as_ref().context(NO_CERTIFICATES)?.certify(place, Some(*flaw))?;
+                self.tls.as_ref().context(NO_CERTIFICATES)?.certify(node_id, Some(*flaw))?;
                 if *restarts {
                     managed.kill(Stop::Crash)?;
                     managed.start()?;
@@ -205,13 +237,14 @@ impl Director {
             }
             FaultKind::WallClock { by_s, strobes, .. } => {
                 let clock = managed.clock.as_mut().context("it has no clock of its own")?;
-                tokio::task::block_in_place(|| clock.strobe(*by_s, *strobes, STROBE_EVERY))?;
+                tokio::task::block_in_place(|| clock.strobe(*by_s, *strobes, STROBE_INTERVAL))?;
                 clock.jump(*by_s)?;
             }
+
             FaultKind::Wipe { .. } => {
                 managed.down.insert(number);
                 managed.wipe()?;
-                self.orders.replace(place);
+                self.orders.replace(node_id);
             }
             FaultKind::CopiedFolder { hidden, .. } => {
                 tokio::task::block_in_place(|| self.impostors.copy(managed, *hidden))?;
@@ -221,16 +254,17 @@ impl Director {
                 managed.kill(Stop::Crash)?;
                 tokio::task::block_in_place(|| self.impostors.bury(managed))?;
                 managed.wipe()?;
-                self.orders.replace(place);
+                self.orders.replace(node_id);
             }
+
             FaultKind::Leave { .. } | FaultKind::Drain { .. } | FaultKind::Upgrade { .. } => {
-                self.operate(number, kind, place)?
+                self.operate(number, kind, node_id)?
             }
             FaultKind::DiskFull { .. }
             | FaultKind::DiskError { .. }
             | FaultKind::SlowDisk { .. }
             | FaultKind::Rot { .. }
-            | FaultKind::ClockFile { .. } => self.break_disk(number, kind, place, pick)?,
+            | FaultKind::ClockFile { .. } => self.break_disk(number, kind, node_id, pick)?,
             FaultKind::Bridge
             | FaultKind::Ring
             | FaultKind::RollingRestart
@@ -242,94 +276,113 @@ impl Director {
         Ok(())
     }
 
-    /// Heals something, and waits until it is.
+    /// Heals a fault, and restarts the nodes that no other fault keeps down. Does nothing if the
+    /// fault was skipped.
     pub async fn heal(&mut self, number: usize, fault: &Fault) -> anyhow::Result<()> {
-        let Some(places) = self.begun.remove(&number) else { return Ok(()) };
+        let Some(targets) = self.begun.remove(&number) else { return Ok(()) };
+
         self.mesh.heal(number);
         if let Some(stuck) = self.stuck.remove(&number) {
             stuck.abort();
         }
         self.attackers.end(number, self.recorder.now_ns())?;
-        for place in places {
-            let managed = self.managed_nodes.get_mut(&place).context("there is no such node")?;
-            match &fault.what {
-                FaultKind::Stop { .. } => managed.thaw(number)?,
-                FaultKind::DiskFull { .. } => {
-                    if let Some(volume) = managed.volume.as_ref().filter(|_| !managed.is_dark) {
-                        volume.drain()?;
-                    }
-                }
-                FaultKind::DiskError { .. } | FaultKind::SlowDisk { .. } => {
-                    let is_ours =
-                        managed.tracer.as_ref().is_some_and(|(_, fault)| *fault == number);
-                    if is_ours && let Some((tracer, _)) = managed.tracer.take() {
-                        tracer.detach()?;
-                    }
-                    // A file system that was shut down is mounted again only once no process uses
-                    // it.
-                    if matches!(fault.what, FaultKind::DiskError { .. }) && managed.is_dark {
-                        managed.kill(Stop::Crash)?;
-                    }
-                }
-                FaultKind::Certificate { flaw, .. } => {
-                    self.tls.as_ref().context(NO_CERTIFICATES)?.certify(place, None)?;
-                    // One that has used it would look at the file again within seconds.
-                    if *flaw == Flaw::EndsSoon {
-                        managed.kill(Stop::Crash)?;
-                    }
-                }
-                FaultKind::WallClock { by_s, .. } => {
-                    managed.clock.as_mut().context("it has no clock of its own")?.jump(-by_s)?;
-                }
-                FaultKind::Leave { .. } => {
-                    self.leaving.remove(&number);
-                    self.orders.want_out(place, false);
-                }
-                FaultKind::Drain { .. } => managed.kill(Stop::Crash)?,
-                _ => {}
-            }
-            managed.down.remove(&number);
-            if managed.down.is_empty() {
-                tokio::task::block_in_place(|| managed.start())?;
-            }
-            if matches!(fault.what, FaultKind::Zombie { .. }) {
-                self.impostors.start(managed)?;
-            }
+        for node_id in targets {
+            self.heal_node(number, &fault.what, node_id)?;
         }
         if matches!(fault.what, FaultKind::ListenerCrash) {
-            self.listener_processes.iter_mut().try_for_each(ListenerProcess::join)?;
+            for listener_process in &mut self.listener_processes {
+                listener_process.join()?;
+            }
         }
+
         self.recorder.note(What::FaultHealed { fault: number as u64 });
         Ok(())
     }
 
-    /// Looks after processes that ended by themselves, as a supervisor and an operator do; says
-    /// what happened.
-    pub fn look(&mut self) -> anyhow::Result<Vec<String>> {
-        let mut said = Vec::new();
-        self.attackers.look(self.managed_nodes.values());
-        for (&place, managed) in &mut self.managed_nodes {
-            if let Some(why) = managed.look()? {
-                if why.contains(GIVEN_UP) && self.spoilt == Some(place) {
-                    managed.wipe()?;
-                    self.orders.replace(place);
+    /// Heals a fault on one of its target nodes.
+    fn heal_node(&mut self, number: usize, kind: &FaultKind, node_id: u64) -> anyhow::Result<()> {
+        let managed = self.managed_nodes.get_mut(&node_id).context("there is no such node")?;
+        match kind {
+            FaultKind::Stop { .. } => managed.thaw(number)?,
+            FaultKind::DiskFull { .. } => {
+                if let Some(volume) = &managed.volume
+                    && !managed.is_dark
+                {
+                    volume.drain()?;
                 }
-                if self.orders.read(place, &why) {
-                    managed.wipe()?;
-                }
-                said.push(format!("node {place} exited unexpectedly: {why}"));
-                self.restarts.insert(place, Instant::now() + RESTART_AFTER);
             }
-            let is_due = self.restarts.get(&place).is_some_and(|at| *at <= Instant::now());
+            FaultKind::DiskError { .. } | FaultKind::SlowDisk { .. } => {
+                let is_ours = managed.tracer.as_ref().is_some_and(|(_, fault)| *fault == number);
+                if is_ours && let Some((tracer, _)) = managed.tracer.take() {
+                    tracer.detach()?;
+                }
+                // A file system that was shut down can be remounted only when no process uses it.
+                if matches!(kind, FaultKind::DiskError { .. }) && managed.is_dark {
+                    managed.kill(Stop::Crash)?;
+                }
+            }
+            FaultKind::Certificate { flaw, .. } => {
+                self.tls.as_ref().context(NO_CERTIFICATES)?.certify(node_id, None)?;
+                // A node that loaded the short-lived certificate would take seconds to reread the
+                // file.
+                if *flaw == Flaw::EndsSoon {
+                    managed.kill(Stop::Crash)?;
+                }
+            }
+            FaultKind::WallClock { by_s, .. } => {
+                managed.clock.as_mut().context("it has no clock of its own")?.jump(-by_s)?;
+            }
+            FaultKind::Leave { .. } => {
+                self.leaving.remove(&number);
+                self.orders.want_out(node_id, false);
+            }
+            FaultKind::Drain { .. } => managed.kill(Stop::Crash)?,
+            _ => {}
+        }
+
+        managed.down.remove(&number);
+        if managed.down.is_empty() {
+            tokio::task::block_in_place(|| managed.start())?;
+        }
+        if matches!(kind, FaultKind::Zombie { .. }) {
+            self.impostors.start(managed)?;
+        }
+        Ok(())
+    }
+
+    /// Handles processes that exited unexpectedly, as a supervisor and an operator would. Returns
+    /// one message for each exit.
+    pub fn look(&mut self) -> anyhow::Result<Vec<String>> {
+        let mut messages = Vec::new();
+        self.attackers.look(self.managed_nodes.values());
+
+        for (&node_id, managed) in &mut self.managed_nodes {
+            if let Some(why) = managed.look()? {
+                if why.contains(DISK_ABANDONED) && self.spoilt == Some(node_id) {
+                    managed.wipe()?;
+                    self.orders.replace(node_id);
+                }
+                let needs_empty_folder = self.orders.read(node_id, &why);
+                if needs_empty_folder {
+                    managed.wipe()?;
+                }
+                messages.push(format!("node {node_id} exited unexpectedly: {why}"));
+                self.restarts.insert(node_id, Instant::now() + RESTART_AFTER);
+            }
+
+            let is_due = self.restarts.get(&node_id).is_some_and(|at| *at <= Instant::now());
             if is_due && managed.down.is_empty() {
-                self.restarts.remove(&place);
+                self.restarts.remove(&node_id);
                 managed.start()?;
             }
         }
-        said.extend(self.impostors.look(&self.recorder, |place| self.managed_nodes.get(&place))?);
+
+        let find_node = |node_id: u64| self.managed_nodes.get(&node_id);
+        messages.extend(self.impostors.look(&self.recorder, find_node)?);
+
         for listener_process in &mut self.listener_processes {
             if let Some(why) = listener_process.look()? {
-                said.push(format!("{} stopped listening: {why}", listener_process.name));
+                messages.push(format!("{} stopped listening: {why}", listener_process.name));
                 self.rejoins.insert(listener_process.name.clone(), Instant::now() + RESTART_AFTER);
             }
             if self.rejoins.get(&listener_process.name).is_some_and(|at| *at <= Instant::now()) {
@@ -337,39 +390,43 @@ impl Director {
                 listener_process.join()?;
             }
         }
-        Ok(said)
+        Ok(messages)
     }
 
+    /// Stops and starts one node after the other.
     async fn rolling_restart(&mut self) -> anyhow::Result<()> {
-        let places: Vec<u64> = self.managed_nodes.keys().copied().collect();
-        for place in places {
-            // A node that was removed meanwhile has ended, and needs an empty folder first.
-            self.look()?.iter().for_each(|said| tracing::info!("{said}"));
-            let managed = self.managed_nodes.get_mut(&place).context("there is no such node")?;
-            let was_there = self.standing.borrow().there.contains(&place);
+        let node_ids: Vec<u64> = self.managed_nodes.keys().copied().collect();
+        for node_id in node_ids {
+            // A node that was removed meanwhile has exited, and needs an empty folder first.
+            for message in self.look()? {
+                tracing::info!("{message}");
+            }
+
+            let managed = self.managed_nodes.get_mut(&node_id).context("there is no such node")?;
+            let was_answering = self.standing.borrow().there.contains(&node_id);
             tokio::task::block_in_place(|| managed.stop())?;
             if managed.down.is_empty() {
                 managed.start()?;
             }
+
             // No fault is healed during this wait, so a node that a fault or a removal keeps out is
             // not waited for.
-            if !was_there || !managed.down.is_empty() {
+            if !was_answering || !managed.down.is_empty() {
                 continue;
             }
-            // The next one is stopped once this one is back, or doesn't come.
-            let back = self.standing.wait_for(|standing| standing.there.contains(&place));
-            let _ = timeout(BACK_TIMEOUT, back).await;
+            let is_back = self.standing.wait_for(|status| status.there.contains(&node_id));
+            // The next node is stopped even if this one does not come back in time.
+            let _ = timeout(RESTART_TIMEOUT, is_back).await;
         }
         Ok(())
     }
 }
 
-fn named(places: &[u64]) -> String {
-    match places {
-        [] => String::new(),
-        places => {
-            let names: Vec<String> = places.iter().map(|place| format!("n{place}")).collect();
-            format!(" ({})", names.join(", "))
-        }
+/// Formats node ids as ` (n1, n2)`. The result is empty if there are none.
+fn node_suffix(node_ids: &[u64]) -> String {
+    if node_ids.is_empty() {
+        return String::new();
     }
+    let names: Vec<String> = node_ids.iter().map(|node_id| format!("n{node_id}")).collect();
+    format!(" ({})", names.join(", "))
 }

@@ -1,6 +1,6 @@
-//! What can be broken in a real cluster.
+//! The kinds of fault that can be injected into a real cluster.
 
-mod told;
+mod display;
 
 use std::fmt;
 use std::str::FromStr;
@@ -13,19 +13,19 @@ use crate::harness::attack::Attack;
 use crate::harness::certificates::Flaw;
 use crate::harness::clock_file::Harm;
 
-/// Which nodes. Who leads is looked up when the fault begins.
+/// The nodes that a fault targets. The leader is looked up when the fault begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Who {
-    /// The one that leads; any one while nobody does.
+    /// The leader, or any node while there is no leader.
     Leader,
-    /// One that doesn't.
+    /// One node that is not the leader.
     Follower,
-    /// Just as many as are more than half.
+    /// The smallest majority of the nodes.
     Majority,
-    /// Every one.
+    /// Every node.
     All,
-    /// The node of this place.
+    /// The node with this node id.
     Node(u64),
 }
 
@@ -38,8 +38,8 @@ impl FromStr for Who {
             "follower" => Self::Follower,
             "majority" => Self::Majority,
             "all" => Self::All,
-            place => match place.parse() {
-                Ok(place) if place > 0 => Self::Node(place),
+            number => match number.parse() {
+                Ok(node_id) if node_id > 0 => Self::Node(node_id),
                 _ => {
                     return Err(format!(
                         "'{text}' names no nodes; say leader, follower, majority, all, or a number"
@@ -61,7 +61,7 @@ impl TryFrom<String> for Who {
 impl From<Who> for String {
     fn from(who: Who) -> Self {
         match who {
-            Who::Node(place) => place.to_string(),
+            Who::Node(node_id) => node_id.to_string(),
             other => other.to_string(),
         }
     }
@@ -74,194 +74,195 @@ impl fmt::Display for Who {
             Self::Follower => out.write_str("follower"),
             Self::Majority => out.write_str("majority"),
             Self::All => out.write_str("all"),
-            Self::Node(place) => write!(out, "node {place}"),
+            Self::Node(node_id) => write!(out, "node {node_id}"),
         }
     }
 }
 
-/// Which bytes of a node are lost.
+/// Which of a node's traffic is dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Direction {
-    /// What it sends and what it is sent.
+    /// Both inbound and outbound traffic.
     Both,
-    /// What it is sent.
+    /// Inbound traffic.
     In,
-    /// What it sends.
+    /// Outbound traffic.
     Out,
 }
 
-/// Who is cut off from a node.
+/// The peers that a node is cut off from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Others {
     /// The other nodes.
     Nodes,
-    /// Everybody who is no node.
+    /// Everything that is not a node.
     Clients,
-    /// Everybody.
+    /// Both nodes and clients.
     All,
 }
 
-/// Something that breaks, and heals.
+/// A fault, which is injected and later healed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum FaultKind {
-    /// SIGKILL; started again when it heals.
+    /// Sends SIGKILL. The node is restarted when the fault heals.
     Kill {
-        /// Whom.
+        /// The target nodes.
         who: Who,
     },
-    /// SIGSTOP, SIGCONT.
+    /// Sends SIGSTOP, and SIGCONT when the fault heals.
     Stop {
-        /// Whom.
+        /// The target nodes.
         who: Who,
     },
-    /// No power: what was not synced is lost. Started again when it heals. Takes disks of the
-    /// nodes' own.
+    /// Cuts the power, which loses unsynced writes. The node is restarted when the fault heals.
+    /// Each node needs a volume of its own.
     Power {
-        /// Whose.
+        /// The target nodes.
         who: Who,
     },
-    /// Bytes are lost between a node and others.
+    /// Drops the traffic between a node and some of its peers.
     Cut {
-        /// Whose.
+        /// The target nodes.
         who: Who,
-        /// Which ones.
+        /// Which traffic is dropped.
         direction: Direction,
-        /// Between it and whom.
+        /// The peers that the node is cut off from.
         from: Others,
     },
-    /// Two nodes don't reach each other; others reach both.
+    /// Two nodes don't reach each other, while the others reach both.
     Bridge,
-    /// Each node reaches its neighbours in a ring only: of five each sees a majority, and no two
-    /// see the same one.
+    /// Each node reaches only its neighbours in a ring. With five nodes, each sees a majority, and
+    /// no two see the same one.
     Ring,
-    /// All links of a node are so, both ways.
+    /// Degrades all links of a node in both directions.
     Links {
-        /// Whose.
+        /// The target nodes.
         who: Who,
-        /// How each direction is.
+        /// The condition of each direction.
         way: LinkCondition,
     },
-    /// All connections of a node are reset, once.
+    /// Resets all connections of a node, once.
     Reset {
-        /// Whose.
+        /// The target nodes.
         who: Who,
     },
-    /// A node's connections vanish; those who had them don't hear of it.
+    /// Closes a node's end of all its connections, without notifying the peers.
     HalfOpen {
-        /// Whose.
+        /// The target nodes.
         who: Who,
     },
-    /// No space is left. Takes disks of the nodes' own.
+    /// Fills the disk. Each node needs a volume of its own.
     DiskFull {
-        /// On whose disk.
+        /// The target nodes.
         who: Who,
     },
-    /// Syncs fail with EIO. The process is killed when it heals.
+    /// Makes syncs fail with EIO. A node on a volume of its own is killed when the fault heals.
     DiskError {
-        /// Whose.
+        /// The target nodes.
         who: Who,
     },
-    /// Syncs take longer.
+    /// Delays syncs.
     SlowDisk {
-        /// Whose.
+        /// The target nodes.
         who: Who,
-        /// By so much, ms.
+        /// The delay, in milliseconds.
         by_ms: u64,
     },
-    /// A node is killed, and a file of it is damaged before it is started again. One that says that
-    /// its disk lost data is replaced, as its operator would.
+    /// Kills a node, and damages one of its files before the restart. If the node reports that its
+    /// disk lost data, it is replaced, as its operator would do.
     Rot {
-        /// Whose.
+        /// The target nodes.
         who: Who,
-        /// Which file.
+        /// The kind of file.
         what: rot::FileKind,
-        /// How.
+        /// The kind of damage.
         how: rot::How,
     },
-    /// A node is killed, and its saved clock is harmed before it is started again.
+    /// Kills a node, and damages its saved clock before the restart.
     ClockFile {
-        /// Whose.
+        /// The target nodes.
         who: Who,
-        /// How.
+        /// The kind of damage.
         harm: Harm,
     },
-    /// A node's certificate is replaced by a wrong one. Takes nodes with certificates.
+    /// Replaces a node's certificate with a flawed one. The cluster must use TLS.
     Certificate {
-        /// Whose.
+        /// The target nodes.
         who: Who,
-        /// What is wrong with it.
+        /// What is wrong with the certificate.
         flaw: Flaw,
-        /// The node is killed, and started with it.
+        /// Whether the node is killed and restarted with that certificate.
         #[serde(default)]
         restarts: bool,
     },
-    /// The time of day jumps, and back again when it heals.
+    /// Makes the wall clock jump, and jump back when the fault heals.
     WallClock {
-        /// Whose.
+        /// The target nodes.
         who: Who,
-        /// By so much, s.
+        /// The size of the jump, in seconds.
         by_s: f64,
-        /// To and fro so many times before.
+        /// How often the clock jumps back and forth before the lasting jump.
         #[serde(default)]
         strobes: u32,
     },
-    /// One node after the other is stopped, as an operator does, and started.
+    /// Stops and starts one node after the other, as an operator would.
     RollingRestart,
-    /// A node's disk is lost; it gets another one and is replaced.
+    /// Discards a node's disk. The node gets an empty one and is replaced.
     Wipe {
-        /// Whose.
+        /// The target nodes.
         who: Who,
     },
-    /// A node's data folder is copied while it runs, and a second process is started on the copy.
+    /// Copies the data folder of a running node, and starts a second process on the copy.
     CopiedFolder {
-        /// Whose.
+        /// The target nodes.
         who: Who,
-        /// The second one does not reach the first one, so that only the other nodes can tell it.
+        /// Whether the second process is unable to reach the first, so that it can learn of the
+        /// conflict only from the other nodes.
         #[serde(default)]
         hidden: bool,
     },
-    /// A node's disk goes away and the node is replaced; then a process is started on the old disk.
+    /// Takes a node's disk away and replaces the node, then starts a process on the old disk.
     Zombie {
-        /// Whose.
+        /// The target nodes.
         who: Who,
     },
-    /// An operator removes a node, unless fewer than three voters would stay. When it heals, the
-    /// node is added again.
+    /// An operator removes a node, unless fewer than three voters would remain. The node is added
+    /// again when the fault heals.
     Leave {
-        /// Which.
+        /// The target node.
         who: Who,
     },
-    /// An operator drains a node. When it heals, the node is killed and started.
+    /// An operator drains a node. The node is killed and restarted when the fault heals.
     Drain {
-        /// Which.
+        /// The target nodes.
         who: Who,
     },
-    /// A node is stopped, and is started with this build and every feature level when it heals.
+    /// Stops a node. When the fault heals, it starts with this build and every feature level.
     Upgrade {
-        /// Which.
+        /// The target nodes.
         who: Who,
     },
-    /// A listener is killed, and joins again when it heals.
+    /// Kills a listener, which joins again when the fault heals.
     ListenerCrash,
-    /// A file in the song cache of a listener that plays is damaged.
+    /// Damages a file in the song cache of a running listener.
     CacheRot {
-        /// How.
+        /// The kind of damage.
         how: rot::How,
     },
-    /// Somebody watches a room and takes nothing of what comes.
+    /// A client watches the rooms and never reads its streams.
     StuckWatcher,
-    /// A client attacks, in a process that goes behind all others.
+    /// A client attacks from a process with the lowest priority.
     Attack {
-        /// How.
+        /// The kind of attack.
         attack: Attack,
     },
 }
 
 impl FaultKind {
-    /// What it is called in lists.
+    /// The name of this kind in scenario files and totals.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Kill { .. } => "kill",
@@ -294,7 +295,7 @@ impl FaultKind {
         }
     }
 
-    /// What it is called where one is picked: an attack by its own name.
+    /// The name that selects this fault in `--only`. An attack goes by the name of its own kind.
     pub fn word(&self) -> String {
         match self {
             Self::Attack { attack } => attack.name(),
@@ -302,7 +303,7 @@ impl FaultKind {
         }
     }
 
-    /// Whom it is about, if it is about nodes.
+    /// The nodes that it targets, or `None` if it has no target nodes.
     pub fn who(&self) -> Option<Who> {
         match self {
             Self::Kill { who }
@@ -335,17 +336,17 @@ impl FaultKind {
         }
     }
 
-    /// It takes disks of the nodes' own, which take root.
+    /// Whether each node needs a volume of its own, which requires root.
     pub fn needs_volumes(&self) -> bool {
         matches!(self, Self::Power { .. } | Self::DiskFull { .. })
     }
 
-    /// It takes strace.
+    /// Whether it needs strace.
     pub fn needs_strace(&self) -> bool {
         matches!(self, Self::DiskError { .. } | Self::SlowDisk { .. })
     }
 
-    /// It takes libfaketime.
+    /// Whether it needs libfaketime.
     pub fn needs_faketime(&self) -> bool {
         matches!(self, Self::WallClock { .. })
     }

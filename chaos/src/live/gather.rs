@@ -1,42 +1,46 @@
-//! One history of all that was written down in a run: by the runner, by the nodes, by those who
-//! listened.
+//! Collects what the runner, the nodes and the listeners recorded into the history of a run.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use jam_cluster::node::record;
+use jam_proto::time::Flicks;
 use serde::Deserialize;
 
 use super::listener_process::{ListenerProcess, Take};
-use super::managed_node::ManagedNode;
+use super::managed_node::{End, ManagedNode};
 use crate::history::{Digest, Entry, Hex, History, ListenerSample, Record, Stop, TimeSample, What};
 use crate::promises::report::Listener;
 use crate::promises::sometimes;
 use crate::sound::alignment::{Heard, Recording, Reference, Song, listen, stretches};
 
-/// What begins the line of a panic in a log.
+/// Marks the first line of a panic in a log.
 const PANIC: &str = "panicked at";
-/// Words of a node's log, and what it has then come through.
+/// Phrases in a node's log, each with the "sometimes" counter that it increments.
 const REACHED: [(&str, &str); 2] = [
     ("keeping the previous one", sometimes::CERTIFICATE_REFUSED),
     ("a certificate has expired", sometimes::CERTIFICATE_EXPIRED),
 ];
 
-/// What a node's processes wrote down; `begun_ns` is the run's begin, `until_ns` its end, both
-/// CLOCK_MONOTONIC.
+/// The history of one node, from the records of all its incarnations. `begun_ns` and `until_ns` are
+/// the start and the end of the run, in CLOCK_MONOTONIC.
 ///
 /// # Errors
 /// If a record can't be read.
 pub fn node(managed: &ManagedNode, begun_ns: i64, until_ns: i64) -> anyhow::Result<History> {
     let mut history = History::default();
-    let mut ids: BTreeMap<u32, u64> = BTreeMap::new();
-    for (life, path) in managed.records() {
+    // The Raft id that each incarnation ran under.
+    let mut raft_ids: BTreeMap<u32, u64> = BTreeMap::new();
+
+    for (incarnation, path) in managed.records() {
+        // A process that ended early may not have created its record.
         let Ok(file) = File::open(&path) else { continue };
         let mut node = 0;
-        let mut led = 0;
+        let mut last_led_term = 0;
+
         for line in BufReader::new(file).split(b'\n') {
             let line = line.with_context(|| format!("can't read {}", path.display()))?;
             let line = match serde_json::from_slice::<record::RecordLine>(&line) {
@@ -52,33 +56,48 @@ pub fn node(managed: &ManagedNode, begun_ns: i64, until_ns: i64) -> anyhow::Resu
             if line.mono_ns > until_ns {
                 break;
             }
+
             if let record::What::Begins { node: id } = line.what {
                 node = id;
-                ids.insert(life, id);
+                raft_ids.insert(incarnation, id);
             }
             if let record::What::Time { term, leads: true, .. } = line.what
-                && led < term
+                && last_led_term < term
             {
-                led = term;
-                history.push(at_ns, What::Leads { node, life, term });
+                last_led_term = term;
+                history.push(at_ns, What::Leads { node, life: incarnation, term });
             }
-            history.push(at_ns, told(line.what, node, life, begun_ns));
+            history.push(at_ns, to_event(line.what, node, incarnation, begun_ns));
         }
     }
+
     for end in managed.ends().iter().filter(|end| end.mono_ns <= until_ns) {
-        // One that never belonged to a cluster was no node; a disk that is gone was that of the
-        // node before it.
-        let before = ids.range(..end.life).next_back().filter(|_| end.how == Stop::Wiped);
-        if let Some((_, &node)) = ids.get_key_value(&end.life).or(before) {
+        if let Some(node) = stopped_raft_id(&raft_ids, end) {
             let what = What::Stopped { node, life: end.life, how: end.how.clone() };
             history.push(end.mono_ns - begun_ns, what);
         }
     }
+
     history.records.sort_by_key(|record| record.at_ns);
     Ok(history)
 }
 
-fn told(what: record::What, node: u64, life: u32, begun_ns: i64) -> What {
+/// The Raft id of the node that stopped with this exit.
+///
+/// A process that never joined a cluster has none. But if its disk was wiped, that disk belonged to
+/// the last earlier incarnation that had an id.
+fn stopped_raft_id(raft_ids: &BTreeMap<u32, u64>, end: &End) -> Option<u64> {
+    if let Some(raft_id) = raft_ids.get(&end.life) {
+        return Some(*raft_id);
+    }
+    if end.how != Stop::Wiped {
+        return None;
+    }
+    raft_ids.range(..end.life).next_back().map(|(_, raft_id)| *raft_id)
+}
+
+/// Converts a line of a node's record to an event of the history. `life` is the incarnation.
+fn to_event(what: record::What, node: u64, life: u32, begun_ns: i64) -> What {
     match what {
         record::What::Begins { .. } => What::Started { node, life },
         record::What::Applied { term, index, entry } => {
@@ -91,6 +110,7 @@ fn told(what: record::What, node: u64, life: u32, begun_ns: i64) -> What {
         }
         record::What::Installed { term, index } => What::Installed { node, life, index, term },
         record::What::State { index, digest } => {
+            // The node's recorder always writes a digest of the right length.
             let digest = Digest(decode(&digest).try_into().unwrap_or_default());
             What::Digest { node, life, index, digest }
         }
@@ -111,12 +131,12 @@ fn told(what: record::What, node: u64, life: u32, begun_ns: i64) -> What {
     }
 }
 
-/// What a record's own writer wrote.
+/// Decodes hex that the node's own recorder wrote, and that is therefore valid.
 fn decode(digits: &str) -> Vec<u8> {
     hex::decode(digits).unwrap_or_default()
 }
 
-/// A line of `jam join --trace`, as far as it is of use here.
+/// The fields of a line of `jam join --trace` that the history needs.
 #[derive(Deserialize)]
 struct TraceLine {
     mono_ns: i64,
@@ -138,11 +158,12 @@ struct TraceLine {
     buffer_ms: u32,
 }
 
-/// What somebody heard in one life and said of it, and the same for the judges of recordings.
-/// `None`: it ended before it heard anything.
+/// Reads the recording and the trace of one incarnation of a listener. Returns them both as a
+/// history and in the form that the checkers of recordings take, or `None` if it ended before it
+/// recorded anything.
 ///
 /// # Errors
-/// If what it left can't be read.
+/// If its trace can't be read.
 pub fn listener(
     name: &str,
     take: &Take,
@@ -152,10 +173,12 @@ pub fn listener(
     let Ok(recording) = Recording::open(&take.wav) else { return Ok(None) };
     let reference = Reference::new(songs.to_vec(), recording.sample_rate);
     let heard: Heard = listen(&reference, recording);
+
     let mut history = History::default();
     for stretch in stretches(&heard, name, take.life, begun_ns) {
         history.push(stretch.until_ns, What::Heard(stretch));
     }
+
     let trace = fs::read_to_string(&take.trace)
         .with_context(|| format!("can't read {}", take.trace.display()))?;
     for line in trace.lines() {
@@ -165,23 +188,29 @@ pub fn listener(
         history.push(at_ns, What::Listens(sample(name, take.life, at_ns, line)));
     }
     history.records.sort_by_key(|record| record.at_ns);
+
     let name = format!("{name}.{}", take.life);
     Ok(Some((history, Listener::new(name, heard, Some(&trace))?)))
 }
 
-fn sample(name: &str, life: u32, at_ns: i64, line: TraceLine) -> ListenerSample {
+/// Converts a line of a listener's trace to a sample of the history.
+fn sample(name: &str, incarnation: u32, at_ns: i64, line: TraceLine) -> ListenerSample {
+    // Shared time has a meaning only within a clock epoch.
+    let shared = match (line.shared_ns, line.epoch) {
+        (Some(shared_ns), Some(_)) => Some(Flicks::from_nanos(shared_ns).0),
+        _ => None,
+    };
+    let revision = if line.room.is_some() { line.revision.unwrap_or_default() } else { 0 };
+
     ListenerSample {
         listener: name.to_owned(),
-        life,
+        life: incarnation,
         at_ns,
-        revision: line.room.as_ref().and(line.revision).unwrap_or_default(),
+        revision,
         room: line.room.unwrap_or_default(),
         epoch: line.epoch.unwrap_or_default(),
         term: line.term.unwrap_or_default(),
-        shared: line
-            .shared_ns
-            .filter(|_| line.epoch.is_some())
-            .map(|ns| jam_proto::time::Flicks::from_nanos(ns).0),
+        shared,
         bound_ns: line.bound_ns.unwrap_or(i64::MAX),
         unheard_ns: None,
         state: line.state,
@@ -189,40 +218,39 @@ fn sample(name: &str, life: u32, at_ns: i64, line: TraceLine) -> ListenerSample 
     }
 }
 
-/// What processes logged that counts: panics, and what a run may have to reach.
-pub fn said(
-    managed_nodes: impl Iterator<Item = (String, std::path::PathBuf)>,
-    at_ns: i64,
-) -> History {
+/// Searches logs for panics and for the states that a run may have to reach. Takes the name and the
+/// log file of each process, and dates all events at `at_ns`.
+pub fn said(logs: impl Iterator<Item = (String, PathBuf)>, at_ns: i64) -> History {
     let mut history = History::default();
-    for (process, log) in managed_nodes {
+    for (process, log) in logs {
+        // A process that was never started has no log.
         let text = fs::read_to_string(&log).unwrap_or_default();
         let mut lines = text.lines();
+
         while let Some(line) = lines.next() {
-            let reached = REACHED.iter().filter(|(words, _)| line.contains(words));
-            for (_, name) in reached {
-                history.push(at_ns, What::Sometimes { name: (*name).to_owned() });
+            for (phrase, counter) in REACHED {
+                if line.contains(phrase) {
+                    history.push(at_ns, What::Sometimes { name: counter.to_owned() });
+                }
             }
             if line.contains(PANIC) {
-                let said = format!("{line} {}", lines.next().unwrap_or_default());
-                history.push(at_ns, What::Panicked { process: process.clone(), said });
+                // The panic's message is on the next line.
+                let message = format!("{line} {}", lines.next().unwrap_or_default());
+                history.push(at_ns, What::Panicked { process: process.clone(), said: message });
             }
         }
     }
     history
 }
 
-/// The logs of all.
+/// The name and the log file of each node and listener.
 pub fn logs<'a>(
     managed_nodes: impl Iterator<Item = &'a ManagedNode>,
     listener_processes: &'a [ListenerProcess],
-) -> impl Iterator<Item = (String, std::path::PathBuf)> {
+) -> impl Iterator<Item = (String, PathBuf)> {
     let nodes = managed_nodes.map(|managed| (format!("node {}", managed.place), managed.log()));
-    nodes.chain(
-        listener_processes
-            .iter()
-            .map(|listener_process| (listener_process.name.clone(), listener_process.log())),
-    )
+    let listeners = listener_processes.iter().map(|process| (process.name.clone(), process.log()));
+    nodes.chain(listeners)
 }
 
 /// Writes a history.
@@ -237,8 +265,8 @@ pub fn write(history: &History, path: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Only what follows on the begin of the run, and nothing that goes back: what is to be one
-/// history.
+/// Drops the records from before the start of the run, so that the history can be merged with
+/// others.
 pub fn tidy(mut history: History) -> History {
     history.records.retain(|Record { at_ns, .. }| *at_ns >= 0);
     history

@@ -25,8 +25,10 @@ use serde_json::json;
 
 use self::events::Event;
 use self::home::Home;
+use super::EXIT_SUCCESS;
 use crate::history::output::Output;
 use crate::history::seed::Stream;
+use crate::report::Outcome;
 
 pub(super) const NAME: &str = "household";
 pub(super) const ABOUT: &str =
@@ -35,27 +37,19 @@ pub(super) const ABOUT: &str =
 /// Returns the exit code. With `is_dry`, it only prints the events.
 pub(super) fn run(seed: u64, keep: &Path, is_dry: bool, output: Output) -> Result<u8> {
     let mut draws = Stream::new(seed, NAME);
-    let events = Event::drawn(&mut draws);
+    let events = Event::shuffled(&mut draws);
     output.say(format_args!("{NAME} with seed {seed}: {events:?}"));
     if is_dry {
-        return Ok(0);
+        return Ok(EXIT_SUCCESS);
     }
+
     fs::create_dir_all(keep)?;
     let dir = tempfile::TempDir::with_prefix_in(format!("{NAME}-{seed}-"), keep)?.keep();
     let mut home = Home::new(&dir.canonicalize()?)?;
-    let begun = Instant::now();
-    let opened = home.open().and_then(|()| checks::all(&mut home));
-    let outcome = opened.context("on the first evening").and_then(|_| {
-        events.iter().try_for_each(|event| {
-            let what = event.happen(&mut home, &mut draws).with_context(|| format!("{event:?}"))?;
-            let typed = checks::all(&mut home).with_context(|| format!("after: {what}"))?;
-            let typed = typed.map(|command| format!("; ann types `{command}`")).unwrap_or_default();
-            output.say(format_args!("{:4} s  {what}{typed}", begun.elapsed().as_secs()));
-            Ok(())
-        })
-    });
+    let result = play(&mut home, &events, &mut draws, output);
     drop(home);
-    let problem = outcome.err().map(|error| format!("{error:#}"));
+
+    let problem = result.err().map(|error| format!("{error:#}"));
     match &problem {
         Some(problem) => output.say(format_args!("broken: {problem}\nlogs: {}", dir.display())),
         None => {
@@ -64,8 +58,25 @@ pub(super) fn run(seed: u64, keep: &Path, is_dry: bool, output: Output) -> Resul
         }
     }
     output.say(format_args!("again: jam-chaos run {NAME} --seed {seed}"));
-    let outcome = if problem.is_some() { "broken" } else { "held" };
-    output
-        .result(|| json!({"scenario": NAME, "seed": seed, "outcome": outcome, "problem": problem}));
-    Ok(problem.is_some().into())
+
+    let outcome = if problem.is_some() { Outcome::Broken } else { Outcome::Held };
+    let name = outcome.name();
+    output.result(|| json!({"scenario": NAME, "seed": seed, "outcome": name, "problem": problem}));
+    Ok(outcome.exit_code())
+}
+
+/// Opens the parties and performs the events, with all checks after each. Stops at the first
+/// failure.
+fn play(home: &mut Home, events: &[Event], draws: &mut Stream, output: Output) -> Result<()> {
+    let begun = Instant::now();
+    home.open().context("on the first evening")?;
+    checks::all(home).context("on the first evening")?;
+
+    for event in events {
+        let what = event.perform(home, draws).with_context(|| format!("{event:?}"))?;
+        let typed = checks::all(home).with_context(|| format!("after: {what}"))?;
+        let typed = typed.map(|command| format!("; ann types `{command}`")).unwrap_or_default();
+        output.say(format_args!("{:4} s  {what}{typed}", begun.elapsed().as_secs()));
+    }
+    Ok(())
 }

@@ -1,5 +1,5 @@
-//! Processes that run as a node without a right to: on a copy of its data folder, or on the old
-//! folder of one that was replaced. Each must end by itself.
+//! Processes that pose as a node: on a copy of its data folder, or on the old folder of a node that
+//! was replaced. Each must notice that and exit by itself.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -11,30 +11,33 @@ use super::managed_node::ManagedNode;
 use crate::history::What;
 use crate::history::recorder::HistoryRecorder;
 
-/// What a run can want to reach.
+/// The name of the "sometimes" counter that a scenario can require.
 const ENDED: &str = "an impostor ended by itself";
-/// A supervisor starts it again: the second time it finds at once what it found while it ran.
-const LIVES: u32 = 2;
+/// An impostor is restarted once, as a supervisor would do. The second time, it must find at
+/// startup what it first found while running.
+const STARTS_MAX: u32 = 2;
 
-/// All of a run.
+/// All impostors of a run.
 #[derive(Default)]
 pub struct Impostors {
     all: Vec<Impostor>,
 }
 
 struct Impostor {
-    place: u64,
-    what: &'static str,
+    node_id: u64,
+    /// Describes where its data folder came from.
+    origin: &'static str,
+    /// Whether it is unable to reach the real node.
     hidden: bool,
     data: PathBuf,
     log: PathBuf,
-    lives: u32,
+    starts: u32,
     child: Option<Child>,
 }
 
 impl Impostors {
-    /// Copies a node's folder while it runs, and starts a process on the copy; `hidden`: one that
-    /// doesn't reach the node.
+    /// Copies the folder of a running node, and starts a process on the copy. With `hidden`, that
+    /// process can't reach the node.
     pub fn copy(&mut self, managed: &ManagedNode, hidden: bool) -> anyhow::Result<()> {
         self.set_aside(managed, "a copied folder", hidden)?;
         self.start(managed)
@@ -45,60 +48,69 @@ impl Impostors {
         self.set_aside(managed, "the old folder of a replaced node", false)
     }
 
-    /// Starts what was kept of a node.
+    /// Starts the node's impostors that have not run yet.
     pub fn start(&mut self, managed: &ManagedNode) -> anyhow::Result<()> {
-        let kept = |one: &&mut Impostor| one.place == managed.place && one.lives == 0;
-        self.all.iter_mut().filter(kept).try_for_each(|one| one.start(managed))
+        for impostor in &mut self.all {
+            if impostor.node_id == managed.place && impostor.starts == 0 {
+                impostor.start(managed)?;
+            }
+        }
+        Ok(())
     }
 
+    /// Copies a node's folder for an impostor, which is not started yet.
     fn set_aside(
         &mut self,
         managed: &ManagedNode,
-        what: &'static str,
+        origin: &'static str,
         hidden: bool,
     ) -> anyhow::Result<()> {
         let name = format!("impostor{}", self.all.len() + 1);
         let data = managed.log().with_file_name(&name);
         copy_folder(&managed.data(), &data)
             .with_context(|| format!("can't copy the folder of n{}", managed.place))?;
+
         let log = data.with_extension("log");
-        let place = managed.place;
-        self.all.push(Impostor { place, what, hidden, data, log, lives: 0, child: None });
+        let node_id = managed.place;
+        self.all.push(Impostor { node_id, origin, hidden, data, log, starts: 0, child: None });
         Ok(())
     }
 
-    /// Notes which ones ended, and says so. `managed` finds a node.
+    /// Records which impostors have exited, and restarts each once. Returns one message for each
+    /// exit. `find_node` looks a node up by its id.
     pub fn look<'a>(
         &mut self,
         recorder: &HistoryRecorder,
-        managed: impl Fn(u64) -> Option<&'a ManagedNode>,
+        find_node: impl Fn(u64) -> Option<&'a ManagedNode>,
     ) -> anyhow::Result<Vec<String>> {
-        let mut told = Vec::new();
-        for one in &mut self.all {
-            let Some(child) = &mut one.child else { continue };
+        let mut messages = Vec::new();
+        for impostor in &mut self.all {
+            let Some(child) = &mut impostor.child else { continue };
             if child.try_wait()?.is_none() {
                 continue;
             }
-            one.child = None;
-            let said = one.last_words();
-            told.push(format!("{} ended by itself: {said}", one.text()));
+            impostor.child = None;
+
+            let last_line = impostor.last_log_line();
+            messages.push(format!("{} ended by itself: {last_line}", impostor.describe()));
             recorder.sometimes(ENDED);
-            recorder.note(What::Impostor { what: one.text(), said: Some(said) });
-            if one.lives < LIVES
-                && let Some(managed) = managed(one.place)
+            recorder.note(What::Impostor { what: impostor.describe(), said: Some(last_line) });
+
+            if impostor.starts < STARTS_MAX
+                && let Some(managed) = find_node(impostor.node_id)
             {
-                one.start(managed)?;
+                impostor.start(managed)?;
             }
         }
-        Ok(told)
+        Ok(messages)
     }
 
-    /// Kills those that still run, and notes that they did.
+    /// Kills the impostors that still run, and records that they did not exit by themselves.
     pub fn end(&mut self, recorder: &HistoryRecorder) -> anyhow::Result<()> {
-        for one in &mut self.all {
-            if one.child.is_some() {
-                one.kill()?;
-                recorder.note(What::Impostor { what: one.text(), said: None });
+        for impostor in &mut self.all {
+            if impostor.child.is_some() {
+                impostor.kill()?;
+                recorder.note(What::Impostor { what: impostor.describe(), said: None });
             }
         }
         Ok(())
@@ -106,18 +118,19 @@ impl Impostors {
 }
 
 impl Impostor {
-    fn text(&self) -> String {
-        format!("{} (n{}, start {})", self.what, self.place, self.lives)
+    fn describe(&self) -> String {
+        format!("{} (n{}, start {})", self.origin, self.node_id, self.starts)
     }
 
     fn start(&mut self, managed: &ManagedNode) -> anyhow::Result<()> {
-        self.lives += 1;
+        self.starts += 1;
         let log = File::options().create(true).append(true).open(&self.log)?;
         self.child = Some(managed.start_elsewhere(&self.data, log, self.hidden)?);
         Ok(())
     }
 
-    fn last_words(&self) -> String {
+    /// Empty if the log can't be read. The exit is recorded all the same.
+    fn last_log_line(&self) -> String {
         let log = fs::read_to_string(&self.log).unwrap_or_default();
         log.lines().last().unwrap_or_default().to_owned()
     }
@@ -136,15 +149,16 @@ impl Drop for Impostor {
     }
 }
 
-/// Copies all that stays there while it is copied.
+/// Copies a folder that is in use. Files that disappear meanwhile are skipped.
 fn copy_folder(from: &Path, to: &Path) -> std::io::Result<()> {
     fs::create_dir_all(to)?;
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let to = to.join(entry.file_name());
-        let copied = match entry.file_type()?.is_dir() {
-            true => copy_folder(&entry.path(), &to),
-            false => fs::copy(entry.path(), to).map(drop),
+        let copied = if entry.file_type()?.is_dir() {
+            copy_folder(&entry.path(), &to)
+        } else {
+            fs::copy(entry.path(), to).map(drop)
         };
         match copied {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}

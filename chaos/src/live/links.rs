@@ -1,28 +1,30 @@
-//! The links of a real cluster: each pair of a dialler (a node, a client) and a target (a node) has
-//! a TCP proxy of its own, which breaks each of the two directions by itself. It needs no root.
+//! The network links of a real cluster. Each pair of a dialler (a node or a client) and a target (a
+//! node) has its own TCP proxy, which can break each direction independently. It needs no root.
 //!
 //! ```no_run
 //! # use jam_chaos::live::links::{End, Link, LinkCondition};
 //! # async fn story(node: std::net::SocketAddr) -> std::io::Result<()> {
 //! let link = Link::open("n1-n2", node, 7).await?;
 //! println!("n1 dials {}", link.address());
-//! link.set(LinkCondition::blackhole(), LinkCondition::default()); // n2 hears nothing of n1
+//! link.set(LinkCondition::blackhole(), LinkCondition::default()); // n2 receives nothing from n1
 //! link.set(LinkCondition::default(), LinkCondition::delay(50, 20));
 //! link.half_open(End::Target); // n2 forgets its connections, n1 does not know
 //! link.heal();
 //! # Ok(()) }
 //! ```
 //!
-//! A healthy link is as good as none: it hands on bytes, FIN and RST as they come. Where a broken
-//! one differs from a broken network:
+//! A healthy link is transparent: it forwards bytes, FIN and RST as they arrive. A broken link
+//! differs from a broken network in these ways:
 //!
-//! - The dialler's kernel finds the link's listener, always: a connection is made at once, and then
-//!   refused, silent or served. The target's kernel is asked once both directions pass.
-//! - A blackhole swallows bytes that a network would lose and TCP repeat. A connection that lost
-//!   some (or its end) is dead until both directions are no blackholes, and is then reset. One that
-//!   has lost none goes on.
-//! - Acknowledgements are no bytes: one direction works for ever while the other is a blackhole.
-//! - RST passes in the direction of bytes, late, held and swallowed like them.
+//! - The dialler's kernel always reaches the link's listener. A connection is therefore established
+//!   at once, and only then refused, ignored or served. The link dials the target once both
+//!   directions are open.
+//! - A blackhole discards bytes that a network would lose and TCP would retransmit. A connection
+//!   that lost bytes (or its FIN or RST) is dead until neither direction is a blackhole, and is
+//!   then reset. A connection that has lost nothing continues.
+//! - Acknowledgements are not affected, so one direction keeps working indefinitely while the other
+//!   is a blackhole.
+//! - RST travels in the direction of the bytes, and is delayed, held and discarded like them.
 
 mod condition;
 mod connection;
@@ -46,18 +48,18 @@ pub use condition::{Gate, LinkCondition};
 pub use delay_line::HELD_BYTES_MAX;
 pub use tally::{Bytes, Tally};
 
-/// One of the two that a connection connects.
+/// One of the two ends of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum End {
-    /// Who asked for it.
+    /// The end that opened the connection.
     Dialler,
-    /// Who was asked.
+    /// The end that accepted it.
     Target,
 }
 
 impl End {
-    /// The other one.
+    /// The opposite end.
     pub fn other(self) -> Self {
         match self {
             Self::Dialler => Self::Target,
@@ -66,127 +68,145 @@ impl End {
     }
 }
 
-/// What a link's connections are told.
+/// The settings that a link's handles publish to its connections.
 #[derive(Clone, Debug, Default)]
-struct Orders {
+struct Settings {
+    /// The direction from the dialler to the target.
     there: LinkCondition,
+    /// The direction from the target to the dialler.
     back: LinkCondition,
     refuse: bool,
     closed: bool,
-    /// Who is gone of the connections before the last [`Link::half_open`]; none once healed.
+    /// The end that the last [`Link::half_open`] removed from the connections of that time. `None`
+    /// once healed.
     gone: Option<End>,
-    /// How often, so that nothing is missed by who looks late.
+
+    // One-off actions are counted, so that a connection that reads the settings late misses none.
     resets: u64,
     half_opens: u64,
     heals: u64,
 }
 
-impl Orders {
-    /// No direction is a blackhole.
+impl Settings {
+    /// Whether neither direction is a blackhole.
     fn passes(&self) -> bool {
         self.there.gate != Gate::Blackhole && self.back.gate != Gate::Blackhole
     }
 }
 
-/// A handle of a link. The link is closed with its last handle.
+/// A handle to a link. The link closes when its last handle is dropped.
 #[derive(Clone)]
 pub struct Link {
-    road: Arc<LinkState>,
+    state: Arc<LinkState>,
     address: SocketAddr,
-    orders: Arc<watch::Sender<Orders>>,
+    settings: Arc<watch::Sender<Settings>>,
 }
 
 impl Link {
-    /// A healthy link to a target, which may be down. Its port is a free one of 127.0.0.1. What is
-    /// drawn depends on the seed and the name; when, on the machine.
+    /// Opens a healthy link to a target, which may be down. The link listens on a free port of
+    /// 127.0.0.1. Its random draws depend only on the seed and the name, but their timing depends
+    /// on the machine.
     pub async fn open(name: &str, to: SocketAddr, seed: u64) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let address = listener.local_addr()?;
-        let (name, epoch, count) = (name.to_owned(), Instant::now(), Count::default());
-        let road = Arc::new(LinkState { name, to, seed, epoch, count });
-        let (sender, receiver) = watch::channel(Orders::default());
-        tokio::spawn(connection::listen(listener, road.clone(), receiver));
-        Ok(Self { road, address, orders: Arc::new(sender) })
+
+        let state = Arc::new(LinkState {
+            name: name.to_owned(),
+            to,
+            seed,
+            epoch: Instant::now(),
+            count: Count::default(),
+        });
+        let (sender, receiver) = watch::channel(Settings::default());
+        tokio::spawn(connection::listen(listener, state.clone(), receiver));
+        Ok(Self { state, address, settings: Arc::new(sender) })
     }
 
-    /// What it was called.
+    /// The name that it was opened with.
     pub fn name(&self) -> &str {
-        &self.road.name
+        &self.state.name
     }
 
-    /// Where to dial.
+    /// The address at which it listens.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Where it leads.
+    /// The address to which it forwards.
     pub fn target(&self) -> SocketAddr {
-        self.road.to
+        self.state.to
     }
 
-    /// Both directions, from the dialler to the target and back, are so from now on.
+    /// Sets the condition of both directions: `there` leads from the dialler to the target, and
+    /// `back` the other way.
     pub fn set(&self, there: LinkCondition, back: LinkCondition) {
-        self.order(|orders| (orders.there, orders.back) = (there, back));
+        self.update(|settings| {
+            settings.there = there;
+            settings.back = back;
+        });
     }
 
-    /// From the dialler to the target, from now on.
+    /// Sets the condition from the dialler to the target.
     pub fn set_there(&self, there: LinkCondition) {
-        self.order(|orders| orders.there = there);
+        self.update(|settings| settings.there = there);
     }
 
-    /// From the target to the dialler, from now on.
+    /// Sets the condition from the target to the dialler.
     pub fn set_back(&self, back: LinkCondition) {
-        self.order(|orders| orders.back = back);
+        self.update(|settings| settings.back = back);
     }
 
-    /// Both directions, as ordered.
+    /// The current conditions: from the dialler to the target, and back.
     pub fn ways(&self) -> (LinkCondition, LinkCondition) {
-        let orders = self.orders.borrow();
-        (orders.there.clone(), orders.back.clone())
+        let settings = self.settings.borrow();
+        (settings.there.clone(), settings.back.clone())
     }
 
-    /// New connections are reset at once, or not.
+    /// Sets whether new connections are reset at once.
     pub fn refuse(&self, refuse: bool) {
-        self.order(|orders| orders.refuse = refuse);
+        self.update(|settings| settings.refuse = refuse);
     }
 
-    /// All connections are reset, on both sides, whatever the ways are. New ones are fine.
+    /// Resets both ends of all connections, whatever the conditions are. New connections are not
+    /// affected.
     pub fn reset(&self) {
-        self.order(|orders| orders.resets += 1);
+        self.update(|settings| settings.resets += 1);
     }
 
-    /// One end of all connections vanishes: its socket sees a reset. The other is not told, and
-    /// what it sends is swallowed, until [`Link::heal`] or [`Link::reset`] resets it, too. New
-    /// connections are fine.
+    /// Makes one end of all connections vanish: its socket sees a reset. The other end is not
+    /// notified, and what it sends is discarded, until [`Link::heal`] or [`Link::reset`] resets it
+    /// too. New connections are not affected.
     pub fn half_open(&self, gone: End) {
-        self.order(|orders| {
-            orders.gone = Some(gone);
-            orders.half_opens += 1;
+        self.update(|settings| {
+            settings.gone = Some(gone);
+            settings.half_opens += 1;
         });
     }
 
-    /// All is well: ways, new connections, and what is half-open or has lost bytes is reset.
+    /// Restores both directions and accepts new connections again. Connections that are half-open
+    /// or have lost bytes are reset.
     pub fn heal(&self) {
-        self.order(|orders| {
-            (orders.there, orders.back) = (LinkCondition::default(), LinkCondition::default());
-            orders.refuse = false;
-            orders.gone = None;
-            orders.heals += 1;
+        self.update(|settings| {
+            settings.there = LinkCondition::default();
+            settings.back = LinkCondition::default();
+            settings.refuse = false;
+            settings.gone = None;
+            settings.heals += 1;
         });
     }
 
-    /// Resets all connections and stops listening, for all handles and for good.
+    /// Resets all connections and stops listening, permanently and for all handles.
     pub fn close(&self) {
-        self.order(|orders| orders.closed = true);
+        self.update(|settings| settings.closed = true);
     }
 
-    /// What went over it so far.
+    /// The link's traffic counters.
     pub fn tally(&self) -> Tally {
-        self.road.count.tally()
+        self.state.count.tally()
     }
 
-    fn order(&self, order: impl FnOnce(&mut Orders)) {
-        self.orders.send_modify(order);
+    fn update(&self, change: impl FnOnce(&mut Settings)) {
+        self.settings.send_modify(change);
     }
 }
 

@@ -1,4 +1,4 @@
-//! Somebody who listens: `jam join` in a process of its own, killed and joining again.
+//! A listener: `jam join` in a process of its own, which may be killed and started again.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -15,7 +15,7 @@ use super::managed_node::PLANTED;
 use crate::harness::cluster::{program, wait_until};
 use crate::history::seed::Stream;
 
-/// One who listens.
+/// One listener, across all incarnations of its process.
 pub struct ListenerProcess {
     /// Its name.
     pub name: String,
@@ -27,32 +27,39 @@ pub struct ListenerProcess {
     journal: Arc<Journal>,
     planted: Option<String>,
     child: Option<Child>,
-    life: u32,
+    /// The number of the latest start, from 1.
+    incarnation: u32,
 }
 
-/// What one life of a listener left.
+/// The files that one incarnation of a listener wrote.
 #[derive(Clone, Debug)]
 pub struct Take {
-    /// Which life, from 1.
+    /// The incarnation, counted from 1.
     pub life: u32,
-    /// The recording of its device; its index lies beside it.
+    /// The recording of its sound device. The recording's index is stored beside it.
     pub wav: PathBuf,
-    /// What it said of itself.
+    /// The trace in which the player reports its own state.
     pub trace: PathBuf,
 }
 
 impl ListenerProcess {
-    /// One who doesn't listen yet. `flags` say how the nodes are reached.
+    /// Creates a listener without starting it. `flags` say how it reaches the nodes.
+    ///
+    /// `folders` holds the run's folder and that of `jam`. `journal_and_bug` holds the run's
+    /// journal and the planted bug, if any.
     pub fn new(
         name: &str,
         room: &str,
         drift_ppm: i64,
         flags: Vec<String>,
-        (dir, bin): (&Path, &Path),
-        (journal, planted): (&Arc<Journal>, Option<&str>),
+        folders: (&Path, &Path),
+        journal_and_bug: (&Arc<Journal>, Option<&str>),
     ) -> anyhow::Result<Self> {
-        let dir = dir.join(name);
+        let (run_dir, bin) = folders;
+        let (journal, planted) = journal_and_bug;
+        let dir = run_dir.join(name);
         fs::create_dir_all(&dir).with_context(|| format!("can't make {}", dir.display()))?;
+
         Ok(Self {
             name: name.to_owned(),
             dir,
@@ -63,18 +70,20 @@ impl ListenerProcess {
             journal: journal.clone(),
             planted: planted.map(str::to_owned),
             child: None,
-            life: 0,
+            incarnation: 0,
         })
     }
 
-    /// Joins, unless it is there.
+    /// Starts the process, unless it runs already.
     pub fn join(&mut self) -> anyhow::Result<()> {
         if self.child.is_some() {
             return Ok(());
         }
-        self.life += 1;
-        let Take { wav, trace, .. } = self.take(self.life);
+
+        self.incarnation += 1;
+        let Take { wav, trace, .. } = self.take(self.incarnation);
         let log = File::options().create(true).append(true).open(self.log())?;
+
         let mut command = program(&self.bin);
         command.args(&self.flags).args(["--user", &self.name]);
         command.arg("--state-dir").arg(self.dir.join("state"));
@@ -84,30 +93,31 @@ impl ListenerProcess {
         command.arg("--trace").arg(&trace).env(MARK, self.journal.mark());
         command.envs(self.planted.as_ref().map(|bug| (PLANTED, bug)));
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
-        // Ctrl-C at a terminal is for the runner alone.
+        // With its own process group, it does not get the Ctrl-C that is meant for the runner.
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
+
         self.child = Some(command.spawn().context("can't start jam")?);
         Ok(())
     }
 
-    /// Damages a file of its song cache. `None`: there is none yet.
+    /// Damages a file of its song cache. Returns `None` if the cache has no file yet.
     pub fn spoil_cache(&self, how: How, draws: &mut Stream) -> anyhow::Result<Option<Damage>> {
         rot(&self.dir.join("cache"), FileKind::Cached, how, draws)
     }
 
-    /// SIGKILL.
+    /// Kills the process with SIGKILL, if it runs.
     pub fn kill(&mut self) -> anyhow::Result<()> {
         let Some(mut child) = self.child.take() else { return Ok(()) };
         child.kill().and_then(|()| child.wait()).map(drop).context("can't kill jam")
     }
 
-    /// As by Ctrl-C; waits until it has gone.
+    /// Interrupts the process as Ctrl-C would, and waits until it has exited.
     pub fn leave(&mut self) -> anyhow::Result<()> {
         let Some(child) = &mut self.child else { return Ok(()) };
         if child.try_wait()?.is_none() {
-            let told = Process::of(child.id()).and_then(|process| process.signal(Signal::INT));
+            let signalled = Process::of(child.id()).and_then(|process| process.signal(Signal::INT));
             // It may have ended by itself just now.
-            if let Err(error) = told
+            if let Err(error) = signalled
                 && child.try_wait()?.is_none()
             {
                 return Err(error);
@@ -118,26 +128,29 @@ impl ListenerProcess {
         Ok(())
     }
 
-    /// Why it ended by itself, if it did since this was asked last.
+    /// If the process has exited unexpectedly since the last call, returns its exit status and last
+    /// log line.
     pub fn look(&mut self) -> anyhow::Result<Option<String>> {
         let Some(child) = &mut self.child else { return Ok(None) };
         let Some(status) = child.try_wait()? else { return Ok(None) };
+
         self.child = None;
+        // The exit is reported even if the log can't be read.
         let log = fs::read_to_string(self.log()).unwrap_or_default();
         Ok(Some(format!("{status}: {}", log.lines().last().unwrap_or_default())))
     }
 
-    /// What it left so far, by life.
+    /// The files of each incarnation so far.
     pub fn takes(&self) -> impl Iterator<Item = Take> {
-        (1..=self.life).map(|life| self.take(life))
+        (1..=self.incarnation).map(|incarnation| self.take(incarnation))
     }
 
-    fn take(&self, life: u32) -> Take {
-        let wav = self.dir.join(format!("{life}.wav"));
-        Take { life, trace: wav.with_extension("wav.trace"), wav }
+    fn take(&self, incarnation: u32) -> Take {
+        let wav = self.dir.join(format!("{incarnation}.wav"));
+        Take { life: incarnation, trace: wav.with_extension("wav.trace"), wav }
     }
 
-    /// What it said on standard error.
+    /// The file that receives its standard error.
     pub fn log(&self) -> PathBuf {
         self.dir.join("log")
     }

@@ -1,19 +1,19 @@
-//! Faults of machines, done to real processes and real disks.
+//! Machine faults, injected into real processes and real disks.
 //!
-//! | fault | how | needs |
+//! | Fault | Method | Needs |
 //! | --- | --- | --- |
-//! | power cut, disk error, full disk | [`volume`]: ext4 on a loop device | root |
-//! | slow disk | [`volume`]: a limit of writes a second; or [`tracer`] | root and a cgroup I/O controller; or strace |
-//! | failed or slow system calls | [`tracer`]: strace, attached and detached at run time | strace |
-//! | a process that stands still | [`freeze`]: SIGSTOP | |
-//! | a wall clock that jumps | [`wall_clock`]: libfaketime | libfaketime |
-//! | bits that flip, files that end too soon | [`rot`] | |
-//! | a saved clock that is lost, damaged or wrong | [`clock_file`] | |
+//! | Power cut, disk error, full disk | [`volume`]: ext4 on a loop device | root |
+//! | Slow disk | [`volume`]: a limit on writes per second | root, a cgroup I/O controller |
+//! | Slow disk, failed or slow system calls | [`tracer`]: strace, attached at run time | strace |
+//! | Paused process | [`freeze`]: SIGSTOP | |
+//! | Jumping wall clock | [`wall_clock`]: libfaketime | libfaketime |
+//! | Flipped bits, truncated files | [`rot`] | |
+//! | Lost, damaged or wrong saved clock | [`clock_file`] | |
 //!
-//! Each is set up, injected, waited for until it is in effect, healed, waited for until that is in
-//! effect, and cleaned up. All calls block. What would be left behind on the machine is written
-//! into a [`journal`] before it is done, so that [`tidy`] can undo it after the runner has ended in
-//! whatever way. [`doctor`] tries out what a machine allows.
+//! Each fault is set up, injected, healed and cleaned up. All calls block, and injecting and
+//! healing return only once they have taken effect. Anything that could remain on the machine is
+//! first written to a [`journal`], so that [`tidy`] can undo it however the runner ends. [`doctor`]
+//! tests which faults a machine supports.
 
 pub mod clock_file;
 pub mod doctor;

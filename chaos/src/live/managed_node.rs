@@ -1,4 +1,4 @@
-//! The place of a node: its disk, its address, and its processes, which come and go.
+//! One node of a run: its disk, its address, and the successive incarnations of its process.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -20,92 +20,101 @@ use super::scenario::Older;
 use crate::harness::cluster::{monotonic_ns, program, wait_until};
 use crate::history::Stop;
 
-/// Room for a node that has a disk of its own, bytes.
+/// The size of a node's own volume.
 const VOLUME_BYTES: u64 = 256 << 20;
-/// What a process may take to end when it is told to, before it is killed.
+/// How long a volume may take to unmount before it is mounted again.
 const UMOUNT_TIMEOUT: Duration = Duration::from_secs(10);
-/// Names a bug on purpose to processes.
+/// The environment variable that enables a planted bug in a process.
 pub(super) const PLANTED: &str = "JAM_PLANTED";
-/// Nobody listens there.
+/// An address at which nothing listens.
 const NOWHERE: &str = "127.0.0.1:1";
-/// Lines of the log that say why a process ended.
+/// How many lines of the log are quoted to explain why a process exited.
 const LAST_LINES: usize = 3;
 
-/// How a process of a node ended.
+/// The exit of one of a node's processes.
 #[derive(Clone, Debug)]
 pub struct End {
-    /// Which start of the process, from 1.
+    /// The incarnation, counted from 1.
     pub life: u32,
-    /// CLOCK_MONOTONIC, ns.
+    /// When it exited, in CLOCK_MONOTONIC nanoseconds.
     pub mono_ns: i64,
-    /// How.
+    /// The cause of the exit.
     pub how: Stop,
 }
 
 /// A node, its processes and its disk.
 pub struct ManagedNode {
-    /// Its number, from 1.
+    /// Its node id (`jamd --id`), counted from 1.
     pub place: u64,
     dir: PathBuf,
-    command: Vec<String>,
+    flags: Vec<String>,
     bin: PathBuf,
     journal: Arc<Journal>,
-    /// A disk of its own, if the scenario takes one.
+    /// Its own volume, if the scenario needs one.
     pub volume: Option<Volume>,
-    /// A wall clock of its own, if the scenario takes one.
+    /// Its own wall clock, if the scenario needs one.
     pub clock: Option<WallClock>,
     /// What it runs until it is upgraded.
     pub older: Option<Older>,
     planted: Option<String>,
     child: Option<Child>,
-    life: u32,
+    /// The number of the latest start, from 1.
+    incarnation: u32,
+    /// The number in the name of its current data folder or volume. It rises with each wipe.
     disk: u32,
     ends: Vec<End>,
-    /// Faults that keep it down.
+    /// The numbers of the faults that keep it down.
     pub down: BTreeSet<usize>,
-    /// Its disk has lost its power.
+    /// Whether its volume is shut down by a power cut or a disk error, and must be remounted.
     pub is_dark: bool,
-    /// SIGSTOP, with the faults that want it.
+    /// Its paused process, with the numbers of the faults that keep it paused.
     pub frozen: Option<(Frozen, BTreeSet<usize>)>,
-    /// strace, with the fault that wants it.
+    /// The attached strace, with the number of the fault that attached it.
     pub tracer: Option<(Tracer, usize)>,
 }
 
-/// What all nodes of a run have in common.
+/// The options that all nodes of a run share.
 pub struct NodeOptions<'a> {
     /// The run's folder.
     pub dir: &'a Path,
-    /// Where `jamd` is.
+    /// The folder of `jamd`.
     pub bin: &'a Path,
-    /// Each gets a disk of its own.
+    /// Whether each node gets its own volume.
     pub volumes: bool,
-    /// Each gets a wall clock of its own.
+    /// Whether each node gets its own wall clock.
     pub clocks: bool,
-    /// A bug that each has on purpose.
+    /// The name of a planted bug to enable in each node.
     pub planted: Option<&'a str>,
-    /// What must be undone.
+    /// Records what must be undone after the run.
     pub journal: &'a Arc<Journal>,
 }
 
 impl ManagedNode {
-    /// An empty one. `flags` are what its jamd is started with, but for its folder.
-    pub fn new(place: u64, flags: Vec<String>, options: &NodeOptions<'_>) -> anyhow::Result<Self> {
+    /// Creates a node with an empty disk, without starting it. `flags` are the arguments of its
+    /// `jamd`, except for the data folder.
+    pub fn new(
+        node_id: u64,
+        flags: Vec<String>,
+        options: &NodeOptions<'_>,
+    ) -> anyhow::Result<Self> {
         let NodeOptions { dir, bin, volumes, clocks, planted, journal } = options;
-        let dir = dir.join(format!("node{place}"));
+        let dir = dir.join(format!("node{node_id}"));
         fs::create_dir_all(&dir).with_context(|| format!("can't make {}", dir.display()))?;
-        let clock = clocks.then(|| WallClock::create(&dir.join("wall-clock"), journal)).transpose();
+        let clock =
+            if *clocks { Some(WallClock::create(&dir.join("wall-clock"), journal)?) } else { None };
+
         let mut managed = Self {
-            place,
+            place: node_id,
             dir,
-            command: flags,
+            flags,
             bin: bin.join("jamd"),
             journal: (*journal).clone(),
             volume: None,
-            clock: clock?,
+            clock,
             older: None,
             planted: planted.map(str::to_owned),
             child: None,
-            life: 0,
+            incarnation: 0,
             disk: 0,
             ends: Vec::new(),
             down: BTreeSet::new(),
@@ -134,21 +143,21 @@ impl ManagedNode {
         }
     }
 
-    /// Where its processes wrote down what they applied, by life.
+    /// Each incarnation, with the file in which its process recorded what it applied.
     pub fn records(&self) -> impl Iterator<Item = (u32, PathBuf)> {
-        (1..=self.life).map(|life| (life, self.record(life)))
+        (1..=self.incarnation).map(|incarnation| (incarnation, self.record(incarnation)))
     }
 
-    fn record(&self, life: u32) -> PathBuf {
-        self.dir.join(format!("record{life}.jsonl"))
+    fn record(&self, incarnation: u32) -> PathBuf {
+        self.dir.join(format!("record{incarnation}.jsonl"))
     }
 
-    /// What its processes logged.
+    /// The log file that all its processes share.
     pub fn log(&self) -> PathBuf {
         self.dir.join("log")
     }
 
-    /// How its processes ended.
+    /// The exits of its processes so far.
     pub fn ends(&self) -> &[End] {
         &self.ends
     }
@@ -164,8 +173,10 @@ impl ManagedNode {
             volume.remount(UMOUNT_TIMEOUT)?;
             self.is_dark = false;
         }
-        self.life += 1;
+
+        self.incarnation += 1;
         let log = File::options().create(true).append(true).open(self.log())?;
+
         let mut command = match &self.older {
             Some(Older::Jamd(older)) => program(older),
             _ => program(&self.bin),
@@ -173,34 +184,41 @@ impl ManagedNode {
         if let Some(Older::Level(level)) = self.older {
             command.arg(format!("--level-max={level}"));
         }
-        command.args(&self.command).arg("--data").arg(self.data());
-        command.arg("--record").arg(self.record(self.life));
+        command.args(&self.flags).arg("--data").arg(self.data());
+        command.arg("--record").arg(self.record(self.incarnation));
+
         command.env(MARK, self.journal.mark());
         command.envs(self.planted.as_ref().map(|bug| (PLANTED, bug)));
         if let Some(clock) = &self.clock {
             command.envs(clock.environment());
         }
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
-        // Ctrl-C at a terminal is for the runner alone.
+        // With its own process group, it does not get the Ctrl-C that is meant for the runner.
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
+
         self.child = Some(command.spawn().context("can't start jamd")?);
         Ok(())
     }
 
-    /// Starts a process of this node on another data folder, which listens where nobody looks for
-    /// it; `hidden`: and which doesn't reach this node's address.
+    /// Starts a second process of this node on another data folder. It listens on ports that nobody
+    /// else knows. With `hidden`, it also can't reach this node's address.
     pub fn start_elsewhere(&self, data: &Path, log: File, hidden: bool) -> anyhow::Result<Child> {
-        let mut flags = self.command.clone();
-        let place = |flags: &[String], name: &str| flags.iter().position(|flag| flag == name);
-        let listen = place(&flags, "--listen").context("a node listens")? + 1;
+        let mut flags = self.flags.clone();
+        let value_index = |flags: &[String], name: &str| {
+            flags.iter().position(|flag| flag == name).map(|index| index + 1)
+        };
+
+        // `address` ends up as the one at which the real node serves its peers.
+        let listen = value_index(&flags, "--listen").context("a node listens")?;
         let mut address = std::mem::replace(&mut flags[listen], "127.0.0.1:0".to_owned());
-        if let Some(peers) = place(&flags, "--peer-listen") {
-            address = std::mem::replace(&mut flags[peers + 1], "127.0.0.1:0".to_owned());
+        if let Some(peer_listen) = value_index(&flags, "--peer-listen") {
+            address = std::mem::replace(&mut flags[peer_listen], "127.0.0.1:0".to_owned());
         }
         if hidden {
-            let detours = place(&flags, "--connect-to").context("a node has detours")? + 1;
+            let detours = value_index(&flags, "--connect-to").context("a node has detours")?;
             flags[detours] += &format!(",{address}={NOWHERE}");
         }
+
         let mut command = program(&self.bin);
         command.args(flags).arg("--data").arg(data).env(MARK, self.journal.mark());
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
@@ -208,28 +226,29 @@ impl ManagedNode {
         command.spawn().context("can't start jamd")
     }
 
-    /// The id of the process that runs.
+    /// The id of its running process.
     pub fn pid(&self) -> Option<u32> {
         Some(self.child.as_ref()?.id())
     }
 
-    /// The process that runs.
+    /// Its running process.
     pub fn process(&self) -> Option<Process> {
         Process::of(self.child.as_ref()?.id()).ok()
     }
 
-    /// Ends the process, and notes how.
+    /// Kills the process with SIGKILL, and records `how` as the cause.
     pub fn kill(&mut self, how: Stop) -> anyhow::Result<()> {
-        // A tracer that lets go first keeps the process from dying late.
+        // Detach strace first, because it could delay the death of the process.
         self.tracer = None;
         let Some(mut child) = self.child.take() else { return Ok(()) };
         child.kill().and_then(|()| child.wait()).context("can't kill jamd")?;
         self.frozen = None;
-        self.ended(how);
+
+        self.record_exit(how);
         Ok(())
     }
 
-    /// No power: what was not synced is lost.
+    /// Cuts the power: unsynced writes are lost, and the process is killed.
     pub fn cut_power(&mut self) -> anyhow::Result<()> {
         let volume =
             self.volume.as_ref().context("a power loss needs nodes with their own disks")?;
@@ -240,13 +259,16 @@ impl ManagedNode {
         self.kill(Stop::Power)
     }
 
-    /// Its disk is gone, and there is another one.
+    /// Kills the process, and replaces its disk with an empty one.
     pub fn wipe(&mut self) -> anyhow::Result<()> {
         self.kill(Stop::Wiped)?;
-        // One that was down already is gone for good from now on.
-        if let Some(end) = self.ends.last_mut().filter(|end| end.life == self.life) {
+        // If the process was down already, its last exit now counts as the permanent one.
+        if let Some(end) = self.ends.last_mut()
+            && end.life == self.incarnation
+        {
             end.how = Stop::Wiped;
         }
+
         match self.volume.take() {
             Some(volume) => {
                 if self.is_dark {
@@ -263,52 +285,59 @@ impl ManagedNode {
         }
     }
 
-    /// Tells the process to end, and waits until it has, or kills it. One that ended by itself
-    /// before is noted as such.
+    /// Stops the process with SIGTERM and waits for its exit, or kills it after a timeout. If it
+    /// had already exited unexpectedly, that is recorded instead.
     pub fn stop(&mut self) -> anyhow::Result<()> {
         if self.look()?.is_some() {
             return Ok(());
         }
         let Some(process) = self.process() else { return Ok(()) };
+
         if let Err(error) = process.signal(Signal::TERM) {
+            // The failure is no error if the process has just exited.
             return self.look()?.map(drop).ok_or(error);
         }
+
         let child = self.child.as_mut().context("it runs")?;
         let ended = wait_until("a node to stop", || Ok(child.try_wait()?));
         if ended.is_err() {
             return self.kill(Stop::Crash);
         }
+
         self.child = None;
-        self.ended(Stop::Stop);
+        self.record_exit(Stop::Stop);
         Ok(())
     }
 
-    /// Whether the process ended by itself since this was asked last; then why.
+    /// If the process has exited unexpectedly since the last call, records that and returns its
+    /// exit status and last log lines.
     pub fn look(&mut self) -> anyhow::Result<Option<String>> {
         let Some(child) = &mut self.child else { return Ok(None) };
         let Some(status) = child.try_wait()? else { return Ok(None) };
         self.child = None;
         self.tracer = None;
+
+        // The exit is reported even if the log can't be read.
         let log = fs::read_to_string(self.log()).unwrap_or_default();
-        let last: Vec<&str> = log.lines().rev().take(LAST_LINES).collect();
-        let last: Vec<&str> = last.into_iter().rev().collect();
+        let mut last: Vec<&str> = log.lines().rev().take(LAST_LINES).collect();
+        last.reverse();
         let why = format!("{status}: {}", last.join(" / "));
-        self.ended(Stop::Failed { why: why.clone() });
+        self.record_exit(Stop::Failed { why: why.clone() });
         Ok(Some(why))
     }
 
-    fn ended(&mut self, how: Stop) {
-        self.ends.push(End { life: self.life, mono_ns: monotonic_ns(), how });
+    fn record_exit(&mut self, how: Stop) {
+        self.ends.push(End { life: self.incarnation, mono_ns: monotonic_ns(), how });
     }
 
-    /// Stops it with SIGSTOP for a fault.
+    /// Pauses the process with SIGSTOP on behalf of a fault.
     pub fn freeze(&mut self, fault: usize) -> anyhow::Result<()> {
         if let Some((_, faults)) = &mut self.frozen {
             faults.insert(fault);
         } else if let Some(process) = self.process() {
             match Frozen::freeze(&process, &self.journal) {
                 Ok(frozen) => self.frozen = Some((frozen, [fault].into())),
-                // It ended by itself: whoever looks next finds that.
+                // The process has exited. The next call of `look` handles that.
                 Err(_) if !process.is_there() => {}
                 Err(error) => return Err(error),
             }
@@ -316,12 +345,13 @@ impl ManagedNode {
         Ok(())
     }
 
-    /// A fault doesn't want it stopped any more.
+    /// Withdraws a fault's pause. The process resumes once no fault keeps it paused.
     pub fn thaw(&mut self, fault: usize) -> anyhow::Result<()> {
         let Some((_, faults)) = &mut self.frozen else { return Ok(()) };
         if faults.remove(&fault) && faults.is_empty() {
             let (frozen, _) = self.frozen.take().context("it is stopped")?;
             match frozen.thaw() {
+                // The process was killed while it was paused.
                 Err(_) if self.process().is_none_or(|process| !process.is_there()) => {}
                 thawed => thawed?,
             }
@@ -329,7 +359,7 @@ impl ManagedNode {
         Ok(())
     }
 
-    /// Leaves nothing behind on the machine but its folder.
+    /// Kills the process, and removes everything from the machine except the node's folder.
     pub fn clear(&mut self) -> anyhow::Result<()> {
         self.kill(Stop::Crash)?;
         self.clock = None;

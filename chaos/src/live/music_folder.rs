@@ -7,16 +7,18 @@ use super::scenario::Scenario;
 use crate::promises::library::SOURCE_OFFLINE;
 use crate::workload::collector::{Mount, MusicFile};
 
-/// Where it is, if the scenario has one.
+/// The path of the music folder, if the scenario has one.
 pub(super) fn path(scenario: &Scenario, dir: &Path) -> Option<PathBuf> {
     scenario.wants.iter().any(|wanted| wanted == SOURCE_OFFLINE).then(|| dir.join("music"))
 }
 
+/// A callback with which the workload sets the content of the folder.
 pub(super) fn mount(folder: PathBuf) -> Mount {
-    Box::new(move |files| hold(&folder, files).expect("the run's folder is writable"))
+    Box::new(move |files| set_content(&folder, files).expect("the run's folder is writable"))
 }
 
-fn hold(folder: &Path, files: &[MusicFile]) -> io::Result<()> {
+/// Adds and removes files until the folder holds exactly these.
+fn set_content(folder: &Path, files: &[MusicFile]) -> io::Result<()> {
     fs::create_dir_all(folder)?;
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
@@ -24,6 +26,7 @@ fn hold(folder: &Path, files: &[MusicFile]) -> io::Result<()> {
             fs::remove_file(path)?;
         }
     }
+
     // A half-written file would have no title yet, and the checker knows songs by their titles.
     let unfinished = folder.with_extension("part");
     for file in files.iter().filter(|file| !folder.join(&file.name).exists()) {

@@ -1,4 +1,4 @@
-//! A run from its schedule to its report, in a folder of its own.
+//! Performs a run from its schedule to its report, in a folder of its own.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,6 @@ use anyhow::{Context, bail};
 use chrono::{DateTime, SecondsFormat, Utc};
 
 use super::between_stalls::stalls_of;
-use super::fault::FaultKind;
 use super::figures::figures;
 use super::machine::doctor;
 use super::machine::journal::folder;
@@ -17,41 +16,36 @@ use super::run::{Ran, run_with_figures};
 use super::schedule::Schedule;
 use super::under_attack;
 use super::verdict::{Judgement, judge};
-use crate::report::{self, Facts};
+use crate::report::{self, Facts, Figure};
 
-/// Runs and judges a schedule; what came of it lies in the folder.
+/// How long the runtime's remaining tasks may take to end after a run.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Runs and checks a schedule in a new folder under `keep`, and returns the result and that folder.
+/// `again` is the command line that repeats the run.
 pub(super) fn perform(
     schedule: &Schedule,
     again: &str,
     keep: &Path,
-    talks: bool,
+    prints_progress: bool,
 ) -> anyhow::Result<(Judgement, PathBuf)> {
     for line in tidy_orphans(&folder()?) {
         eprintln!("cleaned up after an earlier run: {line}");
     }
     check_machine(schedule)?;
+
     let scenario = &schedule.scenario;
     let dir = fresh_folder(keep, &format!("{}-{}", scenario.name, schedule.seed))?;
     schedule.write(&dir.join("schedule.json"))?;
+
     let started_at =
         DateTime::<Utc>::from(SystemTime::now()).to_rfc3339_opts(SecondsFormat::Secs, true);
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
-    let mut tell = |line: String| {
-        if talks {
-            println!("{line}");
-        }
-    };
     let begun = Instant::now();
-    let ran = runtime.block_on(async {
-        tokio::select! {
-            ran = run_with_figures(schedule, &dir, &mut tell) => ran,
-            _ = tokio::signal::ctrl_c() => {
-                bail!("stopped; all processes were terminated, and the partial results are in {}", dir.display())
-            }
-        }
-    });
-    runtime.shutdown_timeout(Duration::from_secs(2));
-    let (Ran { history, heard, attacked, stalls }, of_guests) = ran?;
+    let result = runtime.block_on(run_until_interrupted(schedule, &dir, prints_progress));
+    runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
+    let (Ran { history, heard, attacked, stalls }, guest_figures) = result?;
+
     let mut facts = Facts {
         scenario: scenario.name.clone(),
         purpose: scenario.about.clone(),
@@ -68,34 +62,61 @@ pub(super) fn perform(
         untold: Vec::new(),
         figures: figures(&history, heard.as_ref(), stalls, &scenario.budget),
     };
-    let budget = &scenario.budget;
+
     let is_calm = !stalls_of(&history).are_too_many();
-    let told = under_attack::measure(&history, &attacked, budget, is_calm);
-    facts.figures.extend(told.figures.into_iter().chain(of_guests));
-    facts.untold = told.untold;
+    let attacks = under_attack::measure(&history, &attacked, &scenario.budget, is_calm);
+    facts.figures.extend(attacks.figures.into_iter().chain(guest_figures));
+    facts.untold = attacks.untold;
     if !is_calm {
         facts.untold.push("stalls of the machine cover over half of the run".to_owned());
     }
+    // JSON can't represent NaN or infinity.
     facts.figures.retain(|figure| figure.value.is_finite());
     fs::write(dir.join("facts.json"), serde_json::to_vec_pretty(&facts)?)?;
+
     let judgement = judge(schedule, facts, &history);
     judgement.write(&dir, &history)?;
     Ok((judgement, dir))
 }
 
-/// Whether this machine can do all that a schedule takes; the error says what it can't.
+/// Runs a schedule, and fails if Ctrl-C is pressed before it ends.
+async fn run_until_interrupted(
+    schedule: &Schedule,
+    dir: &Path,
+    prints_progress: bool,
+) -> anyhow::Result<(Ran, Vec<Figure>)> {
+    let mut progress = |line: String| {
+        if prints_progress {
+            println!("{line}");
+        }
+    };
+
+    tokio::select! {
+        ran = run_with_figures(schedule, dir, &mut progress) => ran,
+        // The run also stops if the handler for Ctrl-C can't be installed.
+        _ = tokio::signal::ctrl_c() => {
+            bail!("stopped; all processes were terminated, and the partial results are in {}", dir.display())
+        }
+    }
+}
+
+/// Checks that this machine supports all faults of a schedule. The error names the first that it
+/// does not.
 fn check_machine(schedule: &Schedule) -> anyhow::Result<()> {
-    let needs = |is: fn(&FaultKind) -> bool| schedule.faults.iter().any(|fault| is(&fault.what));
-    let wanted = [
-        ("power", schedule.scenario.needs_volumes()),
-        ("disk-error", needs(FaultKind::needs_strace)),
-        ("wall-clock", needs(FaultKind::needs_faketime)),
-    ];
-    let wanted: Vec<&str> =
-        wanted.into_iter().filter_map(|(name, wanted)| wanted.then_some(name)).collect();
+    let mut wanted: Vec<&str> = Vec::new();
+    if schedule.scenario.needs_volumes() {
+        wanted.push("power");
+    }
+    if schedule.faults.iter().any(|fault| fault.what.needs_strace()) {
+        wanted.push("disk-error");
+    }
+    if schedule.faults.iter().any(|fault| fault.what.needs_faketime()) {
+        wanted.push("wall-clock");
+    }
     if wanted.is_empty() {
         return Ok(());
     }
+
     for finding in doctor::examine() {
         if wanted.contains(&finding.fault) && !finding.works {
             let hint = finding.hint.map_or_else(String::new, |hint| format!("; {hint}"));
@@ -105,6 +126,7 @@ fn check_machine(schedule: &Schedule) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Creates a folder called `name` under `keep`, with a number appended if that name is taken.
 fn fresh_folder(keep: &Path, name: &str) -> anyhow::Result<PathBuf> {
     for number in 1.. {
         let dir = match number {
@@ -119,6 +141,7 @@ fn fresh_folder(keep: &Path, name: &str) -> anyhow::Result<PathBuf> {
     bail!("every name is taken in {}", keep.display())
 }
 
+/// The links from the report to the other files of the run.
 fn links(dir: &Path) -> Vec<report::Link> {
     let named = [
         ("history.jsonl", "all that happened"),
@@ -130,17 +153,16 @@ fn links(dir: &Path) -> Vec<report::Link> {
         .into_iter()
         .map(|(path, text)| report::Link { text: text.to_owned(), path: path.to_owned() })
         .collect();
+
+    // A folder that can't be listed costs the report only its links to the logs.
     let listed = fs::read_dir(dir).into_iter().flatten().flatten();
     let mut logs: Vec<String> = listed
         .filter(|entry| entry.path().join("log").is_file())
         .map(|entry| entry.file_name().to_string_lossy().into_owned())
         .collect();
     logs.sort();
-    links.extend(
-        logs.into_iter().map(|name| report::Link {
-            path: format!("{name}/log"),
-            text: format!("log of {name}"),
-        }),
-    );
+    for name in logs {
+        links.push(report::Link { path: format!("{name}/log"), text: format!("log of {name}") });
+    }
     links
 }

@@ -1,4 +1,4 @@
-//! The links of a run: one from each who dials to each node, and what is wrong with them.
+//! The links of a run, one from each dialler to each node, and the faults that affect them.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -11,31 +11,48 @@ use jam_world::World;
 use super::fault::{Direction, Others};
 use super::links::{End, Gate, Link, LinkCondition};
 
-/// Who dials.
+/// A participant that opens connections to the nodes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Dialler {
-    /// The node of this place.
+    /// The node with this node id.
     Node(u64),
-    /// Somebody who is no node.
+    /// The client with this name.
     Client(String),
 }
 
-/// All links.
+/// All links of a run.
 pub struct ProxyMesh {
     seed: u64,
-    /// Where clients are served, by place, from 1.
+    /// The port at which each node serves clients, in the order of the node ids, which start at 1.
     ports: Vec<u16>,
-    /// Where nodes are served.
+    /// The port at which each node serves the other nodes.
     peer_ports: Vec<u16>,
-    links: BTreeMap<(Dialler, u64), Wire>,
-    /// How those within this process speak with nodes, if by TLS.
+    /// The key is the dialler and the id of the target node.
+    links: BTreeMap<(Dialler, u64), MeshLink>,
+    /// The TLS connector for clients within this process, if the nodes use TLS.
     pub connector: Option<Arc<Connector>>,
 }
 
-struct Wire {
+/// A link with its active faults.
+struct MeshLink {
     link: Link,
-    /// What each fault does to it: there, back.
-    wrong: BTreeMap<usize, (LinkCondition, LinkCondition)>,
+    /// The effect of each fault, by fault number.
+    faults: BTreeMap<usize, Effect>,
+}
+
+/// What one fault does to a link.
+#[derive(Default)]
+struct Effect {
+    /// The condition from the dialler to the target.
+    there: LinkCondition,
+    /// The condition from the target to the dialler.
+    back: LinkCondition,
+}
+
+impl Effect {
+    fn symmetric(condition: LinkCondition) -> Self {
+        Self { there: condition.clone(), back: condition }
+    }
 }
 
 fn local(port: u16) -> SocketAddr {
@@ -43,58 +60,60 @@ fn local(port: u16) -> SocketAddr {
 }
 
 impl ProxyMesh {
-    /// None yet, to nodes that listen on these ports of 127.0.0.1. `peer_ports`: for each other, if
-    /// not on the same ones.
+    /// A mesh without links yet, for nodes that listen on these ports of 127.0.0.1. `peer_ports`
+    /// are their ports for each other, if they have separate ones.
     pub fn new(seed: u64, ports: Vec<u16>, peer_ports: Option<Vec<u16>>) -> Self {
         let peer_ports = peer_ports.unwrap_or_else(|| ports.clone());
         Self { seed, ports, peer_ports, links: BTreeMap::new(), connector: None }
     }
 
     /// Where a node listens for clients.
-    pub fn address(&self, place: u64) -> String {
-        local(self.ports[place as usize - 1]).to_string()
+    pub fn address(&self, node_id: u64) -> String {
+        local(self.ports[node_id as usize - 1]).to_string()
     }
 
     /// Where a node listens for the others.
-    pub fn peer_address(&self, place: u64) -> String {
-        local(self.peer_ports[place as usize - 1]).to_string()
+    pub fn peer_address(&self, node_id: u64) -> String {
+        local(self.peer_ports[node_id as usize - 1]).to_string()
     }
 
-    /// Where all nodes listen for each other, by place.
+    /// Where all nodes listen for each other, in the order of their ids.
     pub fn peer_addresses(&self) -> Vec<String> {
-        self.places().map(|place| self.peer_address(place)).collect()
+        self.node_ids().map(|node_id| self.peer_address(node_id)).collect()
     }
 
-    /// Where all nodes listen for clients, by place.
+    /// Where all nodes listen for clients, in the order of their ids.
     pub fn addresses(&self) -> Vec<String> {
-        self.places().map(|place| self.address(place)).collect()
+        self.node_ids().map(|node_id| self.address(node_id)).collect()
     }
 
-    fn places(&self) -> impl Iterator<Item = u64> + use<> {
+    fn node_ids(&self) -> impl Iterator<Item = u64> + use<> {
         1..=self.ports.len() as u64
     }
 
-    /// Opens the links of somebody, and says how the nodes are to be reached.
+    /// Opens a link from a dialler to each node. Returns the value of `--connect-to` that routes
+    /// its connections over these links.
     ///
     /// # Errors
     /// If there is no port left.
     pub async fn connect(&mut self, dialler: &Dialler) -> std::io::Result<String> {
         let mut detours = Vec::new();
-        for place in self.places().filter(|place| *dialler != Dialler::Node(*place)) {
+        for node_id in self.node_ids().filter(|node_id| *dialler != Dialler::Node(*node_id)) {
             let ports = match dialler {
                 Dialler::Node(_) => &self.peer_ports,
                 Dialler::Client(_) => &self.ports,
             };
-            let target = local(ports[place as usize - 1]);
-            let link = Link::open(&format!("{dialler:?} to {place}"), target, self.seed).await?;
+            let target = local(ports[node_id as usize - 1]);
+            let link = Link::open(&format!("{dialler:?} to {node_id}"), target, self.seed).await?;
             detours.push(format!("{target}={}", link.address()));
-            let wire = Wire { link, wrong: BTreeMap::new() };
-            self.links.insert((dialler.clone(), place), wire);
+            let entry = MeshLink { link, faults: BTreeMap::new() };
+            self.links.insert((dialler.clone(), node_id), entry);
         }
         Ok(detours.join(","))
     }
 
-    /// The same for somebody within this process: the machine that they are to use.
+    /// Like [`Self::connect`], for a client within this process. Returns the [`World`] that the
+    /// client must use.
     ///
     /// # Errors
     /// If there is no port left.
@@ -104,7 +123,7 @@ impl ProxyMesh {
         Ok(self.encrypted(detours.apply_to(World::real())))
     }
 
-    /// This machine, for somebody who reaches the nodes past all links.
+    /// A [`World`] that reaches the nodes directly, bypassing all links.
     pub fn past_links(&self) -> World {
         self.encrypted(World::real())
     }
@@ -116,106 +135,128 @@ impl ProxyMesh {
         }
     }
 
-    /// Bytes are lost between a node and others.
-    pub fn cut(&mut self, fault: usize, place: u64, direction: Direction, others: Others) {
-        let lost =
-            |is: bool| if is { LinkCondition::blackhole() } else { LinkCondition::default() };
-        let (loses_in, loses_out) = (
-            matches!(direction, Direction::Both | Direction::In),
-            matches!(direction, Direction::Both | Direction::Out),
-        );
-        self.each_of(place, others, |wire, is_dialler| {
-            // What it dials sends there; where it is dialled, it is sent there.
-            let (there, back) =
-                if is_dialler { (loses_out, loses_in) } else { (loses_in, loses_out) };
-            wire.wrong.insert(fault, (lost(there), lost(back)));
+    /// Drops the traffic between a node and some of its peers.
+    pub fn cut(&mut self, fault: usize, node_id: u64, direction: Direction, others: Others) {
+        let condition = |is_cut: bool| {
+            if is_cut { LinkCondition::blackhole() } else { LinkCondition::default() }
+        };
+        let cuts_inbound = matches!(direction, Direction::Both | Direction::In);
+        let cuts_outbound = matches!(direction, Direction::Both | Direction::Out);
+
+        self.change_links_of(node_id, others, |entry, node_end| {
+            let inbound = condition(cuts_inbound);
+            let outbound = condition(cuts_outbound);
+            let effect = match node_end {
+                End::Dialler => Effect { there: outbound, back: inbound },
+                End::Target => Effect { there: inbound, back: outbound },
+            };
+            entry.faults.insert(fault, effect);
         });
     }
 
-    /// Two nodes don't reach each other.
+    /// Partitions two nodes from each other.
     pub fn part(&mut self, fault: usize, one: u64, other: u64) {
         for (from, to) in [(one, other), (other, one)] {
-            if let Some(wire) = self.links.get_mut(&(Dialler::Node(from), to)) {
-                wire.wrong.insert(fault, (LinkCondition::blackhole(), LinkCondition::blackhole()));
-                wire.tell();
+            if let Some(entry) = self.links.get_mut(&(Dialler::Node(from), to)) {
+                entry.faults.insert(fault, Effect::symmetric(LinkCondition::blackhole()));
+                entry.apply_faults();
             }
         }
     }
 
-    /// All links of a node are so, both ways.
-    pub fn worsen(&mut self, fault: usize, place: u64, way: &LinkCondition) {
-        self.each_of(place, Others::All, |wire, _| {
-            wire.wrong.insert(fault, (way.clone(), way.clone()));
+    /// Adds a condition to both directions of all links of a node.
+    pub fn worsen(&mut self, fault: usize, node_id: u64, condition: &LinkCondition) {
+        self.change_links_of(node_id, Others::All, |entry, _| {
+            entry.faults.insert(fault, Effect::symmetric(condition.clone()));
         });
     }
 
-    /// All connections of a node are reset.
-    pub fn reset(&mut self, place: u64) {
-        self.each_of(place, Others::All, |wire, _| wire.link.reset());
+    /// Resets all connections of a node.
+    pub fn reset(&mut self, node_id: u64) {
+        self.change_links_of(node_id, Others::All, |entry, _| entry.link.reset());
     }
 
-    /// A node's connections vanish; those who had them don't hear of it.
-    pub fn half_open(&mut self, fault: usize, place: u64) {
-        self.each_of(place, Others::All, |wire, is_dialler| {
-            wire.wrong.insert(fault, (LinkCondition::default(), LinkCondition::default()));
-            wire.link.half_open(if is_dialler { End::Dialler } else { End::Target });
+    /// Closes a node's end of all its connections, without notifying the peers.
+    pub fn half_open(&mut self, fault: usize, node_id: u64) {
+        self.change_links_of(node_id, Others::All, |entry, node_end| {
+            // The empty effect makes `heal` include this link.
+            entry.faults.insert(fault, Effect::default());
+            entry.link.half_open(node_end);
         });
     }
 
-    /// A fault has no effect any more.
+    /// Removes a fault from all links.
     pub fn heal(&mut self, fault: usize) {
-        for wire in self.links.values_mut() {
-            if wire.wrong.remove(&fault).is_none() {
+        for entry in self.links.values_mut() {
+            if entry.faults.remove(&fault).is_none() {
                 continue;
             }
-            if wire.wrong.is_empty() {
-                wire.link.heal();
+            if entry.faults.is_empty() {
+                entry.link.heal();
             } else {
-                wire.tell();
+                entry.apply_faults();
             }
         }
     }
 
-    /// Bytes that were swallowed or kept back until now, on all links.
+    /// The bytes that all links together have discarded so far or are holding now.
     pub fn kept_bytes(&self) -> u64 {
-        let kept = |wire: &Wire| {
-            let tally = wire.link.tally();
+        let kept = |entry: &MeshLink| {
+            let tally = entry.link.tally();
             tally.there.swallowed + tally.back.swallowed + tally.there.held + tally.back.held
         };
         self.links.values().map(kept).sum()
     }
 
-    fn each_of(&mut self, place: u64, others: Others, mut act: impl FnMut(&mut Wire, bool)) {
-        for ((dialler, to), wire) in &mut self.links {
-            let is_dialler = *dialler == Dialler::Node(place);
-            if !is_dialler && *to != place {
+    /// Changes each link between a node and `others`, and applies the result. `change` also learns
+    /// which end of the link the node is.
+    fn change_links_of(
+        &mut self,
+        node_id: u64,
+        others: Others,
+        mut change: impl FnMut(&mut MeshLink, End),
+    ) {
+        for ((dialler, target), entry) in &mut self.links {
+            let node_end = if *dialler == Dialler::Node(node_id) {
+                End::Dialler
+            } else if *target == node_id {
+                End::Target
+            } else {
                 continue;
-            }
+            };
+
             let is_client = matches!(dialler, Dialler::Client(_));
-            if others == Others::All || (others == Others::Clients) == is_client {
-                act(wire, is_dialler);
-                wire.tell();
+            let is_selected = match others {
+                Others::All => true,
+                Others::Clients => is_client,
+                Others::Nodes => !is_client,
+            };
+            if is_selected {
+                change(entry, node_end);
+                entry.apply_faults();
             }
         }
     }
 }
 
-impl Wire {
-    /// Tells the link all that is wrong with it.
-    fn tell(&self) {
-        let worst = |pick: fn(&(LinkCondition, LinkCondition)) -> &LinkCondition| {
-            self.wrong
-                .values()
-                .map(pick)
-                .fold(LinkCondition::default(), |one, other| worse(&one, other))
-        };
-        self.link.set(worst(|ways| &ways.0), worst(|ways| &ways.1));
+impl MeshLink {
+    /// Sets the link to the combined effect of its faults.
+    fn apply_faults(&self) {
+        let mut there = LinkCondition::default();
+        let mut back = LinkCondition::default();
+        for effect in self.faults.values() {
+            there = combine(&there, &effect.there);
+            back = combine(&back, &effect.back);
+        }
+        self.link.set(there, back);
     }
 }
 
-/// Both at once.
-fn worse(one: &LinkCondition, other: &LinkCondition) -> LinkCondition {
-    let least = |one: u64, other: u64| match (one, other) {
+/// The condition of a direction that has both faults at once. Delays add up, and otherwise the
+/// worse value wins.
+fn combine(one: &LinkCondition, other: &LinkCondition) -> LinkCondition {
+    // A limit of 0 means that there is none.
+    let tighter = |one: u64, other: u64| match (one, other) {
         (0, limit) | (limit, 0) => limit,
         (one, other) => one.min(other),
     };
@@ -225,14 +266,15 @@ fn worse(one: &LinkCondition, other: &LinkCondition) -> LinkCondition {
         _ => Gate::Open,
     };
     let stalls = if one.stall_ms >= other.stall_ms { one } else { other };
+
     LinkCondition {
         gate,
         delay_ms: one.delay_ms + other.delay_ms,
         jitter_ms: one.jitter_ms.max(other.jitter_ms),
         stall_every_ms: stalls.stall_every_ms,
         stall_ms: stalls.stall_ms,
-        bytes_per_sec: least(one.bytes_per_sec, other.bytes_per_sec),
-        slice_bytes: least(one.slice_bytes, other.slice_bytes),
+        bytes_per_sec: tighter(one.bytes_per_sec, other.bytes_per_sec),
+        slice_bytes: tighter(one.slice_bytes, other.slice_bytes),
     }
 }
 
@@ -243,12 +285,13 @@ mod tests {
     #[tokio::test]
     async fn faults_add_up_and_heal_one_by_one() {
         let mut mesh = ProxyMesh::new(1, vec![1, 2, 3], None);
-        for place in 1..=3 {
-            mesh.connect(&Dialler::Node(place)).await.expect("ports");
+        for node_id in 1..=3 {
+            mesh.connect(&Dialler::Node(node_id)).await.expect("ports");
         }
         mesh.connect_here("ann").await.expect("ports");
         let ways =
             |mesh: &ProxyMesh, from: u64, to| mesh.links[&(Dialler::Node(from), to)].link.ways();
+
         mesh.cut(1, 2, Direction::In, Others::Nodes);
         mesh.worsen(2, 2, &LinkCondition::delay(5, 0));
         let (there, back) = ways(&mesh, 1, 2);
@@ -261,16 +304,19 @@ mod tests {
             mesh.links[&(Dialler::Client("ann".to_owned()), 2)].link.ways().0.gate
         };
         assert_eq!(ann(&mesh), Gate::Open);
+
         mesh.heal(1);
         assert_eq!(ways(&mesh, 1, 2), (LinkCondition::delay(5, 0), LinkCondition::delay(5, 0)));
+
         mesh.part(3, 1, 3);
         mesh.cut(4, 1, Direction::Both, Others::Clients);
         assert_eq!(ways(&mesh, 3, 1).0.gate, Gate::Blackhole);
+
         mesh.heal(2);
         mesh.heal(3);
         mesh.heal(4);
-        for wire in mesh.links.values() {
-            assert_eq!(wire.link.ways(), (LinkCondition::default(), LinkCondition::default()));
+        for entry in mesh.links.values() {
+            assert_eq!(entry.link.ways(), (LinkCondition::default(), LinkCondition::default()));
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Scenarios: a cluster, a load, what breaks, and what is demanded. TOML files in
-//! `chaos/scenarios`, and those of others.
+//! Scenarios: a cluster, a load, the faults, and the budgets. They are TOML files, either built in
+//! from `chaos/scenarios` or written by the user.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -10,8 +10,11 @@ use serde::{Deserialize, Serialize};
 use super::fault::FaultKind;
 use crate::promises::sometimes::EDGE_STARTED;
 
-/// Those that come with the program.
-const OWN: &[(&str, &str)] = &[
+/// The number of edges in a scenario that has any.
+const EDGES: u64 = 2;
+
+/// The name and the text of each built-in scenario.
+const BUILT_IN: &[(&str, &str)] = &[
     ("backups", include_str!("../../scenarios/backups.toml")),
     ("certificates", include_str!("../../scenarios/certificates.toml")),
     ("ci", include_str!("../../scenarios/ci.toml")),
@@ -43,34 +46,34 @@ const OWN: &[(&str, &str)] = &[
     ("zombie", include_str!("../../scenarios/zombie.toml")),
 ];
 
-/// A kind of run.
+/// The description of a kind of run. Together with a seed, it determines a schedule.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
-    /// Its file's name.
+    /// The name of its file, without the extension.
     #[serde(default)]
     pub name: String,
-    /// What it is for, one sentence.
+    /// Its purpose, in one sentence.
     pub about: String,
-    /// How long faults of all kinds go on, s.
+    /// How long faults are injected, in seconds.
     pub secs: u64,
-    /// A new fault of the mix begins about this often, ms.
+    /// The average interval between two randomly drawn faults, in milliseconds.
     #[serde(default = "three_seconds")]
     pub every_ms: u64,
     /// The nodes.
     #[serde(default)]
     pub cluster: Cluster,
-    /// Who uses them.
+    /// The clients.
     #[serde(default)]
     pub load: Load,
-    /// What breaks.
+    /// The faults.
     #[serde(default, rename = "fault")]
     pub faults: Vec<Entry>,
-    /// What is demanded.
+    /// The limits that a run must keep.
     #[serde(default)]
     pub budget: Budget,
-    /// What a run must reach, or it can't be told: names of "sometimes" counters, or
-    /// `party of 500`, which adds those guests.
+    /// The states that a run must reach, or else it is inconclusive. Each is the name of a
+    /// "sometimes" counter, or `party of 500`, which adds those guests.
     #[serde(default)]
     pub wants: Vec<String>,
 }
@@ -83,19 +86,20 @@ fn three_seconds() -> u64 {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Cluster {
-    /// How many.
+    /// The number of voters.
     pub nodes: u64,
-    /// As `jamd --snapshot-every`.
+    /// The value of `jamd --snapshot-every`.
     pub snapshot_every: u64,
-    /// Log entries that a node keeps behind a snapshot: who lacks more of them needs that.
+    /// How many log entries a node keeps behind a snapshot. A follower that lags further needs the
+    /// snapshot.
     pub keep_entries: u64,
-    /// As `jamd --heartbeat-ms`.
+    /// The value of `jamd --heartbeat-ms`.
     pub heartbeat_ms: u64,
-    /// As `jamd --election-ms`.
+    /// The value of `jamd --election-ms`.
     pub election_ms: String,
-    /// Nodes reach each other at an address of their own: `jamd --peer-listen`.
+    /// Whether nodes reach each other on a separate peer port (`jamd --peer-listen`).
     pub peer_door: bool,
-    /// Nodes and clients speak TLS. Takes `peer_door`.
+    /// Whether nodes and clients use TLS. It requires `peer_door`.
     pub tls: bool,
     /// What each node runs until it is upgraded.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -114,7 +118,7 @@ pub enum Older {
 
 impl Default for Cluster {
     fn default() -> Self {
-        // Machines that run chaos are busy: the timeouts are wider than a node's own ones.
+        // Machines that run chaos are busy, so the timeouts are longer than a node's defaults.
         Self {
             nodes: 3,
             snapshot_every: 400,
@@ -128,21 +132,21 @@ impl Default for Cluster {
     }
 }
 
-/// Who uses the cluster.
+/// The clients of a scenario.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Load {
-    /// Clients that edit two rooms at random, at least one.
+    /// The number of clients that edit two rooms at random. There must be at least one.
     pub clients: u64,
-    /// Watchers of all rooms.
+    /// The number of clients that watch all rooms.
     pub watchers: u64,
-    /// `jam join` processes in a room with a host.
+    /// The number of `jam join` processes, which listen in a room with a host.
     pub listeners: u64,
-    /// Listeners within the runner, in another room with a host.
+    /// The number of listeners within the runner's process, in another room with a host.
     pub gallery: u64,
-    /// Those are guests, and somebody logs in and out all the time.
+    /// Whether those listeners are guests, and another client keeps logging in and out.
     pub people: bool,
-    /// Somebody takes backups all the time, and restores each into a new cluster.
+    /// Whether a client keeps taking backups, and restores each into a new cluster.
     pub backups: bool,
 }
 
@@ -152,43 +156,41 @@ impl Default for Load {
     }
 }
 
-/// A fault of a scenario: at a stated time, or drawn again and again by its weight.
+/// A fault of a scenario. It either has a fixed time, or is drawn repeatedly by its weight.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Entry {
-    /// What breaks.
+    /// The fault to inject.
     pub what: FaultKind,
-    /// When, ms after the faults begin.
+    /// Its fixed time, in milliseconds after the fault phase begins.
     pub at_ms: Option<u64>,
-    /// How often it is drawn, against the others.
+    /// How often it is drawn, relative to the other weights.
     pub weight: Option<u64>,
-    /// How long it lasts, ms: at least, at most.
+    /// Its minimum and maximum duration, in milliseconds.
     pub lasts_ms: (u64, u64),
 }
 
-/// How long things may take.
+/// The limits that a run must keep.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Budget {
-    /// Until a command is acknowledged while a healthy majority is there, ms.
+    /// How long a command may take to be acknowledged while a majority is healthy.
     pub acknowledged_ms: u64,
-    /// Until everybody has everything once all is healed, ms.
+    /// How long everything may take to converge once all faults are healed.
     pub together_ms: u64,
-    /// Between two listeners at p99, over the whole run, µs. Machines that run chaos are busy, and
-    /// links are broken; the promise for a LAN where nothing is broken is tighter, and is measured
-    /// elsewhere.
+    /// The 99th percentile of the skew between two listeners, over the whole run. Machines that run
+    /// chaos are busy, and their links are broken. The promise for a healthy LAN is tighter, and is
+    /// measured elsewhere.
     pub skew_p99_us: i64,
-    /// Where a new clock epoch begins while a song plays: how far shared time may go back, ms, and
-    /// ahead of where it would be if it had run on.
+    /// How far shared time may go back when a new clock epoch begins while a song plays.
     pub time_back_ms: u64,
-    /// See above.
+    /// How far shared time may then jump ahead of where it would have been.
     pub time_ahead_ms: u64,
-    /// Clock epochs that may begin after the first one; not there: any number.
+    /// How many clock epochs may begin after the first. `None` allows any number.
     pub bumps_max: Option<u64>,
-    /// Memory of a node while it is attacked, MiB.
+    /// How much memory a node may use while it is attacked.
     pub node_mib: u64,
-    /// How far ahead a command may be announced while somebody attacks, ms. All who listen are
-    /// near.
+    /// The longest lead that a command may have during an attack. All listeners are nearby.
     pub ahead_ms: u64,
 }
 
@@ -208,14 +210,15 @@ impl Default for Budget {
 }
 
 impl Scenario {
-    /// The one of this name, or in this file.
+    /// Loads the built-in scenario of this name, or the TOML file at this path.
     ///
     /// # Errors
-    /// If there is none, or it can't be used: what is wrong with it.
+    /// If there is no such scenario, or it is invalid.
     pub fn find(name: &str) -> anyhow::Result<Self> {
-        if let Some((name, text)) = OWN.iter().find(|(own, _)| *own == name) {
+        if let Some((name, text)) = BUILT_IN.iter().find(|(built_in, _)| *built_in == name) {
             return Self::parse(name, text);
         }
+
         let path = Path::new(name);
         if path.extension().is_some_and(|extension| extension == "toml") {
             let text =
@@ -223,13 +226,14 @@ impl Scenario {
             let stem = path.file_stem().unwrap_or_default().to_string_lossy();
             return Self::parse(&stem, &text).with_context(|| format!("{name} is not a scenario"));
         }
+
         bail!(
             "there is no scenario '{name}'; `jam-chaos list` names them, FILE.toml is one of your own"
         )
     }
 
-    /// The same with those faults alone that are called so. What has a stated time comes sooner, by
-    /// as long as those before it would have taken.
+    /// Keeps only the faults with these names. Faults with a fixed time move forward by the time
+    /// that the removed ones before them would have taken.
     ///
     /// # Errors
     /// If no fault has one of these names.
@@ -240,29 +244,34 @@ impl Scenario {
             bail!("{} has no fault '{unknown}'; it has {words}", self.name);
         }
         let is_wanted = |entry: &Entry| names.contains(&entry.what.word());
+
+        // The fixed times divide the run into slots. A slot without a wanted fault is cut out.
         let begins: BTreeSet<u64> = self.faults.iter().filter_map(|entry| entry.at_ms).collect();
         let ends = begins.iter().copied().skip(1).chain([self.secs * 1000]);
-        let mut sooner = BTreeMap::new();
-        let mut spared_ms = 0;
+        let mut cut_before_ms = BTreeMap::new();
+        let mut cut_ms = 0;
         for (&begin, end) in begins.iter().zip(ends) {
-            sooner.insert(begin, spared_ms);
-            let here = |entry: &&Entry| entry.at_ms == Some(begin);
-            if !self.faults.iter().filter(here).any(is_wanted) {
-                spared_ms += end.saturating_sub(begin);
+            cut_before_ms.insert(begin, cut_ms);
+            let is_in_slot = |entry: &&Entry| entry.at_ms == Some(begin);
+            if !self.faults.iter().filter(is_in_slot).any(is_wanted) {
+                cut_ms += end.saturating_sub(begin);
             }
         }
+
         self.faults.retain(is_wanted);
         for at_ms in self.faults.iter_mut().filter_map(|entry| entry.at_ms.as_mut()) {
-            *at_ms -= sooner[&*at_ms];
+            *at_ms -= cut_before_ms[&*at_ms];
         }
-        self.secs -= spared_ms / 1000;
+        self.secs -= cut_ms / 1000;
         Ok(self)
     }
 
-    /// All that come with the program.
+    /// All built-in scenarios.
     pub fn all() -> Vec<Self> {
-        let parse = |(name, text): &(&str, &str)| Self::parse(name, text);
-        OWN.iter().map(|own| parse(own).expect("our own are good")).collect()
+        BUILT_IN
+            .iter()
+            .map(|(name, text)| Self::parse(name, text).expect("our own are good"))
+            .collect()
     }
 
     fn parse(name: &str, text: &str) -> anyhow::Result<Self> {
@@ -272,10 +281,10 @@ impl Scenario {
         Ok(scenario)
     }
 
-    /// Whether it can be run.
+    /// Checks that the scenario can be run.
     ///
     /// # Errors
-    /// What is wrong with it, and where.
+    /// If a setting is invalid. The message names it.
     pub fn check(&self) -> anyhow::Result<()> {
         ensure!((3..=7).contains(&self.cluster.nodes), "[cluster] nodes must be 3 to 7");
         ensure!(
@@ -284,12 +293,14 @@ impl Scenario {
         );
         ensure!((1..=3600).contains(&self.secs), "secs must be 1 to 3600");
         ensure!(self.every_ms >= 100, "every_ms must be 100 or more");
+
         let Cluster { tls, peer_door, .. } = self.cluster;
         ensure!(!tls || peer_door, "[cluster] tls needs peer_door = true");
         ensure!(
             !self.load.backups || !(tls || self.load.people),
             "[load] backups works with neither people nor tls"
         );
+
         for entry in &self.faults {
             let what = &entry.what;
             let needs_tls = matches!(what, FaultKind::Certificate { .. });
@@ -298,8 +309,9 @@ impl Scenario {
                 entry.at_ms.is_some() != entry.weight.is_some(),
                 "the fault '{what}' needs either at_ms or weight"
             );
+            let (min_ms, max_ms) = entry.lasts_ms;
             ensure!(
-                entry.lasts_ms.0 <= entry.lasts_ms.1,
+                min_ms <= max_ms,
                 "the fault '{what}' has a minimum duration above its maximum"
             );
         }
@@ -310,10 +322,10 @@ impl Scenario {
     /// voters.
     pub(crate) fn members(&self) -> u64 {
         let has_edges = self.wants.iter().any(|wanted| wanted == EDGE_STARTED);
-        self.cluster.nodes + if has_edges { 2 } else { 0 }
+        if has_edges { self.cluster.nodes + EDGES } else { self.cluster.nodes }
     }
 
-    /// Some fault takes disks of the nodes' own.
+    /// Whether any fault needs each node to have its own volume.
     pub fn needs_volumes(&self) -> bool {
         self.faults.iter().any(|entry| entry.what.needs_volumes())
     }
@@ -324,28 +336,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn our_own_scenarios_are_good() {
+    fn the_built_in_scenarios_are_valid() {
         for scenario in Scenario::all() {
             assert!(!scenario.about.is_empty() && !scenario.faults.is_empty(), "{}", scenario.name);
         }
     }
 
     #[test]
-    fn some_faults_alone_take_less_time() {
+    fn selecting_faults_shortens_the_run() {
         let hostile = Scenario::find("hostile").expect("it comes with us");
         let wanted = ["enqueues", "lists"].map(str::to_owned);
         let after = hostile.clone().only(&wanted).expect("it has both");
         let times: Vec<_> = after.faults.iter().map(|entry| entry.at_ms).collect();
         assert_eq!(times, [Some(4_000), Some(23_000)]);
         assert_eq!(after.secs, 42, "time for the last one");
+
         let error = hostile.only(&["kill".to_owned()]).expect_err("none").to_string();
         assert!(error.contains("no fault 'kill'; it has burn, enqueues, "), "{error}");
     }
 
     #[test]
-    fn what_is_wrong_is_said() {
+    fn an_invalid_scenario_gives_a_specific_error() {
         let good = "about = 'x'\nsecs = 5\n";
-        for (more, said) in [
+        for (more, expected) in [
             ("secs = 0", "secs must be"),
             (
                 "[[fault]]\nwhat = { kind = 'kill', who = 'nobody' }\nweight = 1\nlasts_ms = [1, 2]",
@@ -364,8 +377,9 @@ mod tests {
                 None => format!("{good}{more}\n"),
             };
             let error = format!("{:#}", Scenario::parse("x", &text).expect_err(more));
-            assert!(error.contains(said), "{error}");
+            assert!(error.contains(expected), "{error}");
         }
+
         let error = Scenario::find("nothing").expect_err("none").to_string();
         assert!(error.contains("jam-chaos list"), "{error}");
     }

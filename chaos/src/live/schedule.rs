@@ -1,4 +1,4 @@
-//! What is going to break in one run, and when: a scenario and a seed, written out.
+//! The faults of one run and their times, drawn from a scenario and a seed.
 
 use std::fmt;
 use std::path::Path;
@@ -7,62 +7,71 @@ use anyhow::Context;
 use serde::{Deserialize, Serialize};
 
 use super::fault::{FaultKind, Who};
-use super::scenario::Scenario;
+use super::scenario::{Entry, Scenario};
 use crate::history::seed::Stream;
 
-/// Before the first fault: songs are uploaded, listeners join, ms.
+/// The time before the first fault, in which songs are uploaded and listeners join.
 const QUIET_MS: u64 = 5_000;
-/// Added to each part of a run that has a budget, so that it can be seen to be kept, ms.
+/// Each phase that has a budget lasts this much longer, so that the run can show that the budget
+/// was kept.
 const MARGIN_MS: u64 = 1_500;
 
-/// One run, before it begins.
+/// The plan of one run. All times are milliseconds since its start.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Schedule {
-    /// Of all draws.
+    /// The seed of all random draws.
     pub seed: u64,
-    /// What it was drawn from.
+    /// The scenario that it was drawn from.
     pub scenario: Scenario,
-    /// When faults of all kinds end, but for one that stays, ms.
+    /// When the liveness phase begins, in which all faults are healed but one node stays down.
     pub liveness_ms: u64,
-    /// When nothing is broken any more, ms.
+    /// When that last fault is healed too.
     pub healed_ms: u64,
-    /// The length of the run, ms.
+    /// The length of the run.
     pub for_ms: u64,
-    /// What breaks, by the time at which it does.
+    /// The faults, in the order in which they begin.
     pub faults: Vec<Fault>,
-    /// A bug that is there on purpose.
+    /// The name of a planted bug to enable.
     #[serde(default)]
     pub planted: Option<String>,
 }
 
-/// Something that breaks, and heals.
+/// One scheduled fault.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Fault {
-    /// When it breaks, ms.
+    /// When it is injected, in milliseconds since the start of the run.
     pub at_ms: u64,
-    /// When it heals, ms.
+    /// When it is healed.
     pub until_ms: u64,
-    /// What.
+    /// The kind of fault.
     pub what: FaultKind,
-    /// Picks among those who could be meant.
+    /// A random number that chooses among its possible targets.
     pub pick: u64,
 }
 
-/// Something that is due.
+/// A step of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Due {
-    /// A fault heals: its place in the list.
+    /// The fault at this index of [`Schedule::faults`] is healed.
     Heal(usize),
-    /// A fault begins.
+    /// The fault at this index is injected.
     Begin(usize),
-    /// A healthy majority from now on.
+    /// From now on, a majority is healthy.
     Liveness,
-    /// Nothing is broken from now on.
+    /// From now on, no fault is active.
     Healed,
 }
 
+/// The order of steps that are due at the same instant.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Turn {
+    First,
+    Middle,
+    Last,
+}
+
 impl Schedule {
-    /// Writes a scenario out.
+    /// Draws the schedule for a scenario and a seed.
     pub fn of(scenario: &Scenario, seed: u64) -> Self {
         let mut draws = Stream::new(seed, "schedule");
         let liveness_ms = QUIET_MS + scenario.secs * 1000;
@@ -72,73 +81,78 @@ impl Schedule {
             scenario: scenario.clone(),
             liveness_ms,
             healed_ms,
-            // Everything must have come together twice: right after the healing, and at the end.
+            // Everything must have converged twice: right after the healing, and at the end.
             for_ms: healed_ms + scenario.budget.together_ms + 2 * MARGIN_MS,
             faults: Vec::new(),
             planted: None,
         };
+
         for entry in &scenario.faults {
             if let Some(at_ms) = entry.at_ms {
                 schedule.add(QUIET_MS + at_ms, entry.lasts_ms, &entry.what, &mut draws);
             }
         }
-        let weights: u64 = scenario.faults.iter().filter_map(|entry| entry.weight).sum();
+
+        let total_weight: u64 = scenario.faults.iter().filter_map(|entry| entry.weight).sum();
         let every_ms = scenario.every_ms as i64;
         let mut at_ms = QUIET_MS;
         loop {
             at_ms += draws.within(every_ms / 2..=every_ms * 3 / 2) as u64;
-            if at_ms >= liveness_ms || weights == 0 {
+            if at_ms >= liveness_ms || total_weight == 0 {
                 break;
             }
-            let mut drawn = draws.below(weights);
-            let entry = scenario.faults.iter().find(|entry| {
-                let weight = entry.weight.unwrap_or_default();
-                let is_it = drawn < weight;
-                drawn = drawn.saturating_sub(weight);
-                is_it
-            });
+            let entry = entry_by_weight(&scenario.faults, draws.below(total_weight));
             let entry = entry.expect("it was drawn below their sum");
             schedule.add(at_ms, entry.lasts_ms, &entry.what, &mut draws);
         }
-        // One node stays broken while the rest must go on.
+
+        // One node stays down while the rest must make progress.
         let kind = FaultKind::Kill { who: Who::Follower };
         schedule.add(liveness_ms, (0, 0), &kind, &mut draws);
         if let Some(last) = schedule.faults.last_mut() {
             last.until_ms = healed_ms;
         }
+
         schedule.faults.sort_by_key(|fault| fault.at_ms);
         schedule
     }
 
+    /// Adds a fault with a random duration within `lasts_ms`. It heals by the liveness phase at the
+    /// latest.
     fn add(&mut self, at_ms: u64, lasts_ms: (u64, u64), what: &FaultKind, draws: &mut Stream) {
-        let lasts_ms = draws.within(lasts_ms.0 as i64..=lasts_ms.1 as i64) as u64;
-        let until_ms = (at_ms + lasts_ms).min(self.liveness_ms).max(at_ms);
+        let (min_ms, max_ms) = lasts_ms;
+        let duration_ms = draws.within(min_ms as i64..=max_ms as i64) as u64;
+        let until_ms = (at_ms + duration_ms).min(self.liveness_ms).max(at_ms);
         self.faults.push(Fault { at_ms, until_ms, what: what.clone(), pick: draws.draw() });
     }
 
-    /// All that is due, with the time in ms. What ends comes before what begins.
+    /// All steps in order, each with its time in milliseconds. At the same instant, old faults heal
+    /// before new ones begin.
     pub fn due(&self) -> Vec<(u64, Due)> {
-        let faults = self.faults.iter().enumerate();
-        let mut due: Vec<_> = faults
-            .flat_map(|(place, fault)| {
-                [(fault.at_ms, Due::Begin(place)), (fault.until_ms, Due::Heal(place))]
-            })
-            .collect();
-        due.push((self.liveness_ms, Due::Liveness));
-        due.push((self.healed_ms, Due::Healed));
-        // A fault that lasts no time begins before it heals.
-        due.sort_by_key(|(at_ms, due)| match due {
-            Due::Heal(place) if self.faults[*place].at_ms == *at_ms => (*at_ms, 2, *due),
-            Due::Heal(_) => (*at_ms, 0, *due),
-            _ => (*at_ms, 1, *due),
+        let mut steps = Vec::new();
+        for (index, fault) in self.faults.iter().enumerate() {
+            steps.push((fault.at_ms, Due::Begin(index)));
+            steps.push((fault.until_ms, Due::Heal(index)));
+        }
+        steps.push((self.liveness_ms, Due::Liveness));
+        steps.push((self.healed_ms, Due::Healed));
+
+        steps.sort_by_key(|&(at_ms, step)| {
+            let turn = match step {
+                // A fault that lasts no time must begin before it heals.
+                Due::Heal(index) if self.faults[index].at_ms == at_ms => Turn::Last,
+                Due::Heal(_) => Turn::First,
+                _ => Turn::Middle,
+            };
+            (at_ms, turn, step)
         });
-        due
+        steps
     }
 
-    /// Reads one from a file.
+    /// Reads a schedule from a file.
     ///
     /// # Errors
-    /// If there is none, or it is no schedule.
+    /// If the file can't be read, or is not a valid schedule.
     pub fn read(path: &Path) -> anyhow::Result<Self> {
         let text = std::fs::read_to_string(path)
             .with_context(|| format!("can't read the schedule {}", path.display()))?;
@@ -157,6 +171,18 @@ impl Schedule {
         std::fs::write(path, serde_json::to_string_pretty(self)? + "\n")
             .with_context(|| format!("can't write {}", path.display()))
     }
+}
+
+/// The entry that `drawn` falls on when the entries' weights are laid end to end.
+fn entry_by_weight(entries: &[Entry], mut drawn: u64) -> Option<&Entry> {
+    for entry in entries {
+        let weight = entry.weight.unwrap_or_default();
+        if drawn < weight {
+            return Some(entry);
+        }
+        drawn -= weight;
+    }
+    None
 }
 
 impl fmt::Display for Schedule {
@@ -180,31 +206,34 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_means_one_schedule() {
+    fn a_seed_determines_the_schedule() {
         for scenario in Scenario::all() {
             let schedule = Schedule::of(&scenario, 7);
             assert_eq!(schedule, Schedule::of(&scenario, 7));
             assert!(schedule.faults.iter().all(|fault| fault.until_ms >= fault.at_ms));
+
             let text = serde_json::to_string(&schedule).expect("plain data");
             let read: Schedule = serde_json::from_str(&text).expect("the same");
             assert_eq!(read, schedule);
         }
+
         let scenario = Scenario::find("ci").expect("it comes with us");
         assert_ne!(Schedule::of(&scenario, 1).faults, Schedule::of(&scenario, 2).faults);
     }
 
     #[test]
-    fn what_is_due_is_in_order() {
+    fn steps_are_in_order() {
         let scenario = Scenario::find("everything").expect("it comes with us");
         let schedule = Schedule::of(&scenario, 3);
         let due = schedule.due();
+
         assert!(due.is_sorted_by_key(|(at_ms, _)| *at_ms));
-        for (place, _) in schedule.faults.iter().enumerate() {
+        for (index, _) in schedule.faults.iter().enumerate() {
             let at = |wanted| due.iter().position(|(_, due)| *due == wanted);
-            assert!(at(Due::Begin(place)) < at(Due::Heal(place)), "fault {place}");
+            assert!(at(Due::Begin(index)) < at(Due::Heal(index)), "fault {index}");
         }
-        let after = |(_, due): &&(u64, Due)| *due == Due::Healed;
-        let healed = due.iter().position(|one| after(&one)).expect("it is healed");
+
+        let healed = due.iter().position(|(_, step)| *step == Due::Healed).expect("it is healed");
         assert!(due[healed..].iter().all(|(_, due)| !matches!(due, Due::Begin(_))));
     }
 }

@@ -1,5 +1,5 @@
-//! `jam-chaos selftest`: do the judges find bugs in real processes? Plants one after the other and
-//! runs scenarios until one breaks a promise.
+//! `jam-chaos selftest`, which proves that the checkers find bugs in real processes. It plants one
+//! bug after the other, and runs a scenario until a promise is broken.
 
 use std::path::PathBuf;
 
@@ -7,23 +7,31 @@ use clap::Args;
 
 use crate::history::output::Output;
 
-/// What is planted, the scenario that it shows in, and the judge who has to find it.
+/// A planted bug, the scenario that exposes it, and the checker that must find it.
 #[cfg(feature = "planted")]
-const PLANTED: &[(&str, &str, &str)] = &[
-    // The vote file tells that the journal was lost: the node gives its disk up, which no power cut
-    // may cost it.
-    ("skipped-sync", "power", "standing"),
-    ("stale-read", "network", "order"),
-    ("no-deduplication", "leader-loss", "acknowledged"),
-    ("dropped-event", "network", "streams"),
-    // The judges replay the log by the right rule, and come to other rooms than the nodes.
-    ("backward-stamp", "ci", "agreement"),
-    ("wall-clock-time", "leader-loss", "shared_time"),
+struct Case {
+    bug: &'static str,
+    scenario: &'static str,
+    checker: &'static str,
+}
+
+#[cfg(feature = "planted")]
+const CASES: &[Case] = &[
+    // The vote file shows that the journal was lost, so the node abandons its disk. A power cut
+    // must never cause that.
+    Case { bug: "skipped-sync", scenario: "power", checker: "standing" },
+    Case { bug: "stale-read", scenario: "network", checker: "order" },
+    Case { bug: "no-deduplication", scenario: "leader-loss", checker: "acknowledged" },
+    Case { bug: "dropped-event", scenario: "network", checker: "streams" },
+    // The checkers replay the log by the correct rule, and arrive at other room states than the
+    // nodes.
+    Case { bug: "backward-stamp", scenario: "ci", checker: "agreement" },
+    Case { bug: "wall-clock-time", scenario: "leader-loss", checker: "shared_time" },
     // A restarted node has entries of a later term than its own. The others refuse such messages,
     // so it is never elected.
-    ("forgotten-vote", "power", "progress"),
-    ("wrong-phase", "ci", "hearing"),
-    ("bad-song", "ci", "songs"),
+    Case { bug: "forgotten-vote", scenario: "power", checker: "progress" },
+    Case { bug: "wrong-phase", scenario: "ci", checker: "hearing" },
+    Case { bug: "bad-song", scenario: "ci", checker: "songs" },
 ];
 
 /// `jam-chaos selftest`.
@@ -40,7 +48,7 @@ pub struct Selftest {
 }
 
 impl Selftest {
-    /// Runs it; the exit code.
+    /// Fails, because this build has no planted bugs.
     #[cfg(not(feature = "planted"))]
     pub fn run(&self, _: Output) -> anyhow::Result<u8> {
         let Self { bugs, tries, keep } = self;
@@ -50,7 +58,8 @@ impl Selftest {
         )
     }
 
-    /// Runs it; the exit code.
+    /// Plants each bug and looks for it. Returns the exit code, which is that of a broken promise
+    /// if a bug was missed.
     #[cfg(feature = "planted")]
     pub fn run(&self, output: Output) -> anyhow::Result<u8> {
         use serde_json::json;
@@ -59,28 +68,33 @@ impl Selftest {
         use super::scenario::Scenario;
         use super::schedule::Schedule;
         use crate::history::output::WrongUsage;
+        use crate::report::Outcome;
 
         for bug in &self.bugs {
-            let known = PLANTED.iter().any(|(name, ..)| name == bug);
+            let known = CASES.iter().any(|case| case.bug == bug.as_str());
             anyhow::ensure!(known, WrongUsage(format!("there is no bug '{bug}' to inject")));
         }
-        let mut missed = 0;
-        for (bug, scenario, judge) in PLANTED {
+
+        let mut outcome = Outcome::Held;
+        for Case { bug, scenario, checker } in CASES {
             if !self.bugs.is_empty() && !self.bugs.iter().any(|named| named == bug) {
                 continue;
             }
+
             let scenario = Scenario::find(scenario)?;
             let mut found = None;
             for seed in 1..=self.tries {
                 let schedule =
                     Schedule { planted: Some((*bug).to_owned()), ..Schedule::of(&scenario, seed) };
                 let (judgement, _) = perform(&schedule, "", &self.keep, false)?;
-                if judgement.judged.violates(judge) {
+                if judgement.judged.violates(checker) {
                     found = Some((seed, judgement.word()));
                     break;
                 }
             }
-            let (name, tries) = (&scenario.name, self.tries);
+
+            let name = &scenario.name;
+            let tries = self.tries;
             let seed = found.as_ref().map(|(seed, _)| *seed);
             output.result(|| json!({"bug": bug, "scenario": name, "found_by_seed": seed}));
             match found {
@@ -88,12 +102,14 @@ impl Selftest {
                     output.say(format_args!("{bug}: found by {name} {seed}: {word}"));
                 }
                 None => {
-                    missed += 1;
-                    output
-                        .say(format_args!("{bug}: NOT FOUND by '{judge}' in {name} 1 to {tries}"));
+                    outcome = Outcome::Broken;
+                    output.say(format_args!(
+                        "{bug}: NOT FOUND by '{checker}' in {name} 1 to {tries}"
+                    ));
                 }
             }
         }
-        Ok(u8::from(missed > 0))
+
+        Ok(outcome.exit_code())
     }
 }

@@ -1,4 +1,4 @@
-//! A watcher that takes nothing of what comes.
+//! A watcher that never reads its streams.
 
 use jam_link::Options;
 use jam_proto::level::FeatureLevel;
@@ -8,11 +8,13 @@ use jam_world::World;
 
 use crate::harness::reach;
 
-/// Watches a room of some node until it is called off.
+/// Watches all rooms on the node that `pick` chooses, until the task is aborted. Other faults may
+/// have broken that node, so failed calls are ignored.
 pub async fn watch(world: World, addresses: Vec<String>, pick: u64) {
     let address = &addresses[pick as usize % addresses.len()];
     let mut rooms = RoomsClient::new(reach::node(&world, address, Options::default()));
     let Ok(listed) = rooms.list_rooms(ListRoomsRequest::default()).await else { return };
+
     let mut streams = Vec::new();
     for room in listed.into_inner().rooms {
         let request = WatchRequest {
@@ -21,8 +23,11 @@ pub async fn watch(world: World, addresses: Vec<String>, pick: u64) {
             after_revision: 0,
             level: FeatureLevel::CURRENT.0,
         };
-        streams.extend(rooms.watch(request).await);
+        if let Ok(stream) = rooms.watch(request).await {
+            streams.push(stream);
+        }
     }
+
     // The streams are open, and nobody reads them.
     std::future::pending::<()>().await;
     drop(streams);

@@ -1,4 +1,4 @@
-//! What many runs come to, taken together.
+//! Totals over many runs.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -14,19 +14,19 @@ use crate::report::Outcome;
 /// Sums over runs.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Totals {
-    /// Runs that were judged.
+    /// The number of runs that were checked.
     pub runs: u64,
-    /// Of these: some promise was broken.
+    /// How many of them broke a promise.
     pub broken: u64,
-    /// Of these: it can't be told.
+    /// How many of them were inconclusive.
     pub inconclusive: u64,
-    /// All runs, one after the other, s.
+    /// The total duration of all runs.
     pub seconds: f64,
-    /// Requests that were acknowledged.
+    /// The number of acknowledged requests.
     pub acknowledged: u64,
-    /// Faults by kind.
+    /// The number of faults of each kind.
     pub faults: BTreeMap<&'static str, u64>,
-    /// What runs reached, by name.
+    /// The sum of each "sometimes" counter.
     pub reached: BTreeMap<String, u64>,
 }
 
@@ -40,9 +40,11 @@ impl Totals {
             Outcome::Held => {}
         }
         self.seconds += judgement.facts.seconds;
+
         let figures = judgement.facts.figures.iter();
         let acknowledged = figures.filter(|figure| figure.name == super::figures::ACKNOWLEDGED);
         self.acknowledged += acknowledged.map(|figure| figure.value as u64).sum::<u64>();
+
         for fault in &schedule.faults {
             *self.faults.entry(fault.what.name()).or_default() += 1;
         }
@@ -51,7 +53,7 @@ impl Totals {
         }
     }
 
-    /// Writes them down, so that a batch that is stopped has them.
+    /// Writes the totals to a file, so that they survive if the batch is stopped.
     ///
     /// # Errors
     /// If the disk fails.
@@ -72,7 +74,7 @@ impl fmt::Display for Totals {
     }
 }
 
-fn list<N: fmt::Display>(of: &BTreeMap<N, u64>) -> String {
-    let parts: Vec<_> = of.iter().map(|(name, count)| format!("{name} {count}")).collect();
+fn list<N: fmt::Display>(counts: &BTreeMap<N, u64>) -> String {
+    let parts: Vec<_> = counts.iter().map(|(name, count)| format!("{name} {count}")).collect();
     parts.join(", ")
 }

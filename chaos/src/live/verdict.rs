@@ -1,4 +1,5 @@
-//! How a run stands: the judges' verdicts by the scenario's own budgets, and what it had to reach.
+//! The result of a run: the checkers' verdicts under the scenario's budgets, and whether the run
+//! reached the states that it had to.
 
 use std::fs;
 use std::path::Path;
@@ -12,19 +13,19 @@ use crate::promises::sometimes::MUSIC_HEARD;
 use crate::promises::verdict::Verdict;
 use crate::report::{self, Facts, Outcome};
 
-/// What a run came to.
+/// The checked result of a run.
 pub struct Judgement {
-    /// What is told beside the history.
+    /// The facts that the report shows beside the history.
     pub facts: Facts,
-    /// Promise by promise.
+    /// The verdict on each promise.
     pub judged: Judged,
-    /// In one word.
+    /// The overall outcome.
     pub outcome: Outcome,
-    /// For people.
+    /// The verdicts as text for people.
     pub explained: String,
 }
 
-/// Judges a run.
+/// Runs all checkers on the history of a run.
 pub fn judge(schedule: &Schedule, facts: Facts, history: &History) -> Judgement {
     let budget = &schedule.scenario.budget;
     let mut bounds = Bounds::default();
@@ -34,6 +35,7 @@ pub fn judge(schedule: &Schedule, facts: Facts, history: &History) -> Judgement 
     bounds.shared_time.ahead_ns = budget.time_ahead_ms as i64 * 1_000_000;
     bounds.shared_time.bumps_max = budget.bumps_max.unwrap_or(u64::MAX);
     let mut judged = judge_all(history, &bounds);
+
     let mut wants: Vec<&str> = schedule.scenario.wants.iter().map(String::as_str).collect();
     // The party has figures with budgets instead of a counter.
     wants.retain(|wanted| *wanted != super::guests::WANTED);
@@ -44,6 +46,7 @@ pub fn judge(schedule: &Schedule, facts: Facts, history: &History) -> Judgement 
         promise: "sometimes",
         verdict: judged.counters.judge(&wants),
     });
+
     let mut explained = judged.explain(history);
     for (name, count) in judged.counters.iter() {
         explained += &format!("reached: {name} {count}\n");
@@ -51,43 +54,43 @@ pub fn judge(schedule: &Schedule, facts: Facts, history: &History) -> Judgement 
     for what in &facts.untold {
         explained += &format!("inconclusive: {what}\n");
     }
+
     let outcome = Outcome::of(&facts, &judged);
     Judgement { facts, judged, outcome, explained }
 }
 
 impl Judgement {
-    /// For people, in a few words.
+    /// A one-line summary: the outcome, and the promises and figures that caused it.
     pub fn word(&self) -> String {
-        let named = |is: fn(&Verdict) -> bool| {
-            let named = self.judged.promises.iter().filter(|one| is(&one.verdict));
-            named.map(|one| one.promise).collect::<Vec<_>>().join(", ")
+        let promises_where = |is_wanted: fn(&Verdict) -> bool| -> Vec<&str> {
+            let wanted = self.judged.promises.iter().filter(|checked| is_wanted(&checked.verdict));
+            wanted.map(|checked| checked.promise).collect()
         };
+
         match self.outcome {
             Outcome::Held => "every promise held".to_owned(),
             Outcome::Broken => {
+                let mut causes = promises_where(|verdict| matches!(verdict, Verdict::Violated(_)));
                 let missed = self.facts.figures.iter().filter(|figure| figure.held == Some(false));
-                let missed = missed.map(|figure| figure.name.clone());
-                let broken = named(|verdict| matches!(verdict, Verdict::Violated(_)));
-                let all: Vec<_> =
-                    Some(broken).filter(|all| !all.is_empty()).into_iter().chain(missed).collect();
-                format!("BROKEN: {}", all.join(", "))
+                causes.extend(missed.map(|figure| figure.name.as_str()));
+                format!("BROKEN: {}", causes.join(", "))
             }
             Outcome::Inconclusive => {
-                let open = named(|verdict| !verdict.is_held());
-                let open = Some(open).filter(|open| !open.is_empty()).into_iter();
-                let all: Vec<_> = open.chain(self.facts.untold.iter().cloned()).collect();
-                format!("inconclusive: {}", all.join(", "))
+                let mut causes = promises_where(|verdict| !verdict.is_held());
+                causes.extend(self.facts.untold.iter().map(String::as_str));
+                format!("inconclusive: {}", causes.join(", "))
             }
         }
     }
 
-    /// Writes the page, the JSON and the JUnit file.
+    /// Writes the HTML report, the JSON result and the JUnit file to `dir`.
     ///
     /// # Errors
     /// If the disk fails.
     pub fn write(&self, dir: &Path, history: &History) -> anyhow::Result<()> {
         let Self { facts, judged, .. } = self;
         let result = serde_json::to_string_pretty(&report::result(facts, history, judged))?;
+
         for (name, text) in [
             ("report.html", report::html(facts, history, judged)),
             ("result.json", result + "\n"),

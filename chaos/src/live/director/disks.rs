@@ -1,4 +1,4 @@
-//! Faults of disks, and of what lies on them.
+//! Faults of disks and of the files on them.
 
 use std::num::NonZeroU16;
 use std::sync::Arc;
@@ -17,46 +17,50 @@ use crate::live::machine::tracer::{Injection, SYNCS, Tampering, Tracer};
 use crate::live::managed_node::ManagedNode;
 
 impl Director {
-    /// Breaks a node's disk, or what lies on it. Other faults are none of it.
+    /// Breaks a node's disk or a file on it. Ignores other kinds of fault.
     pub(super) fn break_disk(
         &mut self,
         number: usize,
         kind: &FaultKind,
-        place: u64,
+        node_id: u64,
         pick: u64,
     ) -> anyhow::Result<()> {
-        let managed = self.managed_nodes.get_mut(&place).context("there is no such node")?;
+        let managed = self.managed_nodes.get_mut(&node_id).context("there is no such node")?;
         match kind {
             FaultKind::DiskFull { .. } => {
-                if let Some(volume) = managed.volume.as_ref().filter(|_| !managed.is_dark) {
+                if let Some(volume) = &managed.volume
+                    && !managed.is_dark
+                {
                     volume.fill()?;
                 }
             }
+
             FaultKind::DiskError { .. } => match &managed.volume {
                 Some(volume) if !managed.is_dark => {
                     volume.fail()?;
                     managed.is_dark = true;
                 }
                 Some(_) => {}
-                None => trace(managed, number, Tampering::Error("EIO"), &self.journal)?,
+                None => tamper_with_syncs(managed, number, Tampering::Error("EIO"), &self.journal)?,
             },
             FaultKind::SlowDisk { by_ms, .. } => {
-                let by = Duration::from_millis(*by_ms);
-                trace(managed, number, Tampering::Delay(by), &self.journal)?;
+                let delay = Duration::from_millis(*by_ms);
+                tamper_with_syncs(managed, number, Tampering::Delay(delay), &self.journal)?;
             }
+
             FaultKind::Rot { what, how, .. } => {
                 managed.down.insert(number);
                 managed.kill(Stop::Crash)?;
                 let mut draws = Stream::new(self.seed, &format!("rot {pick}"));
                 let damage: Option<Damage> = rot(&managed.data(), *what, *how, &mut draws)?;
                 if let Some(damage) = damage {
-                    self.recorder.note(What::Damaged { place, what: damage.to_string() });
+                    self.recorder.note(What::Damaged { place: node_id, what: damage.to_string() });
                 }
             }
             FaultKind::ClockFile { harm, .. } => {
                 managed.down.insert(number);
                 managed.kill(Stop::Crash)?;
-                let mut draws = Stream::new(self.seed, &format!("clock file {place} {pick}"));
+                let mut draws = Stream::new(self.seed, &format!("clock file {node_id} {pick}"));
                 harm_clock(&managed.data(), *harm, &mut draws)?;
             }
             _ => {}
@@ -65,24 +69,25 @@ impl Director {
     }
 }
 
-/// Has syncs tampered with, unless they are already, or nothing runs.
-fn trace(
+/// Attaches strace to tamper with a node's syncs, unless the node is down, already traced or
+/// paused.
+fn tamper_with_syncs(
     managed: &mut ManagedNode,
     number: usize,
     tampering: Tampering,
     journal: &Arc<Journal>,
 ) -> anyhow::Result<()> {
-    let Some(process) =
-        managed.process().filter(|_| managed.tracer.is_none() && managed.frozen.is_none())
-    else {
+    let Some(process) = managed.process() else { return Ok(()) };
+    if managed.tracer.is_some() || managed.frozen.is_some() {
         return Ok(());
-    };
+    }
+
     let injection =
         Injection { calls: SYNCS, tampering, one_in: NonZeroU16::MIN, paths: Vec::new() };
     let log = managed.log().with_file_name(format!("strace{number}.log"));
     match tokio::task::block_in_place(|| Tracer::attach(&process, &injection, &log, journal)) {
         Ok(tracer) => managed.tracer = Some((tracer, number)),
-        // It ended by itself: whoever looks next finds that.
+        // The process has exited. The next call of `Director::look` handles that.
         Err(_) if !process.is_there() => {}
         Err(error) => return Err(error),
     }

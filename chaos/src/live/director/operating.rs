@@ -1,4 +1,4 @@
-//! What operators do to a node that is well.
+//! Faults that are an operator's actions on a healthy node.
 
 use anyhow::Context;
 use jam_link::Options;
@@ -12,31 +12,34 @@ use crate::history::{Stop, What};
 use crate::live::fault::FaultKind;
 use crate::promises::sometimes::NODE_DRAINED;
 
-/// So many voters stand the loss of the one node that stays down at the end of a run.
+/// This many voters tolerate the loss of the one node that stays down at the end of a run.
 const VOTERS_MIN: usize = 3;
 
 impl Director {
-    /// Whether one node is named that votes, and enough voters stay without it.
-    pub(super) fn may_leave(&self, places: &[u64]) -> bool {
+    /// Whether the only target is a voter, and enough voters remain without it.
+    pub(super) fn may_leave(&self, targets: &[u64]) -> bool {
         let mut staying = self.standing.borrow().voters.clone();
         staying.retain(|voter| self.leaving.values().all(|leaving| leaving != voter));
-        matches!(places, [place] if staying.remove(place)) && staying.len() >= VOTERS_MIN
+
+        let [node_id] = targets else { return false };
+        let is_voter = staying.remove(node_id);
+        is_voter && staying.len() >= VOTERS_MIN
     }
 
-    /// Removes, drains or upgrades a node. Other faults are none of it.
+    /// Removes, drains or upgrades a node. Ignores other kinds of fault.
     pub(super) fn operate(
         &mut self,
         number: usize,
         kind: &FaultKind,
-        place: u64,
+        node_id: u64,
     ) -> anyhow::Result<()> {
-        let managed = self.managed_nodes.get_mut(&place).context("there is no such node")?;
+        let managed = self.managed_nodes.get_mut(&node_id).context("there is no such node")?;
         match kind {
             FaultKind::Leave { .. } => {
-                self.leaving.insert(number, place);
-                self.orders.want_out(place, true);
+                self.leaving.insert(number, node_id);
+                self.orders.want_out(node_id, true);
             }
-            FaultKind::Drain { .. } => self.drain(place),
+            FaultKind::Drain { .. } => self.drain(node_id),
             FaultKind::Upgrade { .. } => {
                 managed.down.insert(number);
                 match managed.frozen {
@@ -50,15 +53,18 @@ impl Director {
         Ok(())
     }
 
-    /// Asks once, past all links. A node that is down, or leads alone, stays as it is.
+    /// Sends one drain request, bypassing the proxies. A node that is down, or leads alone, stays
+    /// as it is.
     fn drain(&self, node: u64) {
         let channel =
             reach::node(&self.mesh.past_links(), &self.mesh.address(node), Options::default());
-        let (mut cluster, recorder) = (ClusterClient::new(channel), self.recorder.clone());
+        let mut cluster = ClusterClient::new(channel);
+        let recorder = self.recorder.clone();
+
         tokio::spawn(async move {
-            let asked =
-                timeout(EFFECT_TIMEOUT, cluster.drain(DrainRequest { node, undo: false })).await;
-            if matches!(asked, Ok(Ok(_))) {
+            let request = DrainRequest { node, undo: false };
+            let outcome = timeout(EFFECT_TIMEOUT, cluster.drain(request)).await;
+            if matches!(outcome, Ok(Ok(_))) {
                 recorder.note(What::Sometimes { name: NODE_DRAINED.to_owned() });
             }
         });

@@ -1,67 +1,81 @@
-//! Which nodes a fault is about.
+//! Chooses the nodes that a fault targets.
 
 use super::Director;
 use crate::live::fault::{FaultKind, Who};
 use crate::live::schedule::Fault;
 
 impl Director {
-    /// Whether a disk may be damaged or lost. The one whose disk was lost may lose the next one
-    /// while it still comes back: the others have all.
-    pub(super) fn all_there(&self, kind: &FaultKind, place: u64) -> bool {
-        let again = matches!(kind, FaultKind::Wipe { .. }) && self.spoilt == Some(place);
-        let standing = self.standing.borrow();
-        self.managed_nodes.iter().all(|(at, managed)| {
-            let is_there = standing.there.contains(at) || (again && *at == place);
-            is_there && managed.down.is_empty() && !managed.is_dark
+    /// Whether the disk of `target` may be damaged or lost, which requires every node to be
+    /// healthy. A node that is still recovering from a lost disk may lose the new one too, because
+    /// the others have all the data.
+    pub(super) fn may_destroy_data(&self, kind: &FaultKind, target: u64) -> bool {
+        let is_repeated_wipe =
+            matches!(kind, FaultKind::Wipe { .. }) && self.spoilt == Some(target);
+        let status = self.standing.borrow();
+
+        self.managed_nodes.iter().all(|(node_id, managed)| {
+            let is_exempt = is_repeated_wipe && *node_id == target;
+            let is_answering = status.there.contains(node_id);
+            (is_answering || is_exempt) && managed.down.is_empty() && !managed.is_dark
         })
     }
 
     /// The fault during which the cluster must make progress. A node that has not recovered from
     /// the damage to its disk is the one that stays down, or a majority would be missing.
     pub(in crate::live) fn final_fault(&self, planned: &Fault) -> Fault {
-        let standing = self.standing.borrow();
-        let is_back = |place| standing.there.contains(&place) && standing.voters.contains(&place);
-        let missing = self.spoilt.filter(|place| !is_back(*place));
-        let kill = missing.map(|place| FaultKind::Kill { who: Who::Node(place) });
-        Fault { what: kill.unwrap_or_else(|| planned.what.clone()), ..planned.clone() }
+        let status = self.standing.borrow();
+        let has_recovered =
+            |node_id: u64| status.there.contains(&node_id) && status.voters.contains(&node_id);
+
+        let mut fault = planned.clone();
+        if let Some(node_id) = self.spoilt
+            && !has_recovered(node_id)
+        {
+            fault.what = FaultKind::Kill { who: Who::Node(node_id) };
+        }
+        fault
     }
 
-    pub(super) fn others(&self, place: u64) -> Vec<u64> {
-        self.managed_nodes.keys().copied().filter(|other| *other != place).collect()
+    /// The ids of all nodes except this one.
+    pub(super) fn others(&self, node_id: u64) -> Vec<u64> {
+        self.managed_nodes.keys().copied().filter(|other| *other != node_id).collect()
     }
 
-    pub(super) fn places(&self, kind: &FaultKind, pick: u64) -> Vec<u64> {
+    /// The ids of the nodes that a fault targets now. `pick` chooses among equal candidates.
+    pub(super) fn targets(&self, kind: &FaultKind, pick: u64) -> Vec<u64> {
         let Some(who) = kind.who() else { return Vec::new() };
         let leader = self.standing.borrow().leader;
         let all: Vec<u64> = self.managed_nodes.keys().copied().collect();
-        let turned = |of: &[u64], count: usize| -> Vec<u64> {
-            let by = pick as usize % of.len();
-            of.iter().cycle().skip(by).take(count).copied().collect()
+        let choose = |candidates: &[u64], count: usize| -> Vec<u64> {
+            let first = pick as usize % candidates.len();
+            candidates.iter().cycle().skip(first).take(count).copied().collect()
         };
+
         match who {
-            Who::Leader => leader.map_or_else(|| turned(&all, 1), |leader| vec![leader]),
+            Who::Leader => leader.map_or_else(|| choose(&all, 1), |leader| vec![leader]),
             Who::Follower => {
-                let others: Vec<u64> =
-                    all.iter().copied().filter(|place| Some(*place) != leader).collect();
-                turned(&others, 1)
+                let followers: Vec<u64> =
+                    all.iter().copied().filter(|node_id| Some(*node_id) != leader).collect();
+                choose(&followers, 1)
             }
-            Who::Majority => turned(&all, all.len() / 2 + 1),
+            Who::Majority => choose(&all, all.len() / 2 + 1),
             Who::All => all,
-            Who::Node(place) => all.into_iter().filter(|one| *one == place).collect(),
+            Who::Node(wanted) => all.into_iter().filter(|node_id| *node_id == wanted).collect(),
         }
     }
 
-    pub(super) fn affected(&self, kind: &FaultKind, places: &[u64]) -> Vec<String> {
-        let node = |place: &u64| format!("n{place}");
+    /// The names of the participants that a fault affects, for the history.
+    pub(super) fn affected(&self, kind: &FaultKind, targets: &[u64]) -> Vec<String> {
+        let name = |node_id: &u64| format!("n{node_id}");
         match kind {
-            FaultKind::Bridge => vec![node(&places[0]), node(&self.others(places[0])[0])],
+            FaultKind::Bridge => vec![name(&targets[0]), name(&self.others(targets[0])[0])],
             FaultKind::Ring | FaultKind::RollingRestart => {
-                self.managed_nodes.keys().map(node).collect()
+                self.managed_nodes.keys().map(name).collect()
             }
             FaultKind::ListenerCrash | FaultKind::CacheRot { .. } => vec!["listeners".to_owned()],
             FaultKind::StuckWatcher => vec!["a watcher".to_owned()],
             FaultKind::Attack { .. } => vec!["all who use the cluster".to_owned()],
-            _ => places.iter().map(node).collect(),
+            _ => targets.iter().map(name).collect(),
         }
     }
 }

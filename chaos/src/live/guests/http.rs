@@ -1,5 +1,5 @@
-//! A phone's connections: from the party's address, and kept open between requests as a browser
-//! keeps them.
+//! A phone's HTTP connections. They come from the party's address, and stay open between requests
+//! as a browser's do.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -42,7 +42,7 @@ pub(super) struct Http {
     world: World,
     address: String,
     token: String,
-    open: Option<SendRequest<Full<Bytes>>>,
+    connection: Option<SendRequest<Full<Bytes>>>,
 }
 
 impl Http {
@@ -51,41 +51,43 @@ impl Http {
             world: world.clone(),
             address: address.to_owned(),
             token: token.to_owned(),
-            open: None,
+            connection: None,
         }
     }
 
     pub async fn get(&mut self, path: &str) -> anyhow::Result<Bytes> {
-        self.ask(Method::GET, path, Bytes::new()).await
+        self.request(Method::GET, path, Bytes::new()).await
     }
 
     pub async fn post(&mut self, path: &str, message: &Value) -> anyhow::Result<Value> {
-        Ok(serde_json::from_slice(
-            &self.ask(Method::POST, path, message.to_string().into()).await?,
-        )?)
+        let body = self.request(Method::POST, path, message.to_string().into()).await?;
+        Ok(serde_json::from_slice(&body)?)
     }
 
     /// As in a browser, a request is repeated if a reused connection turns out to be closed, but
     /// not if a new one does.
-    async fn ask(&mut self, method: Method, path: &str, body: Bytes) -> anyhow::Result<Bytes> {
+    async fn request(&mut self, method: Method, path: &str, body: Bytes) -> anyhow::Result<Bytes> {
         let mut request =
             Request::builder().method(method).uri(path).header(header::HOST, &self.address);
         if !self.token.is_empty() {
             request = request.header(header::AUTHORIZATION, format!("Bearer {}", self.token));
         }
         let request = request.body(Full::new(body))?;
-        let response = if let Some(open) = &mut self.open
-            && open.ready().await.is_ok()
-            && let Ok(response) = open.send_request(request.clone()).await
+
+        let response = if let Some(reused) = &mut self.connection
+            && reused.ready().await.is_ok()
+            && let Ok(response) = reused.send_request(request.clone()).await
         {
             response
         } else {
             let stream = self.world.net.dial(self.address.clone()).await?;
             let (sender, connection) = handshake(TokioIo::new(stream)).await?;
             tokio::spawn(connection);
-            self.open.insert(sender).send_request(request).await?
+            self.connection.insert(sender).send_request(request).await?
         };
-        let (status, body) = (response.status(), response.collect().await?.to_bytes());
+
+        let status = response.status();
+        let body = response.collect().await?.to_bytes();
         ensure!(status.is_success(), "{path}: {status}: {}", String::from_utf8_lossy(&body));
         Ok(body)
     }

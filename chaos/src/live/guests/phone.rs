@@ -1,4 +1,4 @@
-//! One phone at the party: it loads the page, comes in, follows the room, fetches its songs and
+//! One phone at the party: it loads the page, logs in, follows the room, fetches its songs and
 //! probes the clock.
 
 use std::collections::{BTreeSet, VecDeque};
@@ -16,31 +16,51 @@ use super::http::Http;
 use super::{Party, RETRY_AFTER, SECRET};
 use crate::harness::web_socket::WebSocket;
 
-/// What Chromium opens to one host over plain HTTP.
+/// How many connections Chromium opens to one host over plain HTTP.
 const CONNECTIONS: usize = 6;
-// These six are the page's own.
+
+// These six have the same values as in the web page.
 const POST_TRIES: usize = 4;
 const BURST_PROBES: u64 = 8;
 const BURST_EVERY: Duration = Duration::from_secs(1);
 const QUICK_BURSTS: usize = 16;
 const QUICK_BURST_EVERY: Duration = Duration::from_millis(100);
 const SILENCE_TIMEOUT: Duration = Duration::from_millis(3500);
-/// The offset is that of the fastest of so many recent probes, a plain stand-in for the page's
-/// filter.
+
+/// The offset is taken from the fastest of this many recent probes, a simple stand-in for the
+/// page's filter.
 const PROBES_KEPT: usize = 32;
-/// A phone has lost its clock if it has finished no burst for so long.
+/// A phone has lost its clock if it has finished no burst for this long.
 const CLOCK_LASTS: Duration = Duration::from_secs(10);
 
-/// What happened to a phone.
+/// What one phone observed during the party.
 #[derive(Default)]
-pub(super) struct Seen {
+pub(super) struct Observations {
     pub has_page: bool,
+    /// How long it took to load the page and log in. `None` if that failed.
     pub entered_after: Option<Duration>,
+    /// How many audio segments it fetched.
     pub segments: usize,
+    /// The size of each message that described the room or a change to it.
     pub change_bytes: Vec<usize>,
-    /// After each burst: shared time less the machine's clock, in nanoseconds.
-    pub offsets: Vec<(Instant, i64)>,
+    /// One sample for each burst of probes.
+    pub offsets: Vec<OffsetSample>,
+    /// Whether its clock was still synchronized at the end.
     pub has_clock: bool,
+}
+
+/// A phone's estimate of shared time at one instant.
+pub(super) struct OffsetSample {
+    pub at: Instant,
+    /// Shared time minus the machine's clock.
+    pub offset_ns: i64,
+}
+
+/// The result of one time probe. The fastest probe sorts first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Probe {
+    round_trip_ns: i64,
+    offset_ns: i64,
 }
 
 pub(super) struct Phone {
@@ -55,25 +75,31 @@ impl Phone {
         Self { party, world, name, token: String::new() }
     }
 
-    pub async fn guest(mut self, arrives_after: Duration) -> Seen {
+    /// Arrives after a delay, logs in, and listens until the party ends.
+    pub async fn run_as_guest(mut self, arrives_after: Duration) -> Observations {
         sleep(arrives_after).await;
-        let mut seen = Seen::default();
+
+        let mut seen = Observations::default();
         match timeout_at(self.party.until, self.enter(&mut seen)).await {
-            Ok(Ok(_idle_connections)) => self.stay(&mut seen).await,
+            Ok(Ok(_idle_connections)) => self.listen(&mut seen).await,
             Ok(Err(error)) => eprintln!("{} did not get in: {error:#}", self.name),
             Err(_) => eprintln!("{} was still waiting at the end", self.name),
         }
         seen
     }
 
-    pub async fn control(self) -> Seen {
-        let mut seen = Seen::default();
-        self.stay(&mut seen).await;
+    /// Listens until the party ends, without loading the page or logging in.
+    pub async fn run_as_control(self) -> Observations {
+        let mut seen = Observations::default();
+        self.listen(&mut seen).await;
         seen
     }
 
-    async fn enter(&mut self, seen: &mut Seen) -> anyhow::Result<[Http; CONNECTIONS]> {
-        let (began, party) = (Instant::now(), &self.party);
+    /// Loads the page and logs in. Returns the connections, which a browser would keep open.
+    async fn enter(&mut self, seen: &mut Observations) -> anyhow::Result<[Http; CONNECTIONS]> {
+        let began = Instant::now();
+        let party = &self.party;
+
         let mut pool = [(); CONNECTIONS].map(|()| Http::new(&self.world, &party.nodes[0], ""));
         pool[0].get(&format!("/j/{}", party.room)).await?;
         let mut loads = Vec::new();
@@ -87,6 +113,7 @@ impl Phone {
         }
         try_join_all(loads).await?;
         seen.has_page = true;
+
         let attempt = blake3::hash(self.name.as_bytes()).to_string();
         let enter =
             json!({"action": "enter", "name": self.name, "invite": SECRET, "attempt": attempt});
@@ -97,14 +124,18 @@ impl Phone {
                 answer = pool[0].post("/web/session", &enter).await;
             }
         }
-        self.token = answer?["login"]["access_token"].as_str().context("no token")?.to_owned();
+
+        let answer = answer?;
+        self.token = answer["login"]["access_token"].as_str().context("no token")?.to_owned();
         seen.entered_after = Some(began.elapsed());
         Ok(pool)
     }
 
     /// Listens until the party ends, and moves to the next node after a failure.
-    async fn stay(&self, seen: &mut Seen) {
-        let (mut fetched, mut probes) = (BTreeSet::new(), VecDeque::new());
+    async fn listen(&self, seen: &mut Observations) {
+        let mut fetched = BTreeSet::new();
+        let mut probes = VecDeque::new();
+
         for node in self.party.nodes.iter().cycle() {
             let (want, wanted) = unbounded_channel();
             let listening = async {
@@ -114,14 +145,17 @@ impl Phone {
                     self.probe(node, &mut probes, &mut seen.offsets),
                 )
             };
+            // The three loops end only with an error, which is the cue to try the next node.
             if timeout_at(self.party.until, listening).await.is_err() {
                 break;
             }
             sleep(RETRY_AFTER).await;
         }
-        seen.has_clock = seen.offsets.last().is_some_and(|(at, _)| at.elapsed() < CLOCK_LASTS);
+
+        seen.has_clock = seen.offsets.last().is_some_and(|last| last.at.elapsed() < CLOCK_LASTS);
     }
 
+    /// Opens a WebSocket, and waits for the node's welcome.
     async fn socket(&self, node: &str, path: &str) -> anyhow::Result<WebSocket> {
         let hello = json!({"type": "hello", "version": 1, "room": self.party.room, "token": self.token, "user": self.name, "changes": true});
         let opening = async {
@@ -132,6 +166,7 @@ impl Phone {
         timeout(SILENCE_TIMEOUT, opening).await?
     }
 
+    /// Follows the room. Sends its tracks to `want`, and records the sizes of its messages.
     async fn follow(
         &self,
         node: &str,
@@ -146,13 +181,17 @@ impl Phone {
             if message["type"] == "room" || message["of"] == "room" {
                 sizes.push(text.len());
             }
+
             let spans = message["spans"].as_array().or(message["lists"]["spans"].as_array());
-            for track in spans.into_iter().flatten().filter_map(|it| it["song"]["track"].as_str()) {
+            for track in
+                spans.into_iter().flatten().filter_map(|span| span["song"]["track"].as_str())
+            {
                 want.send(track.to_owned())?;
             }
         }
     }
 
+    /// Fetches all segments of each wanted track, once.
     async fn fetch(
         &self,
         node: &str,
@@ -165,12 +204,13 @@ impl Phone {
             if fetched.contains(&track) {
                 continue;
             }
+
             let path = format!("/audio/{track}/original");
-            let manifest: Value =
-                serde_json::from_slice(&http.get(&format!("{path}/manifest.json")).await?)?;
-            for (index, segment) in
-                manifest["segments"].as_array().context("no segments")?.iter().enumerate()
-            {
+            let manifest_json = http.get(&format!("{path}/manifest.json")).await?;
+            let manifest: Value = serde_json::from_slice(&manifest_json)?;
+            let listed = manifest["segments"].as_array().context("no segments")?;
+
+            for (index, segment) in listed.iter().enumerate() {
                 let hash = segment["hash"].as_str().context("no hash")?;
                 http.get(&format!("{path}/{index}/{hash}")).await?;
                 *segments += 1;
@@ -180,12 +220,12 @@ impl Phone {
         Ok(())
     }
 
-    /// `probes` holds the round trip and the offset of the last ones.
+    /// Probes the node's clock in bursts. `probes` holds the most recent results, newest first.
     async fn probe(
         &self,
         node: &str,
-        probes: &mut VecDeque<(i64, i64)>,
-        offsets: &mut Vec<(Instant, i64)>,
+        probes: &mut VecDeque<Probe>,
+        offsets: &mut Vec<OffsetSample>,
     ) -> anyhow::Result<()> {
         let mut socket = self.socket(node, "/web/time").await?;
         loop {
@@ -194,15 +234,26 @@ impl Phone {
                 let sent_ns = self.world.clock.raw_ns();
                 socket.send(&probe).await?;
                 let reply = timeout(SILENCE_TIMEOUT, socket.until("time")).await??;
+
                 let stamp = |name: &str| reply[name].as_i64().context("the node has no time");
                 let down_ns = self.world.clock.raw_ns() - stamp("sent_ns")?;
-                let up_ns = stamp("bound_ns").and(stamp("received_ns"))? - sent_ns;
-                probes.push_front((up_ns + down_ns, (up_ns - down_ns) / 2));
+                // A reply without an error bound is unusable.
+                stamp("bound_ns")?;
+                let up_ns = stamp("received_ns")? - sent_ns;
+                probes.push_front(Probe {
+                    round_trip_ns: up_ns + down_ns,
+                    offset_ns: (up_ns - down_ns) / 2,
+                });
             }
+
             probes.truncate(PROBES_KEPT);
-            offsets.extend(probes.iter().min().map(|(_, offset_ns)| (Instant::now(), *offset_ns)));
+            if let Some(fastest) = probes.iter().min() {
+                offsets.push(OffsetSample { at: Instant::now(), offset_ns: fastest.offset_ns });
+            }
+
             socket.send(&json!({"type": "report", "device": "phone", "state": "playing"})).await?;
-            sleep(if offsets.len() < QUICK_BURSTS { QUICK_BURST_EVERY } else { BURST_EVERY }).await;
+            let pause = if offsets.len() < QUICK_BURSTS { QUICK_BURST_EVERY } else { BURST_EVERY };
+            sleep(pause).await;
         }
     }
 }

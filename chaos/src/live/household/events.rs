@@ -1,4 +1,4 @@
-//! What happens to a household, and what its people type then.
+//! The events in a household's life, and the commands that its people type for each.
 
 use std::fs;
 
@@ -10,8 +10,12 @@ use super::steps::{join, remove, while_off};
 use super::{outage, refounding, visits};
 use crate::history::seed::Stream;
 
-/// More than a guest's access lasts.
+/// Longer than a guest's access lasts.
 const DAYS_AWAY: u32 = 120;
+/// Ann's bit in a set of machines, after those of Bob and Cat.
+const ANN_BIT: usize = 2;
+/// The number of non-empty sets of these three machines.
+const MACHINE_SETS: u64 = 7;
 
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Event {
@@ -37,7 +41,7 @@ pub(super) enum Event {
 
 impl Event {
     /// Every kind of event in a random order. Those that go wrong only the second time come twice.
-    pub fn drawn(draws: &mut Stream) -> Vec<Self> {
+    pub fn shuffled(draws: &mut Stream) -> Vec<Self> {
         let mut events = [Self::Recover, Self::Restore, Self::Quit, Self::Crash].repeat(2);
         events.extend([Self::Join, Self::Kick, Self::Remove, Self::Rename, Self::NewAddresses]);
         events.extend([Self::Reset, Self::Months, Self::ShortOutage, Self::LongOutage]);
@@ -46,11 +50,12 @@ impl Event {
         events
     }
 
-    /// Returns what happened, in words.
-    pub fn happen(self, home: &mut Home, draws: &mut Stream) -> Result<String> {
+    /// Performs the event, and returns a description of what happened.
+    pub fn perform(self, home: &mut Home, draws: &mut Stream) -> Result<String> {
         let friend = draws.below(2) as usize;
-        let machines = 1 + draws.below(7);
+        let machines = 1 + draws.below(MACHINE_SETS);
         let name = home.friends[friend].name;
+
         match self {
             Self::Join => {
                 join(home, friend)?;
@@ -61,11 +66,13 @@ impl Event {
             Self::Crash => stop(home, machines, true),
             Self::Kick => {
                 join(home, friend)?;
-                home.ann.jam(&["kick", &account_of(home, friend)?])?;
+                let account = account_of(home, friend)?;
+                home.ann.jam(&["kick", &account])?;
                 home.friends[friend].is_kicked = true;
                 Ok(format!("{name} is kicked"))
             }
             Self::Remove => remove(home, friend).map(|()| format!("{name}'s machine is removed")),
+
             Self::Rename => rename(home),
             Self::NewAddresses if draws.one_in(2) => {
                 home.assign_addresses()?;
@@ -80,17 +87,21 @@ impl Event {
                 home.ann.jam(&[token, "people", "reset", "ann"])?;
                 Ok("ann's password is reset".to_owned())
             }
+
             Self::Recover => refounding::recover(home, draws),
             Self::Restore => refounding::restore(home, draws),
             Self::RestoreAtDans => refounding::restore_at_dans(home),
             Self::DanVisits => visits::dan_at_anns(home, draws),
             Self::AnnVisits => visits::ann_at_dans(home, draws),
             Self::BobVisits => visits::bob_at_dans(home),
+
             Self::ShortOutage => outage::with_listener(home, draws),
             Self::LongOutage => outage::without_listener(home, draws),
             Self::Months => {
                 while_off(home, false, |home| {
-                    home.laptops().for_each(|laptop| laptop.days_ahead += DAYS_AWAY);
+                    for laptop in home.laptops() {
+                        laptop.days_ahead += DAYS_AWAY;
+                    }
                     Ok(())
                 })?;
                 Ok(format!("{DAYS_AWAY} days pass"))
@@ -99,21 +110,24 @@ impl Event {
     }
 }
 
-/// A machine that joins again may get another account name.
+/// The name of a friend's account. A machine that joins again may get a different one.
 fn account_of(home: &Home, friend: usize) -> Result<String> {
     field(&home.friends[friend].jam(&["whoami"])?, "name")
 }
 
-/// `machines` has one bit each for Bob, Cat and Ann. Ann starts hers again.
+/// Quits or crashes those of `machines` that run, or else Ann's. `machines` has one bit each for
+/// Bob, Cat and Ann. Ann starts hers again.
 fn stop(home: &mut Home, machines: u64, is_crash: bool) -> Result<String> {
     let mut names = Vec::new();
     for (bit, laptop) in home.friends.iter_mut().chain([&mut home.ann]).enumerate() {
-        let is_last_chance = bit == 2 && names.is_empty();
-        if laptop.is_on() && (machines >> bit & 1 == 1 || is_last_chance) {
+        let is_chosen = (machines >> bit) & 1 == 1;
+        let is_last_chance = bit == ANN_BIT && names.is_empty();
+        if laptop.is_on() && (is_chosen || is_last_chance) {
             names.push(laptop.name);
             if is_crash { laptop.crash() } else { laptop.quit()? }
         }
     }
+
     if !home.ann.is_on() {
         home.ann.start(&[])?;
     }

@@ -14,9 +14,10 @@ use super::party::{Party, Song, songs};
 pub(super) const PLAYLIST: &str = "Ann's favourites";
 /// The index of the friend who shares a folder.
 pub(super) const BOB: usize = 0;
-/// Ann's. The first is private.
+/// The number of Ann's albums. The first is private.
 const ALBUMS: usize = 5;
 
+/// Ann's home, with everybody who visits it.
 pub(super) struct Home {
     pub ann: Laptop,
     pub friends: [Laptop; 2],
@@ -28,11 +29,11 @@ pub(super) struct Home {
     /// The open and the restricted music folder, in Ann's home folder.
     pub folders: [String; 2],
     pub private_titles: Vec<String>,
-    /// The ids and titles of open songs that nobody has asked for yet.
+    /// The open songs that nobody has asked for yet.
     pub unplayed: Vec<Song>,
-    /// Those of the songs that are liked and in the playlist, in its order.
+    /// The songs that Ann has liked and added to her playlist, in the playlist's order.
     pub saved: Vec<Song>,
-    /// In Ann's own folders.
+    /// The number of songs in Ann's own folders.
     pub song_count: usize,
     pub dir: PathBuf,
     _switch: Namespace,
@@ -59,6 +60,7 @@ pub(super) struct Gift {
 }
 
 impl Home {
+    /// Creates the network, the machines and their music in `dir`. Nothing runs yet.
     pub fn new(dir: &Path) -> Result<Self> {
         let switch = Namespace::switch()?;
         let collection = Collection::write(&dir.join("collection"))?;
@@ -75,6 +77,7 @@ impl Home {
         };
         let laptop = |name| Laptop::new(name, dir, &switch);
         let albums = &collection.albums[..ALBUMS];
+
         let mut home = Self {
             ann: laptop("ann")?,
             friends: [laptop("bob")?, laptop("cat")?],
@@ -99,13 +102,18 @@ impl Home {
             dir: dir.to_owned(),
             _switch: switch,
         };
+
         for (index, album) in albums.iter().enumerate() {
-            move_album(album, &home.ann.home.join(&home.folders[usize::from(index == 0)]))?;
+            let [open, restricted] = &home.folders;
+            let folder = if index == 0 { restricted } else { open };
+            move_album(album, &home.ann.home.join(folder))?;
             home.party.titles.extend(album.titles.clone());
         }
+
         let records = &collection.albums[ALBUMS];
         move_album(records, &home.neighbor.dan.home.join(Neighbor::FOLDER))?;
         home.neighbor.party.titles.extend(records.titles.clone());
+
         fs::remove_dir_all(dir.join("collection"))?;
         home.assign_addresses()?;
         Ok(home)
@@ -119,12 +127,14 @@ impl Home {
         self.ann.wait_for_link()?;
         self.ann.jam(&["library", "scan", "--wait"])?;
         self.ann.jam(&["library", "source", &self.folders[1], "--restrict", "ann"])?;
+
         let found = songs(&self.ann, &["songs", "--limit=1000"])?;
         ensure!(found.len() == self.song_count, "the scan found {} songs", found.len());
         let (mut private, open): (Vec<_>, _) =
-            found.into_iter().partition(|(_, title)| self.private_titles.contains(title));
+            found.into_iter().partition(|song| self.private_titles.contains(&song.title));
         self.unplayed = open;
         self.save(private.pop().context("no private song")?)?;
+
         self.party.quit_with_backup(&mut self.ann)?;
         self.ann.start(&[])?;
         self.neighbor.open()
@@ -135,14 +145,15 @@ impl Home {
         self.ann.start(&[flags, &self.folders.each_ref().map(String::as_str)].concat())
     }
 
+    /// Ann adds a song to her playlist and likes it.
     pub fn save(&mut self, song: Song) -> Result<()> {
         self.party.save(&self.ann, PLAYLIST, song.clone())?;
-        self.ann.jam(&["like", &song.0])?;
+        self.ann.jam(&["like", &song.id])?;
         self.saved.push(song);
         Ok(())
     }
 
-    /// Rises with each event, for names and addresses that were not used before.
+    /// A number that rises with each event, for names and addresses that were not used before.
     pub fn step(&self) -> usize {
         self.saved.len()
     }
@@ -153,20 +164,27 @@ impl Home {
             .chain(&mut self.friends)
     }
 
+    /// Moves all machines to a subnet that was not used before.
     pub fn assign_addresses(&mut self) -> Result<()> {
         let network = self.step();
-        self.laptops().zip(1..).try_for_each(|(it, host)| it.network.set_address(network, host))
+        for (laptop, host) in self.laptops().zip(1..) {
+            laptop.network.set_address(network, host)?;
+        }
+        Ok(())
     }
 
-    /// Ann has a new cluster, for which her friends need new tokens.
+    /// Kills the friends' machines and forgets their membership. Ann has a new cluster, for which
+    /// they need new tokens.
     pub fn part_from_friends(&mut self) {
-        self.friends.iter_mut().for_each(Laptop::crash);
+        for friend in &mut self.friends {
+            friend.crash();
+        }
         self.party.dismiss_all();
     }
 }
 
 impl Neighbor {
-    /// His music, in his home folder.
+    /// Dan's music folder, relative to his home folder.
     pub const FOLDER: &str = "Records";
 
     /// Starts Dan's own party. It is silent, to save CPU time.
@@ -174,6 +192,7 @@ impl Neighbor {
         self.dan.start_with(|host| host.arg("--output=none").args(words))
     }
 
+    /// Dan saves a song and restarts, to have a backup with a playlist.
     fn open(&mut self) -> Result<()> {
         self.dan.wait_for_link()?;
         self.party.check_songs(&self.dan)?;

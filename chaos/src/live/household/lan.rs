@@ -8,10 +8,11 @@ use anyhow::{Context, Result, ensure};
 
 const NEEDS: &str = "this scenario needs util-linux, iproute2 and user namespaces";
 
-/// The process holds the namespace until its standard input closes.
+/// A network namespace. The process holds it until its standard input closes.
 pub(crate) struct Namespace(Child);
 
 impl Namespace {
+    /// Creates the user namespace, and in it the network namespace of the switch.
     pub fn switch() -> Result<Self> {
         let switch = Self::hold(Command::new("unshare").arg("--map-root-user"))?;
         switch.shell("ip link add lan type bridge; ip link set lan up")?;
@@ -32,7 +33,7 @@ impl Namespace {
         self.shell(&format!("ip -4 addr flush eth0; ip addr add 10.7.{network}.{host}/24 dev eth0"))
     }
 
-    /// Add a program and its arguments.
+    /// A command that runs in this namespace. The caller appends a program and its arguments.
     pub fn command(&self) -> Command {
         let mut command = jam_testkit::program("nsenter");
         command.args(["--user", "--net", "--preserve-credentials", "--target"]);
@@ -40,10 +41,12 @@ impl Namespace {
         command
     }
 
+    /// Starts the process that holds a new namespace, and waits until the namespace exists.
     fn hold(unshare: &mut Command) -> Result<Self> {
         unshare.args(["--net", "sh", "-c", "echo ready; exec cat"]);
-        let mut held =
-            Self(unshare.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().context(NEEDS)?);
+        let child = unshare.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().context(NEEDS)?;
+        let mut held = Self(child);
+
         let output = held.0.stdout.take().context("no pipe")?;
         ensure!(BufReader::new(output).lines().next().is_some(), NEEDS);
         Ok(held)
@@ -63,7 +66,7 @@ impl Namespace {
 
 impl Drop for Namespace {
     fn drop(&mut self) {
-        // Waiting closes its standard input.
+        // Waiting closes its standard input, which ends it. Its exit status does not matter.
         let _ = self.0.wait();
     }
 }

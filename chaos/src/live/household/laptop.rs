@@ -14,6 +14,8 @@ use crate::harness::cluster::binaries;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 const POLL: Duration = Duration::from_millis(200);
+const DAY_SECS: u64 = 86_400;
+/// The environment with which libfaketime shifts only the wall clock.
 const SHIFTED_CALENDAR: [&str; 4] = [
     "LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1",
     "DONT_FAKE_MONOTONIC=1",
@@ -25,11 +27,12 @@ pub(crate) struct Laptop {
     pub name: &'static str,
     pub home: PathBuf,
     pub network: Namespace,
+    /// How far its wall clock is ahead.
     pub days_ahead: u32,
-    /// All its clocks are further on by this much, as if it had been running meanwhile.
+    /// How far all its clocks are ahead, as if it had been running meanwhile.
     pub secs_ahead: u64,
     pub is_kicked: bool,
-    /// The last one is current; `--recover` ends the one before it.
+    /// Its `jam host` processes. The last one is current; `--recover` ends the one before it.
     hosts: Vec<Child>,
     starts: usize,
     dir: PathBuf,
@@ -52,7 +55,8 @@ pub(crate) fn field(lines: &[Value], name: &str) -> Result<String> {
     found.map(str::to_owned).with_context(|| format!("no {name} was printed: {:?}", lines.last()))
 }
 
-fn parsed(text: &str) -> Vec<Value> {
+/// Parses the lines that are JSON, and skips the others.
+fn json_lines(text: &str) -> Vec<Value> {
     text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect()
 }
 
@@ -71,12 +75,13 @@ impl Laptop {
         })
     }
 
-    /// The lines of a command that must succeed.
+    /// Runs a `jam` command that must succeed, and returns its lines of JSON.
     pub fn jam(&self, words: &[&str]) -> Result<Vec<Value>> {
         let output = self.command()?.args(words).output()?;
-        let [text, errors] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+        let text = String::from_utf8_lossy(&output.stdout);
+        let errors = String::from_utf8_lossy(&output.stderr);
         ensure!(output.status.success(), "{}: jam {}: {text}{errors}", self.name, words.join(" "));
-        Ok(parsed(&text))
+        Ok(json_lines(&text))
     }
 
     /// Starts `jam host` with these arguments.
@@ -87,10 +92,13 @@ impl Laptop {
     /// Signals `jam host` and its node.
     pub fn signal(&self, signal: Signal) -> Result<()> {
         let host = self.hosts.last().context("jam host does not run")?;
-        let mut all = children_of(host.id()).chain([Pid::from_child(host)]);
-        Ok(all.try_for_each(|process| kill_process(process, signal))?)
+        for process in children_of(host.id()).chain([Pid::from_child(host)]) {
+            kill_process(process, signal)?;
+        }
+        Ok(())
     }
 
+    /// Starts `jam host` with the arguments that `adjust` adds.
     pub fn start_with(&mut self, adjust: impl FnOnce(&mut Command) -> &mut Command) -> Result<()> {
         self.spawn(|command| adjust(command.args(["host", "--headless"])))
     }
@@ -98,15 +106,17 @@ impl Laptop {
     /// Starts a command that keeps running.
     pub fn spawn(&mut self, adjust: impl FnOnce(&mut Command) -> &mut Command) -> Result<()> {
         self.starts += 1;
-        let (log, mut command) = (File::create(self.log())?, self.command()?);
+        let log = File::create(self.log())?;
+        let mut command = self.command()?;
         adjust(&mut command);
         self.hosts.push(command.stdout(log.try_clone()?).stderr(log).spawn()?);
         Ok(())
     }
 
-    /// What the last `jam host` has printed.
+    /// The JSON lines that the last `jam host` has printed, without its `sync` events.
     pub fn printed(&self) -> Vec<Value> {
-        let mut lines = parsed(&fs::read_to_string(self.log()).unwrap_or_default());
+        // There is no log before the first start.
+        let mut lines = json_lines(&fs::read_to_string(self.log()).unwrap_or_default());
         lines.retain(|line| line["event"] != "sync");
         lines
     }
@@ -119,9 +129,11 @@ impl Laptop {
 
     /// Waits until its party is open to guests, or its `jam host` has ended.
     pub(super) fn wait_for_link(&mut self) -> Result<()> {
-        eventually(|| match self.has_exited() {
-            true => Ok(()),
-            false => field(&self.printed(), "link").map(drop),
+        eventually(|| {
+            if self.has_exited() {
+                return Ok(());
+            }
+            field(&self.printed(), "link").map(drop)
         })?;
         ensure!(!self.has_exited(), "{}'s host ended: {:?}", self.name, self.printed().last());
         Ok(())
@@ -147,6 +159,7 @@ impl Laptop {
         self.hosts.last_mut().is_some_and(|host| !matches!(host.try_wait(), Ok(None)))
     }
 
+    /// Ends `jam host` with SIGTERM, and waits until it has exited.
     pub fn quit(&mut self) -> Result<()> {
         for host in &mut self.hosts {
             if host.try_wait()?.is_none() {
@@ -164,11 +177,14 @@ impl Laptop {
             if !matches!(host.try_wait(), Ok(None)) {
                 continue;
             }
-            // Each may have ended meanwhile.
+
+            // The host may have exited meanwhile.
             let _ = kill_process(Pid::from_child(&host), Signal::STOP);
             for child in children_of(host.id()) {
+                // So may its node.
                 let _ = kill_process(child, Signal::KILL);
             }
+            // Either way, the host is gone afterwards.
             let _ = host.kill().and_then(|()| host.wait());
         }
     }
@@ -177,24 +193,29 @@ impl Laptop {
         self.dir.join(format!("{}-{}.log", self.name, self.starts))
     }
 
+    /// `jam --json`, with this computer's network, home folder and clocks.
     fn command(&self) -> Result<Command> {
         fs::create_dir_all(&self.home)?;
         let mut command = self.network.command();
         command.current_dir(&self.home).stdin(Stdio::null());
+
         command.env("HOME", &self.home).env("USER", self.name);
         command.env("JAM_RENDITIONS", "none").env("JAM_DEADLINE", "60");
         command.env("DBUS_SYSTEM_BUS_ADDRESS", "disabled:");
         for kind in ["DATA", "STATE", "CONFIG", "CACHE"] {
             command.env_remove(format!("XDG_{kind}_HOME"));
         }
+
         if self.secs_ahead > 0 {
-            let offsets = ["monotonic", "boottime"].map(|it| format!("--{it}={}", self.secs_ahead));
+            let offsets =
+                ["monotonic", "boottime"].map(|clock| format!("--{clock}={}", self.secs_ahead));
             command.args(["unshare", "--time"]).args(offsets);
         }
-        let calendar_secs = u64::from(self.days_ahead) * 86_400 + self.secs_ahead;
+        let calendar_secs = u64::from(self.days_ahead) * DAY_SECS + self.secs_ahead;
         if calendar_secs > 0 {
             command.arg("env").args(SHIFTED_CALENDAR).arg(format!("FAKETIME=+{calendar_secs}"));
         }
+
         command.arg(binaries()?.join("jam")).arg("--json");
         Ok(command)
     }
@@ -206,10 +227,12 @@ impl Drop for Laptop {
     }
 }
 
+/// The child processes of a process. Those that exit while `/proc` is read are left out.
 fn children_of(parent: u32) -> impl Iterator<Item = Pid> {
     let line = format!("\nPPid:\t{parent}\n");
     fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(move |process| {
         let pid = Pid::from_raw(process.file_name().to_str()?.parse().ok()?)?;
-        fs::read_to_string(process.path().join("status")).ok()?.contains(&line).then_some(pid)
+        let status = fs::read_to_string(process.path().join("status")).ok()?;
+        status.contains(&line).then_some(pid)
     })
 }

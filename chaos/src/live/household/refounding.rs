@@ -10,10 +10,12 @@ use super::laptop::{eventually, field};
 use super::steps::{join, remove_machine};
 use crate::history::seed::Stream;
 
-/// Two of three voters vanish.
+/// Two of three voters vanish, and Ann recovers the party. She does so either while her old
+/// `jam host` still runs, or after it has crashed too.
 pub(super) fn recover(home: &mut Home, draws: &mut Stream) -> Result<String> {
     let keeps_logins = draws.one_in(2);
     let takes_over = draws.one_in(2);
+
     join(home, 0)?;
     join(home, 1)?;
     home.part_from_friends();
@@ -26,15 +28,19 @@ pub(super) fn recover(home: &mut Home, draws: &mut Stream) -> Result<String> {
     } else {
         home.ann.crash();
     }
+
     let mut flags = vec!["--recover", "--yes"];
-    flags.extend(keeps_logins.then_some("--keep-logins"));
+    if keeps_logins {
+        flags.push("--keep-logins");
+    }
     home.ann.start(&flags)?;
     check_earlier_guest(home, keeps_logins)?;
+
     let lost = if takes_over { "bob, cat" } else { "bob, cat, ann" };
     Ok(format!("crash of {lost}; ann types `jam host {}`", flags.join(" ")))
 }
 
-/// Only the music folders and the backup move to the new computer.
+/// Ann restores a backup on a new computer. Only the music folders and the backup move there.
 pub(super) fn restore(home: &mut Home, draws: &mut Stream) -> Result<String> {
     let step = home.step();
     let is_manual = draws.one_in(3);
@@ -49,23 +55,26 @@ pub(super) fn restore(home: &mut Home, draws: &mut Stream) -> Result<String> {
         fs::rename(home.ann.home.join(BACKUPS), home.ann.home.join(&folder))?;
         folder
     };
+
     home.part_from_friends();
     let neighbor = &mut home.neighbor;
     if neighbor.party.has_member(&home.ann) {
         remove_machine(&home.ann, &neighbor.dan, &mut neighbor.party)?;
     }
+
     let old = std::mem::replace(&mut home.ann.home, home.dir.join(format!("ann-new-{step}")));
     fs::create_dir(&home.ann.home)?;
     for folder in &home.folders {
         fs::rename(old.join(folder), home.ann.home.join(folder))?;
     }
+
     home.host(&["--restore", &backup])?;
     check_earlier_guest(home, false)?;
     let kind = if is_manual { "a manual backup" } else { "her folder of backups" };
     Ok(format!("ann restores {kind} on a new computer"))
 }
 
-/// It replaces the party on the same computer.
+/// Dan restores his latest backup, which replaces the party on the same computer.
 pub(super) fn restore_at_dans(home: &mut Home) -> Result<String> {
     let neighbor = &mut home.neighbor;
     neighbor.party.quit_with_backup(&mut neighbor.dan)?;
@@ -80,8 +89,10 @@ fn check_earlier_guest(home: &mut Home, keeps_logins: bool) -> Result<()> {
     if keeps_logins {
         return home.guest.jam(&["status"]).map(drop);
     }
-    let status = home.guest.jam(&["status", "--room", &field(&home.ann.printed(), "room")?]);
-    let is_refused = status.as_ref().is_err_and(|it| it.to_string().contains("logged_out"));
+
+    let room = field(&home.ann.printed(), "room")?;
+    let status = home.guest.jam(&["status", "--room", &room]);
+    let is_refused = status.as_ref().is_err_and(|error| error.to_string().contains("logged_out"));
     ensure!(is_refused, "a guest of the old cluster should be logged out: {status:?}");
     Ok(())
 }

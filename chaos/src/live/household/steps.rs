@@ -6,18 +6,25 @@ use super::home::{BOB, Gift, Home};
 use super::laptop::{Laptop, eventually, field};
 use super::party::Party;
 
+/// Makes a friend's machine a running member of Ann's party. With both friends present, it checks
+/// that the party would survive a failure.
 pub(super) fn join(home: &mut Home, friend: usize) -> Result<()> {
     let laptop = &mut home.friends[friend];
     if !laptop.is_on() {
         let gift = (friend == BOB).then_some(&home.gifts.bob);
         start_visitor(laptop, &home.ann, &mut home.party, gift)?;
     }
-    eventually(|| match laptop.is_kicked && !laptop.notice(&["not_playing"]).is_null() {
-        true => Ok(()),
-        false => field(&laptop.printed(), "link").map(drop),
+
+    eventually(|| {
+        // A friend who was kicked from the room may get this notice instead of a link.
+        if laptop.is_kicked && !laptop.notice(&["not_playing"]).is_null() {
+            return Ok(());
+        }
+        field(&laptop.printed(), "link").map(drop)
     })?;
     home.party.admit(laptop)?;
     home.party.check_songs(&home.ann)?;
+
     if home.friends.iter().all(|friend| friend.is_on()) {
         eventually(|| {
             let notice = home.ann.notice(&["survival"]);
@@ -39,16 +46,21 @@ pub(super) fn start_visitor(
     if party.has_member(visitor) {
         return visitor.start(&["--rejoin"]);
     }
+
     let token = field(&host.jam(&["cluster", "invite"])?, "token")?;
-    party.titles.extend(gift.iter().flat_map(|it| it.titles.clone()));
-    let folder = gift.map(|it| &it.folder);
+    if let Some(gift) = gift {
+        party.titles.extend(gift.titles.clone());
+    }
+    let folder = gift.map(|gift| &gift.folder);
     visitor.start_with(|jam| jam.args(["--output=virtual", "--join", &token]).args(folder))
 }
 
+/// Removes a friend's machine from Ann's party, and quits it. It joins first if it is no member.
 pub(super) fn remove(home: &mut Home, friend: usize) -> Result<()> {
     if !home.party.has_member(&home.friends[friend]) {
         join(home, friend)?;
     }
+
     if let Err(refusal) = remove_machine(&home.friends[friend], &home.ann, &mut home.party) {
         // A machine that crashed keeps its vote, so the removal would end the quorum.
         let other = &home.friends[1 - friend];
@@ -57,6 +69,7 @@ pub(super) fn remove(home: &mut Home, friend: usize) -> Result<()> {
         join(home, 1 - friend)?;
         remove_machine(&home.friends[friend], &home.ann, &mut home.party)?;
     }
+
     home.friends[friend].quit()
 }
 
@@ -76,9 +89,14 @@ pub(super) fn while_off(
     for laptop in home.friends.iter_mut().chain([&mut home.ann, &mut home.neighbor.dan]) {
         if is_crash { laptop.crash() } else { laptop.quit()? }
     }
+
     change(home)?;
     home.neighbor.start(&[])?;
     home.ann.start(&[])?;
-    let mut returning = home.friends.iter_mut().zip(were_on).filter(|(_, was_on)| *was_on);
-    returning.try_for_each(|(friend, _)| friend.start(&["--rejoin"]))
+    for (friend, was_on) in home.friends.iter_mut().zip(were_on) {
+        if was_on {
+            friend.start(&["--rejoin"])?;
+        }
+    }
+    Ok(())
 }

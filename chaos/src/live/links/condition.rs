@@ -1,4 +1,4 @@
-//! What may be wrong with one direction of a link.
+//! The condition of one direction of a link.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,50 +12,51 @@ pub enum Gate {
     /// They are kept, and delivered in order once the gate opens: a partition that ends before TCP
     /// gives up.
     Hold,
-    /// They are swallowed, and so are ends of connections.
+    /// They are discarded, and so are FIN and RST.
     Blackhole,
 }
 
-/// One direction of a link. What is 0 does not apply; the default is a healthy one.
+/// The condition of one direction of a link. A field that is 0 has no effect, so the default is
+/// healthy.
 ///
-/// Limits hold for each connection by itself, stalls for all connections of the link at once.
+/// Limits apply to each connection separately. Stalls hit all connections of the link at once.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct LinkCondition {
     /// Whether bytes pass at all.
     pub gate: Gate,
-    /// Everything arrives so much later.
+    /// The fixed delay of all bytes.
     pub delay_ms: u64,
-    /// And up to so much later than that, evenly drawn. Order is kept.
+    /// The maximum of an additional, uniformly distributed delay. Bytes stay in order.
     pub jitter_ms: u64,
-    /// Once in so long a time, at a drawn moment of it, nothing passes for `stall_ms`.
+    /// Each period of this length has one stall, at a random moment.
     pub stall_every_ms: u64,
-    /// How long nothing passes; at most `stall_every_ms`.
+    /// How long a stall blocks all bytes. It is capped at `stall_every_ms`.
     pub stall_ms: u64,
-    /// Bandwidth.
+    /// The bandwidth limit.
     pub bytes_per_sec: u64,
-    /// Bytes come in pieces of at most so many, a millisecond apart.
+    /// Bytes arrive in slices of at most this size, a millisecond apart.
     pub slice_bytes: u64,
 }
 
 impl LinkCondition {
-    /// Nothing passes, and nothing is kept.
+    /// Discards all bytes.
     pub fn blackhole() -> Self {
         Self { gate: Gate::Blackhole, ..Self::default() }
     }
 
-    /// Nothing passes, all is kept.
+    /// Holds all bytes back until the condition changes.
     pub fn hold() -> Self {
         Self { gate: Gate::Hold, ..Self::default() }
     }
 
-    /// All passes, later.
+    /// Delays all bytes.
     pub fn delay(delay_ms: u64, jitter_ms: u64) -> Self {
         Self { delay_ms, jitter_ms, ..Self::default() }
     }
 
-    /// Bytes pass as they come: no clock is needed.
-    pub(super) fn is_prompt(&self) -> bool {
+    /// Whether bytes pass as they arrive, so that no clock is needed.
+    pub(super) fn is_healthy(&self) -> bool {
         *self == Self::default()
     }
 }

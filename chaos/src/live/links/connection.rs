@@ -1,4 +1,4 @@
-//! One connection over a link, from when it was taken to its end.
+//! Accepts the connections of a link, and proxies each until it ends.
 
 use std::io;
 use std::net::SocketAddr;
@@ -14,15 +14,16 @@ use tokio::time::{Duration, Instant, sleep};
 
 use super::condition::Gate;
 use super::delay_line::{DelayLine, READ_BYTES};
-use super::direction::{Around, Ends, ProxyDirection, Stop};
-use super::tally::{Count, One, add};
-use super::{End, Orders};
+use super::direction::{Ends, ProxyContext, ProxyDirection, Stop};
+use super::tally::{Count, CountGuard, add};
+use super::{End, Settings};
 use crate::history::seed::Stream;
 
-/// How long the listener rests if it can take no connection: there are no more file descriptors.
-const REST: Duration = Duration::from_millis(20);
+/// How long the listener pauses when it can't accept a connection, as when the process has run out
+/// of file descriptors.
+const ACCEPT_RETRY: Duration = Duration::from_millis(20);
 
-/// What all connections of a link share.
+/// The state that all connections of a link share.
 pub(super) struct LinkState {
     pub name: String,
     pub to: SocketAddr,
@@ -31,75 +32,87 @@ pub(super) struct LinkState {
     pub count: Count,
 }
 
-/// Takes connections until the link is closed.
+/// Accepts connections until the link is closed.
 pub(super) async fn listen(
     listener: TcpListener,
-    road: Arc<LinkState>,
-    mut orders: watch::Receiver<Orders>,
+    link: Arc<LinkState>,
+    mut settings: watch::Receiver<Settings>,
 ) {
     loop {
-        let born = orders.borrow_and_update().clone();
-        if is_over(&orders) {
+        let initial = settings.borrow_and_update().clone();
+        if is_closed(&settings) {
             return;
         }
+
         tokio::select! {
-            taken = listener.accept() => match taken {
+            accepted = listener.accept() => match accepted {
                 Ok((dialler, _)) => {
-                    let number = road.count.accepted.fetch_add(1, Relaxed);
-                    let (road, orders) = (road.clone(), orders.clone());
-                    tokio::spawn(async move { serve(dialler, number, born, &road, orders).await });
+                    let number = link.count.accepted.fetch_add(1, Relaxed);
+                    let link = link.clone();
+                    let settings = settings.clone();
+                    tokio::spawn(async move {
+                        serve(dialler, number, initial, &link, settings).await;
+                    });
                 }
                 Err(error) => {
-                    tracing::warn!(link = road.name, %error, "can't take a connection");
-                    sleep(REST).await;
+                    tracing::warn!(link = link.name, %error, "can't take a connection");
+                    sleep(ACCEPT_RETRY).await;
                 }
             },
-            // Closed or dropped is a change, too.
-            _ = orders.changed() => {}
+            // An error means that all handles were dropped, which `is_closed` detects.
+            _ = settings.changed() => {}
         }
     }
 }
 
-/// `born`: the orders when it was taken.
+/// Proxies one connection until it ends. `initial` holds the settings at the time when it was
+/// accepted.
 async fn serve(
     dialler: TcpStream,
     number: u64,
-    born: Orders,
-    road: &LinkState,
-    mut orders: watch::Receiver<Orders>,
+    initial: Settings,
+    link: &LinkState,
+    mut settings: watch::Receiver<Settings>,
 ) {
-    let _open = One::of(&road.count.open);
-    let Some((mut dialler, mut target)) = connect(dialler, &born, road, &mut orders).await else {
+    let _open = CountGuard::new(&link.count.open);
+    let Some((mut dialler, mut target)) = connect(dialler, &initial, link, &mut settings).await
+    else {
         return;
     };
-    let transit = |direction| {
-        let draws = Stream::new(road.seed, &format!("{} {direction} {number}", road.name));
-        let stalls = Stream::new(road.seed, &format!("{} {direction} stalls", road.name)).draw();
+
+    let delay_line = |direction| {
+        let draws = Stream::new(link.seed, &format!("{} {direction} {number}", link.name));
+        let stalls = Stream::new(link.seed, &format!("{} {direction} stalls", link.name)).draw();
         DelayLine::new(draws, stalls)
     };
-    let mut there = ProxyDirection::new(End::Dialler, transit("there"), &road.count.there);
-    let mut back = ProxyDirection::new(End::Target, transit("back"), &road.count.back);
+    let mut there = ProxyDirection::new(End::Dialler, delay_line("there"), &link.count.there);
+    let mut back = ProxyDirection::new(End::Target, delay_line("back"), &link.count.back);
     let ends = Ends::default();
+
     loop {
-        let order = orders.borrow_and_update().clone();
-        let healed = (there.has_lost() || back.has_lost()) && order.passes();
-        if is_over(&orders) || order.resets != born.resets || healed {
-            return reset(road, [dialler, target]);
+        let current = settings.borrow_and_update().clone();
+        // A connection that lost bytes is reset as soon as the blackhole ends.
+        let healed = (there.has_lost() || back.has_lost()) && current.passes();
+        if is_closed(&settings) || current.resets != initial.resets || healed {
+            return reset(link, [dialler, target]);
         }
-        if order.half_opens != born.half_opens {
-            return vanish(dialler, target, road, order, orders).await;
+        if current.half_opens != initial.half_opens {
+            return serve_half_open(dialler, target, link, current, settings).await;
         }
-        there.set_way(&order.there);
-        back.set_way(&order.back);
-        let seen = orders.clone();
-        let around = Around { orders: &seen, ends: &ends, epoch: road.epoch };
+
+        there.set_condition(&current.there);
+        back.set_condition(&current.back);
+        let seen = settings.clone();
+        let context = ProxyContext { settings: &seen, ends: &ends, epoch: link.epoch };
         let (mut from_dialler, mut to_dialler) = dialler.split();
         let (mut from_target, mut to_target) = target.split();
         let stop = tokio::select! {
-            _ = orders.changed() => Stop::Changed,
-            stop = there.carry(&mut from_dialler, &mut to_target, &around) => stop,
-            stop = back.carry(&mut from_target, &mut to_dialler, &around) => stop,
+            // An error means that all handles were dropped, which `is_closed` detects.
+            _ = settings.changed() => Stop::Changed,
+            stop = there.carry(&mut from_dialler, &mut to_target, &context) => stop,
+            stop = back.carry(&mut from_target, &mut to_dialler, &context) => stop,
         };
+
         match stop {
             Stop::Changed => {}
             Stop::Finished => return,
@@ -108,106 +121,121 @@ async fn serve(
     }
 }
 
-/// Connects to the target, as soon as both directions let the handshake pass.
+/// Connects to the target as soon as both directions let the handshake pass. Returns the streams of
+/// the dialler and the target, or `None` if the connection ended before that.
 async fn connect(
     mut dialler: TcpStream,
-    born: &Orders,
-    road: &LinkState,
-    orders: &mut watch::Receiver<Orders>,
+    initial: &Settings,
+    link: &LinkState,
+    settings: &mut watch::Receiver<Settings>,
 ) -> Option<(TcpStream, TcpStream)> {
     let swallowed = AtomicU64::new(0);
-    // Once begun it goes on, whatever becomes of the ways: the target may have taken it already.
+    // Once begun, the dial continues whatever the conditions become, because the target may have
+    // accepted it already.
     let mut dial = pin!(async {
-        let target = TcpStream::connect(road.to).await?;
+        let target = TcpStream::connect(link.to).await?;
         target.set_nodelay(true)?;
         io::Result::Ok(target)
     });
     let mut dialled = false;
+
     loop {
-        let order = orders.borrow_and_update().clone();
-        let refused = order.refuse && !dialled;
-        let lost = swallowed.load(Relaxed) > 0 && order.passes();
-        if is_over(orders) || order.resets != born.resets || refused || lost {
-            reset(road, [dialler]);
+        let current = settings.borrow_and_update().clone();
+        let refused = current.refuse && !dialled;
+        let lost = swallowed.load(Relaxed) > 0 && current.passes();
+        if is_closed(settings) || current.resets != initial.resets || refused || lost {
+            reset(link, [dialler]);
             if dialled && let Ok(target) = dial.await {
                 abort([target]);
             }
             return None;
         }
-        let gates = [order.there.gate, order.back.gate];
+
+        let gates = [current.there.gate, current.back.gate];
         dialled |= gates == [Gate::Open; 2];
         tokio::select! {
             target = &mut dial, if dialled => {
                 match target.and_then(|target| dialler.set_nodelay(true).map(|()| target)) {
                     Ok(target) => return Some((dialler, target)),
                     Err(error) => {
-                        tracing::debug!(link = road.name, %error, "the target can't be reached");
-                        reset(road, [dialler]);
+                        tracing::debug!(link = link.name, %error, "the target can't be reached");
+                        reset(link, [dialler]);
                         return None;
                     }
                 }
             }
-            () = swallow(&mut dialler, [&swallowed, &road.count.there.swallowed]),
+            () = swallow(&mut dialler, [&swallowed, &link.count.there.swallowed]),
                 if !dialled && gates.contains(&Gate::Blackhole) =>
             {
-                // The dialler gave up, and nobody else knows of it.
+                // The dialler gave up before the target knew of the connection.
                 return None;
             }
-            _ = orders.changed() => {}
+            // An error means that all handles were dropped, which `is_closed` detects.
+            _ = settings.changed() => {}
         }
     }
 }
 
-/// One end vanishes, and the other is not told.
-async fn vanish(
+/// Makes a connection half-open: resets one end without notifying the other, and discards what that
+/// one sends until the link is healed, reset or closed.
+async fn serve_half_open(
     dialler: TcpStream,
     target: TcpStream,
-    road: &LinkState,
-    order: Orders,
-    mut orders: watch::Receiver<Orders>,
+    link: &LinkState,
+    initial: Settings,
+    mut settings: watch::Receiver<Settings>,
 ) {
-    let (gone, mut remains, swallowed) = match order.gone {
-        Some(End::Dialler) => (dialler, target, &road.count.back.swallowed),
-        Some(End::Target) => (target, dialler, &road.count.there.swallowed),
-        // Healed in the meantime.
-        None => return reset(road, [dialler, target]),
+    let (gone, mut remains, swallowed) = match initial.gone {
+        Some(End::Dialler) => (dialler, target, &link.count.back.swallowed),
+        Some(End::Target) => (target, dialler, &link.count.there.swallowed),
+        // The link was healed in the meantime.
+        None => return reset(link, [dialler, target]),
     };
     abort([gone]);
-    let _half_open = One::of(&road.count.half_open);
+    let _half_open = CountGuard::new(&link.count.half_open);
+
     let mut ended = false;
     loop {
-        let now = orders.borrow_and_update().clone();
-        if is_over(&orders) || now.resets != order.resets || now.heals != order.heals {
-            return reset(road, [remains]);
+        let current = settings.borrow_and_update().clone();
+        if is_closed(&settings)
+            || current.resets != initial.resets
+            || current.heals != initial.heals
+        {
+            return reset(link, [remains]);
         }
+
         tokio::select! {
-            _ = orders.changed() => {}
+            // An error means that all handles were dropped, which `is_closed` detects.
+            _ = settings.changed() => {}
             () = swallow(&mut remains, [swallowed]), if !ended => ended = true,
         }
     }
 }
 
-/// Swallows what comes, until nothing will come.
+/// Reads, counts and discards bytes until the stream ends or fails.
 async fn swallow<const N: usize>(stream: &mut TcpStream, counters: [&AtomicU64; N]) {
     let mut bytes = BytesMut::with_capacity(READ_BYTES);
-    while let Ok(n @ 1..) = stream.read_buf(&mut bytes).await {
-        counters.iter().for_each(|counter| add(counter, n));
+    while let Ok(count @ 1..) = stream.read_buf(&mut bytes).await {
+        for counter in counters {
+            add(counter, count);
+        }
         bytes.clear();
     }
 }
 
-fn is_over(orders: &watch::Receiver<Orders>) -> bool {
-    orders.has_changed().is_err() || orders.borrow().closed
+/// Whether the link was closed, or all its handles were dropped.
+fn is_closed(settings: &watch::Receiver<Settings>) -> bool {
+    settings.has_changed().is_err() || settings.borrow().closed
 }
 
-/// The link resets a connection by itself.
-fn reset<const N: usize>(road: &LinkState, streams: [TcpStream; N]) {
-    add(&road.count.reset, 1);
+/// Resets a connection on the link's own initiative, and counts that.
+fn reset<const N: usize>(link: &LinkState, streams: [TcpStream; N]) {
+    add(&link.count.reset, 1);
     abort(streams);
 }
 
-/// Closes with RST. What was written and not taken yet by the other side's kernel is lost, as it is
-/// in any reset.
+/// Closes streams with RST. As in any reset, bytes that the peer's kernel has not received yet are
+/// lost.
 fn abort<const N: usize>(streams: [TcpStream; N]) {
     for stream in streams {
         if let Err(error) = stream.set_zero_linger() {

@@ -1,4 +1,4 @@
-//! One direction of one connection: a thin shell around [`DelayLine`].
+//! One direction of one connection: a thin I/O shell around [`DelayLine`].
 
 use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -13,16 +13,16 @@ use tokio::time::{Instant, sleep_until};
 use super::condition::{Gate, LinkCondition};
 use super::delay_line::{DelayLine, Next, READ_BYTES};
 use super::tally::{BytesCount, add, sub};
-use super::{End, Orders};
+use super::{End, Settings};
 
-/// Why a direction is no longer carried on.
+/// Why a direction has stopped forwarding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stop {
-    /// There are other orders.
+    /// The link's settings have changed.
     Changed,
-    /// Both ends have said that they are done, and both were told.
+    /// Both ends have sent FIN, and both FINs were forwarded.
     Finished,
-    /// An end has reset its connection, and the other is to be told.
+    /// One end has reset the connection, and the other must be reset too.
     Reset,
 }
 
@@ -33,19 +33,19 @@ enum Ending {
     Rst,
 }
 
-/// What the two directions of a connection tell each other.
+/// The state that the two directions of a connection share. The arrays are indexed by [`End`].
 #[derive(Default)]
 pub(super) struct Ends {
-    /// By end: the link's connection with it is broken.
+    /// Whether the link's connection with that end is broken.
     broken: [AtomicBool; 2],
-    /// By end: it has sent FIN, and the other was told.
+    /// Whether that end has sent FIN, and the FIN was forwarded.
     done: [AtomicBool; 2],
 }
 
-/// What carrying needs to know.
-pub(super) struct Around<'a> {
-    /// The orders that are followed, for a look whether there are newer ones.
-    pub orders: &'a watch::Receiver<Orders>,
+/// What a direction needs to know about its connection and its link.
+pub(super) struct ProxyContext<'a> {
+    /// The settings in effect, used to detect newer ones.
+    pub settings: &'a watch::Receiver<Settings>,
     pub ends: &'a Ends,
     /// The zero of [`DelayLine`]'s times.
     pub epoch: Instant,
@@ -54,7 +54,7 @@ pub(super) struct Around<'a> {
 /// One direction of one connection.
 pub(super) struct ProxyDirection<'a> {
     source: End,
-    transit: DelayLine,
+    delay_line: DelayLine,
     bytes: BytesMut,
     count: &'a BytesCount,
     ending: Option<Ending>,
@@ -62,155 +62,169 @@ pub(super) struct ProxyDirection<'a> {
 }
 
 impl<'a> ProxyDirection<'a> {
-    /// From an end to the other.
-    pub fn new(source: End, transit: DelayLine, count: &'a BytesCount) -> Self {
-        Self { source, transit, bytes: BytesMut::new(), count, ending: None, lost: false }
+    /// The direction from `source` to the other end.
+    pub fn new(source: End, delay_line: DelayLine, count: &'a BytesCount) -> Self {
+        Self { source, delay_line, bytes: BytesMut::new(), count, ending: None, lost: false }
     }
 
-    /// The way is as ordered from now on.
-    pub fn set_way(&mut self, way: &LinkCondition) {
-        self.transit.set_way(way);
+    /// Applies a new condition from now on.
+    pub fn set_condition(&mut self, condition: &LinkCondition) {
+        self.delay_line.set_condition(condition);
     }
 
-    /// TCP loses no bytes in the middle: nothing more can be carried.
+    /// Whether anything was discarded. A TCP stream can't have gaps, so nothing more can be
+    /// forwarded after that.
     pub fn has_lost(&self) -> bool {
         self.lost
     }
 
-    /// Carries until there is a reason to stop. May be dropped at any time, and called again.
+    /// Forwards bytes until there is a reason to stop. It is cancellation safe: the future may be
+    /// dropped at any time, and the method called again.
     pub async fn carry(
         &mut self,
         source: &mut ReadHalf<'_>,
         sink: &mut WriteHalf<'_>,
-        around: &Around<'_>,
+        context: &ProxyContext<'_>,
     ) -> Stop {
         let to = self.source.other();
         loop {
-            if around.orders.has_changed().unwrap_or(true) {
+            // An error means that the link's handles were dropped, which is a change too.
+            if context.settings.has_changed().unwrap_or(true) {
                 return Stop::Changed;
             }
-            self.swallow(around.ends.broken[to as usize].load(Relaxed));
-            match self.transit.next(self.now_ns(around)) {
+            self.swallow(context.ends.broken[to as usize].load(Relaxed));
+
+            match self.delay_line.next(self.now_ns(context)) {
                 Next::Pass(bytes) => match sink.write(&self.bytes[..bytes]).await {
-                    Ok(bytes) => self.left(around, bytes),
+                    Ok(bytes) => self.record_sent(context, bytes),
                     Err(_) => {
-                        // What the other direction reads from there says so too, unless its end was
-                        // passed on before.
-                        around.ends.broken[to as usize].store(true, Relaxed);
-                        if around.ends.done[to as usize].load(Relaxed) {
+                        // The other direction reads from that end and will notice the failure too,
+                        // unless it has already forwarded that end's FIN.
+                        context.ends.broken[to as usize].store(true, Relaxed);
+                        if context.ends.done[to as usize].load(Relaxed) {
                             return Stop::Reset;
                         }
                     }
                 },
-                Next::End => match self.pass_end(sink, around).await {
+                Next::End => match self.pass_end(sink, context).await {
                     Some(stop) => return stop,
                     None => {
                         self.discard();
                     }
                 },
                 Next::At(at_ns) => {
-                    let at = around.epoch + Duration::from_nanos(at_ns);
+                    let at = context.epoch + Duration::from_nanos(at_ns);
                     tokio::select! {
-                        () = self.take(source, around) => {}
+                        () = self.read(source, context) => {}
                         () = sleep_until(at) => {}
                     }
                 }
-                Next::Nothing => self.take(source, around).await,
+                Next::Nothing => self.read(source, context).await,
             }
         }
     }
 
-    /// Takes what comes from the source. Returns once something did, which may be never.
-    async fn take(&mut self, source: &mut ReadHalf<'_>, around: &Around<'_>) {
+    /// Reads from the source. Returns once bytes or the end of the stream have arrived, which may
+    /// be never.
+    async fn read(&mut self, source: &mut ReadHalf<'_>, context: &ProxyContext<'_>) {
         match self.ending {
             None => {}
-            Some(Ending::Fin) if around.ends.done[self.source as usize].load(Relaxed) => {
-                // Whoever closed a socket resets the connection if there is still something to
-                // read. An error of the wait means that the runtime ends.
+            Some(Ending::Fin) if context.ends.done[self.source as usize].load(Relaxed) => {
+                // A peer that has closed its socket resets the connection if it gets more bytes.
+                // The wait itself fails only when the runtime shuts down.
                 let _ = source.ready(Interest::ERROR).await;
-                return self.end(around, Ending::Rst);
+                return self.end(context, Ending::Rst);
             }
             Some(_) => return pending().await,
         }
-        let room = self.transit.room().min(READ_BYTES);
-        if room == 0 {
+
+        let capacity = self.delay_line.free_bytes().min(READ_BYTES);
+        if capacity == 0 {
             return pending().await;
         }
-        self.bytes.reserve(room);
-        match source.read_buf(&mut (&mut self.bytes).limit(room)).await {
-            Ok(0) if !around.ends.broken[self.source as usize].load(Relaxed) => {
-                self.end(around, Ending::Fin);
+
+        self.bytes.reserve(capacity);
+        match source.read_buf(&mut (&mut self.bytes).limit(capacity)).await {
+            Ok(0) if !context.ends.broken[self.source as usize].load(Relaxed) => {
+                self.end(context, Ending::Fin);
             }
             // A broken connection reads as ended once its error was reported to a writer.
-            Ok(0) | Err(_) => self.end(around, Ending::Rst),
+            Ok(0) | Err(_) => self.end(context, Ending::Rst),
             Ok(bytes) => {
                 add(&self.count.held, bytes);
-                self.transit.push(self.now_ns(around), bytes);
+                self.delay_line.push(self.now_ns(context), bytes);
             }
         }
     }
 
-    fn end(&mut self, around: &Around<'_>, ending: Ending) {
+    /// Records that the source has ended, and queues that behind its bytes.
+    fn end(&mut self, context: &ProxyContext<'_>, ending: Ending) {
         if ending == Ending::Rst {
-            around.ends.broken[self.source as usize].store(true, Relaxed);
+            context.ends.broken[self.source as usize].store(true, Relaxed);
         }
         self.ending = Some(ending);
-        self.transit.end(self.now_ns(around));
+        self.delay_line.end(self.now_ns(context));
     }
 
-    /// Tells the sink that nothing more will come, in the form in which the source said so.
-    async fn pass_end(&self, sink: &mut WriteHalf<'_>, around: &Around<'_>) -> Option<Stop> {
-        let (from, to) = (self.source as usize, self.source.other() as usize);
-        if around.ends.broken[from].load(Relaxed) {
+    /// Forwards the end of the stream in the form in which it arrived: as FIN, or by asking for a
+    /// reset. Returns `None` if the other direction continues.
+    async fn pass_end(&self, sink: &mut WriteHalf<'_>, context: &ProxyContext<'_>) -> Option<Stop> {
+        let from = self.source as usize;
+        let to = self.source.other() as usize;
+        if context.ends.broken[from].load(Relaxed) {
             return Some(Stop::Reset);
         }
+
         if sink.shutdown().await.is_err() {
-            around.ends.broken[to].store(true, Relaxed);
+            context.ends.broken[to].store(true, Relaxed);
         }
-        around.ends.done[from].store(true, Relaxed);
-        around.ends.done[to].load(Relaxed).then_some(Stop::Finished)
+
+        context.ends.done[from].store(true, Relaxed);
+        context.ends.done[to].load(Relaxed).then_some(Stop::Finished)
     }
 
-    /// Swallows what is under way, if it is to be. To a sink that is broken nothing can be lost.
+    /// Discards the bytes in flight if they can't be delivered. Bytes for a sink that is already
+    /// broken do not count as lost.
     fn swallow(&mut self, sink_broken: bool) {
-        if self.lost || self.transit.way().gate == Gate::Blackhole {
-            add(&self.count.swallowed, self.transit.held());
+        if self.lost || self.delay_line.condition().gate == Gate::Blackhole {
+            add(&self.count.swallowed, self.delay_line.held());
             self.lost |= self.discard();
         } else if sink_broken {
             self.discard();
         }
     }
 
-    /// Forgets what is under way; whether that was anything.
+    /// Discards everything in flight, and returns whether there was anything.
     fn discard(&mut self) -> bool {
-        let (bytes, some) = self.transit.clear();
+        let (bytes, had_anything) = self.delay_line.clear();
         sub(&self.count.held, bytes);
         self.bytes.clear();
-        some
+        had_anything
     }
 
-    fn left(&mut self, around: &Around<'_>, bytes: usize) {
-        self.transit.left(self.now_ns(around), bytes);
+    /// Removes bytes that were written to the sink.
+    fn record_sent(&mut self, context: &ProxyContext<'_>, bytes: usize) {
+        self.delay_line.sent(self.now_ns(context), bytes);
         self.bytes.advance(bytes);
         if self.bytes.is_empty() && self.bytes.capacity() > READ_BYTES {
-            // Held bytes have grown it.
+            // Free the buffer, which grew while bytes were held.
             self.bytes = BytesMut::new();
         }
         add(&self.count.passed, bytes);
         sub(&self.count.held, bytes);
     }
 
-    /// A healthy link reads no clock.
-    fn now_ns(&self, around: &Around<'_>) -> u64 {
-        if self.transit.way().is_prompt() {
+    /// The time for the delay line. It is 0 on a healthy link, which reads no clock.
+    fn now_ns(&self, context: &ProxyContext<'_>) -> u64 {
+        if self.delay_line.condition().is_healthy() {
             return 0;
         }
-        u64::try_from(around.epoch.elapsed().as_nanos()).unwrap_or(u64::MAX)
+        u64::try_from(context.epoch.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 }
 
 impl Drop for ProxyDirection<'_> {
     fn drop(&mut self) {
-        sub(&self.count.held, self.transit.held());
+        sub(&self.count.held, self.delay_line.held());
     }
 }

@@ -1,32 +1,32 @@
-//! What went over a link.
+//! The traffic counters of a link.
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use serde::Serialize;
 
-/// What one direction did with the bytes that came.
+/// The byte counters of one direction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Bytes {
-    /// Delivered, ever.
+    /// The total that was delivered.
     pub passed: u64,
-    /// Lost, ever.
+    /// The total that was discarded.
     pub swallowed: u64,
-    /// Under way now: kept, late, or waiting for the other side to read.
+    /// The bytes in flight now: held, delayed, or waiting for the receiver to read.
     pub held: u64,
 }
 
-/// What went over a link. To wait for a fault to be effective: until `swallowed` or `held` grew; to
-/// wait for its end: until `passed` grew.
+/// A snapshot of a link's counters. A fault has taken effect once `swallowed` or `held` has grown,
+/// and has ended once `passed` has grown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Tally {
-    /// Connections that were ever taken, the refused ones included.
+    /// The total of accepted connections, including those that were then refused.
     pub accepted: u64,
-    /// Diallers' connections that are open now.
+    /// The diallers' connections that are open now.
     pub open: u64,
-    /// Those of them of which one end has vanished.
+    /// The open connections of which one end has vanished.
     pub half_open: u64,
-    /// Connections that the link itself reset: on purpose, as refused, because the target did not
-    /// take them, or because they had lost bytes. Resets by the ends do not count.
+    /// The connections that the link itself reset: on request, to refuse them, because the target
+    /// did not accept them, or because they had lost bytes. Resets by the ends do not count.
     pub reset: u64,
     /// From the dialler to the target.
     pub there: Bytes,
@@ -34,6 +34,7 @@ pub struct Tally {
     pub back: Bytes,
 }
 
+/// The live counters behind [`Bytes`].
 #[derive(Default)]
 pub(super) struct BytesCount {
     pub passed: AtomicU64,
@@ -41,6 +42,7 @@ pub(super) struct BytesCount {
     pub held: AtomicU64,
 }
 
+/// The live counters behind [`Tally`].
 #[derive(Default)]
 pub(super) struct Count {
     pub accepted: AtomicU64,
@@ -82,17 +84,17 @@ pub(super) fn sub(counter: &AtomicU64, n: usize) {
     counter.fetch_sub(n as u64, Relaxed);
 }
 
-/// Counts one as long as it lives.
-pub(super) struct One<'a>(&'a AtomicU64);
+/// Adds one to a counter until it is dropped.
+pub(super) struct CountGuard<'a>(&'a AtomicU64);
 
-impl<'a> One<'a> {
-    pub fn of(counter: &'a AtomicU64) -> Self {
+impl<'a> CountGuard<'a> {
+    pub fn new(counter: &'a AtomicU64) -> Self {
         add(counter, 1);
         Self(counter)
     }
 }
 
-impl Drop for One<'_> {
+impl Drop for CountGuard<'_> {
     fn drop(&mut self) {
         sub(self.0, 1);
     }

@@ -1,4 +1,4 @@
-//! Real sockets on 127.0.0.1.
+//! Tests of links with real sockets on 127.0.0.1.
 
 use std::future::Future;
 use std::io::{self, ErrorKind};
@@ -17,18 +17,18 @@ mod healthy;
 /// Far longer than anything takes.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Waits for what must happen.
+/// Awaits a future, and panics if it does not finish within the timeout.
 async fn soon<T>(what: impl Future<Output = T>) -> T {
     timeout(TIMEOUT, what).await.expect("it never happened")
 }
 
 /// A link, and the listener that it leads to.
-struct Site {
+struct Fixture {
     link: Link,
     node: TcpListener,
 }
 
-impl Site {
+impl Fixture {
     async fn new() -> Self {
         let node = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let to = node.local_addr().expect("an address");
@@ -40,18 +40,18 @@ impl Site {
         TcpStream::connect(self.link.address()).await.expect("a connection to the link")
     }
 
-    /// A connection: the dialler's end and the target's.
+    /// Makes a connection through the link, and returns the dialler's end and the target's.
     async fn connect(&self) -> (TcpStream, TcpStream) {
         let dialler = self.dial().await;
         let (target, _) = soon(self.node.accept()).await.expect("a connection from the link");
         (dialler, target)
     }
 
-    /// Waits until the counters say so.
-    async fn until(&self, so: impl Fn(&Tally) -> bool) {
+    /// Waits until the link's counters satisfy a predicate.
+    async fn until(&self, is_reached: impl Fn(&Tally) -> bool) {
         let link = &self.link;
         let reached = async {
-            while !so(&link.tally()) {
+            while !is_reached(&link.tally()) {
                 sleep(Duration::from_millis(1)).await;
             }
         };
@@ -71,25 +71,26 @@ async fn receive(stream: &mut TcpStream, bytes: usize) -> Vec<u8> {
     received
 }
 
-/// Bytes arrive, and it is the very ones.
-async fn passes(from: &mut TcpStream, to: &mut TcpStream) {
+/// Asserts that bytes sent at one end arrive unchanged at the other.
+async fn assert_passes(from: &mut TcpStream, to: &mut TcpStream) {
     send(from, b"still here").await;
     assert_eq!(receive(to, 10).await, b"still here");
 }
 
-/// All that comes, and how it ends.
-async fn rest(stream: &mut TcpStream) -> (Vec<u8>, io::Result<()>) {
+/// Reads to the end of a stream, and returns the bytes and how it ended.
+async fn read_rest(stream: &mut TcpStream) -> (Vec<u8>, io::Result<()>) {
     let mut bytes = Vec::new();
     let end = soon(stream.read_to_end(&mut bytes)).await;
     (bytes, end.map(drop))
 }
 
 async fn assert_reset(stream: &mut TcpStream) {
-    let (_, end) = rest(stream).await;
+    let (_, end) = read_rest(stream).await;
     assert_eq!(end.expect_err("a reset").kind(), ErrorKind::ConnectionReset);
 }
 
-/// Nothing waits to be read. Means something only once it is known that there would be.
+/// Asserts that there is nothing to read. This proves something only once the link is known to have
+/// handled the bytes.
 fn assert_silent(stream: &TcpStream) {
     let nothing = stream.try_read(&mut [0; 1]).expect_err("nothing to read");
     assert_eq!(nothing.kind(), ErrorKind::WouldBlock);

@@ -1,6 +1,5 @@
-//! Tries out which faults this machine allows, and leaves nothing behind.
+//! Tests which faults this machine supports, and leaves nothing behind.
 
-use std::fmt::Write;
 use std::fs::{self, File};
 use std::net::{TcpListener, TcpStream};
 use std::num::NonZeroU16;
@@ -26,24 +25,24 @@ use super::wall_clock::WallClock;
 use crate::history::seed::Stream;
 
 const VOLUME_BYTES: u64 = 16 << 20;
-/// How long a disk that nobody uses may take to be unmounted.
+/// How long an unused disk may take to unmount.
 const TIMEOUT: Duration = Duration::from_secs(10);
 const HOUR_S: f64 = 3600.0;
 
-/// What is known of a fault.
+/// The result of testing one kind of fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Finding {
-    /// Its name.
+    /// The name of the fault.
     pub fault: &'static str,
-    /// Whether this machine allows it.
+    /// Whether this machine supports it.
     pub works: bool,
-    /// How it is done here, or why it is not possible.
+    /// How it is injected here, or why it is not possible.
     pub says: String,
-    /// What would make it possible, if anything is known to.
+    /// What would make it possible, if a remedy is known.
     pub hint: Option<String>,
 }
 
-/// Tries every fault on processes and disks made for that.
+/// Tries every fault on processes and disks that are created for the purpose.
 pub fn examine() -> Vec<Finding> {
     match journal::folder() {
         Ok(folder) => examine_with(&folder),
@@ -51,14 +50,16 @@ pub fn examine() -> Vec<Finding> {
     }
 }
 
-/// The same, with the journal in such a folder.
+/// Like [`examine`], with the journal in the folder `journals`.
 fn examine_with(journals: &Path) -> Vec<Finding> {
     let bench = match Bench::new(journals) {
         Ok(bench) => bench,
         Err(error) => return vec![finding("all", Err(error))],
     };
+
     let volume = || bench.volume();
     let by_strace = |tampering| bench.strace(tampering).map(|()| "by strace".to_owned());
+
     vec![
         finding("kill", bench.kill()),
         finding("stop", bench.stop()),
@@ -67,14 +68,14 @@ fn examine_with(journals: &Path) -> Vec<Finding> {
         finding("disk-full", volume().and_then(|volume| disk_full(&volume))),
         finding(
             "disk-error",
-            any([
+            either([
                 volume().and_then(|volume| disk_error(&volume)),
                 by_strace(Tampering::Error("EIO")),
             ]),
         ),
         finding(
             "slow-disk",
-            any([
+            either([
                 volume().and_then(slow_disk),
                 by_strace(Tampering::Delay(Duration::from_millis(1))),
             ]),
@@ -84,15 +85,14 @@ fn examine_with(journals: &Path) -> Vec<Finding> {
     ]
 }
 
-/// As a table for people.
+/// Formats findings as a table.
 pub fn table(findings: &[Finding]) -> String {
     let mut text = String::new();
     for Finding { fault, works, says, hint } in findings {
         let works = if *works { "yes" } else { "no" };
-        // Writing to a string can't fail.
-        let _ = writeln!(text, "{fault:<12} {works:<4} {says}");
+        text += &format!("{fault:<12} {works:<4} {says}\n");
         if let Some(hint) = hint {
-            let _ = writeln!(text, "{:<12} {:<4} -> {hint}", "", "");
+            text += &format!("{:<12} {:<4} -> {hint}\n", "", "");
         }
     }
     text
@@ -108,9 +108,10 @@ fn finding(fault: &'static str, tried: anyhow::Result<String>) -> Finding {
     }
 }
 
-/// All ways that work; if none does, why the last one does not.
-fn any(ways: [anyhow::Result<String>; 2]) -> anyhow::Result<String> {
-    match ways {
+/// Combines two methods of injecting one fault. It succeeds if either does, and describes both
+/// outcomes.
+fn either(methods: [anyhow::Result<String>; 2]) -> anyhow::Result<String> {
+    match methods {
         [Ok(one), Ok(other)] => Ok(format!("{one}; {other}")),
         [Ok(one), Err(error)] => Ok(format!("{one} (not otherwise: {error:#})")),
         [Err(error), Ok(other)] => Ok(format!("{other} (not otherwise: {error:#})")),
@@ -118,7 +119,7 @@ fn any(ways: [anyhow::Result<String>; 2]) -> anyhow::Result<String> {
     }
 }
 
-/// Where faults are tried.
+/// A scratch folder and a journal in which to try faults.
 struct Bench {
     folder: TempDir,
     journal: Arc<Journal>,
@@ -164,6 +165,7 @@ impl Bench {
             Injection { calls: SYNCS, tampering, one_in: NonZeroU16::MIN, paths: Vec::new() };
         let log = self.folder.path().join("strace.log");
         let process = Process::of(victim.0.id())?;
+
         Tracer::attach(&process, &injection, &log, &self.journal)?.detach()?;
         ensure!(process.is_there(), "a process did not survive strace");
         Ok(())
@@ -173,6 +175,7 @@ impl Bench {
         let data = self.folder.path().join("node");
         fs::create_dir_all(data.join("raft"))?;
         fs::write(data.join("raft/vote"), [1; 64])?;
+
         let mut draws = Stream::new(0, "doctor");
         rot::rot(&data, rot::FileKind::Vote, rot::How::Flip, &mut draws)?
             .context("nothing rotted")?;
@@ -182,20 +185,27 @@ impl Bench {
     fn wall_clock(&self) -> anyhow::Result<String> {
         let mut clock = WallClock::create(&self.folder.path().join("clock"), &self.journal)?;
         clock.jump(HOUR_S)?;
+
         let date = Command::new("date").arg("+%s").envs(clock.environment()).output()?;
-        let told: i64 =
+        let printed_secs: i64 =
             String::from_utf8_lossy(&date.stdout).trim().parse().with_context(|| {
                 format!("date told no time: {}", String::from_utf8_lossy(&date.stderr).trim())
             })?;
+
         let now = SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs() as i64;
-        ensure!(told - now > HOUR_S as i64 / 2, "libfaketime is there, but `date` was not fooled");
+        ensure!(
+            printed_secs - now > HOUR_S as i64 / 2,
+            "libfaketime is there, but `date` was not fooled"
+        );
+
         Ok("libfaketime".to_owned())
     }
 }
 
 fn links() -> anyhow::Result<String> {
     let bind = || TcpListener::bind("127.0.0.1:0").context("can't listen on 127.0.0.1");
-    let (node, proxy) = (bind()?, bind()?);
+    let node = bind()?;
+    let proxy = bind()?;
     for listener in [&node, &proxy] {
         let address = listener.local_addr()?;
         TcpStream::connect(address).with_context(|| format!("can't connect to {address}"))?;
@@ -247,12 +257,14 @@ mod tests {
         let journals = tempfile::tempdir()?;
         let findings = examine_with(journals.path());
         println!("{}", table(&findings));
+
         let names: Vec<_> = findings.iter().map(|finding| finding.fault).collect();
         let faults =
             ["kill", "stop", "links", "power", "disk-full", "disk-error", "slow-disk", "rot"];
         assert_eq!(names[..8], faults);
         assert_eq!(names[8..], ["wall-clock"]);
-        // These take nothing but the right to start processes.
+
+        // These need only the right to start processes.
         for fault in ["kill", "stop", "links", "rot"] {
             assert!(findings.iter().any(|finding| finding.fault == fault && finding.works));
         }
@@ -262,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_comes_with_a_remedy() {
+    fn a_missing_package_comes_with_a_remedy() {
         let strace = Needs::Package { what: "strace", package: "strace" };
         let missing = finding("slow-disk", Err(anyhow::Error::from(strace).context("no way")));
         assert_eq!(missing.hint.as_deref(), Some("apt-get install strace"));

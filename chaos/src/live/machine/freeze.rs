@@ -1,4 +1,4 @@
-//! A process that stands still, as in a long pause of its machine, and goes on.
+//! Pauses and resumes a process, as a long pause of its machine would.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use super::journal::{Journal, Leftover, Note};
 use super::process::Process;
 use crate::harness::cluster::wait_until;
 
-/// A process that stands still. It goes on when this is dropped.
+/// A paused process. It resumes when this is dropped.
 #[derive(Debug)]
 pub struct Frozen {
     journal: Arc<Journal>,
@@ -18,29 +18,30 @@ pub struct Frozen {
 }
 
 impl Frozen {
-    /// Stops all threads of a process, and waits until they stand still.
+    /// Stops all threads of a process, and waits until they have stopped.
     pub fn freeze(process: &Process, journal: &Arc<Journal>) -> anyhow::Result<Self> {
         let note = journal.note(Leftover::Stopped(process.clone()))?;
         let frozen = Self { journal: journal.clone(), process: process.clone(), note: Some(note) };
+
         process.signal(Signal::STOP)?;
         wait_until(&format!("process {} to pause", process.pid), || {
             ensure!(process.is_there(), "process {} exited instead of pausing", process.pid);
-            // Small t: a tracer stopped it.
+            // `T` means stopped by a signal, and `t` stopped by a tracer.
             Ok(process.states().iter().all(|state| "Tt".contains(*state)).then_some(()))
         })?;
         Ok(frozen)
     }
 
-    /// Lets it go on, and waits until it does. An error if it was killed meanwhile.
+    /// Resumes the process, and waits until it runs. Fails if it was killed meanwhile.
     pub fn thaw(mut self) -> anyhow::Result<()> {
-        self.go_on()?;
+        self.resume()?;
         if !self.process.is_there() {
             bail!("process {} exited while it was paused", self.process.pid);
         }
         Ok(())
     }
 
-    fn go_on(&mut self) -> anyhow::Result<()> {
+    fn resume(&mut self) -> anyhow::Result<()> {
         if let Some(note) = &self.note {
             self.journal.undo(note)?;
         }
@@ -51,7 +52,7 @@ impl Frozen {
 
 impl Drop for Frozen {
     fn drop(&mut self) {
-        if let Err(error) = self.go_on() {
+        if let Err(error) = self.resume() {
             tracing::warn!("process {} is still paused: {error:#}", self.process.pid);
         }
     }
@@ -65,11 +66,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_process_stands_still_until_it_is_let_go_on() -> anyhow::Result<()> {
+    fn a_process_is_paused_until_it_is_thawed() -> anyhow::Result<()> {
         let folder = tempfile::tempdir()?;
         let journal = Journal::begin(folder.path())?;
         let mut victim = Victim(Command::new("sleep").arg("600").spawn()?);
         let process = Process::of(victim.0.id())?;
+
         let frozen = Frozen::freeze(&process, &journal)?;
         assert_eq!(process.states(), ['T']);
         frozen.thaw()?;
@@ -84,14 +86,14 @@ mod tests {
     }
 
     #[test]
-    fn a_process_goes_on_after_a_run_that_ended_early() -> anyhow::Result<()> {
+    fn tidying_resumes_a_process_that_an_aborted_run_left_paused() -> anyhow::Result<()> {
         let folder = tempfile::tempdir()?;
         let journal = Journal::begin(folder.path())?;
         let victim = Victim(Command::new("sleep").arg("600").spawn()?);
         let process = Process::of(victim.0.id())?;
         std::mem::forget(Frozen::freeze(&process, &journal)?);
-        let said = super::super::tidy::tidy(journal.path());
-        assert_eq!(said, [format!("continued process {}", process.pid)]);
+        let messages = super::super::tidy::tidy(journal.path());
+        assert_eq!(messages, [format!("continued process {}", process.pid)]);
         assert_ne!(process.states(), ['T']);
         Ok(())
     }

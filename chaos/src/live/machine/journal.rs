@@ -1,8 +1,8 @@
-//! What a run would leave behind on the machine, written down before it is done.
+//! A write-ahead journal of everything that a run could leave behind on the machine.
 //!
-//! JSON lines, each synced. A journal lies in a folder that all runs of one user share, under a
-//! name that says which process keeps it, so that the next run finds those whose process is gone
-//! ([`super::tidy`]).
+//! It consists of JSON lines, each of which is synced. All runs of one user keep their journals in
+//! one folder. A journal's name identifies the process that owns it, so that the next run can find
+//! the journals whose process is gone ([`super::tidy`]).
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -17,58 +17,57 @@ use serde::{Deserialize, Serialize};
 use super::process::Process;
 use super::undo::undo;
 
-/// Processes that a run starts carry this, with [`Journal::mark`] as its value.
+/// The environment variable that marks the processes of a run. Its value is [`Journal::mark`].
 pub const MARK: &str = "JAM_CHAOS_RUN";
 
-/// How many this process began.
+/// The number of the next journal that this process creates.
 static JOURNALS: AtomicU32 = AtomicU32::new(0);
 
-/// Something that stays until it is undone.
+/// A change to the machine that persists until it is undone.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Leftover {
-    /// A file; removed.
+    /// A file, to be removed.
     File(PathBuf),
-    /// A folder; removed once it is empty.
+    /// A folder, to be removed once it is empty.
     Folder(PathBuf),
-    /// Loop devices of this file; detached.
+    /// An image file whose loop devices are to be detached.
     Loop(PathBuf),
-    /// What is mounted here; unmounted.
+    /// A mount point, to be unmounted.
     Mount(PathBuf),
-    /// A limit on a device; lifted.
+    /// A limit on the writes to a device, to be lifted.
     Throttle {
-        /// Where limits are told.
+        /// The cgroup file that holds the limits.
         file: PathBuf,
         /// The device, `MAJOR:MINOR`.
         device: String,
-        /// The limit, as it was told.
+        /// The limit that was set, in writes per second.
         limit: u64,
     },
-    /// A process that was stopped; continued.
+    /// A stopped process, to be continued.
     Stopped(Process),
-    /// A process that this run's strace is attached to; detached.
+    /// A process from which this run's strace is to be detached.
     Traced(Process),
-    /// A process that was started; killed. One that carries the run's mark need not be noted.
+    /// A process to be killed. A process that carries the run's mark needs no such note.
     Started(Process),
-    /// What libfaketime leaves in `/dev/shm` of processes that were killed since then, in seconds
-    /// of the wall clock; removed.
+    /// The files that libfaketime leaves in `/dev/shm` for killed processes, to be removed.
     FakedTime {
-        /// When the first of them may have started.
+        /// The earliest time at which such a process may have started, in Unix seconds.
         since_s: u64,
     },
 }
 
-/// A line.
+/// One line of a journal.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum JournalLine {
-    /// Is about to be done.
+    /// The change with this number is about to be made.
     Left(u64, Leftover),
-    /// Was undone.
+    /// The change with this number was undone.
     Undone(u64),
 }
 
-/// Something that was noted.
+/// A journalled change, which must be passed to [`Journal::undo`] eventually.
 #[derive(Debug)]
 #[must_use = "what is noted must be undone"]
 pub struct Note {
@@ -76,19 +75,20 @@ pub struct Note {
     left: Leftover,
 }
 
-/// A journal that is being kept. Its file goes with it if all was undone.
+/// An open journal. Dropping it removes its file if every change was undone.
 #[derive(Debug)]
 pub struct Journal {
     path: PathBuf,
     mark: String,
-    book: Mutex<Book>,
+    writer: Mutex<Writer>,
 }
 
 #[derive(Debug)]
-struct Book {
+struct Writer {
     file: File,
-    last: u64,
-    open: BTreeSet<u64>,
+    last_number: u64,
+    /// The numbers of the changes that were not undone yet.
+    pending: BTreeSet<u64>,
 }
 
 /// The folder of this user's journals: `jam-chaos/active` in the state folder, which survives the
@@ -101,27 +101,29 @@ pub fn folder() -> anyhow::Result<PathBuf> {
 }
 
 impl Journal {
-    /// Begins one for this process, in a folder that is made if it is not there.
+    /// Creates a journal for this process in `folder`, which is created if necessary.
     pub fn begin(folder: &Path) -> anyhow::Result<Arc<Self>> {
-        let place = || format!("can't keep a journal of faults in {}", folder.display());
-        fs::create_dir_all(folder).with_context(place)?;
+        let failure = || format!("can't keep a journal of faults in {}", folder.display());
+        fs::create_dir_all(folder).with_context(failure)?;
         let own = Process::own()?;
-        // Unique in this process, whatever the folder: what carries the mark of one is killed for
-        // it.
+
+        // The mark must be unique within this process, even across folders, because tidying a
+        // journal kills every process that carries its mark.
         let (path, mark, file) = loop {
             let number = JOURNALS.fetch_add(1, Relaxed);
             let mark = format!("{}-{}-{number}", own.pid, own.started_ticks);
             let path = folder.join(format!("{mark}.jsonl"));
             match File::options().append(true).create_new(true).open(&path) {
                 Ok(file) => break (path, mark, file),
-                // Of an earlier start of the machine.
+                // A journal from before a reboot has the same name.
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-                Err(error) => return Err(error).with_context(place),
+                Err(error) => return Err(error).with_context(failure),
             }
         };
-        File::open(folder).and_then(|folder| folder.sync_all()).with_context(place)?;
-        let book = Book { file, last: 0, open: BTreeSet::new() };
-        Ok(Arc::new(Self { path, mark, book: Mutex::new(book) }))
+        File::open(folder).and_then(|folder| folder.sync_all()).with_context(failure)?;
+
+        let writer = Writer { file, last_number: 0, pending: BTreeSet::new() };
+        Ok(Arc::new(Self { path, mark, writer: Mutex::new(writer) }))
     }
 
     /// Its file.
@@ -129,37 +131,37 @@ impl Journal {
         &self.path
     }
 
-    /// What processes of this run carry in their environment as [`MARK`]: by that [`super::tidy`]
-    /// finds them, also those that were started just before the end.
+    /// The value of [`MARK`] in the environment of this run's processes. [`super::tidy`] finds them
+    /// by it, even those that were started just before the run ended.
     pub fn mark(&self) -> &str {
         &self.mark
     }
 
-    /// Notes what is about to be done. Once this returns, the note is durable.
+    /// Records a change that is about to be made. Once this returns, the note is durable.
     pub fn note(&self, left: Leftover) -> anyhow::Result<Note> {
-        let mut book = self.book();
-        let number = book.last + 1;
-        book.write(&JournalLine::Left(number, left.clone()), &self.path)?;
-        book.last = number;
-        book.open.insert(number);
+        let mut writer = self.writer();
+        let number = writer.last_number + 1;
+        writer.write(&JournalLine::Left(number, left.clone()), &self.path)?;
+        writer.last_number = number;
+        writer.pending.insert(number);
         Ok(Note { number, left })
     }
 
-    /// Undoes what was noted, and notes that. It need not have been done at all.
+    /// Undoes a change, and records that. The change need not have been made at all.
     pub fn undo(&self, note: &Note) -> anyhow::Result<()> {
         undo(&note.left, &self.mark)?;
-        let mut book = self.book();
-        book.write(&JournalLine::Undone(note.number), &self.path)?;
-        book.open.remove(&note.number);
+        let mut writer = self.writer();
+        writer.write(&JournalLine::Undone(note.number), &self.path)?;
+        writer.pending.remove(&note.number);
         Ok(())
     }
 
-    fn book(&self) -> MutexGuard<'_, Book> {
-        self.book.lock().unwrap_or_else(PoisonError::into_inner)
+    fn writer(&self) -> MutexGuard<'_, Writer> {
+        self.writer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Book {
+impl Writer {
     fn write(&mut self, line: &JournalLine, path: &Path) -> anyhow::Result<()> {
         let mut text = serde_json::to_string(line)?;
         text.push('\n');
@@ -170,8 +172,8 @@ impl Book {
 
 impl Drop for Journal {
     fn drop(&mut self) {
-        if self.book().open.is_empty() {
-            // At worst an empty journal stays, of which the next run makes nothing.
+        if self.writer().pending.is_empty() {
+            // At worst a journal with nothing to undo remains, which is harmless to the next run.
             let _ = fs::remove_file(&self.path);
         }
     }

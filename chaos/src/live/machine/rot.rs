@@ -1,5 +1,5 @@
-//! Damage to the files of a node that is down, or of a listener: a bit flips, or the end of a file
-//! is gone.
+//! Damages the files of a listener, or of a node that is down, by flipping a bit or truncating a
+//! file.
 
 use std::fmt;
 use std::fs::{self, File};
@@ -12,25 +12,25 @@ use serde::{Deserialize, Serialize};
 
 use crate::history::seed::Stream;
 
-/// What lies in a node's data folder, or in a listener's cache.
+/// The kinds of file in a node's data folder or a listener's cache.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FileKind {
-    /// Raft's journal: what was acknowledged and is not in sled yet.
+    /// Raft's journal, which holds what was acknowledged but is not in sled yet.
     Journal,
     /// Raft's vote, beside the database.
     Vote,
     /// sled's log: log entries, and the snapshot's chunks.
     Database,
-    /// What sled makes of that, to start faster.
+    /// sled's own snapshot of its log, which makes it start faster.
     DatabaseSnapshot,
     /// A whole song.
     Song,
-    /// A segment or a manifest that a listener keeps.
+    /// A segment or a manifest in a listener's cache.
     Cached,
 }
 
-/// All of them.
+/// All kinds of file.
 pub const KINDS: [FileKind; 6] = [
     FileKind::Journal,
     FileKind::Vote,
@@ -40,32 +40,33 @@ pub const KINDS: [FileKind; 6] = [
     FileKind::Cached,
 ];
 
-/// How a file rots.
+/// How a file is damaged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum How {
     /// A bit flips.
     Flip,
-    /// It ends too soon.
+    /// The file is truncated.
     CutOff,
 }
 
-/// What was damaged.
+/// Describes the damage that was done.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Damage {
     /// What kind of file it is.
     pub kind: FileKind,
-    /// Which one, within the data folder.
+    /// The file's path, relative to the data folder.
     pub file: PathBuf,
-    /// Where: the byte that has a bit flipped, or the new length.
+    /// The offset of the byte with the flipped bit, or the new length of a truncated file.
     pub offset: u64,
-    /// Which bit of that byte, from 0; none if the file was cut off.
+    /// The flipped bit of that byte, counted from 0. `None` if the file was truncated.
     pub bit: Option<u8>,
 }
 
 impl fmt::Display for Damage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (file, offset) = (self.file.display(), self.offset);
+        let file = self.file.display();
+        let offset = self.offset;
         match self.bit {
             Some(bit) => write!(f, "{file}: bit {bit} of byte {offset} flipped"),
             None => write!(f, "{file}: cut off at byte {offset}"),
@@ -73,23 +74,33 @@ impl fmt::Display for Damage {
     }
 }
 
-/// Damages one file of a kind below the data folder of a node that is down, durably. `None`: there
-/// is none with anything in it.
+/// A file that could be damaged.
+struct Candidate {
+    file: PathBuf,
+    /// Its length without trailing zeros, which is never 0.
+    length: u64,
+}
+
+/// Durably damages one file of a kind in the data folder of a node that is down. Returns `None` if
+/// no such file has any content.
 pub fn rot(
     data: &Path,
     kind: FileKind,
     how: How,
     draws: &mut Stream,
 ) -> anyhow::Result<Option<Damage>> {
-    let mut used = Vec::new();
+    let mut candidates = Vec::new();
     for file in files(data, Path::new("")).context("can't list the files to damage")? {
         if FileKind::of(&file) == Some(kind) {
             let length = used_bytes(&data.join(&file))
                 .with_context(|| format!("can't read {}", file.display()))?;
-            used.push((file, length));
+            if length > 0 {
+                candidates.push(Candidate { file, length });
+            }
         }
     }
-    let damage = choose(kind, how, &used, draws);
+
+    let damage = choose(kind, how, &candidates, draws);
     if let Some(damage) = &damage {
         inflict(data, damage).with_context(|| format!("can't damage {}", damage.file.display()))?;
     }
@@ -97,7 +108,7 @@ pub fn rot(
 }
 
 impl FileKind {
-    /// What a file within a data folder is.
+    /// Classifies a file by its path relative to the data folder.
     fn of(file: &Path) -> Option<Self> {
         let parts: Vec<&str> = file.iter().filter_map(|part| part.to_str()).collect();
         match parts.as_slice() {
@@ -112,10 +123,15 @@ impl FileKind {
     }
 }
 
-/// Picks a file, and a place where there is something.
-fn choose(kind: FileKind, how: How, used: &[(PathBuf, u64)], draws: &mut Stream) -> Option<Damage> {
-    let candidates: Vec<_> = used.iter().filter(|(_, length)| *length > 0).collect();
-    let (file, length) = candidates.get(draws.below(candidates.len() as u64) as usize)?;
+/// Picks a file, and an offset within its content.
+fn choose(
+    kind: FileKind,
+    how: How,
+    candidates: &[Candidate],
+    draws: &mut Stream,
+) -> Option<Damage> {
+    let index = draws.below(candidates.len() as u64) as usize;
+    let Candidate { file, length } = candidates.get(index)?;
     let offset = draws.below(*length);
     let bit = (how == How::Flip).then(|| draws.below(8) as u8);
     Some(Damage { kind, file: file.clone(), offset, bit })
@@ -127,14 +143,14 @@ fn inflict(data: &Path, damage: &Damage) -> io::Result<()> {
         Some(bit) => {
             let mut byte = [0];
             file.read_exact_at(&mut byte, damage.offset)?;
-            file.write_all_at(&[byte[0] ^ 1 << bit], damage.offset)?;
+            file.write_all_at(&[byte[0] ^ (1 << bit)], damage.offset)?;
         }
         None => file.set_len(damage.offset)?,
     }
     file.sync_all()
 }
 
-/// All files below a folder, from its root, in order.
+/// All files under `root/below`, sorted, as paths relative to `root`.
 fn files(root: &Path, below: &Path) -> io::Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(root.join(below))? {
@@ -150,7 +166,8 @@ fn files(root: &Path, below: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-/// Up to the last byte that is not zero: journals and sled's log are longer than what they hold.
+/// The length of a file without its trailing zeros. Journals and sled's log are longer than their
+/// content.
 fn used_bytes(path: &Path) -> io::Result<u64> {
     let bytes = fs::read(path)?;
     Ok(bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last as u64 + 1))
@@ -160,16 +177,18 @@ fn used_bytes(path: &Path) -> io::Result<u64> {
 mod tests {
     use super::*;
 
-    /// A data folder with a file of each kind, the journal half empty.
+    /// A data folder with a file of each kind. The journal is mostly empty.
     fn folder() -> anyhow::Result<tempfile::TempDir> {
         let folder = tempfile::tempdir()?;
         let data = folder.path();
         fs::create_dir_all(data.join("raft/sled/blobs"))?;
         fs::create_dir_all(data.join("songs/ab"))?;
+
         let mut journal = vec![7; 100];
         journal.resize(4096, 0);
         fs::write(data.join("raft/journal.0"), &journal)?;
         fs::write(data.join("raft/journal.1"), vec![0; 4096])?;
+
         for name in [
             "raft/vote",
             "raft/sled/db",
@@ -190,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn exactly_what_is_told_is_damaged() -> anyhow::Result<()> {
+    fn exactly_the_reported_damage_is_done() -> anyhow::Result<()> {
         let mut draws = Stream::new(1, "rot");
         for (kind, how) in
             KINDS.into_iter().flat_map(|kind| [(kind, How::Flip), (kind, How::CutOff)])
@@ -200,6 +219,7 @@ mod tests {
             let damage =
                 rot(folder.path(), kind, how, &mut draws)?.context("there is such a file")?;
             assert_eq!(FileKind::of(&damage.file), Some(kind));
+
             for ((file, old), (_, new)) in before.iter().zip(contents(folder.path())?) {
                 let mut expected = old.clone();
                 if *file == damage.file {
@@ -216,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_journal_is_damaged_where_it_holds_something() -> anyhow::Result<()> {
+    fn a_journal_is_damaged_within_its_content() -> anyhow::Result<()> {
         for seed in 0..20 {
             let folder = folder()?;
             let mut draws = Stream::new(seed, "rot");
@@ -229,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn the_same_seed_damages_the_same() -> anyhow::Result<()> {
+    fn the_same_seed_does_the_same_damage() -> anyhow::Result<()> {
         let damage = || -> anyhow::Result<_> {
             let folder = folder()?;
             rot(folder.path(), FileKind::Song, How::Flip, &mut Stream::new(3, "rot"))
@@ -239,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn where_there_is_nothing_nothing_rots() -> anyhow::Result<()> {
+    fn an_empty_folder_is_not_damaged() -> anyhow::Result<()> {
         let folder = tempfile::tempdir()?;
         let mut draws = Stream::new(1, "rot");
         assert_eq!(rot(folder.path(), FileKind::Song, How::Flip, &mut draws)?, None);

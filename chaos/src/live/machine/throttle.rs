@@ -14,10 +14,13 @@ pub(super) fn find() -> Option<PathBuf> {
     find_in(Path::new("/sys/fs/cgroup"), &fs::read_to_string("/proc/self/cgroup").ok()?)
 }
 
+/// `groups` is the content of `/proc/self/cgroup`, whose lines are `ID:CONTROLLERS:PATH`.
 fn find_in(root: &Path, groups: &str) -> Option<PathBuf> {
     groups.lines().find_map(|line| {
-        let (controllers, group) = line.split_once(':')?.1.split_once(':')?;
+        let (_, rest) = line.split_once(':')?;
+        let (controllers, group) = rest.split_once(':')?;
         let group = Path::new(group.trim_start_matches('/'));
+
         if controllers.is_empty() {
             // In v2, the limit of a group covers the groups below it.
             group.ancestors().map(|group| root.join(group).join(V2_FILE)).find(|file| file.exists())
@@ -52,6 +55,7 @@ mod tests {
         fs::create_dir_all(root.path().join("user.slice/shell.scope"))?;
         let groups = "0::/user.slice/shell.scope\n";
         assert_eq!(find_in(root.path(), groups), None);
+
         let file = root.path().join("user.slice/io.max");
         fs::write(&file, "7:10 rbps=max wbps=9 riops=max wiops=20\n7:1 rbps=5 wiops=max\n")?;
         assert_eq!(find_in(root.path(), groups).as_ref(), Some(&file));

@@ -11,34 +11,44 @@ use super::journal::{JournalLine, Leftover};
 use super::process::Process;
 use super::undo::{kill_marked, undo};
 
-/// Undoes what a journal notes and is still there, the last first, and kills what carries the run's
-/// mark. Answers what was done and what was not possible, in sentences; nothing if there was
-/// nothing to do. The journal goes once all is undone. Not for a run that goes on.
+/// Kills the processes that carry a run's mark, and undoes the remaining changes in its journal,
+/// newest first. The journal is removed once everything is undone. The run must have ended.
+///
+/// Returns one message for each step that was taken or failed.
 pub fn tidy(journal: &Path) -> Vec<String> {
     let text = match fs::read_to_string(journal) {
         Ok(text) => text,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Vec::new(),
         Err(error) => return vec![format!("can't read {}: {error}", journal.display())],
     };
+
     let mark = journal.file_stem().unwrap_or_default().to_string_lossy();
-    let mut done = kill_marked(&mark);
-    done.extend(still_left(&text).values().rev().map(|left| undo(left, &mark)));
-    let failed = done.iter().any(Result::is_err);
-    let mut said: Vec<String> = done
-        .into_iter()
-        .filter_map(|done| done.map_err(|error| format!("not undone: {error:#}")).transpose())
-        .map(|said| said.unwrap_or_else(|failure| failure))
-        .collect();
-    if failed {
-        said.push(format!("{} stays, to try again", journal.display()));
-    } else if let Err(error) = fs::remove_file(journal) {
-        said.push(format!("can't remove {}: {error}", journal.display()));
+    let mut results = kill_marked(&mark);
+    for leftover in pending_changes(&text).values().rev() {
+        results.push(undo(leftover, &mark));
     }
-    said
+
+    let has_failed = results.iter().any(Result::is_err);
+    let mut messages = Vec::new();
+    for result in results {
+        match result {
+            Ok(Some(message)) => messages.push(message),
+            Ok(None) => {}
+            Err(error) => messages.push(format!("not undone: {error:#}")),
+        }
+    }
+
+    if has_failed {
+        messages.push(format!("{} stays, to try again", journal.display()));
+    } else if let Err(error) = fs::remove_file(journal) {
+        messages.push(format!("can't remove {}: {error}", journal.display()));
+    }
+    messages
 }
 
-/// Tidies up after all runs of this user with a journal in this folder whose process is gone.
+/// Applies [`tidy`] to each of this user's journals in `folder` whose process is gone.
 pub fn tidy_orphans(folder: &Path) -> Vec<String> {
+    // The folder does not exist before the first run.
     let mut journals: Vec<_> = fs::read_dir(folder)
         .into_iter()
         .flatten()
@@ -47,20 +57,29 @@ pub fn tidy_orphans(folder: &Path) -> Vec<String> {
         .filter(|path| is_orphan(path))
         .collect();
     journals.sort();
-    journals.iter().flat_map(|journal| tidy(journal)).collect()
+
+    let mut messages = Vec::new();
+    for journal in &journals {
+        messages.extend(tidy(journal));
+    }
+    messages
 }
 
-/// What was noted and not undone, by number. A line that breaks off was being written when the run
-/// ended: what it notes was not begun.
-fn still_left(text: &str) -> BTreeMap<u64, Leftover> {
-    let mut left = BTreeMap::new();
+/// The changes that were recorded and not undone, by number. A truncated line is skipped: the run
+/// ended while writing it, so its change was never begun.
+fn pending_changes(text: &str) -> BTreeMap<u64, Leftover> {
+    let mut pending = BTreeMap::new();
     for line in text.lines().filter_map(|line| serde_json::from_str(line).ok()) {
         match line {
-            JournalLine::Left(number, leftover) => drop(left.insert(number, leftover)),
-            JournalLine::Undone(number) => drop(left.remove(&number)),
+            JournalLine::Left(number, leftover) => {
+                pending.insert(number, leftover);
+            }
+            JournalLine::Undone(number) => {
+                pending.remove(&number);
+            }
         }
     }
-    left
+    pending
 }
 
 /// Whether it is a journal of this user, and the process that it is named after is gone.
@@ -70,10 +89,12 @@ fn is_orphan(journal: &Path) -> bool {
     let (Some(Ok(pid)), Some(Ok(started_ticks))) = (parts.next(), parts.next()) else {
         return false;
     };
-    // What somebody else wrote there may name anything.
+
+    // Another user's journal can't be trusted, because it could name any file or process.
     if !fs::metadata(journal).is_ok_and(|meta| meta.uid() == geteuid().as_raw()) {
         return false;
     }
+
     let process = u32::try_from(pid).ok().and_then(|pid| Process::of(pid).ok());
     !process.is_some_and(|process| process.started_ticks == started_ticks && process.is_there())
 }
@@ -87,26 +108,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_left_is_undone_last_first_and_once() -> anyhow::Result<()> {
+    fn changes_are_undone_once_and_in_reverse_order() -> anyhow::Result<()> {
         let folder = tempfile::tempdir()?;
         let journal = Journal::begin(&folder.path().join("active"))?;
-        let (nested, file) = (folder.path().join("nested"), folder.path().join("nested/file"));
+        let nested = folder.path().join("nested");
+        let file = folder.path().join("nested/file");
         let _nested = journal.note(Leftover::Folder(nested.clone()))?;
         fs::create_dir(&nested)?;
         let _file = journal.note(Leftover::File(file.clone()))?;
         fs::write(&file, "")?;
         let _never_done = journal.note(Leftover::File(folder.path().join("absent")))?;
 
-        let said = tidy(journal.path());
+        let messages = tidy(journal.path());
         let removed = |path: &Path| format!("removed {}", path.display());
-        assert_eq!(said, [removed(&file), removed(&nested)]);
+        assert_eq!(messages, [removed(&file), removed(&nested)]);
         assert!(!journal.path().exists());
         assert_eq!(tidy(journal.path()), Vec::<String>::new());
         Ok(())
     }
 
     #[test]
-    fn what_was_undone_is_left_alone() -> anyhow::Result<()> {
+    fn a_change_that_was_undone_is_not_undone_again() -> anyhow::Result<()> {
         let folder = tempfile::tempdir()?;
         let journal = Journal::begin(folder.path())?;
         let file = folder.path().join("file");
@@ -119,26 +141,27 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_breaks_off_is_no_note() -> anyhow::Result<()> {
+    fn a_truncated_line_is_ignored() -> anyhow::Result<()> {
         let folder = tempfile::tempdir()?;
         let path = folder.path().join("1-2-0.jsonl");
         let whole =
             serde_json::to_string(&JournalLine::Left(1, Leftover::File(folder.path().join("a"))))?;
         fs::write(&path, format!("{whole}\n{}", &whole[..whole.len() / 2]))?;
-        assert_eq!(still_left(&fs::read_to_string(&path)?).len(), 1);
+        assert_eq!(pending_changes(&fs::read_to_string(&path)?).len(), 1);
         Ok(())
     }
 
     #[test]
-    fn what_can_not_be_undone_stays_in_the_journal() -> anyhow::Result<()> {
+    fn a_change_that_cannot_be_undone_stays_in_the_journal() -> anyhow::Result<()> {
         let folder = tempfile::tempdir()?;
         let journal = Journal::begin(&folder.path().join("active"))?;
         let full = folder.path().join("full");
         fs::create_dir(&full)?;
         fs::write(full.join("file"), "")?;
         let _full = journal.note(Leftover::Folder(full.clone()))?;
-        let said = tidy(journal.path());
-        assert!(said[0].starts_with("not undone: can't remove"), "{said:?}");
+
+        let messages = tidy(journal.path());
+        assert!(messages[0].starts_with("not undone: can't remove"), "{messages:?}");
         fs::remove_file(full.join("file"))?;
         assert_eq!(tidy(journal.path()), [format!("removed {}", full.display())]);
         Ok(())
@@ -151,8 +174,11 @@ mod tests {
         let sleep = |mark: &str| -> anyhow::Result<Victim> {
             Ok(Victim(Command::new("sleep").arg("600").env(MARK, mark).spawn()?))
         };
-        let (ours, mut other) = (sleep(journal.mark())?, sleep("of another run")?);
-        // The mark is there once the new program is.
+        let ours = sleep(journal.mark())?;
+        let mut other = sleep("of another run")?;
+
+        // The mark is visible only once the child has executed the new program.
+
         let program = format!("/proc/{}/comm", ours.0.id());
         crate::harness::cluster::wait_until("sleep to run", || {
             Ok((fs::read_to_string(&program)?.trim() == "sleep").then_some(()))
@@ -163,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn journals_of_runs_that_go_on_are_left_alone() -> anyhow::Result<()> {
+    fn journals_of_active_runs_are_left_alone() -> anyhow::Result<()> {
         let folder = tempfile::tempdir()?;
         let journal = Journal::begin(folder.path())?;
         let own = Process::own()?;

@@ -1,19 +1,19 @@
-//! Programs of the machine that faults are done with.
+//! The external programs that inject faults.
 
 use std::io;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, bail};
 
-/// What a machine lacks for a fault. Says what to do about it.
+/// Something that a fault needs and the machine lacks. The message says how to get it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Needs {
     /// A program or a library.
     #[error("{what} is not installed; install it: apt-get install {package}")]
     Package {
-        /// What is looked for.
+        /// The name of the program or library.
         what: &'static str,
-        /// Debian's package of it.
+        /// The Debian package that contains it.
         package: &'static str,
     },
     /// The right to mount.
@@ -24,13 +24,13 @@ pub enum Needs {
         "this user may not trace processes; run this as root, or: sysctl kernel.yama.ptrace_scope=0"
     )]
     Ptrace,
-    /// A limit on what is written to a device.
+    /// A cgroup controller that can limit the writes to a device.
     #[error("no cgroup I/O controller is enabled for this process; delay system calls instead")]
     Blkio,
 }
 
 impl Needs {
-    /// What makes up for it, in a few words; none if nothing does.
+    /// The remedy in a few words, or `None` if there is none.
     pub fn remedy(&self) -> Option<String> {
         match self {
             Self::Package { package, .. } => Some(format!("apt-get install {package}")),
@@ -41,7 +41,7 @@ impl Needs {
     }
 }
 
-/// A program and Debian's package of it.
+/// A program, and the Debian package that contains it.
 #[derive(Clone, Copy, Debug)]
 pub struct Tool {
     name: &'static str,
@@ -60,30 +60,31 @@ pub const UMOUNT: Tool = Tool { name: "umount", package: "mount" };
 pub const STRACE: Tool = Tool { name: "strace", package: "strace" };
 
 impl Tool {
-    /// A call of it, in a language that can be searched.
+    /// A command that runs it in the C locale, so that its messages can be matched.
     pub fn command(self) -> Command {
         let mut command = Command::new(self.name);
         command.env("LC_ALL", "C").stdin(Stdio::null());
         command
     }
 
-    /// Why it could not be started.
+    /// Explains why it could not be started.
     pub fn unstarted(self, error: io::Error) -> anyhow::Error {
-        // The latter if a folder of PATH is closed to this user.
+        // A missing program gives `PermissionDenied` if this user may not search a folder in PATH.
         if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::PermissionDenied) {
             return Needs::Package { what: self.name, package: self.package }.into();
         }
         anyhow::Error::new(error).context(format!("can't start {}", self.name))
     }
 
-    /// Runs a call of it to its end; answers what it printed, trimmed. Any other exit code than 0
-    /// is an error with what it complained of.
+    /// Runs a command to completion, and returns its trimmed output. A non-zero exit code is an
+    /// error that quotes its standard error.
     pub fn run(self, command: &mut Command) -> anyhow::Result<String> {
         let output = command.output().map_err(|error| self.unstarted(error))?;
         if !output.status.success() {
-            let said = String::from_utf8_lossy(&output.stderr);
-            bail!("{command:?} exited with {}: {}", output.status, said.trim());
+            let stderr = String::from_utf8_lossy(&output.stderr);
+            bail!("{command:?} exited with {}: {}", output.status, stderr.trim());
         }
+
         let text = String::from_utf8(output.stdout).context("it printed no UTF-8")?;
         Ok(text.trim().to_owned())
     }
@@ -94,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_program_that_fails_is_quoted() {
+    fn the_error_of_a_failed_program_quotes_its_message() {
         let error = MOUNT.run(MOUNT.command().args(["--no-such-flag"])).expect_err("no such flag");
         assert!(error.to_string().contains("no-such-flag"), "{error}");
     }

@@ -1,8 +1,8 @@
-//! System calls of a running process that fail or take long, by strace's tampering (strace(1),
-//! `-e inject`).
+//! Makes system calls of a running process fail or take longer, through strace's tampering
+//! (strace(1), `-e inject`).
 //!
-//! While strace is attached, each system call of the process stops for it, also those that are let
-//! through: a fault of this kind makes the whole process slower, by some ten microseconds a call.
+//! While strace is attached, the process stops at every system call, including those that are left
+//! alone. A fault of this kind therefore slows the whole process, by tens of microseconds per call.
 
 use std::fmt;
 use std::fs::{self, File};
@@ -24,15 +24,15 @@ use crate::harness::cluster::wait_until;
 /// The calls that make files durable: a node's journal uses `fdatasync`, sled `sync_file_range` and
 /// `fsync`.
 pub const SYNCS: &[&str] = &["fdatasync", "fsync", "sync_file_range", "syncfs", "msync"];
-/// The calls that read from a place of a file.
+/// The calls that read from a file at an offset.
 pub const READS: &[&str] = &["pread64", "preadv", "preadv2"];
 
 /// What is done to a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tampering {
-    /// It is not made, and fails with this error, such as `EIO` or `ENOSPC`.
+    /// The call is skipped, and fails with this error, such as `EIO` or `ENOSPC`.
     Error(&'static str),
-    /// It is made later by so much.
+    /// The call is delayed by this long.
     Delay(Duration),
 }
 
@@ -43,15 +43,16 @@ pub struct Injection {
     pub calls: &'static [&'static str],
     /// What is done to them.
     pub tampering: Tampering,
-    /// One call in so many of each thread, its first so-many-th first. strace can't draw.
+    /// In each thread, every n-th call is tampered with, starting with the n-th. strace can't
+    /// choose at random.
     pub one_in: NonZeroU16,
-    /// Only calls that concern one of these files or folders; whatever they concern, if there are
-    /// none.
+    /// Restricts the tampering to calls on these files or folders. If it is empty, there is no
+    /// restriction.
     pub paths: Vec<PathBuf>,
 }
 
 impl fmt::Display for Injection {
-    /// As strace's `-e inject=` has it.
+    /// Formats it as the value of strace's `-e inject=`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:", self.calls.join(","))?;
         match self.tampering {
@@ -65,7 +66,7 @@ impl fmt::Display for Injection {
     }
 }
 
-/// A strace that is attached to a process. It lets go when this is dropped.
+/// A strace that is attached to a process. It detaches when this is dropped.
 #[derive(Debug)]
 pub struct Tracer {
     journal: Arc<Journal>,
@@ -76,17 +77,18 @@ pub struct Tracer {
 }
 
 impl Tracer {
-    /// Attaches to all threads of a process, and waits until that is so. The calls are logged in
-    /// `log`, and what strace says of itself beside it in `….err`.
+    /// Attaches to all threads of a process, and waits until that is done. The calls are logged to
+    /// `log`. strace's own messages go to the same path with the extension `err`.
     pub fn attach(
         process: &Process,
         injection: &Injection,
         log: &Path,
         journal: &Arc<Journal>,
     ) -> anyhow::Result<Self> {
-        let complaints = log.with_extension("err");
-        let stderr = File::create(&complaints)
-            .with_context(|| format!("can't write to {}", complaints.display()))?;
+        let stderr_path = log.with_extension("err");
+        let stderr = File::create(&stderr_path)
+            .with_context(|| format!("can't write to {}", stderr_path.display()))?;
+
         let mut command = STRACE.command();
         command.args(["-f", "-ttt", "-p", &process.pid.to_string(), "-o"]).arg(log);
         command.args(["-e", &format!("trace={}", injection.calls.join(","))]);
@@ -94,20 +96,30 @@ impl Tracer {
         for path in &injection.paths {
             command.arg("-P").arg(path);
         }
-        // Ctrl-C at a terminal is for the runner alone.
+        // With its own process group, it does not get the Ctrl-C that is meant for the runner.
         command.env(MARK, journal.mark()).process_group(0).stderr(stderr);
 
-        let note = Some(journal.note(Leftover::Traced(process.clone()))?);
-        let strace = command.spawn().map_err(|error| STRACE.unstarted(error));
-        let strace = strace.inspect_err(|_| settle(journal, &note))?;
-        let log = log.to_owned();
-        let mut tracer =
-            Self { journal: journal.clone(), process: process.clone(), strace, log, note };
-        tracer.wait_until_attached(&complaints)?;
+        let note = journal.note(Leftover::Traced(process.clone()))?;
+        let strace = match command.spawn() {
+            Ok(strace) => strace,
+            Err(error) => {
+                withdraw(journal, &note);
+                return Err(STRACE.unstarted(error));
+            }
+        };
+
+        let mut tracer = Self {
+            journal: journal.clone(),
+            process: process.clone(),
+            strace,
+            log: log.to_owned(),
+            note: Some(note),
+        };
+        tracer.wait_until_attached(&stderr_path)?;
         Ok(tracer)
     }
 
-    /// How many calls were tampered with until now.
+    /// How many calls have been tampered with so far.
     pub fn tampered(&self) -> anyhow::Result<u64> {
         let log = fs::read_to_string(&self.log)
             .with_context(|| format!("can't read strace's log {}", self.log.display()))?;
@@ -115,38 +127,40 @@ impl Tracer {
         Ok(log.lines().filter(tampered).count() as u64)
     }
 
-    /// Lets go of the process, which goes on, and waits until that is so; answers
+    /// Detaches from the process, which keeps running, and waits until that is done. Returns
     /// [`Self::tampered`].
     pub fn detach(mut self) -> anyhow::Result<u64> {
-        self.let_go()?;
+        self.stop_strace()?;
         self.tampered()
     }
 
-    fn wait_until_attached(&mut self, complaints: &Path) -> anyhow::Result<()> {
+    fn wait_until_attached(&mut self, stderr_path: &Path) -> anyhow::Result<()> {
         wait_until(&format!("strace to attach to process {}", self.process.pid), || {
-            let said = fs::read_to_string(complaints)?;
+            let stderr = fs::read_to_string(stderr_path)?;
             if let Some(status) = self.strace.try_wait()? {
                 let is_root = geteuid().is_root();
-                if said.contains("Operation not permitted") && !is_root {
+                if stderr.contains("Operation not permitted") && !is_root {
                     bail!(Needs::Ptrace);
                 }
-                bail!("strace exited with {status}: {}", said.trim());
+                bail!("strace exited with {status}: {}", stderr.trim());
             }
-            // It says so after it has told all threads to stop for it.
+
+            // strace prints "attached" after it has asked all threads to stop for it.
             let tracers = self.process.tracers();
-            let attached = said.contains("attached") && !tracers.is_empty();
+            let attached = stderr.contains("attached") && !tracers.is_empty();
             Ok((attached && tracers.iter().all(|tracer| *tracer == self.strace.id())).then_some(()))
         })
     }
 
-    fn let_go(&mut self) -> anyhow::Result<()> {
+    fn stop_strace(&mut self) -> anyhow::Result<()> {
         if let Some(note) = &self.note {
             self.journal.undo(note)?;
         }
         self.note = None;
-        // It may not have got as far as to attach.
+
+        // strace may still be running because it never got as far as attaching.
         if self.strace.try_wait()?.is_none() {
-            // An error: it ended just now.
+            // An error means that it has just exited.
             let _ = Process::of(self.strace.id())?.signal(Signal::INT);
         }
         wait_until("strace to exit", || Ok(self.strace.try_wait()?.map(drop)))
@@ -155,15 +169,15 @@ impl Tracer {
 
 impl Drop for Tracer {
     fn drop(&mut self) {
-        if let Err(error) = self.let_go() {
+        if let Err(error) = self.stop_strace() {
             tracing::warn!("strace did not detach from process {}: {error:#}", self.process.pid);
         }
     }
 }
 
-/// Nothing was attached.
-fn settle(journal: &Journal, note: &Option<Note>) {
-    if let Some(Err(error)) = note.as_ref().map(|note| journal.undo(note)) {
+/// Withdraws the note about a strace that could not be started.
+fn withdraw(journal: &Journal, note: &Note) {
+    if let Err(error) = journal.undo(note) {
         tracing::warn!("{error:#}");
     }
 }
@@ -176,7 +190,7 @@ mod tests {
     use super::super::process::Victim;
     use super::*;
 
-    /// Tells the process that a test started where to sync.
+    /// The environment variable that gives the test's child process the folder to sync in.
     const SYNCS_IN: &str = "JAM_TEST_SYNCS_IN";
 
     fn injection(tampering: Tampering, one_in: u16) -> Injection {
@@ -185,15 +199,15 @@ mod tests {
     }
 
     #[test]
-    fn an_injection_reads_as_strace_has_it() {
+    fn an_injection_is_formatted_in_strace_syntax() {
         let failing = injection(Tampering::Error("EIO"), 1);
         assert_eq!(failing.to_string(), "fsync,fdatasync:error=EIO");
         let slow = injection(Tampering::Delay(Duration::from_millis(3)), 4);
         assert_eq!(slow.to_string(), "fsync,fdatasync:delay_enter=3000:when=4+4");
     }
 
-    /// A process with threads, as a node is: this very test, started anew. It syncs a file again
-    /// and again, and says in another one whether it could.
+    /// Starts a process with several threads, like a node, by running this test again. It syncs a
+    /// file repeatedly, and logs each outcome to another file.
     fn syncing(dir: &Path) -> anyhow::Result<Victim> {
         let mut program = Command::new(std::env::current_exe()?);
         program
@@ -204,10 +218,10 @@ mod tests {
 
     fn sync_for_ever(dir: &Path) -> anyhow::Result<()> {
         let file = File::create(dir.join("file"))?;
-        let mut said = File::create(dir.join("said"))?;
+        let mut outcomes = File::create(dir.join("said"))?;
         loop {
             let outcome = if file.sync_data().is_ok() { "ok" } else { "failed" };
-            writeln!(said, "{outcome}")?;
+            writeln!(outcomes, "{outcome}")?;
         }
     }
 
@@ -225,12 +239,12 @@ mod tests {
         false
     }
 
-    /// Waits until a sync that began after now ended in such a way.
+    /// Waits until a sync that begins after this call has the given outcome.
     fn wait_for(dir: &Path, outcome: &str) -> anyhow::Result<()> {
-        let said = dir.join("said");
-        let before = fs::read_to_string(&said).map_or(0, |text| text.lines().count());
+        let outcomes = dir.join("said");
+        let before = fs::read_to_string(&outcomes).map_or(0, |text| text.lines().count());
         wait_until(&format!("a sync that {outcome}"), || {
-            let text = fs::read_to_string(&said).unwrap_or_default();
+            let text = fs::read_to_string(&outcomes).unwrap_or_default();
             // The first one may have been under way.
             Ok(text.lines().skip(before + 1).any(|line| line == outcome).then_some(()))
         })
@@ -244,12 +258,14 @@ mod tests {
         if !has_strace() {
             return Ok(());
         }
+
         let dir = tempfile::tempdir()?;
         let journal = Journal::begin(&dir.path().join("active"))?;
         let victim = syncing(dir.path())?;
         wait_for(dir.path(), "ok")?;
         let process = Process::of(victim.0.id())?;
         let log = dir.path().join("strace.log");
+
         let failing = injection(Tampering::Error("EIO"), 1);
         let tracer = Tracer::attach(&process, &failing, &log, &journal)?;
         wait_for(dir.path(), "failed")?;
@@ -262,23 +278,25 @@ mod tests {
         wait_for(dir.path(), "ok")?;
         assert!(tracer.detach()? > 0);
 
-        // The runner ends without letting go.
+        // The runner ends without detaching.
         std::mem::forget(Tracer::attach(&process, &failing, &log, &journal)?);
-        let said = super::super::tidy::tidy(journal.path());
-        assert!(!said.is_empty() && process.is_there(), "{said:?}");
+        let messages = super::super::tidy::tidy(journal.path());
+        assert!(!messages.is_empty() && process.is_there(), "{messages:?}");
         wait_for(dir.path(), "ok")?;
         Ok(())
     }
 
     #[test]
-    fn what_strace_complains_of_is_told() -> anyhow::Result<()> {
+    fn an_error_of_strace_is_reported() -> anyhow::Result<()> {
         if !has_strace() {
             return Ok(());
         }
+
         let dir = tempfile::tempdir()?;
         let journal = Journal::begin(&dir.path().join("active"))?;
         let victim = Victim(Command::new("sleep").arg("600").spawn()?);
         let process = Process::of(victim.0.id())?;
+
         let nonsense = injection(Tampering::Error("ENONSENSE"), 1);
         let log = dir.path().join("strace.log");
         let error = Tracer::attach(&process, &nonsense, &log, &journal).expect_err("no such error");
@@ -287,16 +305,18 @@ mod tests {
     }
 
     #[test]
-    fn a_process_that_starts_others_is_let_go_of_too() -> anyhow::Result<()> {
+    fn strace_detaches_from_a_process_that_forks() -> anyhow::Result<()> {
         if !has_strace() {
             return Ok(());
         }
+
         let dir = tempfile::tempdir()?;
         let journal = Journal::begin(&dir.path().join("active"))?;
         let mut shell = Command::new("sh");
         shell.args(["-c", "while :; do ls . ; done"]).stdout(Stdio::null());
         let victim = Victim(shell.current_dir(dir.path()).spawn()?);
         let process = Process::of(victim.0.id())?;
+
         let failing = injection(Tampering::Error("EIO"), 1);
         let tracer = Tracer::attach(&process, &failing, &dir.path().join("log"), &journal)?;
         tracer.detach()?;

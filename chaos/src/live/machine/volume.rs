@@ -24,20 +24,20 @@ use shutdown::{How, shut_down};
 
 const RETRY: Duration = Duration::from_millis(5);
 
-/// The disk. All that it left on the machine goes when it is dropped.
+/// A mounted disk. Dropping it removes everything that it left on the machine.
 #[derive(Debug)]
 pub struct Volume {
     journal: Arc<Journal>,
     mount: PathBuf,
     device: PathBuf,
-    /// In the order in which it was done.
+    /// The journal's notes about its parts, in the order in which they were created.
     notes: Vec<Note>,
     throttle: Option<Note>,
 }
 
 impl Volume {
-    /// Makes one of so many bytes (8 MiB or more) and mounts it at `dir/name`; its bytes lie in
-    /// `dir/name.img`. Takes root.
+    /// Creates a volume of this size (8 MiB or more), and mounts it at `dir/name`. Its image is the
+    /// file `dir/name.img`. Needs root.
     pub fn create(
         dir: &Path,
         name: &str,
@@ -45,7 +45,8 @@ impl Volume {
         journal: &Arc<Journal>,
     ) -> anyhow::Result<Self> {
         ensure!(geteuid().is_root(), Needs::Root);
-        // As the kernel names mounts.
+
+        // The kernel lists mounts by their canonical paths.
         let dir = fs::canonicalize(dir).with_context(|| format!("no folder {}", dir.display()))?;
         let image = dir.join(format!("{name}.img"));
         let mut volume = Self {
@@ -55,21 +56,27 @@ impl Volume {
             notes: Vec::new(),
             throttle: None,
         };
+
         volume.note(Leftover::File(image.clone()))?;
         File::create_new(&image)
             .and_then(|file| file.set_len(bytes))
             .with_context(|| format!("can't make {}", image.display()))?;
-        // Nothing reserved for root; nothing left for the kernel to initialise in the background.
+        // No blocks are reserved for root, and nothing is left for the kernel to initialise in the
+        // background.
         let options = ["-q", "-F", "-m", "0", "-E", "lazy_itable_init=0,lazy_journal_init=0"];
         MKFS.run(MKFS.command().args(options).arg(&image))?;
+
         volume.note(Leftover::Folder(volume.mount.clone()))?;
         fs::create_dir(&volume.mount)
             .with_context(|| format!("can't make {}", volume.mount.display()))?;
+
         volume.note(Leftover::Loop(image.clone()))?;
         let attach = LOSETUP.run(LOSETUP.command().args(["--find", "--show"]).arg(&image));
         volume.device = PathBuf::from(attach.context("no loop device is available")?);
+
         volume.note(Leftover::Mount(volume.mount.clone()))?;
         volume.mount()?;
+
         let data = volume.path();
         fs::create_dir(&data)
             .and_then(|()| File::open(&volume.mount)?.sync_all())
@@ -77,37 +84,38 @@ impl Volume {
         Ok(volume)
     }
 
-    /// The folder for a node's data. Beside it lies what only the disk knows of.
+    /// The folder for a node's data. The volume's own files are stored beside it.
     pub fn path(&self) -> PathBuf {
         self.mount.join("data")
     }
 
-    /// Cuts the power, now: what was not synced is gone, and every access fails with EIO, until
-    /// [`Self::remount`]. For processes to be killed afterwards, so that their last writes are lost
-    /// as well.
+    /// Cuts the power. Unsynced writes are lost, and every access fails with EIO until
+    /// [`Self::remount`]. Kill the processes afterwards, so that their last writes are lost as
+    /// well.
     pub fn cut_power(&self) -> anyhow::Result<()> {
         self.shut_down(How::LoseUnsynced)
     }
 
-    /// Has the disk fail, now: what was written is kept as far as it can be, and every access fails
-    /// with EIO, until [`Self::remount`].
+    /// Makes the disk fail. Earlier writes are kept as far as possible, and every access fails with
+    /// EIO until [`Self::remount`].
     pub fn fail(&self) -> anyhow::Result<()> {
         self.shut_down(How::KeepLog)
     }
 
-    /// Has it work again after [`Self::cut_power`] or [`Self::fail`]; ext4 replays its journal as
-    /// it does when a machine starts. No process may have files open there; the error names those
-    /// that still do after so long.
-    pub fn remount(&self, patience: Duration) -> anyhow::Result<()> {
+    /// Makes the disk work again after [`Self::cut_power`] or [`Self::fail`]. ext4 replays its
+    /// journal, as it does at boot. No process may have files open on it; if some still do after
+    /// `timeout`, the error names them.
+    pub fn remount(&self, timeout: Duration) -> anyhow::Result<()> {
         let begun = Instant::now();
         while is_mounted(&self.mount)? {
             let Err(error) = UMOUNT.run(UMOUNT.command().arg(&self.mount)) else { continue };
-            if begun.elapsed() > patience {
+            if begun.elapsed() > timeout {
                 let holders = holders(&self.mount);
                 return Err(error.context(format!("end these processes first: {holders:?}")));
             }
             std::thread::sleep(RETRY);
         }
+
         self.mount()?;
         // A mount namespace that was made meanwhile keeps the failed file system alive, and that is
         // mounted again.
@@ -115,18 +123,22 @@ impl Volume {
         if probe.is_err_and(|error| error.raw_os_error() == Some(libc::EIO)) {
             bail!("{} still fails; run no tests or containers beside this", self.mount.display());
         }
+
         let data = self.path();
         fs::read_dir(&data).map(drop).with_context(|| format!("{} is gone", data.display()))
     }
 
-    /// Lets through so many writes a second of this process' control group, in which its children
-    /// are; a sync takes about two. As slow as a busy network disk: 20.
+    /// Limits the writes per second of this process's control group, which includes its children. A
+    /// sync takes about two writes. A limit of 20 resembles a busy network disk.
     pub fn slow(&mut self, writes_per_s: u64) -> anyhow::Result<()> {
         self.full_speed()?;
-        let (file, device) = (throttle::find().ok_or(Needs::Blkio)?, self.device_number()?);
+
+        let file = throttle::find().ok_or(Needs::Blkio)?;
+        let device = self.device_number()?;
         let left =
             Leftover::Throttle { file: file.clone(), device: device.clone(), limit: writes_per_s };
         self.throttle = Some(self.journal.note(left)?);
+
         throttle::set(&file, &device, Some(writes_per_s))
             .with_context(|| format!("can't slow {}", self.device.display()))?;
         ensure!(
@@ -145,7 +157,7 @@ impl Volume {
         Ok(())
     }
 
-    /// Unmounts it, if need be while processes still have files open there, and removes all of it.
+    /// Unmounts the volume, even while processes have files open on it, and removes all its parts.
     pub fn remove(mut self) -> anyhow::Result<()> {
         self.clean_up()
     }
@@ -174,10 +186,12 @@ impl Volume {
         MOUNT.run(command.args(["-t", "ext4"]).arg(&self.device).arg(&self.mount)).map(drop)
     }
 
+    /// Shuts the file system down, and verifies that writes now fail.
     fn shut_down(&self, how: How) -> anyhow::Result<()> {
         let name = self.mount.display();
         let root = File::open(&self.mount).with_context(|| format!("can't open {name}"))?;
         shut_down(&root, how).with_context(|| format!("can't shut down {name}"))?;
+
         match File::create(self.mount.join("probe")) {
             Err(error) if error.raw_os_error() == Some(libc::EIO) => Ok(()),
             Err(error) => Err(error).with_context(|| format!("{name} fails, but not with EIO")),
@@ -195,15 +209,17 @@ impl Drop for Volume {
     }
 }
 
-/// The processes that have something open below a folder, as far as that can be seen.
+/// The processes that have something open under a folder. Processes that can't be inspected are
+/// left out.
 fn holders(folder: &Path) -> Vec<u32> {
     let below = |link: PathBuf| fs::read_link(link).is_ok_and(|target| target.starts_with(folder));
     let holds = |pid: &u32| {
         let process = PathBuf::from(format!("/proc/{pid}"));
-        let open = fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
+        let mut descriptors = fs::read_dir(process.join("fd")).into_iter().flatten().flatten();
         ["cwd", "root", "exe"].iter().any(|name| below(process.join(name)))
-            || open.into_iter().any(|open| below(open.path()))
+            || descriptors.any(|descriptor| below(descriptor.path()))
     };
+
     let mut holders: Vec<u32> = all().into_iter().filter(holds).collect();
     holders.sort_unstable();
     holders

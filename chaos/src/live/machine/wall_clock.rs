@@ -1,7 +1,8 @@
-//! A wall clock that jumps, by libfaketime.
+//! Makes the wall clock of chosen processes jump, through libfaketime.
 //!
-//! It replaces libc's clock calls in processes that were started for it. Only CLOCK_REALTIME moves:
-//! `DONT_FAKE_MONOTONIC` leaves CLOCK_MONOTONIC, CLOCK_MONOTONIC_RAW and CLOCK_BOOTTIME alone.
+//! The library replaces libc's clock calls in the processes that preload it. Only CLOCK_REALTIME
+//! moves: `DONT_FAKE_MONOTONIC` leaves CLOCK_MONOTONIC, CLOCK_MONOTONIC_RAW and CLOCK_BOOTTIME
+//! alone.
 
 use std::ffi::OsString;
 use std::fs::{self, File};
@@ -15,7 +16,7 @@ use anyhow::Context;
 use super::journal::{Journal, Leftover, MARK, Note};
 use super::tool::Needs;
 
-/// For programs with threads.
+/// The variant of the library for multi-threaded programs.
 const LIBRARY: &str = "faketime/libfaketimeMT.so.1";
 
 /// The wall clock of the processes that were started with its [`WallClock::environment`].
@@ -29,54 +30,55 @@ pub struct WallClock {
 }
 
 impl WallClock {
-    /// One that is right as yet; by how much it is off is kept in `file`. To be dropped when its
-    /// processes have ended.
+    /// Creates a clock without an offset. The offset is stored in `file`. Drop the clock only after
+    /// its processes have exited.
     pub fn create(file: &Path, journal: &Arc<Journal>) -> anyhow::Result<Self> {
         let library = library().ok_or(Needs::Package { what: LIBRARY, package: "libfaketime" })?;
         let since_s = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
         let note = Some(journal.note(Leftover::FakedTime { since_s })?);
+
         let file = std::path::absolute(file)?;
         let mut clock = Self { journal: journal.clone(), library, file, ahead_s: 0.0, note };
         clock.set(0.0)?;
         Ok(clock)
     }
 
-    /// What a process must be started with.
+    /// The environment variables that make a process use this clock.
     pub fn environment(&self) -> Vec<(&'static str, OsString)> {
         vec![
             ("LD_PRELOAD", self.library.clone().into()),
             ("DONT_FAKE_MONOTONIC", "1".into()),
-            // The file is read at each look at the clock.
+            // The file is read each time the process reads the clock.
             ("FAKETIME_NO_CACHE", "1".into()),
             ("FAKETIME_TIMESTAMP_FILE", self.file.clone().into()),
             (MARK, self.journal.mark().into()),
         ]
     }
 
-    /// By how much it is ahead of the machine's, in seconds.
+    /// How far it is ahead of the machine's clock, in seconds.
     pub fn ahead_s(&self) -> f64 {
         self.ahead_s
     }
 
-    /// Puts it ahead of the machine's by so many seconds, or behind. In effect at once.
+    /// Sets its offset from the machine's clock, which may be negative. It takes effect at once.
     pub fn set(&mut self, ahead_s: f64) -> anyhow::Result<()> {
-        let beside = self.file.with_extension("new");
-        // Renamed, so that nobody reads half of it.
-        File::create(&beside)
+        let temporary = self.file.with_extension("new");
+        // The file is replaced by a rename, so that no process reads half of it.
+        File::create(&temporary)
             .and_then(|mut file| write!(file, "{ahead_s:+.6}"))
-            .and_then(|()| fs::rename(&beside, &self.file))
+            .and_then(|()| fs::rename(&temporary, &self.file))
             .with_context(|| format!("can't set the clock in {}", self.file.display()))?;
         self.ahead_s = ahead_s;
         Ok(())
     }
 
-    /// Moves it forward by so many seconds, or back.
+    /// Adds `by_s` seconds, which may be negative, to its offset.
     pub fn jump(&mut self, by_s: f64) -> anyhow::Result<()> {
         self.set(self.ahead_s + by_s)
     }
 
-    /// Moves it by so many seconds and back again, so many times, with a pause after each move.
-    /// Blocks as long.
+    /// Moves it by `by_s` seconds and back again, `times` times, with a pause after each move.
+    /// Blocks until that is done.
     pub fn strobe(&mut self, by_s: f64, times: u32, pause: Duration) -> anyhow::Result<()> {
         for _ in 0..times {
             for move_s in [by_s, -by_s] {
@@ -90,13 +92,15 @@ impl WallClock {
 
 impl Drop for WallClock {
     fn drop(&mut self) {
-        if let Some(Err(error)) = self.note.take().map(|note| self.journal.undo(&note)) {
+        if let Some(note) = self.note.take()
+            && let Err(error) = self.journal.undo(&note)
+        {
             tracing::warn!("libfaketime's files stay in /dev/shm: {error:#}");
         }
     }
 }
 
-/// Where Debian and its kin, Fedora and Arch have libfaketime.
+/// Looks for libfaketime where Debian and its derivatives, Fedora and Arch install it.
 fn library() -> Option<PathBuf> {
     let arch = std::env::consts::ARCH;
     let folders = [
@@ -148,19 +152,22 @@ mod tests {
             jam_testkit::not_run("a wrong wall clock", "libfaketime and python3");
             return Ok(());
         }
+
         let folder = tempfile::tempdir()?;
         let journal = Journal::begin(&folder.path().join("active"))?;
         let mut clock = WallClock::create(&folder.path().join("clock"), &journal)?;
+
         for (jump_s, ahead_s) in [(0.0, 0.0), (DAY_S, DAY_S), (-3.0 * DAY_S, -2.0 * DAY_S)] {
             clock.jump(jump_s)?;
             let before = read_here();
-            let there = read_by_child(&clock)?;
+            let in_child = read_by_child(&clock)?;
             let after = read_here();
-            for (place, read_s) in there.iter().enumerate() {
-                let real_s = if place == 0 { read_s - ahead_s } else { *read_s };
-                // Within the time that the look took; what was set has microseconds.
-                let possible = before[place] - 1e-5..=after[place] + 1e-5;
-                assert!(possible.contains(&real_s), "clock {place}: {real_s} not in {possible:?}");
+            for (index, read_s) in in_child.iter().enumerate() {
+                let real_s = if index == 0 { read_s - ahead_s } else { *read_s };
+                // The reading must fall within the child's run time. The offset is set with
+                // microsecond precision.
+                let possible = before[index] - 1e-5..=after[index] + 1e-5;
+                assert!(possible.contains(&real_s), "clock {index}: {real_s} not in {possible:?}");
             }
         }
         Ok(())

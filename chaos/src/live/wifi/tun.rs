@@ -7,8 +7,9 @@ use std::os::fd::AsFd;
 
 use rustix::ioctl::{Opcode, Updater, ioctl, opcode};
 
-/// TUNSETIFF, and IFF_TUN | IFF_NO_PI, of `linux/if_tun.h`.
+/// TUNSETIFF of `linux/if_tun.h`.
 const SET_INTERFACE: Opcode = opcode::write::<i32>(b'T', 202);
+/// IFF_TUN | IFF_NO_PI of the same header: bare IP packets, without a prefix.
 const PLAIN_IP: u16 = 0x1001;
 
 /// Creates `wlan0` in the network namespace of a process. Needs root.
@@ -18,6 +19,7 @@ pub(super) fn create_in(pid: u32) -> io::Result<File> {
         let namespace = File::open(format!("/proc/{pid}/ns/net"))?;
         rustix::thread::move_into_link_name_space(namespace.as_fd(), None)?;
         let device = File::options().read(true).write(true).open("/dev/net/tun")?;
+
         let mut request = [0_u8; 40];
         request[..5].copy_from_slice(b"wlan0");
         request[16..18].copy_from_slice(&PLAIN_IP.to_ne_bytes());
@@ -26,5 +28,6 @@ pub(super) fn create_in(pid: u32) -> io::Result<File> {
         unsafe { ioctl(&device, Updater::<SET_INTERFACE, [u8; 40]>::new(&mut request)) }?;
         Ok(device)
     };
+
     std::thread::spawn(create).join().map_err(|_| io::Error::other("a thread panicked"))?
 }

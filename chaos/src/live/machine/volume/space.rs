@@ -1,4 +1,4 @@
-//! The room on a disk.
+//! Fills and frees the space of a volume.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -11,38 +11,45 @@ use rustix::io::Errno;
 use super::Volume;
 use crate::harness::cluster::wait_until;
 
+/// The volume counts as full once less than this is free.
+const BLOCK_BYTES: u64 = 4096;
+
 impl Volume {
-    /// Takes all the room there is; writes that need more then fail with ENOSPC. To be called again
-    /// if room that was freed since is to be taken, too.
+    /// Takes all free space, so that writes that need more fail with ENOSPC. Call it again to also
+    /// take space that was freed since.
     pub fn fill(&self) -> anyhow::Result<()> {
         let path = self.filler();
-        let filler = || format!("can't fill {}", self.mount.display());
+        let failure = || format!("can't fill {}", self.mount.display());
         let mut file =
-            File::options().create(true).append(true).open(&path).with_context(filler)?;
-        // Bytes that are reserved need not be written. What is left then is too scattered, and is
-        // taken by writing.
+            File::options().create(true).append(true).open(&path).with_context(failure)?;
+
+        // Allocate most of the space, which avoids writing it.
         let mut step = self.free_bytes()?;
-        while step >= 4096 {
-            match fallocate(&file, FallocateFlags::empty(), file.metadata()?.len(), step) {
+        while step >= BLOCK_BYTES {
+            let end = file.metadata()?.len();
+            match fallocate(&file, FallocateFlags::empty(), end, step) {
                 Ok(()) => step = step.min(self.free_bytes()?),
                 Err(Errno::NOSPC) => step /= 2,
-                Err(error) => return Err(error).with_context(filler),
+                Err(error) => return Err(error).with_context(failure),
             }
         }
+
+        // The rest is too scattered for that, and is taken by writing.
         loop {
-            match file.write(&[0; 4096]) {
+            match file.write(&[0; BLOCK_BYTES as usize]) {
                 Ok(_) => {}
                 Err(error) if error.kind() == io::ErrorKind::StorageFull => break,
-                Err(error) => return Err(error).with_context(filler),
+                Err(error) => return Err(error).with_context(failure),
             }
         }
-        file.sync_all().with_context(filler)?;
+        file.sync_all().with_context(failure)?;
+
         let free = self.free_bytes()?;
-        ensure!(free < 4096, "{} still has {free} bytes free", self.mount.display());
+        ensure!(free < BLOCK_BYTES, "{} still has {free} bytes free", self.mount.display());
         Ok(())
     }
 
-    /// Gives back what [`Self::fill`] took. The filler may be gone already.
+    /// Frees the space that [`Self::fill`] took. Does nothing if the filler file is already gone.
     pub fn drain(&self) -> anyhow::Result<()> {
         let path = self.filler();
         let taken = match fs::metadata(&path) {
@@ -53,18 +60,19 @@ impl Volume {
             }
         };
         fs::remove_file(&path).with_context(|| format!("can't remove {}", path.display()))?;
-        // Room that was freed can be used once the change is in ext4's journal.
+
+        // Freed space becomes usable once the change is in ext4's journal.
         syncfs(File::open(&self.mount)?).context("can't sync the disk that was drained")?;
         wait_until("free space on the disk that was drained", || {
             Ok((taken == 0 || self.free_bytes()? > 0).then_some(()))
         })
     }
 
-    /// Bytes that are free.
+    /// The number of free bytes.
     pub fn free_bytes(&self) -> anyhow::Result<u64> {
-        let room = statvfs(&self.mount)
+        let stats = statvfs(&self.mount)
             .with_context(|| format!("can't read the free space on {}", self.mount.display()))?;
-        Ok(room.f_bavail * room.f_frsize)
+        Ok(stats.f_bavail * stats.f_frsize)
     }
 
     fn filler(&self) -> PathBuf {

@@ -1,4 +1,5 @@
-//! Need root and loop devices, and say so where there are none.
+//! These tests need root and loop devices, and report that they did not run where those are
+//! missing.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -13,7 +14,7 @@ use super::*;
 const MIB: u64 = 1 << 20;
 const TIMEOUT: Duration = crate::harness::cluster::TIMEOUT;
 
-/// A volume, unless this machine has none to offer.
+/// A new volume, or `None` if this machine can't create one.
 fn volume() -> anyhow::Result<Option<(Volume, TempDir)>> {
     let dir = tempfile::tempdir()?;
     let journal = Journal::begin(&dir.path().join("active"))?;
@@ -26,9 +27,10 @@ fn volume() -> anyhow::Result<Option<(Volume, TempDir)>> {
 }
 
 #[test]
-fn a_power_cut_takes_what_was_not_synced_and_nothing_else() -> anyhow::Result<()> {
+fn a_power_cut_loses_only_unsynced_writes() -> anyhow::Result<()> {
     let Some((volume, _dir)) = volume()? else { return Ok(()) };
-    let (synced, unsynced) = (volume.path().join("synced"), volume.path().join("unsynced"));
+    let synced = volume.path().join("synced");
+    let unsynced = volume.path().join("unsynced");
     let mut file = File::create(&synced)?;
     file.write_all(b"durable")?;
     file.sync_all()?;
@@ -39,6 +41,7 @@ fn a_power_cut_takes_what_was_not_synced_and_nothing_else() -> anyhow::Result<()
     let refused = file.sync_all().expect_err("there is no power");
     assert_eq!(refused.raw_os_error(), Some(libc::EIO));
     drop(file);
+
     volume.remount(TIMEOUT)?;
     assert_eq!(fs::read_to_string(&synced)?, "durable");
     assert!(!unsynced.exists());
@@ -52,6 +55,7 @@ fn a_disk_that_failed_works_again_afterwards() -> anyhow::Result<()> {
     let path = volume.path().join("file");
     fs::write(&path, "before")?;
     File::open(&path)?.sync_all()?;
+
     volume.fail()?;
     assert!(fs::write(&path, "meanwhile").is_err());
     volume.remount(TIMEOUT)?;
@@ -60,7 +64,7 @@ fn a_disk_that_failed_works_again_afterwards() -> anyhow::Result<()> {
 }
 
 #[test]
-fn a_full_disk_takes_nothing_until_it_is_drained() -> anyhow::Result<()> {
+fn a_full_disk_refuses_writes_until_it_is_drained() -> anyhow::Result<()> {
     let Some((volume, _dir)) = volume()? else { return Ok(()) };
     let path = volume.path().join("file");
     for _ in 0..2 {
@@ -76,7 +80,7 @@ fn a_full_disk_takes_nothing_until_it_is_drained() -> anyhow::Result<()> {
 }
 
 #[test]
-fn a_process_in_the_way_of_a_remount_is_named() -> anyhow::Result<()> {
+fn a_process_that_blocks_a_remount_is_named() -> anyhow::Result<()> {
     let Some((volume, _dir)) = volume()? else { return Ok(()) };
     let holder = Command::new("sleep")
         .arg("600")
@@ -84,16 +88,18 @@ fn a_process_in_the_way_of_a_remount_is_named() -> anyhow::Result<()> {
         .stdin(Stdio::null())
         .spawn()
         .map(Victim)?;
+
     volume.cut_power()?;
     let refused = volume.remount(Duration::ZERO).expect_err("it is held");
     assert!(refused.to_string().contains(&format!("[{}]", holder.0.id())), "{refused:#}");
+
     drop(holder);
     volume.remount(TIMEOUT)?;
     volume.remove()
 }
 
 #[test]
-fn a_slow_disk_is_slow_until_it_is_not() -> anyhow::Result<()> {
+fn a_write_limit_can_be_changed_and_lifted() -> anyhow::Result<()> {
     let Some((mut volume, _dir)) = volume()? else { return Ok(()) };
     let Some(file) = throttle::find() else {
         jam_testkit::not_run(
@@ -102,19 +108,22 @@ fn a_slow_disk_is_slow_until_it_is_not() -> anyhow::Result<()> {
         );
         return Ok(());
     };
+
     volume.slow(50)?;
     volume.slow(20)?;
     let device = volume.device_number()?;
     assert_eq!(throttle::limit(&file, &device), Some(20));
+
     volume.full_speed()?;
     assert_eq!(throttle::limit(&file, &device), None);
     volume.remove()
 }
 
 #[test]
-fn nothing_stays_of_a_volume_whose_run_ended_early() -> anyhow::Result<()> {
+fn tidying_removes_the_volume_of_an_aborted_run() -> anyhow::Result<()> {
     let Some((mut volume, dir)) = volume()? else { return Ok(()) };
-    let (journal, mount) = (volume.journal.path().to_owned(), volume.mount.clone());
+    let journal = volume.journal.path().to_owned();
+    let mount = volume.mount.clone();
     let image = mount.with_extension("img");
     if throttle::find().is_some() {
         volume.slow(1000)?;
@@ -123,9 +132,9 @@ fn nothing_stays_of_a_volume_whose_run_ended_early() -> anyhow::Result<()> {
     std::mem::forget(volume);
     assert!(is_mounted(&mount)? && loop_devices(&image).len() == 1);
 
-    let said = tidy(&journal);
-    assert!(said.iter().any(|did| did.starts_with("unmounted")), "{said:?}");
-    assert!(!said.iter().any(|did| did.starts_with("not undone")), "{said:?}");
+    let messages = tidy(&journal);
+    assert!(messages.iter().any(|message| message.starts_with("unmounted")), "{messages:?}");
+    assert!(!messages.iter().any(|message| message.starts_with("not undone")), "{messages:?}");
     assert!(!is_mounted(&mount)? && loop_devices(&image).is_empty());
     assert!(!mount.exists() && !image.exists());
     dir.close()?;

@@ -1,9 +1,9 @@
-//! What a schedule says of a fault.
+//! Describes faults in words, for schedules and histories.
 
 use std::fmt;
 
 use super::{Direction, FaultKind, Others};
-use crate::live::links::LinkCondition;
+use crate::live::links::{Gate, LinkCondition};
 
 impl fmt::Display for FaultKind {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -11,6 +11,7 @@ impl fmt::Display for FaultKind {
             Self::Kill { who } => write!(out, "kill {who}"),
             Self::Stop { who } => write!(out, "stop {who}"),
             Self::Power { who } => write!(out, "no power for {who}"),
+
             Self::Cut { who, direction, from } => {
                 let from = match from {
                     Others::Nodes => "the other nodes",
@@ -25,9 +26,10 @@ impl fmt::Display for FaultKind {
             }
             Self::Bridge => out.write_str("two nodes don't reach each other"),
             Self::Ring => out.write_str("nodes reach their neighbours in a ring only"),
-            Self::Links { who, way } => write!(out, "links of {who}: {}", way_text(way)),
+            Self::Links { who, way } => write!(out, "links of {who}: {}", describe(way)),
             Self::Reset { who } => write!(out, "reset the connections of {who}"),
             Self::HalfOpen { who } => write!(out, "half-open connections of {who}"),
+
             Self::DiskFull { who } => write!(out, "disk of {who} full"),
             Self::DiskError { who } => write!(out, "syncs of {who} fail"),
             Self::SlowDisk { who, by_ms } => write!(out, "syncs of {who} take {by_ms} ms longer"),
@@ -35,14 +37,19 @@ impl fmt::Display for FaultKind {
                 write!(out, "damage of {who}: {what:?} {how:?}")
             }
             Self::ClockFile { who, harm } => write!(out, "clock file of {who}: {harm:?}"),
+
             Self::Certificate { who, flaw, restarts } => {
                 let started = if *restarts { ", and started with it" } else { "" };
                 write!(out, "wrong certificate of {who}: {flaw:?}{started}")
             }
             Self::WallClock { who, by_s, strobes } => {
                 write!(out, "wall clock of {who} set by {by_s} s")?;
-                if *strobes > 0 { write!(out, ", {strobes} times to and fro") } else { Ok(()) }
+                if *strobes > 0 {
+                    write!(out, ", {strobes} times to and fro")?;
+                }
+                Ok(())
             }
+
             Self::RollingRestart => out.write_str("rolling restart"),
             Self::Wipe { who } => write!(out, "disk of {who} lost"),
             Self::CopiedFolder { who, hidden: false } => write!(out, "data folder of {who} copied"),
@@ -53,6 +60,7 @@ impl fmt::Display for FaultKind {
             Self::Leave { who } => write!(out, "remove {who}"),
             Self::Drain { who } => write!(out, "drain {who}"),
             Self::Upgrade { who } => write!(out, "upgrade {who}"),
+
             Self::ListenerCrash => out.write_str("a listener is killed"),
             Self::CacheRot { how } => write!(out, "damage of a listener's cache: {how:?}"),
             Self::StuckWatcher => out.write_str("a watcher takes nothing"),
@@ -61,23 +69,34 @@ impl fmt::Display for FaultKind {
     }
 }
 
-fn way_text(way: &LinkCondition) -> String {
-    let healthy = LinkCondition::default();
+/// Lists how a link's condition differs from a healthy one.
+fn describe(condition: &LinkCondition) -> String {
+    let LinkCondition {
+        gate,
+        delay_ms,
+        jitter_ms,
+        stall_every_ms,
+        stall_ms,
+        bytes_per_sec,
+        slice_bytes,
+    } = *condition;
+
     let mut parts = Vec::new();
-    if way.gate != healthy.gate {
-        parts.push(format!("{:?}", way.gate).to_lowercase());
+    if gate != Gate::Open {
+        parts.push(format!("{gate:?}").to_lowercase());
     }
-    if (way.delay_ms, way.jitter_ms) != (0, 0) {
-        parts.push(format!("{} to {} ms late", way.delay_ms, way.delay_ms + way.jitter_ms));
+    if delay_ms > 0 || jitter_ms > 0 {
+        parts.push(format!("{delay_ms} to {} ms late", delay_ms + jitter_ms));
     }
-    if way.stall_ms > 0 {
-        parts.push(format!("{} ms of every {} ms nothing", way.stall_ms, way.stall_every_ms));
+    if stall_ms > 0 {
+        parts.push(format!("{stall_ms} ms of every {stall_every_ms} ms nothing"));
     }
-    if way.bytes_per_sec > 0 {
-        parts.push(format!("{} kB/s", way.bytes_per_sec / 1000));
+    if bytes_per_sec > 0 {
+        parts.push(format!("{} kB/s", bytes_per_sec / 1000));
     }
-    if way.slice_bytes > 0 {
-        parts.push(format!("in pieces of {} bytes", way.slice_bytes));
+    if slice_bytes > 0 {
+        parts.push(format!("in pieces of {slice_bytes} bytes"));
     }
+
     if parts.is_empty() { "healthy".to_owned() } else { parts.join(", ") }
 }
