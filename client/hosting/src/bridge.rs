@@ -44,7 +44,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use self::args::{BridgeArgs, BridgeDeviceVerb, BridgeFlags, BridgeVerb};
-use self::house::HouseBridge;
+use self::house::{FULL_VOLUME, HouseBridge};
 
 const FAREWELL_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -54,15 +54,18 @@ impl Run for BridgeArgs {
         if let Some(verb) = self.verb {
             return devices::run(&typed.logged_in(), self.room.word(), verb).await;
         }
+
         self.flags.validate()?;
         if !self.flags.is_on() {
             let why = "say what to serve: --snapcast, --stream, --upnp, --to NAME or --pipe PATH";
             return Err(Failure::Usage(why.into()));
         }
+
         let find = async |typed: &Options| find_room(typed, self.room.clone()).await;
         let (mut options, target) = typed.wait_for_cluster(self.stay, find).await?;
         // Only the repeated attempts are quiet.
         options.quiet = typed.quiet;
+
         let mut end = EndSignals::listen()
             .map_err(|error| Failure::local("can't listen for signals", error))?;
         let stop = async {
@@ -71,6 +74,7 @@ impl Run for BridgeArgs {
                 () = end.recv() => {}
             }
         };
+
         let cache =
             CacheLimit { mb: chosen_cache_mb(&self.sources, self.cache_mb), is_beside_node: false };
         serve(&options, target, &self.flags, !self.no_normalize, cache, stop).await
@@ -85,13 +89,13 @@ impl Run for BridgeArgs {
     }
 
     fn on_screen(&self) -> Option<JobKind> {
-        // Without a further word, it never ends.
+        // Without a subcommand, the bridge runs until it is stopped.
         self.verb.is_some().then_some(JobKind::Other)
     }
 }
 
-/// Succeeds once a majority answers. Returns the options with their login, which a link may have
-/// made.
+/// Finds the room, which succeeds once a majority answers. Also returns the options with their
+/// login, since following an invite link may have created one.
 async fn find_room(typed: &Options, mut room: RoomArg) -> Result<(Options, Target), Failure> {
     let options = people::follow_link(typed, &mut room).await?;
     let mut target = Target::find(&options, room.word()).await?;
@@ -119,7 +123,8 @@ pub(crate) async fn serve(
     }
 }
 
-/// Returns the room that the bridge was sent after its own was closed.
+/// Bridges one room. Returns the room that the bridge was assigned after this one was closed, or
+/// `None` after `stop`.
 async fn serve_room(
     options: &Options,
     mut target: Target,
@@ -129,7 +134,9 @@ async fn serve_room(
     speaker: u64,
     stop: impl Future<Output = ()>,
 ) -> Result<Option<RoomCode>, Failure> {
-    let (user, state_file) = (options.author()?, state_file(options, flags)?);
+    let user = options.author()?;
+    let state_file = state_file(options, flags)?;
+
     // No port opens for somebody who may not hear the room.
     let room = View::of(&mut target).await?.room;
     let mut config = flags.config(room.name(), state_file.clone())?;
@@ -140,16 +147,21 @@ async fn serve_room(
         jam_bridge::Error::Invalid(why) => Failure::Usage(why),
         error => Failure::refused(ErrorCode::Local, explain(&error)),
     })?;
+
     let bridge = Arc::new(bridge);
     let name = device_label(&state_file.file_stem().unwrap_or_default().to_string_lossy());
     let account = options.login.as_ref().filter(|login| !login.saved().reach.as_guest);
-    let standby = account.map(|_| Standby::new(target.cluster.directory(), speaker, &name, 100));
-    let house = HouseBridge::new(input, standby.map(|it| it.bridging(room.code())), options.json);
+    let standby = account.map(|_| {
+        Standby::new(target.cluster.directory(), speaker, &name, FULL_VOLUME).bridging(room.code())
+    });
+    let house = HouseBridge::new(input, standby, options.json);
+
     let own_player = player(house.own_sink(), ahead_ns, normalizes);
     let mut listener = listen(options, &target, cache, own_player)?;
     let instance = state_file.to_string_lossy();
     let mut link = BridgeLink::new(&listener, bridge.clone(), &instance, flags.only_me);
     let (refusal, refusals) = watch::channel(None);
+
     let own = async {
         tokio::select! {
             failure = follow(&mut listener, &bridge, &house, &user, ahead_ns, options.output()) => failure,
@@ -157,20 +169,25 @@ async fn serve_room(
             never = events::print(options, &room, &bridge, refusals) => match never {},
         }
     };
-    let start = |sent: &Assignment, sink: Box<dyn Sink>| {
-        let away = Target::new(options, sent.connection(&target.cluster), sent.room.clone());
-        let volume = f32::from(sent.volume()) / 100.0;
+
+    let start = |assignment: &Assignment, sink: Box<dyn Sink>| {
+        let connection = assignment.connection(&target.cluster);
+        let away = Target::new(options, connection, assignment.room.clone());
+        let volume = f32::from(assignment.volume()) / f32::from(FULL_VOLUME);
         listen(options, &away, cache, PlayerConfig { volume, ..player(sink, ahead_ns, normalizes) })
     };
+
     let status = bridge.status();
     let relay = || {
         let status = status.borrow();
         // The readers of the stream's URLs and of the pipe hear nothing of another room.
         let is_heard = status.devices.iter().any(|device| device.state == State::Playing);
-        Relay { ahead_ns, audience: audience(&status).filter(|_| is_heard) }
+        Relay { ahead_ns, audience: if is_heard { audience(&status) } else { None } }
     };
+
     let ended = house.run(own, start, relay, stop).await;
     let ended = ended.map_err(|failure| expelled::explain(failure, listener.room().as_deref()));
+
     // Without an answer, the leader drops the bridge within seconds.
     let _ = tokio::join!(bridge.shutdown(), timeout(FAREWELL_TIMEOUT, link.leave()));
     listener.stop().await;
@@ -191,16 +208,18 @@ fn listen(
     cache: CacheLimit,
     player: PlayerConfig,
 ) -> Result<Listener, Failure> {
-    let (cluster, folder) = (&target.cluster, options.cache_dir()?.join("songs"));
-    let cannot = format!("can't use the song cache in {}", folder.display());
+    let cluster = &target.cluster;
+    let folder = options.cache_dir()?.join("songs");
+    let cache_problem = format!("can't use the song cache in {}", folder.display());
     let cache = DiskCache::for_player(cluster.dialer().world(), folder, cache);
+
     let config = ListenerConfig {
         dialer: cluster.dialer().clone(),
         cluster: cluster.id().to_vec(),
         addresses: cluster.addresses(),
         room: target.room.clone(),
         user: options.user()?,
-        cache: cache.map_err(|error| Failure::local(cannot, error))?,
+        cache: cache.map_err(|error| Failure::local(cache_problem, error))?,
         quality: Default::default(),
         player,
     };
@@ -221,7 +240,7 @@ fn player(sink: Box<dyn Sink>, ahead_ns: i64, normalizes: bool) -> PlayerConfig 
     }
 }
 
-/// Follows the room until it ends for the user.
+/// Follows the room until the user can no longer hear it, and returns the reason.
 async fn follow(
     listener: &mut Listener,
     bridge: &Bridge,
@@ -230,51 +249,59 @@ async fn follow(
     ahead_ns: i64,
     output: Output,
 ) -> Failure {
-    let (status, mut shown) = (bridge.status(), None);
-    let mut checked = None;
+    let status = bridge.status();
+    let mut shown_title = None;
+    let mut checked_stream = None;
+
     loop {
         listener.relay = Some(Relay { ahead_ns, audience: audience(&status.borrow()) });
         house.adapt(listener);
-        let look = listener.look();
-        let live = look.room.as_deref().and_then(Room::current_live);
-        if let Some(live) = live.filter(|live| checked != Some(live.stream)) {
-            checked = Some(live.stream);
+
+        let snapshot = listener.look();
+        let live = snapshot.room.as_deref().and_then(Room::current_live);
+        if let Some(live) = live
+            && checked_stream != Some(live.stream)
+        {
+            checked_stream = Some(live.stream);
             if let Some(advice) = delay_advice(live.delay_ms, ahead_ns) {
                 // Output that is blocked must not hold up the music.
                 drop(tokio::task::spawn_blocking(move || output.warn(&advice)));
             }
         }
-        let title = title(listener, &look).filter(|_| !house.is_away());
-        if title != shown {
+
+        let title = if house.is_away() { None } else { title(listener, &snapshot) };
+        if title != shown_title {
             bridge.set_title(title.as_deref().unwrap_or_default());
-            shown = title;
+            shown_title = title;
         }
-        let welcome = match listener.next(listener.look_every()).await {
+
+        let membership = match listener.next(listener.look_every()).await {
             Ok(Some(news)) => expelled::check(user, &news, listener.room().as_deref()),
             other => other.map(drop),
         };
-        if let Err(failure) = welcome {
+        if let Err(failure) = membership {
             return failure;
         }
     }
 }
 
-/// What speakers show.
-fn title(listener: &Listener, look: &ListenerSnapshot) -> Option<String> {
-    let room = look.room.as_deref()?;
+/// The title that speakers display.
+fn title(listener: &Listener, snapshot: &ListenerSnapshot) -> Option<String> {
+    let room = snapshot.room.as_deref()?;
     let entry = match Playing::at(room, room.last_effective()).sound {
         Sound::Live(live) => return Some(Caption::of_live(live, &listener.live_details()).title),
         // The player runs ahead of the room, so only it knows which entry the speakers get.
-        Sound::Nothing | Sound::Entry(_) => room.entry(look.status.entry?)?,
+        Sound::Nothing | Sound::Entry(_) => room.entry(snapshot.status.entry?)?,
     };
+
     Some(match entry.artist.as_str() {
         "" => entry.title.clone(),
         artist => format!("{artist} - {}", entry.title),
     })
 }
 
-/// What to do if live sound with this delay comes too late for a bridge that is `ahead_ns` ahead of
-/// the room.
+/// Advice for the user if live sound with this delay arrives too late for a bridge that runs
+/// `ahead_ns` ahead of the room.
 fn delay_advice(delay_ms: u32, ahead_ns: i64) -> Option<String> {
     let needed_ms = ahead_ns / 1_000_000 + i64::from(DELAY_MS_MIN);
     (i64::from(delay_ms) < needed_ms).then(|| {
@@ -286,9 +313,10 @@ fn delay_advice(delay_ms: u32, ahead_ns: i64) -> Option<String> {
 
 /// How the room's list of listeners describes the bridge; `None` while no device receives sound.
 fn audience(status: &Status) -> Option<String> {
-    let playing = status.devices.iter().filter(|it| it.state == State::Playing);
+    let playing = status.devices.iter().filter(|device| device.state == State::Playing);
     let in_step = playing.filter(|device| device.kind.in_step()).count();
     let label = format!("bridge to {}", text::count(status.attached, "device"));
+
     match status.attached.saturating_sub(in_step) {
         0 => (status.attached > 0).then_some(label),
         others => Some(format!("{label}, {others} not in step")),

@@ -27,43 +27,58 @@ use serde_json::{Value, json};
 
 use self::args::{ClusterArgs, ClusterVerb};
 
+/// As the target of a transfer, this selects the most up-to-date node.
+const ANY_NODE: u64 = 0;
+
 impl Run for ClusterArgs {
     async fn run(self, context: Context<'_>) -> Result<(), Failure> {
         let logged_in = context.logged_in();
         let options = &logged_in.or_waiting_host();
         let output = context.output();
 
-        // Begins when it is waited for.
-        let cluster = options.find_for_operator();
+        // This connects only when it is awaited, which not every subcommand does.
+        let connecting = options.find_for_operator();
+
         match self.verb {
-            ClusterVerb::Status => status::status(&mut cluster.await?, output).await,
-            ClusterVerb::Members => cluster.await.map(|cluster| status::members(&cluster, output)),
-            ClusterVerb::Check => check::check(&mut cluster.await?, output).await,
+            ClusterVerb::Status => status::status(&mut connecting.await?, output).await,
+            ClusterVerb::Members => {
+                connecting.await.map(|cluster| status::members(&cluster, output))
+            }
+            ClusterVerb::Check => check::check(&mut connecting.await?, output).await,
+
             ClusterVerb::Transfer { to } => {
-                transfer(&mut cluster.await?, to.unwrap_or(0), output).await
+                transfer(&mut connecting.await?, to.unwrap_or(ANY_NODE), output).await
             }
             ClusterVerb::Drain { node, undo } => {
-                members::drain(&mut cluster.await?, wire::DrainRequest { node, undo }, output).await
+                members::drain(&mut connecting.await?, wire::DrainRequest { node, undo }, output)
+                    .await
             }
-            ClusterVerb::Replace { node } => replace(&mut cluster.await?, node, output).await,
-            ClusterVerb::Add { node } => {
-                members::add(&mut cluster.await?, node, false, output).await
+            ClusterVerb::Replace { node } => replace(&mut connecting.await?, node, output).await,
+            ClusterVerb::Add { node: (node, address) } => {
+                members::add(&mut connecting.await?, node, address, false, output).await
+            }
+            ClusterVerb::AddEdge { node: (node, address) } => {
+                members::add(&mut connecting.await?, node, address, true, output).await
             }
             ClusterVerb::Promote { node } => {
-                members::promote(&mut cluster.await?, node, output).await
+                members::promote(&mut connecting.await?, node, output).await
             }
             ClusterVerb::Move { node, address } => {
-                members::move_to(&mut cluster.await?, node, &address, output).await
+                members::move_to(&mut connecting.await?, node, &address, output).await
             }
             ClusterVerb::Remove { node, force } => {
                 members::remove_machine(&logged_in, &node, force, output).await
             }
+
             ClusterVerb::FeatureLevel { verb } => {
-                level::run(&mut cluster.await?, verb, output).await
+                level::run(&mut connecting.await?, verb, output).await
             }
-            ClusterVerb::Raise { force } => level::raise(&mut cluster.await?, force, output).await,
-            ClusterVerb::Songs { lost } => songs(&mut cluster.await?, lost, output).await,
-            ClusterVerb::Snapshot => snapshot(&mut cluster.await?, output).await,
+            ClusterVerb::Raise { force } => {
+                level::raise(&mut connecting.await?, force, output).await
+            }
+
+            ClusterVerb::Songs { lost } => songs(&mut connecting.await?, lost, output).await,
+            ClusterVerb::Snapshot => snapshot(&mut connecting.await?, output).await,
             ClusterVerb::Backup(args) => backup::run(options, args, output).await,
             ClusterVerb::Restore { backup, data, identity } => {
                 backup::restore(&backup, &data, identity.as_deref(), output).await
@@ -71,13 +86,11 @@ impl Run for ClusterArgs {
             ClusterVerb::Recover { data, yes } => {
                 recover::recover(options, &data, yes, output).await
             }
+
             ClusterVerb::Certs(args) => certs::run(&args, output),
             ClusterVerb::Invite { lifetime } => invite::run(options, lifetime, output).await,
             ClusterVerb::Settings { name, value } => {
                 settings::run(options, name, value, output).await
-            }
-            ClusterVerb::AddEdge { node } => {
-                members::add(&mut cluster.await?, node, true, output).await
             }
         }
     }
@@ -102,15 +115,17 @@ impl Run for ClusterArgs {
 
 async fn transfer(cluster: &mut ClusterConnection, to: u64, output: Output) -> Result<(), Failure> {
     cluster.allow_slow_answers();
-    // Handing over twice may hand over to a third, so an attempt without an answer is left unknown.
+    // A repeated transfer may move leadership to a third node, so the outcome of an attempt without
+    // an answer is reported as unknown.
     let mut maybe_applied = false;
     let reply = cluster
-        .edit("the transfer", &mut maybe_applied, async |door, _| {
-            door.cluster().transfer(wire::TransferRequest { to }).await
+        .edit("the transfer", &mut maybe_applied, async |client, _| {
+            client.cluster().transfer(wire::TransferRequest { to }).await
         })
         .await?;
-    let place = survey::Survey::of_status(cluster.status()).place_of(reply.leader);
-    output.show(|| json!({"leader": place, "place": place}), || format!("node {place} leads"));
+
+    let leader = survey::Survey::of_status(cluster.status()).node_id_of(reply.leader);
+    output.show(|| json!({"leader": leader, "place": leader}), || format!("node {leader} leads"));
     Ok(())
 }
 
@@ -120,12 +135,13 @@ async fn replace(
     output: Output,
 ) -> Result<(), Failure> {
     let mut maybe_applied = false;
-    // While a replacement is pending, asking for it again answers the same.
+    // While a replacement is pending, a repeated request gets the same answer.
     let reply = cluster
-        .edit("the replacement", &mut maybe_applied, async |door, _| {
-            door.cluster().replace(wire::ReplaceRequest { node }).await
+        .edit("the replacement", &mut maybe_applied, async |client, _| {
+            client.cluster().replace(wire::ReplaceRequest { node }).await
         })
         .await?;
+
     output.show(
         || json!({"node": node, "replacement": reply.replacement, "state": reply.state}),
         || text::clean(&reply.state),
@@ -142,14 +158,15 @@ async fn songs(
     let mut maybe_applied = false;
     // A song that is marked already stays as it is.
     let reply = cluster
-        .edit("the list of lost songs", &mut maybe_applied, async |door, _| {
-            door.cluster().lost_songs(wire::LostSongsRequest { mark: mark.clone() }).await
+        .edit("the list of lost songs", &mut maybe_applied, async |client, _| {
+            client.cluster().lost_songs(wire::LostSongsRequest { mark: mark.clone() }).await
         })
         .await
         .map_err(|failure| match lost {
             None => explain_no_quorum(failure, "try again when more nodes are up"),
             Some(_) => failure,
         })?;
+
     if output.is_json() {
         for song in &reply.songs {
             output.show(|| song_json(song), String::new);
@@ -161,15 +178,16 @@ async fn songs(
 }
 
 async fn snapshot(cluster: &mut ClusterConnection, output: Output) -> Result<(), Failure> {
-    let node = survey::Survey::of_status(cluster.status()).place_of(cluster.status().answered_by);
+    let node = survey::Survey::of_status(cluster.status()).node_id_of(cluster.status().answered_by);
     // Under writes, each retry would start another snapshot, and a large one would never be
     // reported.
     cluster.allow_slow_answers();
     let reply = cluster
-        .ask("the snapshot", async |door, _| {
-            door.cluster().snapshot(wire::SnapshotRequest {}).await
+        .ask("the snapshot", async |client, _| {
+            client.cluster().snapshot(wire::SnapshotRequest {}).await
         })
         .await?;
+
     output.show(
         || json!({"node": node, "index": reply.index}),
         || format!("node {node} has a snapshot up to log index {}", reply.index),

@@ -67,24 +67,30 @@ impl Run for HostArgs {
 async fn run(typed: &Options, mut args: HostArgs, commands: Commands) -> Result<(), Failure> {
     args.validate()?;
     second_folder::check_key(&args)?;
-    let output = args.output.as_deref().map(OutputSpec::parse).transpose();
-    output.map_err(|error| Failure::Usage(error.to_string()))?;
+    if let Some(output) = &args.output {
+        OutputSpec::parse(output).map_err(|error| Failure::Usage(error.to_string()))?;
+    }
+
     let offered = offer::music_folder(typed, &args)?;
     args.folders.extend(offered);
     // A problem with the data folder is reported when that is opened.
     let state = defaults::path(typed, &args).and_then(|data| folder::read_state(&data));
-    let sources = Sources::ask(&args, &state.ok().flatten().unwrap_or_default())?;
+    let last_state = state.ok().flatten().unwrap_or_default();
+    let sources = Sources::ask(&args, &last_state)?;
+
     let mut end =
         EndSignals::listen().map_err(|error| Failure::local("can't listen for signals", error))?;
     let folder = tokio::select! {
         folder = Box::pin(prepare(typed, &mut args)) => folder?,
         () = end.recv() => return Ok(()),
     };
+
     let mut node = Node::start(typed, &folder, &folder.node(), &args, &sources)?;
     let local = node::options(typed, node.listen)?;
     let mut player = Player::new(&local, &args, &folder, commands);
     let run = LastRun::of(&args, node.listen);
     let mut last_backup = LastBackup::new(&folder.path);
+
     let hold_node = node.hold_at_shutdown();
     let ended = tokio::select! {
         never = hold_node => match never {},
@@ -96,6 +102,7 @@ async fn run(typed: &Options, mut args: HostArgs, commands: Commands) -> Result<
             Ok(())
         }
     };
+
     node.stop().await;
     last_backup.finish(&local, &mut end).await;
     ended.and(subsonic::discard_pending(&folder))
@@ -110,10 +117,12 @@ async fn prepare(typed: &Options, args: &mut HostArgs) -> Result<Folder, Failure
         None if args.recover => recover::run(typed, args, &path).await?,
         None => swap::open(&path).await?,
     };
+
     restore::adopt(typed, &folder).await?;
     if rejoin::is_other_cluster(&folder, args) {
         rejoin::run(typed, args, &folder).await?;
     }
+
     rejoin::inherit_account(&folder, args)?;
     rejoin::mention_own_parties(typed, &folder, args).await;
     rejoin::note_membership(&folder, None)?;
@@ -135,6 +144,7 @@ async fn host(
         () = quorum::first_answer(&admin, &folder.path) => {}
         () = end.recv() => return Ok(()),
     }
+
     // The node has accepted the command line.
     sources.save(folder)?;
     second_folder::configure(local, args, &folder.path).await?;
@@ -143,9 +153,12 @@ async fn host(
         state.last_run = Some(run);
     })?;
     rejoin::note_membership(folder, args.join.as_deref())?;
+
+    // This updates the saved login to the node's current address.
     account::saved_login(local, folder)?;
     let _registered = hosts::register(&local.state_dir()?, &folder.login())
         .map_err(|error| Failure::local("can't write to the state folder", error))?;
+
     let stop = tokio::select! {
         stop = player.run(end) => stop?,
         never = Box::pin(suspend::run(&admin, folder)) => match never {},
@@ -153,6 +166,7 @@ async fn host(
         never = logins::record_sync_time(&admin, folder) => match never {},
         never = backups::run(&admin, &last_backup.copier) => match never {},
     };
+
     // Another signal skips the rest. The old listener may still hold the first one.
     if let Ok(again) = EndSignals::listen() {
         *end = again;

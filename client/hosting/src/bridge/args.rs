@@ -100,6 +100,7 @@ pub(crate) enum BridgeDeviceVerb {
     },
 }
 
+/// A volume in percent, or a step from the current volume.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Volume {
     percent: i32,
@@ -107,7 +108,7 @@ pub(crate) struct Volume {
 }
 
 impl Volume {
-    /// `None` for a step from an unknown volume.
+    /// The resulting volume. Returns `None` for a step from an unknown volume.
     pub fn applied_to(self, current: Option<u32>) -> Option<i32> {
         let base = if self.is_step { current?.min(100) as i32 } else { 0 };
         Some((base + self.percent).clamp(0, 100))
@@ -184,7 +185,7 @@ pub(crate) struct BridgeFlags {
 }
 
 impl BridgeFlags {
-    /// Whether they name any protocol.
+    /// Whether the flags enable any protocol.
     pub fn is_on(&self) -> bool {
         self.snapcast || self.stream || self.has_upnp() || self.pipe.is_some()
     }
@@ -204,20 +205,25 @@ impl BridgeFlags {
             let why = format!("--allow-network {network:?} must be a network, such as 10.0.5.0/24");
             config.allow_networks.push(network.parse().map_err(|_| Failure::Usage(why))?);
         }
+
         config.buffer = Duration::from_millis(self.buffer_ms);
         config.bind = self.bridge_address.unwrap_or(config.bind);
         config.local_ipv6 = self.bridge_address.is_none();
         config.allow_all = self.allow_all;
         config.to = self.to.clone();
+
         config.snapcast = self.snapcast;
         config.snapcast_port = self.snapcast_port;
         config.snapcast_codec = self.snapcast_codec;
+
         config.stream = self.stream;
         config.stream_port = self.stream_port;
         config.stream_length = self.stream_length;
+
         config.upnp = self.has_upnp();
         config.upnp_format = self.upnp_format;
         config.renderers = self.renderer.clone();
+
         config.pipe = self.pipe.clone();
         Ok(config)
     }

@@ -16,12 +16,23 @@ use serde_json::{Value, json};
 
 use super::args::{BridgeDeviceVerb, BridgeVerb};
 
-type Row<'a> = (&'a Bridge, &'a BridgeDevice);
+/// A device, and the bridge that serves it.
+#[derive(Clone, Copy)]
+struct Row<'a> {
+    bridge: &'a Bridge,
+    device: &'a BridgeDevice,
+}
 
-/// A device, the action and its value.
-type Action<'a> = (Row<'a>, &'static str, i32);
+/// A change to one device.
+struct Action<'a> {
+    row: Row<'a>,
+    /// The action's name in the request.
+    name: &'static str,
+    /// The volume in percent or the delay in milliseconds, and 0 for other actions.
+    value: i32,
+}
 
-/// In place of a name: the speakers that are on.
+/// In place of a name, this selects all speakers that are on.
 const ALL: &str = "all";
 
 pub(super) async fn run(
@@ -29,7 +40,9 @@ pub(super) async fn run(
     room: Option<&str>,
     verb: BridgeVerb,
 ) -> Result<(), Failure> {
-    let (mut target, output) = (Target::find(options, room).await?, options.output());
+    let mut target = Target::find(options, room).await?;
+    let output = options.output();
+
     let asked = ListBridgesRequest { room: target.room.to_string(), user: options.user()? };
     let list = target
         .cluster
@@ -37,6 +50,7 @@ pub(super) async fn run(
             node.service(BridgesClient::new).list(asked.clone()).await
         })
         .await?;
+
     if list.bridges.is_empty() {
         let room = View::of(&mut target).await?.room;
         return Err(invalid(&format!(
@@ -44,6 +58,7 @@ pub(super) async fn run(
             room.name()
         )));
     }
+
     let ListBridgesRequest { room, user } = asked;
     let change = ChangeBridgeRequest { room, user, request: request_id(), ..Default::default() };
     match verb {
@@ -51,35 +66,42 @@ pub(super) async fn run(
         BridgeVerb::Revoke { bridge } => {
             let found = streaming(&list, bridge.as_deref(), has_secret)?;
             let [bridge] = found[..] else {
-                let names = found.iter().map(|it| format!("{} ({})", it.id, it.name));
+                let names = found.iter().map(|bridge| format!("{} ({})", bridge.id, bridge.name));
                 let names = Vec::from_iter(names).join(", ");
                 return Err(invalid(&format!(
                     "several bridges have a stream; name one of {names}"
                 )));
             };
-            let (id, action) = (bridge.id.clone(), "revoke".into());
-            let list =
-                send(&mut target, ChangeBridgeRequest { bridge: id, action, ..change }).await?;
+
+            let request = ChangeBridgeRequest {
+                bridge: bridge.id.clone(),
+                action: "revoke".into(),
+                ..change
+            };
+            let list = send(&mut target, request).await?;
+
             let new = if has_urls(bridge) { "these are" } else { "the renderers get" };
             output.remark(&format!("the old URLs no longer work; {new} the new ones"));
-            show_urls(output, &Vec::from_iter(list.bridges.iter().filter(|it| it.id == bridge.id)));
+            let changed = list.bridges.iter().filter(|listed| listed.id == bridge.id);
+            show_urls(output, &Vec::from_iter(changed));
         }
         BridgeVerb::Devices { verb: None | Some(BridgeDeviceVerb::List) } => {
             show_devices(output, &list)
         }
         BridgeVerb::Devices { verb: Some(verb) } => {
-            for ((bridge, device), action, value) in actions(&list, verb)? {
+            for Action { row: Row { bridge, device }, name, value } in actions(&list, verb)? {
                 let change = ChangeBridgeRequest {
                     bridge: bridge.id.clone(),
                     device: device.id.clone(),
-                    action: action.into(),
+                    action: name.into(),
                     value,
                     request: request_id(),
                     ..change.clone()
                 };
                 let list = send(&mut target, change).await?;
-                let changed =
-                    rows(&list).find(|row| row.0.id == bridge.id && row.1.id == device.id);
+
+                let changed = rows(&list)
+                    .find(|row| row.bridge.id == bridge.id && row.device.id == device.id);
                 show_changed(output, device, changed);
             }
         }
@@ -89,7 +111,7 @@ pub(super) async fn run(
 
 fn show_changed(output: Output, before: &BridgeDevice, now: Option<Row<'_>>) {
     match now {
-        Some(row) => output.show(|| device_json(row), || summary(row.1)),
+        Some(row) => output.show(|| device_json(row), || summary(row.device)),
         None => output.show(
             || json!({"id": before.id, "forgotten": true}),
             || format!("{}: forgotten", text::clean(&before.name)),
@@ -100,19 +122,30 @@ fn show_changed(output: Output, before: &BridgeDevice, now: Option<Row<'_>>) {
 fn actions(list: &BridgeList, verb: BridgeDeviceVerb) -> Result<Vec<Action<'_>>, Failure> {
     Ok(match verb {
         BridgeDeviceVerb::List => Vec::new(),
-        BridgeDeviceVerb::On { name } => vec![(named(list, &name)?, "on", 0)],
-        BridgeDeviceVerb::Delay { name, ms } => vec![(named(list, &name)?, "delay", ms)],
-        BridgeDeviceVerb::Forget { name } => vec![(named(list, &name)?, "forget", 0)],
+        BridgeDeviceVerb::On { name } => {
+            vec![Action { row: named(list, &name)?, name: "on", value: 0 }]
+        }
+        BridgeDeviceVerb::Delay { name, ms } => {
+            vec![Action { row: named(list, &name)?, name: "delay", value: ms }]
+        }
+        BridgeDeviceVerb::Forget { name } => {
+            vec![Action { row: named(list, &name)?, name: "forget", value: 0 }]
+        }
         BridgeDeviceVerb::Off { name } => {
-            named_or_all(list, &name)?.into_iter().map(|row| (row, "off", 0)).collect()
+            let rows = named_or_all(list, &name)?;
+            rows.into_iter().map(|row| Action { row, name: "off", value: 0 }).collect()
         }
         BridgeDeviceVerb::Volume { name, percent } => {
             let mut actions = Vec::new();
             for row in named_or_all(list, &name)? {
-                if name != ALL || row.1.volume.is_some() {
-                    actions.extend(percent.applied_to(row.1.volume).map(|it| (row, "volume", it)));
+                if name == ALL && row.device.volume.is_none() {
+                    continue;
+                }
+                if let Some(value) = percent.applied_to(row.device.volume) {
+                    actions.push(Action { row, name: "volume", value });
                 }
             }
+
             if actions.is_empty() {
                 return Err(invalid("the volume is unknown; give a speaker's name and 0 to 100"));
             }
@@ -125,7 +158,7 @@ fn named_or_all<'a>(list: &'a BridgeList, word: &str) -> Result<Vec<Row<'a>>, Fa
     if word != ALL {
         return Ok(vec![named(list, word)?]);
     }
-    let on = Vec::from_iter(rows(list).filter(|row| row.1.on));
+    let on = Vec::from_iter(rows(list).filter(|row| row.device.on));
     if on.is_empty() { Err(invalid("no speaker is on; see `jam bridge devices`")) } else { Ok(on) }
 }
 
@@ -139,25 +172,28 @@ async fn send(target: &mut Target, change: ChangeBridgeRequest) -> Result<Bridge
 }
 
 fn rows(list: &BridgeList) -> impl Iterator<Item = Row<'_>> {
-    list.bridges.iter().flat_map(|bridge| bridge.devices.iter().map(move |device| (bridge, device)))
+    list.bridges
+        .iter()
+        .flat_map(|bridge| bridge.devices.iter().map(move |device| Row { bridge, device }))
 }
 
-/// By `ID` or `ID@BRIDGE`, or else by its whole name. A device chooses its own name, so a prefix
-/// could approve the wrong one.
+/// Finds a device by `ID` or `ID@BRIDGE`, or else by its whole name. A device chooses its own name,
+/// so matching a prefix could approve the wrong one.
 fn named<'a>(list: &'a BridgeList, word: &str) -> Result<Row<'a>, Failure> {
-    let full_id = |(bridge, device): &Row<'_>| format!("{}@{}", device.id, bridge.id);
+    let full_id = |row: &Row<'_>| format!("{}@{}", row.device.id, row.bridge.id);
     let mut found: Vec<_> =
-        rows(list).filter(|it| it.1.id == word || full_id(it) == word).collect();
+        rows(list).filter(|row| row.device.id == word || full_id(row) == word).collect();
     if found.is_empty() {
         let name = Vec::from_iter(word.split_whitespace()).join(" ").to_lowercase();
-        found.extend(rows(list).filter(|it| it.1.name.to_lowercase() == name));
+        found.extend(rows(list).filter(|row| row.device.name.to_lowercase() == name));
     }
+
     match found[..] {
         [one] => Ok(one),
         [] => Err(invalid(&format!("no speaker is called '{word}'; see `jam bridge devices`"))),
         _ => {
             let id = |row: &Row<'_>| {
-                if list.bridges.len() > 1 { full_id(row) } else { row.1.id.clone() }
+                if list.bridges.len() > 1 { full_id(row) } else { row.device.id.clone() }
             };
             let ids = Vec::from_iter(found.iter().map(id)).join(", ");
             Err(invalid(&format!("'{word}' fits several speakers; use one of {ids}")))
@@ -174,15 +210,17 @@ fn has_secret(bridge: &Bridge) -> bool {
     has_urls(bridge) || bridge.devices.iter().any(|device| device.kind == "upnp")
 }
 
-/// The bridges with a stream that have this name or id.
+/// The bridges that have a stream. With `word`, only those that have this name or id.
 fn streaming<'a>(
     list: &'a BridgeList,
     word: Option<&str>,
     has_stream: fn(&Bridge) -> bool,
 ) -> Result<Vec<&'a Bridge>, Failure> {
-    let all = list.bridges.iter().filter(|bridge| has_stream(bridge));
-    let found: Vec<_> =
-        all.filter(|it| word.is_none_or(|word| word == it.id || word == it.name)).collect();
+    let mut found: Vec<_> = list.bridges.iter().filter(|bridge| has_stream(bridge)).collect();
+    if let Some(word) = word {
+        found.retain(|bridge| word == bridge.id || word == bridge.name);
+    }
+
     match (found.is_empty(), word) {
         (false, _) => Ok(found),
         (true, None) => Err(invalid("no bridge has URLs for players; start it with --stream")),
@@ -205,27 +243,32 @@ fn show_urls(output: Output, bridges: &[&Bridge]) {
 }
 
 fn show_devices(output: Output, list: &BridgeList) {
-    let cells = |(bridge, device): Row<'_>| {
+    let cells = |Row { bridge, device }: Row<'_>| {
         let mut cells = vec![device.name.clone(), details(device), device.id.clone()];
-        cells.extend((list.bridges.len() > 1).then(|| format!("via {}", bridge.name)));
+        if list.bridges.len() > 1 {
+            cells.push(format!("via {}", bridge.name));
+        }
         Vec::from_iter(cells.iter().map(|cell| text::clean(cell)))
     };
+
     if rows(list).next().is_none() {
         output.remark(
             "no speaker was found yet; on the bridge's network, start snapclient (for --snapcast) or a renderer (for --upnp)",
         );
     } else if output.is_json() {
-        rows(list).for_each(|row| output.show(|| device_json(row), String::new));
+        for row in rows(list) {
+            output.show(|| device_json(row), String::new);
+        }
     } else {
         output.line(text::table(&Vec::from_iter(rows(list).map(cells))));
         // A table would cut these short.
-        for (_, device) in rows(list).filter(|row| !row.1.problem.is_empty()) {
+        for Row { device, .. } in rows(list).filter(|row| !row.device.problem.is_empty()) {
             output.line(text::clean(&format!("{}: {}", device.name, device.problem)));
         }
     }
 }
 
-fn device_json((bridge, device): Row<'_>) -> Value {
+fn device_json(Row { bridge, device }: Row<'_>) -> Value {
     let mut object = json!(device);
     object["bridge"] = bridge.id.as_str().into();
     object
@@ -243,10 +286,13 @@ fn details(device: &BridgeDevice) -> String {
         (_, false) => "off",
         (state, true) => state,
     };
+
     let mut parts = vec![state.to_owned()];
     parts.extend(device.volume.map(|percent| format!("volume {percent}")));
     parts.extend(device.delay_ms.filter(|ms| *ms != 0).map(|ms| format!("delay {ms} ms")));
-    parts.extend((!device.in_step).then(|| "not in step".to_owned()));
+    if !device.in_step {
+        parts.push("not in step".to_owned());
+    }
     parts.join(", ")
 }
 

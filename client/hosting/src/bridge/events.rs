@@ -19,8 +19,12 @@ use super::devices;
 
 const ADDRESS_INTERVAL: Duration = Duration::from_secs(5);
 
-/// An object for programs, and a text for people.
-type Event = (Value, String);
+struct Event {
+    /// Printed with `--json`.
+    object: Value,
+    /// Printed otherwise.
+    text: String,
+}
 
 /// Prints where the bridge serves, and then each change of its devices or of its Snapcast address.
 pub(super) async fn print(
@@ -29,18 +33,22 @@ pub(super) async fn print(
     bridge: &Bridge,
     mut refusals: watch::Receiver<Option<String>>,
 ) -> Infallible {
-    let (mut status, mut shown) = (bridge.status(), Status::default());
+    let mut status = bridge.status();
     status.mark_changed();
+    let mut shown = Status::default();
+
     let mut snapcast = bridge.snapcast_address();
     let mut address_checks = interval(ADDRESS_INTERVAL);
     address_checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
     let mut events = vec![started(room, bridge)];
     loop {
-        for (object, text) in events {
+        for Event { object, text } in events {
             let line = if options.json { object.to_string() } else { text };
             // Output that is blocked or closed must not hold up the music.
             let _ = tokio::task::spawn_blocking(move || screen::print_above(&line)).await;
         }
+
         events = tokio::select! {
             Ok(()) = status.changed(), if !options.quiet => {
                 let before = std::mem::replace(&mut shown, status.borrow_and_update().clone());
@@ -49,7 +57,7 @@ pub(super) async fn print(
             Ok(()) = refusals.changed() => refusals.borrow().iter().map(|why| refused(why)).collect(),
             _ = address_checks.tick(), if snapcast.is_some() => {
                 // Without a network, the address is the loopback one.
-                let now = bridge.snapcast_address().filter(|it| !it.ip().is_loopback());
+                let now = bridge.snapcast_address().filter(|address| !address.ip().is_loopback());
                 if now.is_none() || now == snapcast {
                     Vec::new()
                 } else {
@@ -63,7 +71,9 @@ pub(super) async fn print(
 }
 
 fn started(room: &Room, bridge: &Bridge) -> Event {
-    let (snapcast, urls) = (bridge.snapcast_address(), bridge.stream_urls());
+    let snapcast = bridge.snapcast_address();
+    let urls = bridge.stream_urls();
+
     let mut lines = vec![format!("Bridging {} to network speakers.", text::clean(room.name()))];
     lines.extend(snapcast.map(|address| format!("Snapcast: {address}")));
     // Anything but a terminal may be a log, and the URLs hold the secret.
@@ -76,40 +86,49 @@ fn started(room: &Room, bridge: &Bridge) -> Event {
         let name = text::clean(&name);
         lines.push(format!("Waiting for '{name}'; `jam bridge devices` lists the speakers found."));
     }
+
     let formats: Vec<_> = urls.iter().map(|(format, _)| format.extension()).collect();
     let code = room.code().as_str();
     let object = json!({"event": "bridge", "room": code, "snapcast": snapcast, "formats": formats});
-    (object, lines.join("\n"))
+    Event { object, text: lines.join("\n") }
 }
 
 fn changes(before: &Status, now: &Status) -> Vec<Event> {
-    let is_known = |status: &Status, id: &str| status.devices.iter().any(|it| it.id == id);
+    let is_known = |status: &Status, id: &str| status.devices.iter().any(|device| device.id == id);
     let changed = now.devices.iter().filter(|device| !before.devices.contains(device));
+    let changed = changed.map(|device| (device, device.state));
     let gone = before.devices.iter().filter(|device| !is_known(now, &device.id));
+    let gone = gone.map(|device| (device, State::Offline));
+
     let mut events = Vec::new();
-    for (device, state) in
-        changed.map(|it| (it, it.state)).chain(gone.map(|it| (it, State::Offline)))
-    {
+    for (device, state) in changed.chain(gone) {
         // Only its settings keep an offline device in the list.
         let is_forgotten = device.state == State::Offline && !is_known(now, &device.id);
         let mut device = device_to_wire(device);
         device.state = state.as_str().into();
+
         let mut line = devices::summary(&device);
         if is_forgotten {
             line = format!("{}: forgotten", text::clean(&device.name));
         } else if state == State::Available && !is_known(before, &device.id) {
             line += &format!("; `jam bridge devices on {}` turns it on", device.id);
         }
-        events.push((json!({"event": "bridge_device", "device": device}), line));
+        events.push(Event {
+            object: json!({"event": "bridge_device", "device": device}),
+            text: line,
+        });
     }
+
     if now.attached != before.attached {
         let line = format!("Bridged to {}.", text::count(now.attached, "device"));
-        events.push((json!({"event": "bridge_attached", "attached": now.attached}), line));
+        let object = json!({"event": "bridge_attached", "attached": now.attached});
+        events.push(Event { object, text: line });
     }
     events
 }
 
 fn refused(why: &str) -> Event {
     let line = format!("The speakers can't be controlled: {}", text::clean(why));
-    (json!({"event": "notice", "kind": "bridge_unlisted", "message": line}), line)
+    let object = json!({"event": "notice", "kind": "bridge_unlisted", "message": line});
+    Event { object, text: line }
 }

@@ -1,5 +1,5 @@
-//! A bridge as a house speaker. It keeps following its own room, and a second listener takes its
-//! input while it is sent another.
+//! A bridge as a house speaker. It keeps following its own room. While it is assigned another room
+//! ("away"), a second listener feeds its input.
 
 use std::cell::Cell;
 use std::future::pending;
@@ -19,7 +19,10 @@ use jam_proto::ids::RoomCode;
 use jam_screen::house::{LoanNotices, notify_closed};
 use tokio::time::{sleep, timeout};
 
-const FULL: Level = (100, false);
+/// In percent.
+pub(super) const FULL_VOLUME: u8 = 100;
+/// Full volume, and not muted.
+const DEFAULT_LEVEL: Level = (FULL_VOLUME, false);
 /// The cluster refuses house speakers until its upgrade is complete.
 const REFUSED_PAUSE: Duration = Duration::from_secs(60);
 const DETACH_TIMEOUT: Duration = Duration::from_secs(1);
@@ -31,11 +34,12 @@ pub(super) struct HouseBridge {
     /// The volume of the whole bridge, once it is listed.
     level: Cell<Option<Level>>,
     applied_level: Cell<Level>,
+    /// The bridge's own room has been closed.
     is_closed: Cell<bool>,
     is_json: bool,
 }
 
-/// Passes the sound of one of the two listeners on.
+/// Selects which of the two listeners feeds the bridge.
 #[derive(Clone)]
 struct Switch(Arc<Mutex<Switched>>);
 
@@ -44,6 +48,7 @@ struct Switched {
     is_away: bool,
 }
 
+/// The sink of one listener. Its sound is discarded unless the switch selects it.
 struct Feed {
     switch: Switch,
     is_away: bool,
@@ -55,13 +60,13 @@ impl HouseBridge {
             standby,
             switch: Switch(Arc::new(Mutex::new(Switched { input, is_away: false }))),
             level: Cell::new(None),
-            applied_level: Cell::new(FULL),
+            applied_level: Cell::new(DEFAULT_LEVEL),
             is_closed: Cell::new(false),
             is_json,
         }
     }
 
-    /// For the player of the bridge's own room.
+    /// The sink for the player of the bridge's own room.
     pub fn own_sink(&self) -> Box<dyn Sink> {
         Box::new(Feed { switch: self.switch.clone(), is_away: false })
     }
@@ -70,16 +75,20 @@ impl HouseBridge {
         self.switch.lock().is_away
     }
 
-    /// Gives the listener of the bridge's own room the volume. While the bridge is away, nobody
-    /// hears that one.
+    /// Applies the bridge's volume to the listener of its own room. While the bridge is away, that
+    /// listener has no audience.
     pub fn adapt(&self, listener: &mut Listener) {
-        if let Some(relay) = listener.relay.as_mut().filter(|_| self.is_away()) {
+        if self.is_away()
+            && let Some(relay) = &mut listener.relay
+        {
             relay.audience = None;
         }
-        let level = self.level.get().unwrap_or(FULL);
+
+        let level = self.level.get().unwrap_or(DEFAULT_LEVEL);
         if self.applied_level.replace(level) != level {
-            listener.player().set_volume(f32::from(level.0) / 100.0);
-            listener.player().set_muted(level.1);
+            let (volume, is_muted) = level;
+            listener.player().set_volume(f32::from(volume) / f32::from(FULL_VOLUME));
+            listener.player().set_muted(is_muted);
         }
     }
 
@@ -101,19 +110,25 @@ impl HouseBridge {
             notify_closed(self.is_json);
             pending().await
         };
+
         let mut away = None;
         let next = tokio::select! {
             failure = own => Err(failure),
             room = self.follow(start, relay, &mut away) => room.map(Some),
             () = stop => Ok(None),
         };
+
         OptionFuture::from(away.map(Away::stop)).await;
-        if let Some(standby) = self.standby.as_ref().filter(|_| !matches!(next, Ok(Some(_)))) {
+        let has_next_room = matches!(next, Ok(Some(_)));
+        if !has_next_room && let Some(standby) = &self.standby {
+            // Without an answer, the leader removes the speaker within seconds.
             let _ = timeout(DETACH_TIMEOUT, standby.detach()).await;
         }
         next
     }
 
+    /// Plays each room that the bridge is assigned. Returns the room that replaces its own, once
+    /// that is closed.
     async fn follow(
         &self,
         start: impl Fn(&Assignment, Box<dyn Sink>) -> Result<Listener, Failure>,
@@ -136,10 +151,12 @@ impl HouseBridge {
                     continue;
                 }
             };
+
             notices.assigned(&assignment);
             if self.is_closed.get() && !assignment.row.is_borrowed {
                 return Ok(assignment.room);
             }
+
             let sink = Box::new(Feed { switch: self.switch.clone(), is_away: true });
             let started = Away::new(start(&assignment, sink)?, standby, &assignment);
             self.switch.set_away(true);

@@ -232,15 +232,20 @@ pub enum LevelVerb {
     },
 }
 
-/// `4`, or `4=host4:7801`.
+/// Parses a node id with an optional peer address: `4`, or `4=host4:7801`.
 pub fn new_node(text: &str) -> Result<(u64, Option<Address>), String> {
-    let (node, address) = text.split_once('=').map_or((text, None), |(node, at)| (node, Some(at)));
+    let (node, address) = match text.split_once('=') {
+        Some((node, address)) => (node, Some(address)),
+        None => (text, None),
+    };
+
     let node =
         node.parse().ok().filter(|node| *node > 0).ok_or("must look like 4, or 4=host4:7801")?;
-    Ok((node, address.map(Address::parse).transpose().map_err(|error| error.to_string())?))
+    let address = address.map(Address::parse).transpose().map_err(|error| error.to_string())?;
+    Ok((node, address))
 }
 
-/// A song's id, as `jam cluster songs` shows it.
+/// Parses a song's id, as `jam cluster songs` shows it.
 pub fn song(text: &str) -> Result<TrackId, String> {
     let wrong = || "must be a song's id: 64 hex digits".to_owned();
     let hash = blake3::Hash::from_hex(text).map_err(|_| wrong())?;

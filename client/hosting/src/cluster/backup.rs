@@ -61,6 +61,7 @@ async fn check(backup: &BackupPlace, keys: &SecretKeys, output: Output) -> Resul
             (store.url_of(&name), store.check(&name).await?)
         }
     };
+
     show(&contents, Some(&path), &format!("{} is intact.", path.display()), output);
     Ok(())
 }
@@ -78,6 +79,7 @@ async fn back_up(
     if key.is_some() {
         encrypted_file::expect_new_file(to)?;
     }
+
     let mut cluster = options.find_for_operator().await?;
     let state = download::state(&mut cluster, false).await?;
     let (path, contents) = match (to, key) {
@@ -90,7 +92,7 @@ async fn back_up(
             let mut writer = Writer::open_for(path, &state)?;
             if with_songs {
                 let lacking = download::songs(options, &mut cluster, &state, &mut writer).await?;
-                expect_all(attachments::count_required(&state, &lacking))?;
+                expect_none_lacking(attachments::count_required(&state, &lacking))?;
             }
             (path.clone(), writer.finish(state)?)
         }
@@ -99,26 +101,30 @@ async fn back_up(
             system::restrict_umask();
             let store = BackupStore::open(url)?;
             let mut upload = store.begin(state, with_songs, Maker::Manual).await?;
-            let sent = match with_songs {
-                true => download::songs_to_store(options, &mut cluster, &mut upload).await,
-                false => Ok(0),
+            let sent = if with_songs {
+                download::songs_to_store(options, &mut cluster, &mut upload).await
+            } else {
+                Ok(0)
             };
-            let (name, contents) = upload.finish(sent.and_then(expect_all)).await?;
+            let (name, contents) = upload.finish(sent.and_then(expect_none_lacking)).await?;
             (store.url_of(&name), contents)
         }
     };
+
     cluster.extend(options.deadline);
-    let noted = cluster.ask("the backup notification", async |door, _| {
-        door.cluster().note_backup(NoteBackupRequest {}).await
+    let noted = cluster.ask("the backup notification", async |client, _| {
+        client.cluster().note_backup(NoteBackupRequest {}).await
     });
     if let Err(failure) = noted.await {
         output.remark(&format!("the node's metrics don't show this backup: {failure}"));
     }
+
     show(&contents, Some(&path), &format!("{} is written.", path.display()), output);
     Ok(())
 }
 
-fn expect_all(lacking: usize) -> Result<(), Failure> {
+/// Fails if the backup lacks any required song file.
+fn expect_none_lacking(lacking: usize) -> Result<(), Failure> {
     if lacking == 0 {
         return Ok(());
     }
@@ -137,8 +143,12 @@ pub(super) async fn restore(
 ) -> Result<(), Failure> {
     let keys = SecretKeys::read(identity)?;
     let choice = choice::choose(backup, &keys)?;
-    choice.warnings.iter().for_each(|warning| output.warn(warning));
-    show_restored(&unpack(&choice.place, data, &keys).await?, data, output);
+    for warning in &choice.warnings {
+        output.warn(warning);
+    }
+
+    let contents = unpack(&choice.place, data, &keys).await?;
+    show_restored(&contents, data, output);
     Ok(())
 }
 
@@ -162,12 +172,15 @@ pub(crate) async fn unpack(
 }
 
 fn unpack_path(path: &Path, data: &Path, keys: &SecretKeys) -> Result<Contents, Failure> {
-    let mut contents = match is_encrypted(path) {
-        true => jam_backup::restore_from(keys.open(path)?, path, data)?,
-        false => jam_backup::restore(path, data)?,
+    let mut contents = if is_encrypted(path) {
+        jam_backup::restore_from(keys.open(path)?, path, data)?
+    } else {
+        jam_backup::restore(path, data)?
     };
+
     if let Err(failure) = attachments::restore_songs(path, data, keys, &mut contents) {
-        // Without its seed, no node starts from the folder, and the restore can be repeated.
+        // Without its seed, no node starts from the folder, and the restore can be repeated. The
+        // failure of the restore is the one to report.
         let _ = std::fs::remove_file(data.join(jam_backup::SEED));
         return Err(failure);
     }
@@ -183,6 +196,7 @@ async fn unambiguous_latest(store: &BackupStore) -> Result<BackupName, Failure> 
         [_] => "the latest backup in the store is empty".to_owned(),
         several => format!("the store has backups of {} clusters", several.len()),
     };
+
     let list = list(store, &latest).await;
     let message = format!(
         "{problem}, so nothing was restored; give the URL of the backup that you want:{list}"
@@ -201,7 +215,7 @@ async fn list(store: &BackupStore, names: &[BackupName]) -> String {
     lines
 }
 
-/// Says what a data folder holds now, and how to go on.
+/// Prints what a restored data folder holds, and the next steps.
 pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
     let mut steps = format!(
         "{0} is ready. To start the new cluster:\n  \
@@ -214,6 +228,7 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
          The new cluster will not overwrite a backup of the old one: rename that file, or `state.jam` in a backup folder.",
         data.display()
     );
+
     if contents.state.shard.people().machine_accounts().next().is_some() {
         steps += "\nThe accounts that came with other machines are locked, and are no operators, until those join again.";
     }
@@ -229,26 +244,37 @@ pub(super) fn show_restored(contents: &Contents, data: &Path, output: Output) {
     if is_empty(&contents.state) {
         steps += "\nWarning: this backup is empty. If you expected rooms or accounts, restore another one.";
     }
+
     show(contents, None, &steps, output);
 }
 
-fn show(contents: &Contents, backup: Option<&Path>, last_words: &str, output: Output) {
-    output.show(|| to_json(contents, backup), || format!("{}\n{last_words}", describe(contents)));
+fn show(contents: &Contents, backup: Option<&Path>, conclusion: &str, output: Output) {
+    output.show(|| to_json(contents, backup), || format!("{}\n{conclusion}", describe(contents)));
 }
 
-/// The rooms, the accounts and the songs of a state.
-fn counts(state: &State) -> [usize; 3] {
+#[derive(Default, PartialEq)]
+struct Counts {
+    rooms: usize,
+    accounts: usize,
+    songs: usize,
+}
+
+fn counts(state: &State) -> Counts {
     let shard = &state.shard;
     let accounts = shard.people().iter().filter(|person| person.kind != Kind::Guest);
-    [shard.rooms().count(), accounts.count(), shard.tracks().count()]
+    Counts {
+        rooms: shard.rooms().count(),
+        accounts: accounts.count(),
+        songs: shard.tracks().count(),
+    }
 }
 
 fn is_empty(state: &State) -> bool {
-    counts(state) == [0; 3] && state.shard.library().item_count() == 0
+    counts(state) == Counts::default() && state.shard.library().item_count() == 0
 }
 
 pub(crate) fn summary(state: &State) -> String {
-    let [rooms, accounts, songs] = counts(state);
+    let Counts { rooms, accounts, songs } = counts(state);
     format!("{}, {} and {}", count(rooms, "room"), count(accounts, "account"), count(songs, "song"))
 }
 
@@ -266,6 +292,7 @@ fn describe(contents: &Contents) -> String {
             count(songs, "song")
         ),
     };
+
     format!(
         "The state of {} at log entry {}, from node {} of cluster {}:\n{}, {files}.{uncopied}",
         jam_listener::print::dates::minute(head.taken_unix),
@@ -277,7 +304,9 @@ fn describe(contents: &Contents) -> String {
 }
 
 fn to_json(contents: &Contents, backup: Option<&Path>) -> Value {
-    let (head, [rooms, accounts, songs]) = (&contents.state.head, counts(&contents.state));
+    let head = &contents.state.head;
+    let Counts { rooms, accounts, songs } = counts(&contents.state);
+
     json!({
         "backup": backup.map(Path::to_string_lossy),
         "cluster": hex::encode(&head.cluster_id),

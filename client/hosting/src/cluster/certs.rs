@@ -19,22 +19,25 @@ use serde_json::json;
 
 use self::args::CertsArgs;
 
-/// A file for everybody, and one for its owner alone.
-const PUBLIC: u32 = 0o644;
-const SECRET: u32 = 0o600;
+/// Everybody may read a certificate.
+const CERTIFICATE_MODE: u32 = 0o644;
+/// Only its owner may read a key.
+const KEY_MODE: u32 = 0o600;
 
 pub(super) fn run(args: &CertsArgs, output: Output) -> Result<(), Failure> {
     let now = SystemTime::now();
-    // All that speaks against it is found before anything is written.
+    // The requested nodes are validated before anything is written.
     let nodes = wanted(args)?;
+
     fs::create_dir_all(&args.out).map_err(|error| failed("make", &args.out, error))?;
     let authority = authority(args, now, output)?;
-    for (place, hosts) in &nodes {
-        let files = Files::of_node(&args.out, *place);
-        let issued = authority.issue(*place, hosts, args.lifetime, now).map_err(not_made)?;
+    for (node, hosts) in &nodes {
+        let files = Files::of_node(&args.out, *node);
+        let issued = authority.issue(*node, hosts, args.lifetime, now).map_err(not_made)?;
         files.write(&issued.pair, args.renew)?;
-        tell(&issued, hosts, &files, output);
+        show_issued(&issued, hosts, &files, output);
     }
+
     output.remark(&format!(
         "Give each node its two files and ca.pem. Keep ca-key.pem secret: anyone who has it can add nodes. \
          Renew in time with: jam cluster certs --out {} --renew",
@@ -56,9 +59,9 @@ fn wanted(args: &CertsArgs) -> Result<BTreeMap<u64, Vec<String>>, Failure> {
             usage(format!("no node has a certificate in {}; name some with --nodes", args.out.display()))
         }
         None => Ok(known),
-        Some(nodes) => match nodes.0.keys().find(|place| known.contains_key(place)) {
-            Some(place) if !args.renew => usage(format!(
-                "node {place} has a certificate in {}; add --renew to replace it",
+        Some(nodes) => match nodes.0.keys().find(|node| known.contains_key(node)) {
+            Some(node) if !args.renew => usage(format!(
+                "node {node} has a certificate in {}; add --renew to replace it",
                 args.out.display()
             )),
             _ => Ok(nodes.0.clone()),
@@ -66,29 +69,31 @@ fn wanted(args: &CertsArgs) -> Result<BTreeMap<u64, Vec<String>>, Failure> {
     }
 }
 
-/// The nodes that have a certificate in the folder, and the hosts in it.
+/// The nodes that have a certificate in the folder, and the hosts that each certificate names.
 fn known(folder: &Path) -> Result<BTreeMap<u64, Vec<String>>, Failure> {
     let mut known = BTreeMap::new();
-    for place in 1..=PLACE_MAX {
-        let file = Files::of_node(folder, place).certificate;
+    for node in 1..=PLACE_MAX {
+        let file = Files::of_node(folder, node).certificate;
         let text = match fs::read(&file) {
             Ok(text) => text,
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
             Err(error) => return Err(failed("read", &file, error)),
         };
+
         let contents = certificates(&text).ok().and_then(|found| Contents::parse(&found[0]));
         let damaged =
             || io::Error::new(io::ErrorKind::InvalidData, "it holds no certificate; remove it");
         let contents = contents.ok_or_else(|| failed("use", &file, damaged()))?;
-        known.insert(place, contents.hosts);
+        known.insert(node, contents.hosts);
     }
     Ok(known)
 }
 
-/// The folder's CA; a new one if it has none.
+/// Loads the folder's CA, or creates one if it has none.
 fn authority(args: &CertsArgs, now: SystemTime, output: Output) -> Result<Authority, Failure> {
     let files = Files::of(&args.out, "ca");
     let usage = |message: String| Err(Failure::Usage(message));
+
     match (files.certificate.exists(), files.key.exists()) {
         (true, true) => {
             let authority = Authority::load(&files.read()?).map_err(not_made)?;
@@ -107,13 +112,15 @@ fn authority(args: &CertsArgs, now: SystemTime, output: Output) -> Result<Author
                     "a new CA needs the name of its cluster: --cluster-name NAME".to_owned(),
                 );
             };
-            let (authority, kept) = Authority::make(name.clone(), now).map_err(not_made)?;
-            files.write(&kept, false)?;
+            let (authority, pair) = Authority::make(name.clone(), now).map_err(not_made)?;
+            files.write(&pair, false)?;
+
             let expires_unix = authority.expires_unix();
             output.show(
                 || json!({"ca": files.certificate, "key": files.key, "expires_unix": expires_unix}),
                 || {
-                    let (file, until) = (files.certificate.display(), day(expires_unix));
+                    let file = files.certificate.display();
+                    let until = day(expires_unix);
                     format!("made a CA for the cluster {name}: {file}, valid until {until}")
                 },
             );
@@ -129,7 +136,7 @@ fn authority(args: &CertsArgs, now: SystemTime, output: Output) -> Result<Author
     }
 }
 
-fn tell(issued: &Issued, hosts: &[String], files: &Files, output: Output) {
+fn show_issued(issued: &Issued, hosts: &[String], files: &Files, output: Output) {
     let Issued { name, expires_unix, .. } = issued;
     output.show(
         || {
@@ -162,13 +169,13 @@ struct Files {
 }
 
 impl Files {
-    fn of(folder: &Path, whose: &str) -> Self {
+    fn of(folder: &Path, stem: &str) -> Self {
         let file = |name: String| folder.join(name);
-        Self { certificate: file(format!("{whose}.pem")), key: file(format!("{whose}-key.pem")) }
+        Self { certificate: file(format!("{stem}.pem")), key: file(format!("{stem}-key.pem")) }
     }
 
-    fn of_node(folder: &Path, place: u64) -> Self {
-        Self::of(folder, &format!("node-{place}"))
+    fn of_node(folder: &Path, node: u64) -> Self {
+        Self::of(folder, &format!("node-{node}"))
     }
 
     fn read(&self) -> Result<PemPair, Failure> {
@@ -178,23 +185,25 @@ impl Files {
     }
 
     fn write(&self, pair: &PemPair, replace: bool) -> Result<(), Failure> {
-        write(&self.key, &pair.key, SECRET, replace)?;
-        write(&self.certificate, &pair.certificate, PUBLIC, replace)
+        write(&self.key, &pair.key, KEY_MODE, replace)?;
+        write(&self.certificate, &pair.certificate, CERTIFICATE_MODE, replace)
     }
 }
 
-/// Writes a file that appears whole or not at all. Whoever reads it meanwhile has the one before.
+/// Writes a file atomically: until it is complete, readers see the previous version.
 fn write(path: &Path, text: &str, mode: u32, replace: bool) -> Result<(), Failure> {
     let new = path.with_extension("new");
     let written = || {
         if !replace && path.exists() {
             return Err(io::ErrorKind::AlreadyExists.into());
         }
-        // One that an earlier run left may have another mode.
+
+        // A temporary file that an earlier run left may have another mode.
         match fs::remove_file(&new) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
             _ => {}
         }
+
         let mut file = system::create_with_mode(&new, mode)?;
         file.write_all(text.as_bytes())?;
         file.sync_all()?;
@@ -221,37 +230,40 @@ mod tests {
     use super::*;
 
     #[derive(Parser)]
-    struct Line {
+    struct CommandLine {
         #[command(flatten)]
         args: CertsArgs,
     }
 
-    /// Runs the command on a folder; answers with what it refused.
+    /// Runs the command on a folder. The error is the message of its failure.
     fn certs(folder: &Path, flags: &str) -> Result<(), String> {
         let line = format!("certs --out {} {flags}", folder.display());
-        let Line { args } = Line::try_parse_from(line.split_whitespace()).expect("a command line");
+        let CommandLine { args } =
+            CommandLine::try_parse_from(line.split_whitespace()).expect("a command line");
         run(&args, Output::silent()).map_err(|failure| failure.to_string())
     }
 
-    fn pair(folder: &Path, place: u64) -> Pair {
-        let made = Files::of_node(folder, place).read().expect("both files");
-        let (certificate, key) = (made.certificate.as_bytes(), made.key.as_bytes());
+    fn pair(folder: &Path, node: u64) -> Pair {
+        let made = Files::of_node(folder, node).read().expect("both files");
+        let certificate = made.certificate.as_bytes();
+        let key = made.key.as_bytes();
         Pair::parse(certificate, key, SystemTime::now()).expect("a pair")
     }
 
     #[test]
-    fn a_set_is_made_extended_and_renewed() {
+    fn certificates_are_created_added_and_renewed() {
         let folder = tempfile::tempdir().expect("a folder");
         let folder = folder.path().join("certs");
-        let refused = |flags: &str, said: &str| {
+        let refused = |flags: &str, expected: &str| {
             let refusal = certs(&folder, flags).expect_err(flags);
-            assert!(refusal.contains(said), "{refusal}");
+            assert!(refusal.contains(expected), "{refusal}");
         };
         refused("", "--nodes");
         refused("--renew", "no node has a certificate");
         refused("--nodes 1=a", "--cluster-name");
+
         certs(&folder, "--cluster-name home --nodes 1=a,2=b,2=10.0.0.2").expect("a new set");
-        let [first, second] = [1, 2].map(|place| pair(&folder, place));
+        let [first, second] = [1, 2].map(|node| pair(&folder, node));
         assert_eq!(second.contents.hosts, ["b", "10.0.0.2"]);
 
         refused("--nodes 3=c,1=a", "node 1 has a certificate");
@@ -272,6 +284,7 @@ mod tests {
             let mode = file.metadata().expect("its mode").permissions().mode() & 0o777;
             assert_eq!(mode & 0o077 == 0, name.ends_with("-key.pem"), "{name} {mode:o}");
         }
+
         fs::remove_file(folder.join("ca-key.pem")).expect("it was there");
         refused("--nodes 4=d", "ca-key.pem is missing");
     }

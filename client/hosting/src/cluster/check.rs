@@ -11,22 +11,22 @@ use jam_proto::wire::v1::NodeReport;
 use serde_json::json;
 
 use super::status::roughly;
-use super::survey::{Member, Survey};
+use super::survey::{FOUNDER, LevelHold, Member, Survey, VoterCount};
 
 /// Room for a few albums more.
 const DISK_LOW_BYTES: u64 = 1_000_000_000;
-/// As long before the end as a node's log warns.
+/// The same notice that a node's log gives before its certificate expires.
 const CERTIFICATE_SOON_SECS: i64 = 14 * 24 * 3600;
 /// Reports are not taken at one instant, so a busy node seems some entries behind.
 const LAG_ENTRIES_MAX: u64 = 1000;
-/// A node that is further off can't continue shared time as the leader (decision 6), unless it
-/// reports a limit of its own.
+/// A node with a larger clock error can't continue shared time as the leader (decision 6). A node
+/// may report a limit of its own instead.
 const CLOCK_ERROR_NS_MAX: i64 = 10_000_000;
 
 /// A daily backup may fail once.
 const BACKUP_AGE_SECS_MAX: u64 = 2 * 24 * 3600;
 
-/// The kinds of findings, in the order in which to see to them.
+/// The kinds of findings, the most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Kind {
@@ -40,7 +40,7 @@ enum Kind {
     CertificateExpired,
     StoreFails,
     DiskFull,
-    /// No error, because nothing proves it.
+    /// This is only a warning, because a split can't be proven.
     Split,
     DiskSilent,
     SongsLost,
@@ -50,6 +50,7 @@ enum Kind {
     NodeBehind,
     NodeLearns,
     NodeDrained,
+    /// A node id is reserved for a node that has not started yet.
     PlaceWaits,
     TwoVoters,
     DiskLow,
@@ -81,6 +82,7 @@ struct Finding {
 
 /// Collects the findings about the cluster, or about one node.
 struct Findings {
+    /// The node that further findings are about.
     node: Option<u64>,
     all: Vec<Finding>,
 }
@@ -95,7 +97,8 @@ impl Findings {
 
 pub(super) async fn check(cluster: &mut ClusterConnection, output: Output) -> Result<(), Failure> {
     let survey = Survey::take(cluster).await?;
-    let findings = judge(&survey);
+    let findings = diagnose(&survey);
+
     for (Finding { kind, node, what, advice }, number) in findings.iter().zip(1..) {
         let severity = if kind.is_error() { "error" } else { "warning" };
         output.show(
@@ -103,6 +106,7 @@ pub(super) async fn check(cluster: &mut ClusterConnection, output: Output) -> Re
             || format!("{number}. {severity}: {what}\n   {advice}"),
         );
     }
+
     if findings.is_empty() && !output.is_json() {
         let nodes = text::count(survey.status.nodes.len(), "node");
         output.line(format!("nothing is wrong with {nodes}"));
@@ -116,30 +120,37 @@ pub(super) async fn check(cluster: &mut ClusterConnection, output: Output) -> Re
     }
 }
 
-fn judge(survey: &Survey) -> Vec<Finding> {
+fn diagnose(survey: &Survey) -> Vec<Finding> {
     let mut found = Findings { node: None, all: Vec::new() };
-    judge_quorum(survey, &mut found);
-    judge_cluster(survey, &mut found);
-    judge_backups(survey, &mut found);
+    check_quorum(survey, &mut found);
+    check_cluster(survey, &mut found);
+    check_backups(survey, &mut found);
+
     for member in survey.members() {
         found.node = Some(member.node.place);
         if !check_edge(&member, &mut found) {
-            judge_presence(survey, &member, &mut found);
+            check_presence(survey, &member, &mut found);
         }
         if let Some(report) = member.report {
-            judge_storage(report, &mut found);
+            check_storage(report, &mut found);
             check_legacy_mode(report, &mut found);
-            judge_time(survey, report, &mut found);
+            check_time(survey, report, &mut found);
         }
     }
-    for place in &survey.waiting {
-        if found.all.iter().any(|it| it.kind == Kind::NodeSuperseded && it.node == Some(*place)) {
+
+    for &node in &survey.waiting {
+        let is_superseded = found
+            .all
+            .iter()
+            .any(|finding| finding.kind == Kind::NodeSuperseded && finding.node == Some(node));
+        if is_superseded {
             continue;
         }
-        found.node = Some(*place);
-        let advice = format!("Start jamd --id {place} with an empty data folder.");
+        found.node = Some(node);
+        let advice = format!("Start jamd --id {node} with an empty data folder.");
         found.add(Kind::PlaceWaits, "was added or replaced, and has not started yet.", advice);
     }
+
     found.all.sort_by_key(|finding| (finding.kind, finding.node));
     found.all
 }
@@ -155,8 +166,8 @@ fn check_legacy_mode(report: &NodeReport, found: &mut Findings) {
     }
 }
 
-fn judge_quorum(survey: &Survey, found: &mut Findings) {
-    let (answering, voters) = survey.voters();
+fn check_quorum(survey: &Survey, found: &mut Findings) {
+    let VoterCount { answering, voters } = survey.voters();
     if voters == 2 {
         found.add(
             Kind::TwoVoters,
@@ -164,7 +175,8 @@ fn judge_quorum(survey: &Survey, found: &mut Findings) {
             "Add a third node.",
         );
     }
-    if survey.status.leader != 0 {
+
+    if survey.has_leader() {
         return;
     }
     if 2 * answering > voters {
@@ -175,11 +187,12 @@ fn judge_quorum(survey: &Survey, found: &mut Findings) {
         );
         return;
     }
-    let asked = survey.place_of(survey.status.answered_by);
-    let is_personal = |it: &Member| it.machine.is_some_and(|machine| machine.is_personal);
-    let recovery = match survey.members().into_iter().any(|it| is_personal(&it)) {
-        true => "run `jam host --recover` on one machine",
-        false => "see `jam cluster recover --help`",
+
+    let asked = survey.node_id_of(survey.status.answered_by);
+    let recovery = if survey.members().iter().any(Member::is_personal) {
+        "run `jam host --recover` on one machine"
+    } else {
+        "see `jam cluster recover --help`"
     };
     found.add(
         Kind::NoQuorum,
@@ -188,11 +201,12 @@ fn judge_quorum(survey: &Survey, found: &mut Findings) {
     );
 }
 
-fn judge_cluster(survey: &Survey, found: &mut Findings) {
+fn check_cluster(survey: &Survey, found: &mut Findings) {
     if !survey.status.split_warning.is_empty() {
         let advice = text::clean(&survey.status.split_warning);
         found.add(Kind::Split, "Two clusters seem to run this party.", advice);
     }
+
     let latest = survey.reports.iter().max_by_key(|report| report.applied);
     let lost = latest.map_or(0, |report| report.songs_lost);
     if lost > 0 {
@@ -202,15 +216,17 @@ fn judge_cluster(survey: &Survey, found: &mut Findings) {
             "Add the files again. `jam cluster songs` lists them.",
         );
     }
+
     if let Some(what) = survey.older_builds() {
         found.add(Kind::BuildsDiffer, what, "Finish the upgrade, one node after the other.");
     }
-    if let Some((what, advice)) = survey.level_hold() {
+
+    if let Some(LevelHold { what, advice }) = survey.level_hold() {
         found.add(Kind::LevelHeld, what, advice);
     }
 }
 
-fn judge_backups(survey: &Survey, found: &mut Findings) {
+fn check_backups(survey: &Survey, found: &mut Findings) {
     let ages = survey
         .reports
         .iter()
@@ -222,6 +238,7 @@ fn judge_backups(survey: &Survey, found: &mut Findings) {
         }
         Some(_) => return,
     };
+
     found.add(
         Kind::BackupOld,
         what,
@@ -249,9 +266,10 @@ fn check_edge(member: &Member, found: &mut Findings) -> bool {
     true
 }
 
-fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
-    let place = member.node.place;
-    let has_leader = survey.status.leader != 0;
+fn check_presence(survey: &Survey, member: &Member, found: &mut Findings) {
+    let id = member.node.place;
+    let has_leader = survey.has_leader();
+
     match member.report {
         None if member.refuses => found.add(
             Kind::NodeRefuses,
@@ -259,12 +277,13 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
             "Give all nodes the same --peer-token-file.",
         ),
         None if member.is_away() && !member.votes() => {}
-        None if !member.node.alive && member.machine.is_some_and(|it| it.is_personal) => found.add(
+        None if !member.node.alive && member.is_personal() => found.add(
             Kind::NodeDown,
             format!("has a vote, and does not answer at {}.", text::clean(&member.node.address)),
-            match has_leader {
-                true => format!("Start `jam host` there. If it will not return, run `jam cluster remove {place}`."),
-                false => "Start `jam host` there.".to_owned(),
+            if has_leader {
+                format!("Start `jam host` there. If it will not return, run `jam cluster remove {id}`.")
+            } else {
+                "Start `jam host` there.".to_owned()
             },
         ),
         None if !member.node.alive => found.add(
@@ -272,6 +291,7 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
             format!("does not answer at {}.", text::clean(&member.node.address)),
             format!("Start it. If its disk is lost, {}.", lost_disk_advice(survey, member)),
         ),
+
         Some(_) if member.is_superseded => found.add(
             Kind::NodeSuperseded,
             "is superseded: it was replaced, but runs on its old data folder and can't log anybody in.",
@@ -296,10 +316,11 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
                 "Wait before you stop another node. If the lag grows, its disk or network is too slow.",
             );
         }
+
         _ if member.node.is_drained => found.add(
             Kind::NodeDrained,
             "is drained, and accepts no clients.",
-            format!("Restart it, or run `jam cluster drain {place} --undo`."),
+            format!("Restart it, or run `jam cluster drain {id} --undo`."),
         ),
         _ if !member.votes() && !member.is_edge() => found.add(
             Kind::NodeLearns,
@@ -312,17 +333,17 @@ fn judge_presence(survey: &Survey, member: &Member, found: &mut Findings) {
 
 fn lost_disk_advice(survey: &Survey, member: &Member) -> String {
     match member.node.place {
-        place if !survey.managed.contains(&member.node.id) => {
-            format!("run `jam cluster replace {place}` first")
+        id if !survey.managed.contains(&member.node.id) => {
+            format!("run `jam cluster replace {id}` first")
         }
-        1 => "restore a backup, since no machine can join without this one".to_owned(),
-        place => format!(
-            "run `jam cluster remove {place}`, and join again with a token from `jam cluster invite`"
+        FOUNDER => "restore a backup, since no machine can join without this one".to_owned(),
+        id => format!(
+            "run `jam cluster remove {id}`, and join again with a token from `jam cluster invite`"
         ),
     }
 }
 
-fn judge_storage(report: &NodeReport, found: &mut Findings) {
+fn check_storage(report: &NodeReport, found: &mut Findings) {
     let advice = "Free some space there, keep fewer copies with `jam library budget`, or move its --data to a larger disk.";
     match report.disk {
         None => found.add(
@@ -339,6 +360,7 @@ fn judge_storage(report: &NodeReport, found: &mut Findings) {
         }
         Some(_) => {}
     }
+
     if let Some(problem) = &report.store_problem {
         found.add(
             Kind::StoreFails,
@@ -346,6 +368,7 @@ fn judge_storage(report: &NodeReport, found: &mut Findings) {
             "Uploads and songs that are not cached depend on the store. The node's log has the details.",
         );
     }
+
     if report.songs_missing > 0 {
         found.add(
             Kind::SongsMissing,
@@ -355,7 +378,7 @@ fn judge_storage(report: &NodeReport, found: &mut Findings) {
     }
 }
 
-fn judge_time(survey: &Survey, report: &NodeReport, found: &mut Findings) {
+fn check_time(survey: &Survey, report: &NodeReport, found: &mut Findings) {
     let renew = "Renew it (`jam cluster certs --renew`) and copy the files there. The node needs no restart.";
     match report.certificate_expires_secs {
         Some(..=0) => found.add(Kind::CertificateExpired, "has an expired certificate.", renew),
@@ -366,6 +389,7 @@ fn judge_time(survey: &Survey, report: &NodeReport, found: &mut Findings) {
         }
         _ => {}
     }
+
     let limit = report.clock_error_max_ns.unwrap_or(CLOCK_ERROR_NS_MAX);
     let is_off = report.clock_error_ns.is_none_or(|error| error > limit);
     // An edge never leads, and may be far away.
@@ -376,10 +400,11 @@ fn judge_time(survey: &Survey, report: &NodeReport, found: &mut Findings) {
             "Check again in a moment. If it persists, its connection to the leader is unsteady or overloaded.",
         );
     }
+
     let Some(asked) = survey.report_of(survey.status.answered_by) else { return };
     let apart = report.now_unix.abs_diff(asked.now_unix);
     if apart > LEEWAY_SECS.unsigned_abs() {
-        let other = survey.place_of(asked.id);
+        let other = survey.node_id_of(asked.id);
         found.add(
             Kind::WallClockOff,
             format!("and node {other} differ by {} in the time of day.", roughly(apart)),

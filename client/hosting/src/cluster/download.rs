@@ -15,20 +15,22 @@ use jam_proto::wire::v1::{BackupPiece, BackupSongsRequest, BackupStateRequest};
 use tokio::time::timeout;
 use tonic::Streaming;
 
-/// Their hashes take half of what a request may have.
+/// This many hashes take half of the maximum size of a request.
 const SONGS_PER_CALL: usize = 1000;
 /// A busy node may take this long to encode a large state.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// `whole_log`: see [`BackupStateRequest`].
+/// Downloads the replicated state. For `whole_log`, see [`BackupStateRequest`].
 pub(crate) async fn state(
     cluster: &mut ClusterConnection,
     whole_log: bool,
 ) -> Result<State, Failure> {
-    let asked = cluster.ask("the cluster's state", async |door, _| {
-        door.cluster().backup_state(BackupStateRequest { whole_log }).await
+    let asked = cluster.ask("the cluster's state", async |client, _| {
+        client.cluster().backup_state(BackupStateRequest { whole_log }).await
     });
-    let (mut pieces, mut reader) = (asked.await?, StateReader::default());
+    let mut pieces = asked.await?;
+
+    let mut reader = StateReader::default();
     while let Some(piece) = next(&mut pieces).await? {
         if let Some(state) = reader.add(piece).map_err(malformed)? {
             return Ok(state);
@@ -37,8 +39,8 @@ pub(crate) async fn state(
     Err(malformed("an incomplete state"))
 }
 
-/// Gives `writer` the songs of a state that it lacks. Returns the files that the node could not
-/// give.
+/// Downloads the songs of `state` that `writer` lacks. Returns the hash and size of each file that
+/// the node could not provide.
 pub(super) async fn songs(
     options: &Options,
     cluster: &mut ClusterConnection,
@@ -50,7 +52,7 @@ pub(super) async fn songs(
     Ok(writer.lacking(state))
 }
 
-/// As [`songs`], for a backup in a store.
+/// As [`songs`], for a backup in a store. Returns the number of files that are still lacking.
 pub(super) async fn songs_to_store(
     options: &Options,
     cluster: &mut ClusterConnection,
@@ -61,6 +63,7 @@ pub(super) async fn songs_to_store(
     Ok(upload.lacking().await?.len())
 }
 
+/// Downloads the `lacking` files, given by hash and size, and passes each piece to `take`.
 pub(super) async fn fetch(
     options: &Options,
     cluster: &mut ClusterConnection,
@@ -72,12 +75,15 @@ pub(super) async fn fetch(
         let files = text::count(lacking.len(), "file");
         options.output().remark(&format!("fetching {files} of songs, {bytes}"));
     }
+
     for batch in lacking.chunks(SONGS_PER_CALL) {
         let request =
             BackupSongsRequest { songs: batch.iter().map(|(id, _)| id.to_wire()).collect() };
         cluster.extend(options.deadline);
-        let asked = cluster
-            .ask("the songs", async |door, _| door.cluster().backup_songs(request.clone()).await);
+        let asked = cluster.ask("the songs", async |client, _| {
+            client.cluster().backup_songs(request.clone()).await
+        });
+
         let mut pieces = asked.await?;
         while let Some(piece) = next(&mut pieces).await? {
             take(&piece).await.map_err(|error| match error {
@@ -86,6 +92,7 @@ pub(super) async fn fetch(
             })?;
         }
     }
+
     cluster.extend(options.deadline);
     Ok(())
 }

@@ -27,26 +27,31 @@ pub(crate) async fn run(
         InviteMachineRequest { lifetime_secs: lifetime.as_secs().try_into().unwrap_or(u32::MAX) };
     let mut cluster = options.find_for_operator().await?;
     // The default room is not used: it may be a private one that the user visited last.
-    let typed =
+    let typed_room =
         if options.is_room_typed { Some(Target::find(options, None).await?.room) } else { None };
+
     // A token whose reply is lost expires unused, so repeating is safe.
     let reply = cluster
         .ask("the join token", async |node, _| node.machines().invite(request).await)
         .await?;
+
     // Below this level, the joining machine may be too old to read the room.
     let is_understood = cluster.status().level >= FeatureLevel::HOUSEHOLD.0;
-    let room = typed.or_else(|| RoomCode::parse(&reply.room).ok().filter(|_| is_understood));
+    let founder_room = if is_understood { RoomCode::parse(&reply.room).ok() } else { None };
+    let room = typed_room.or(founder_room);
     let mut token = text::clean(&reply.token);
     if let Some(room) = &room {
         token = party::append(&token, room);
     }
-    // The brackets of an IPv6 address are a pattern to shells.
+
+    // A shell would read the brackets of an IPv6 address as a pattern.
     let word = shlex::try_quote(&token).unwrap_or_default();
     let lasts = humantime::format_duration(lifetime);
     output.show(
         || json!({"token": token, "expires_unix": reply.expires_unix, "address": reply.address, "room": room.as_ref().map(RoomCode::as_str), "warning": WARNING}),
         || format!("Run this on one other machine within {lasts}:\n\n  jam host --join {word}\n\nOn a server without speakers, write `jamd` instead of `jam host`.\nFor an edge, which serves listeners and never votes, write `jamd --edge`."),
     );
+
     if room.is_none() && reply.room.is_empty() {
         output.remark(
             "this token names no room, so `jam host` would open its own; --room ROOM names one",

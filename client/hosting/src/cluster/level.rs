@@ -26,10 +26,11 @@ pub(super) async fn run(
 
 async fn hold(cluster: &mut ClusterConnection, output: Output) -> Result<(), Failure> {
     let mut maybe_applied = false;
-    let asked = cluster.edit("the hold", &mut maybe_applied, async |door, _| {
-        door.cluster().hold_level(HoldLevelRequest {}).await
+    let asked = cluster.edit("the hold", &mut maybe_applied, async |client, _| {
+        client.cluster().hold_level(HoldLevelRequest {}).await
     });
-    show(asked.await?.level, true, output);
+    let reply = asked.await?;
+    show(reply.level, true, output);
     Ok(())
 }
 
@@ -40,10 +41,11 @@ pub(super) async fn raise(
 ) -> Result<(), Failure> {
     let mut maybe_applied = false;
     // The level never falls, so asking again does no harm.
-    let asked = cluster.edit("the new feature level", &mut maybe_applied, async |door, _| {
-        door.cluster().raise_level(RaiseLevelRequest { force }).await
+    let asked = cluster.edit("the new feature level", &mut maybe_applied, async |client, _| {
+        client.cluster().raise_level(RaiseLevelRequest { force }).await
     });
-    show(asked.await?.level, false, output);
+    let reply = asked.await?;
+    show(reply.level, false, output);
     Ok(())
 }
 

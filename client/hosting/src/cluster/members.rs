@@ -1,4 +1,5 @@
-//! The commands that change a member. Each may be asked for again when an answer is lost.
+//! The commands that change a member of the cluster. Each request is safe to repeat when its answer
+//! is lost.
 
 use std::time::Duration;
 
@@ -13,25 +14,27 @@ use jam_proto::wire::v1::{AddRequest, DrainRequest, MoveRequest, PromoteRequest,
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
-use super::survey::Survey;
+use super::survey::{FOUNDER, NO_LEADER, Survey};
 
 /// While a library is being copied, some voter often lacks the newest song for a moment. A removal
-/// waits so long for it.
+/// waits this long for the copy.
 const COPY_WAIT: Duration = Duration::from_secs(15);
 const COPY_POLL: Duration = Duration::from_millis(250);
 
 pub(super) async fn add(
     cluster: &mut ClusterConnection,
-    (node, address): (u64, Option<Address>),
+    node: u64,
+    address: Option<Address>,
     is_edge: bool,
     output: Output,
 ) -> Result<(), Failure> {
     let address = address.map(|address| address.to_string()).unwrap_or_default();
     let mut maybe_applied = false;
-    let asked = cluster.edit("the new node", &mut maybe_applied, async |door, _| {
-        door.cluster().add(AddRequest { node, address: address.clone(), is_edge }).await
+    let asked = cluster.edit("the new node", &mut maybe_applied, async |client, _| {
+        client.cluster().add(AddRequest { node, address: address.clone(), is_edge }).await
     });
     let reply = asked.await?;
+
     if is_edge && !jam_proto::place::is_edge(reply.id) {
         return Err(Failure::refused(
             ErrorCode::LevelNeeded,
@@ -40,13 +43,17 @@ pub(super) async fn add(
             ),
         ));
     }
-    let (role, then) = match is_edge {
-        true => (" --edge", "serves clients once it has the log"),
-        false => ("", "votes once it has the log and the essential songs"),
+
+    let (role, then) = if is_edge {
+        (" --edge", "serves clients once it has the log")
+    } else {
+        ("", "votes once it has the log and the essential songs")
     };
     let peers = Some(clean(&reply.peers)).filter(|peers| !peers.is_empty());
-    let flags =
-        peers.as_ref().map_or("all nodes in --peers".to_owned(), |it| format!("--peers {it}"));
+    let flags = match &peers {
+        Some(peers) => format!("--peers {peers}"),
+        None => "all nodes in --peers".to_owned(),
+    };
     output.show(
         || json!({"node": node, "raft_id": reply.id, "peers": peers}),
         || {
@@ -63,10 +70,11 @@ pub(super) async fn promote(
     node: u64,
     output: Output,
 ) -> Result<(), Failure> {
-    let asked = cluster.ask("the promotion", async |door, _| {
-        door.cluster().promote(PromoteRequest { node }).await
+    let asked = cluster.ask("the promotion", async |client, _| {
+        client.cluster().promote(PromoteRequest { node }).await
     });
     let voters = asked.await?.voters;
+
     output.show(
         || json!({"node": node, "voters": voters}),
         || format!("node {node} votes; the cluster has {}", count(voters.len(), "voter")),
@@ -80,11 +88,14 @@ pub(super) async fn move_to(
     address: &Address,
     output: Output,
 ) -> Result<(), Failure> {
-    let (address, mut maybe_applied) = (address.to_string(), false);
-    let asked = cluster.edit("the new address", &mut maybe_applied, async |door, _| {
-        door.cluster().r#move(MoveRequest { node, address: address.clone() }).await
+    let address = address.to_string();
+    let mut maybe_applied = false;
+    let asked = cluster.edit("the new address", &mut maybe_applied, async |client, _| {
+        client.cluster().r#move(MoveRequest { node, address: address.clone() }).await
     });
-    let clients = clean(&asked.await?.client_address);
+    let reply = asked.await?;
+
+    let clients = clean(&reply.client_address);
     output.show(
         || json!({"node": node, "peer_address": address, "address": clients}),
         || format!("nodes reach node {node} at {address}, and clients at {clients}; put that into every --peers"),
@@ -104,21 +115,26 @@ pub(crate) async fn remove_machine(
     remove(&mut cluster, RemoveRequest { node, force }, output).await
 }
 
+/// The node id of the machine with this id or name.
 async fn resolve(cluster: &mut ClusterConnection, machine: &str) -> Result<u64, Failure> {
     if let Ok(node) = machine.parse() {
         return Ok(node);
     }
-    let Some(all) = Survey::failover(cluster).await?.map(|it| it.machines) else {
+    let Some(failover) = Survey::failover(cluster).await? else {
         let why = "only operators of an upgraded cluster can name a machine; give its node id";
         return Err(Failure::refused(ErrorCode::Forbidden, why));
     };
-    let mut named = all.iter().filter(|it| it.name.to_lowercase() == machine.to_lowercase());
+
+    let all = failover.machines;
+    let mut named = all.iter().filter(|known| known.name.to_lowercase() == machine.to_lowercase());
     let (code, problem) = match (named.next(), named.next()) {
         (Some(only), None) => return Ok(only.node),
         (None, _) => (ErrorCode::NodeUnknown, "no machine is"),
         _ => (ErrorCode::Invalid, "several machines are"),
     };
-    let ids: Vec<String> = all.iter().map(|it| format!("{} ({})", it.node, it.name)).collect();
+
+    let ids: Vec<String> =
+        all.iter().map(|known| format!("{} ({})", known.node, known.name)).collect();
     let why = format!("{problem} called \"{machine}\"; give one of the ids {}", ids.join(", "));
     Err(Failure::refused(code, clean(&why)))
 }
@@ -130,10 +146,12 @@ async fn remove(
 ) -> Result<(), Failure> {
     let mut maybe_applied = false;
     cluster.allow_slow_answers();
-    let (node, until) = (request.node, Instant::now() + COPY_WAIT.min(cluster.time_left() / 2));
+    let node = request.node;
+    let until = Instant::now() + COPY_WAIT.min(cluster.time_left() / 2);
+
     let reply = loop {
-        let asked = cluster.edit("the removal", &mut maybe_applied, async |door, _| {
-            door.cluster().remove(request).await
+        let asked = cluster.edit("the removal", &mut maybe_applied, async |client, _| {
+            client.cluster().remove(request).await
         });
         match asked.await {
             Err(why) if why.code() == ErrorCode::TooFewCopies && Instant::now() < until => {}
@@ -141,25 +159,27 @@ async fn remove(
         }
         sleep(COPY_POLL).await;
     };
-    let mut said = format!(
+
+    let mut message = format!(
         "node {node} is removed, and will exit; the cluster has {}",
         count(reply.voters.len(), "voter")
     );
     if reply.voters.len() % 2 == 0 {
-        said += ". An even number of voters tolerates no more failures than one voter fewer";
+        message += ". An even number of voters tolerates no more failures than one voter fewer";
     }
-    if node != 1 && cluster.status().level >= jam_proto::level::FeatureLevel::HOUSEHOLD.0 {
-        said += ". If it came by `jam host --join`, its links end and its account is locked";
+    if node != FOUNDER && cluster.status().level >= jam_proto::level::FeatureLevel::HOUSEHOLD.0 {
+        message += ". If it came by `jam host --join`, its links end and its account is locked";
     }
     if reply.lacking > 0 {
-        said +=
+        message +=
             &format!(". A remaining node lacks {} of songs", count(reply.lacking as usize, "file"));
     }
     if !reply.lost.is_empty() {
-        said += ". No reachable remaining node has these; add their files again once `jam cluster songs` lists them as lost:";
-        said.extend(reply.lost.iter().map(|title| format!("\n  {}", clean(title))));
+        message += ". No reachable remaining node has these; add their files again once `jam cluster songs` lists them as lost:";
+        message.extend(reply.lost.iter().map(|title| format!("\n  {}", clean(title))));
     }
-    output.show(|| json!({"node": node, "voters": reply.voters, "lacking": reply.lacking, "lost": reply.lost}), || said);
+
+    output.show(|| json!({"node": node, "voters": reply.voters, "lacking": reply.lacking, "lost": reply.lost}), || message);
     Ok(())
 }
 
@@ -169,10 +189,13 @@ pub(super) async fn drain(
     output: Output,
 ) -> Result<(), Failure> {
     let mut maybe_applied = false;
-    let asked = cluster
-        .edit("the drain", &mut maybe_applied, async |door, _| door.cluster().drain(request).await);
-    let (DrainRequest { node, undo }, leader) =
-        (request, Some(asked.await?.leader).filter(|it| *it != 0));
+    let asked = cluster.edit("the drain", &mut maybe_applied, async |client, _| {
+        client.cluster().drain(request).await
+    });
+    let reply = asked.await?;
+
+    let DrainRequest { node, undo } = request;
+    let leader = (reply.leader != NO_LEADER).then_some(reply.leader);
     output.show(
         || json!({"node": node, "drained": !undo, "leader": leader}),
         || match (undo, leader) {

@@ -19,13 +19,13 @@ pub(crate) async fn find(
     if let Some(room) = token.and_then(named_in) {
         return Ok(Some(room));
     }
-    // The token of this reply expires unused.
-    let (mut cluster, request) =
-        (admin.find_for_operator().await?, InviteMachineRequest { lifetime_secs: 1 });
-    match cluster
-        .ask("the founder's room", async |node, _| node.machines().invite(request).await)
-        .await
-    {
+
+    // The reply names the founder's room. Its token expires unused.
+    let mut cluster = admin.find_for_operator().await?;
+    let request = InviteMachineRequest { lifetime_secs: 1 };
+    let asked =
+        cluster.ask("the founder's room", async |node, _| node.machines().invite(request).await);
+    match asked.await {
         // The founder was removed.
         Err(failure) if failure.code() == ErrorCode::Invalid => Ok(None),
         reply => Ok(RoomCode::parse(&reply?.room).ok()),
@@ -33,5 +33,7 @@ pub(crate) async fn find(
 }
 
 fn named_in(token: &str) -> Option<RoomCode> {
-    RoomCode::parse(token.trim().rsplit_once('_')?.1.split_once('.')?.1).ok()
+    let (_, last_field) = token.trim().rsplit_once('_')?;
+    let (_, code) = last_field.split_once('.')?;
+    RoomCode::parse(code).ok()
 }

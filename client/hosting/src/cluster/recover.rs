@@ -1,6 +1,6 @@
-//! `jam cluster recover`: a restore from what one node has, after the majority is gone for good.
+//! `jam cluster recover`: a restore from one node's data, after the majority is permanently lost.
 //!
-//! It only reads from that node. So nothing is decided until the operator starts the new cluster.
+//! It only reads from that node, so nothing is final until the operator starts the new cluster.
 
 use std::path::Path;
 
@@ -19,23 +19,26 @@ use super::{backup, download};
 pub(super) async fn recover(
     options: &Options,
     data: &Path,
-    is_sure: bool,
+    is_confirmed: bool,
     output: Output,
 ) -> Result<(), Failure> {
     jam_backup::expect_empty(data)?;
     let mut cluster = options.find_for_operator().await?;
     let (state, own) = last_state(&mut cluster).await?;
+
     let losses = losses(&state, &own);
-    if !is_sure {
+    if !is_confirmed {
         let message = format!(
             "{losses} Nothing was written; if the other nodes are permanently lost, add --yes"
         );
         return Err(Failure::refused(ErrorCode::NotConfirmed, message));
     }
     output.remark(&losses);
+
     let mut writer = jam_backup::seed_writer(data)?;
     download::songs(options, &mut cluster, &state, &mut writer).await?;
-    backup::show_restored(&writer.finish(with_own_founders(state))?, data, output);
+    let contents = writer.finish(with_own_founders(state))?;
+    backup::show_restored(&contents, data, output);
     Ok(())
 }
 
@@ -47,20 +50,21 @@ fn with_own_founders(mut state: State) -> State {
     if state.shard.set_founders(&own) { State::of(state.head, state.shard) } else { state }
 }
 
-/// All that a node without a quorum has, and its report.
+/// Downloads everything that a node without a quorum has. Returns that state and the node's report.
 pub(crate) async fn last_state(
     cluster: &mut ClusterConnection,
 ) -> Result<(State, NodeReport), Failure> {
     let survey = Survey::take(cluster).await?;
-    let state = download::state(cluster, true).await.map_err(with_way_in)?;
-    let asked = survey.members().into_iter().find(|it| it.node.place == state.head.place);
+    let state = download::state(cluster, true).await.map_err(with_token_advice)?;
+
+    let asked = survey.members().into_iter().find(|member| member.node.place == state.head.place);
     let own = asked.and_then(|member| member.report).cloned().unwrap_or_default();
-    expect_best(&survey, &own)?;
+    expect_latest_log(&survey, &own)?;
     Ok((state, own))
 }
 
-/// Without a quorum a node can't know who is an operator by now.
-fn with_way_in(failure: Failure) -> Failure {
+/// Advises using the admin token, because a node without a quorum can't know who is an operator.
+fn with_token_advice(failure: Failure) -> Failure {
     match failure.code() {
         ErrorCode::NoQuorum | ErrorCode::NoLeader | ErrorCode::Forbidden => Failure::refused(
             ErrorCode::Forbidden,
@@ -71,19 +75,20 @@ fn with_way_in(failure: Failure) -> Failure {
     }
 }
 
-/// Of the nodes that are left, the one with the latest log has every committed entry that any of
-/// them has.
-fn expect_best(survey: &Survey, own: &NodeReport) -> Result<(), Failure> {
+/// Fails if another node has a later log. Of the nodes that are left, the one with the latest log
+/// has every committed entry that any of them has.
+fn expect_latest_log(survey: &Survey, own: &NodeReport) -> Result<(), Failure> {
     let end = |report: &NodeReport| (report.last_term, report.last_index);
     match survey.reports.iter().max_by_key(|report| end(report)) {
         Some(best) if end(best) > end(own) => Err(Failure::refused(
             ErrorCode::Behind,
-            format!("node {} has a later log; recover from that node", survey.place_of(best.id)),
+            format!("node {} has a later log; recover from that node", survey.node_id_of(best.id)),
         )),
         _ => Ok(()),
     }
 }
 
+/// Describes what a recovery from this state may lose.
 fn losses(state: &State, own: &NodeReport) -> String {
     let head = &state.head;
     let mut losses = format!(
@@ -103,5 +108,6 @@ fn losses(state: &State, own: &NodeReport) -> String {
     if jam_proto::place::is_edge(own.id) {
         losses += " It is an edge, so it lacks every song that is neither in its cache nor on a node that still runs.";
     }
+
     losses + " All logins, invites and guests are revoked."
 }

@@ -24,19 +24,26 @@ pub(super) async fn run(
         Some(_) => cluster.edit("the setting", &mut false, call).await?.settings,
         None => cluster.ask("the settings", call).await?.settings,
     };
-    let shown: Vec<_> =
-        all.iter().filter(|it| name.as_ref().is_none_or(|name| *name == it.name)).collect();
+
+    let mut shown: Vec<_> = all.iter().collect();
+    if let Some(name) = &name {
+        shown.retain(|setting| setting.name == *name);
+    }
     if shown.is_empty() {
-        let names: Vec<_> = all.iter().map(|it| it.name.as_str()).collect();
+        let names: Vec<_> = all.iter().map(|setting| setting.name.as_str()).collect();
         return Err(Failure::Usage(format!("there is no such setting; use {}", names.join(", "))));
     }
+
     if output.is_json() {
-        shown.iter().for_each(|setting| output.show(|| to_json(setting), String::new));
+        for setting in &shown {
+            output.show(|| to_json(setting), String::new);
+        }
     } else {
         let mut rows = vec![["SETTING", "VALUE", "USED", "MEANING"].map(String::from).to_vec()];
         rows.extend(shown.iter().copied().map(to_row));
         output.line(text::table(&rows));
     }
+
     for setting in shown {
         if setting.value.parse::<u64>().is_ok_and(|cap| setting.used > Some(cap)) {
             let name = &setting.name;

@@ -1,5 +1,5 @@
-//! `jam cluster status` and `jam cluster members`. What a node did not say is shown as unknown,
-//! never as zero.
+//! `jam cluster status` and `jam cluster members`. A value that a node did not report is shown as
+//! unknown, never as zero.
 
 use jam_listener::error::Failure;
 use jam_listener::net::connection::ClusterConnection;
@@ -8,7 +8,7 @@ use jam_listener::print::text;
 use jam_proto::wire::v1::{NodeReport, NodeStatus};
 use serde_json::{Value, json};
 
-use super::survey::{Member, Survey};
+use super::survey::{Member, Survey, VoterCount};
 
 const UNKNOWN: &str = "-";
 
@@ -38,13 +38,19 @@ pub(super) async fn status(cluster: &mut ClusterConnection, output: Output) -> R
         }
         Err(failure) => return Err(failure),
     };
+
     let mut lines = vec![headline(&survey), table(&survey)];
     lines.extend(survey.older_builds());
-    lines.extend(survey.level_hold().map(|(what, advice)| format!("{what} {advice}")));
-    let failover = survey.failover.iter().filter(|_| survey.has_names());
-    lines.extend(failover.flat_map(|it| &it.overview).map(|line| text::clean(line)));
-    let split = Some(&survey.status.split_warning).filter(|it| !it.is_empty());
-    lines.extend(split.map(|warning| text::clean(warning)));
+    lines.extend(survey.level_hold().map(|hold| format!("{} {}", hold.what, hold.advice)));
+    if survey.has_names()
+        && let Some(failover) = &survey.failover
+    {
+        lines.extend(failover.overview.iter().map(|line| text::clean(line)));
+    }
+    if !survey.status.split_warning.is_empty() {
+        lines.push(text::clean(&survey.status.split_warning));
+    }
+
     output.show(|| status_json(&survey), || lines.join("\n"));
     Ok(())
 }
@@ -69,20 +75,21 @@ pub(super) fn roughly(secs: u64) -> String {
 
 fn headline(survey: &Survey) -> String {
     let status = &survey.status;
-    if status.leader != 0 {
+    if survey.has_leader() {
         return format!(
             "node {} leads in term {}, clock epoch {}, feature level {}",
-            survey.place_of(status.leader),
+            survey.node_id_of(status.leader),
             status.term,
             status.epoch,
             status.level
         );
     }
-    let (answering, voters) = survey.voters();
+
+    let VoterCount { answering, voters } = survey.voters();
     format!(
         "no leader is known to node {}, and {answering} of {voters} voters answer it: edits are refused until a majority \
          has elected one",
-        survey.place_of(status.answered_by)
+        survey.node_id_of(status.answered_by)
     )
 }
 
@@ -93,10 +100,11 @@ fn table(survey: &Survey) -> String {
     let headings = headings.filter(|heading| has_names || *heading != "NAME");
     let headings = headings.chain(columns.iter().map(|(heading, _)| *heading));
     let mut rows = vec![headings.map(str::to_owned).collect::<Vec<_>>()];
+
     for member in survey.members() {
         let node = member.node;
-        let well = if member.report.is_some() { "ready" } else { "alive" };
-        let state = member.fault().unwrap_or(well).to_owned();
+        let healthy = if member.report.is_some() { "ready" } else { "alive" };
+        let state = member.fault().unwrap_or(healthy).to_owned();
         let mut row = vec![
             node.place.to_string(),
             text::clean(&node.address),
@@ -104,8 +112,9 @@ fn table(survey: &Survey) -> String {
             state,
         ];
         if has_names {
-            row.insert(1, text::clean(member.machine.map_or(UNKNOWN, |it| &it.name)));
+            row.insert(1, text::clean(member.machine.map_or(UNKNOWN, |machine| &machine.name)));
         }
+
         row.extend(columns.iter().map(|(_, cell)| {
             let cell = member.report.and_then(|report| cell(report, &member));
             cell.unwrap_or_else(|| UNKNOWN.to_owned())
@@ -116,16 +125,19 @@ fn table(survey: &Survey) -> String {
 }
 
 fn status_json(survey: &Survey) -> Value {
-    let (status, members) = (&survey.status, survey.members());
-    // In the order of node ids, as scripts know it.
-    let listed = status.nodes.iter().filter_map(|node| members.iter().find(|it| it.node == node));
+    let status = &survey.status;
+    let members = survey.members();
+    // Scripts expect the nodes in the order of their ids.
+    let listed =
+        status.nodes.iter().filter_map(|node| members.iter().find(|member| member.node == node));
+
     let mut object = json!({
         "cluster": hex::encode(&status.cluster_id),
-        "leader": (status.leader != 0).then(|| survey.place_of(status.leader)),
+        "leader": survey.has_leader().then(|| survey.node_id_of(status.leader)),
         "term": status.term,
         "epoch": status.epoch,
         "level": status.level,
-        "answered_by": survey.place_of(status.answered_by),
+        "answered_by": survey.node_id_of(status.answered_by),
         "nodes": listed.map(member_json).collect::<Vec<_>>(),
     });
     if !status.split_warning.is_empty() {
@@ -153,13 +165,18 @@ fn node_json(node: &NodeStatus) -> Value {
 }
 
 fn member_json(member: &Member) -> Value {
-    let (mut json, report) = (node_json(member.node), member.report);
+    let report = member.report;
     let disk = report.and_then(|report| report.disk);
+    let machine = member.machine;
+    let waits_for =
+        machine.filter(|machine| !machine.survives_loss).map(|machine| &machine.waits_for);
+
+    let mut json = node_json(member.node);
     for (name, value) in [
-        ("name", json!(member.machine.map(|it| &it.name))),
-        ("away", json!(member.machine.map(|_| member.is_away()))),
-        ("survives_loss", json!(member.machine.map(|it| it.survives_loss))),
-        ("waits_for", json!(member.machine.filter(|it| !it.survives_loss).map(|it| &it.waits_for))),
+        ("name", json!(machine.map(|machine| &machine.name))),
+        ("away", json!(machine.map(|_| member.is_away()))),
+        ("survives_loss", json!(machine.map(|machine| machine.survives_loss))),
+        ("waits_for", json!(waits_for)),
         ("ready", json!(report.map(|_| member.fault().is_none()))),
         ("version", json!(report.map(|report| &report.version))),
         ("node_term", json!(report.map(|report| report.term))),

@@ -1,4 +1,4 @@
-//! The cluster as one node sees it: its members, and what each of them says of itself.
+//! The cluster as one node sees it: its members, and the report of each.
 
 use jam_listener::error::{Failure, malformed};
 use jam_listener::net::connection::ClusterConnection;
@@ -10,18 +10,23 @@ use jam_proto::wire::v1::{
     ShowFailoverReply, ShowFailoverRequest,
 };
 
-/// What `jam cluster status` shows, and what `jam cluster check` judges.
+/// The node id of the machine that founded a cluster.
+pub(super) const FOUNDER: u64 = 1;
+/// The leader's id in a reply from a node that knows no leader.
+pub(super) const NO_LEADER: u64 = 0;
+
+/// The data that `jam cluster status` shows and `jam cluster check` examines.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Survey {
     pub status: ClusterStatusReply,
     pub reports: Vec<NodeReport>,
     /// The ids of members that run, and refuse the calls of the node that was asked.
     pub refusing: Vec<u64>,
-    /// Places that wait for a new node to start.
+    /// Node ids that are reserved for a new node which has not started yet.
     pub waiting: Vec<u64>,
     /// The ids of members that were set up by `--found` or `--join`.
     pub managed: Vec<u64>,
-    /// `None`: the node is too old to say, or the user may not know.
+    /// `None` if the node is too old to report this, or the user may not see it.
     pub failover: Option<ShowFailoverReply>,
 }
 
@@ -30,20 +35,35 @@ pub(super) struct Survey {
 pub(super) struct Member<'a> {
     pub node: &'a NodeStatus,
     pub machine: Option<&'a MachineStatus>,
-    /// A node that is down gives none, nor does an older build.
+    /// `None` for a node that is down or runs an older build.
     pub report: Option<&'a NodeReport>,
     /// Committed entries that it has not applied.
     pub lag: Option<u64>,
+    /// It runs, but refuses the calls of the node that was asked.
     pub refuses: bool,
     /// `jam cluster replace` has given its `--id` to a new node.
     pub is_superseded: bool,
 }
 
+/// A deliberate hold on the feature level.
+pub(super) struct LevelHold {
+    /// A sentence that names the cause.
+    pub what: String,
+    /// A sentence that says how to release the hold.
+    pub advice: &'static str,
+}
+
+pub(super) struct VoterCount {
+    /// How many of the voters answer.
+    pub answering: usize,
+    pub voters: usize,
+}
+
 impl Survey {
-    /// Asks the node in use. Only who may read metrics gets an answer.
+    /// Asks the connected node. This requires the right to read metrics.
     pub async fn take(cluster: &mut ClusterConnection) -> Result<Self, Failure> {
-        let asked = cluster.ask("the state of the nodes", async |door, _| {
-            door.cluster().inspect(InspectRequest {}).await
+        let asked = cluster.ask("the state of the nodes", async |client, _| {
+            client.cluster().inspect(InspectRequest {}).await
         });
         let InspectReply { status, reports, refusing, waiting, managed } = asked.await?;
         let status = status.ok_or_else(|| malformed("reports without a status"))?;
@@ -52,7 +72,8 @@ impl Survey {
                 "the node has not heard from its cluster yet; try again, or ask another one";
             return Err(Failure::refused(ErrorCode::NoLeader, message));
         }
-        // The reports are needed most when calls fail.
+
+        // A failure here is ignored, because the reports are needed most when calls fail.
         let failover = Self::failover(cluster).await.unwrap_or_default();
         Ok(Self { status, reports, refusing, waiting, managed, failover })
     }
@@ -71,34 +92,43 @@ impl Survey {
         }
     }
 
+    pub fn has_leader(&self) -> bool {
+        self.status.leader != NO_LEADER
+    }
+
     /// Whether any machine has a name of its own.
     pub fn has_names(&self) -> bool {
-        self.machines().any(|it| it.name != format!("node {}", it.node))
+        self.machines().any(|machine| machine.name != format!("node {}", machine.node))
     }
 
     fn machines(&self) -> impl Iterator<Item = &MachineStatus> {
-        self.failover.iter().flat_map(|it| &it.machines)
+        self.failover.iter().flat_map(|failover| &failover.machines)
     }
 
-    /// What every listener may know: the members, without their reports.
+    /// The survey that any listener may see: the members, without their reports.
     pub fn of_status(status: &ClusterStatusReply) -> Self {
         Self { status: status.clone(), ..Self::default() }
     }
 
-    /// Whether a failure of [`Self::take`] leaves [`Self::of_status`] true.
+    /// Whether [`Self::take`] failed only because the details are withheld, so that
+    /// [`Self::of_status`] is still valid.
     pub fn is_withheld(failure: &Failure) -> bool {
         matches!(failure.code(), ErrorCode::Forbidden | ErrorCode::Unimplemented)
     }
 
-    /// All members, by their `--id`.
+    /// All members, sorted by their `--id`.
     pub fn members(&self) -> Vec<Member<'_>> {
         let committed = self.reports.iter().map(|report| report.committed).max().unwrap_or(0);
         let members = self.status.nodes.iter().map(|node| {
             let report = self.report_of(node.id);
             let lag = report.map(|report| committed.saturating_sub(report.applied));
             let is_superseded = self.waiting.contains(&node.place)
-                || self.status.nodes.iter().any(|it| it.place == node.place && it.id > node.id);
-            let machine = self.machines().find(|it| it.node == node.place);
+                || self
+                    .status
+                    .nodes
+                    .iter()
+                    .any(|other| other.place == node.place && other.id > node.id);
+            let machine = self.machines().find(|machine| machine.node == node.place);
             Member {
                 node,
                 machine,
@@ -108,6 +138,7 @@ impl Survey {
                 is_superseded,
             }
         });
+
         let mut members: Vec<_> = members.collect();
         members.sort_by_key(|member| (member.node.place, member.node.id));
         members
@@ -117,8 +148,8 @@ impl Survey {
         self.reports.iter().find(|report| report.id == id)
     }
 
-    /// What operators call the node of an id: the `--id` of its jamd.
-    pub fn place_of(&self, id: u64) -> u64 {
+    /// The node id (the `--id` of jamd, which operators use) for a Raft id.
+    pub fn node_id_of(&self, id: u64) -> u64 {
         self.status.nodes.iter().find(|node| node.id == id).map_or(place::of(id), |node| node.place)
     }
 
@@ -136,6 +167,7 @@ impl Survey {
                 _ => {}
             }
         }
+
         let mut sentences = Vec::new();
         if !older.is_empty() {
             sentences.push(format!("An older Jam still runs on {}.", older.join(", ")));
@@ -147,45 +179,45 @@ impl Survey {
         (!sentences.is_empty()).then(|| sentences.join(" "))
     }
 
-    /// What holds the feature level on purpose, and how to end that.
-    pub fn level_hold(&self) -> Option<(String, &'static str)> {
+    /// The deliberate hold on the feature level, if there is one.
+    pub fn level_hold(&self) -> Option<LevelHold> {
         let level = self.status.level;
         if self.status.is_level_held {
-            return Some((
-                format!("An operator holds the feature level at {level}."),
-                "Run `jam cluster feature-level raise` once you no longer need to roll back.",
-            ));
+            return Some(LevelHold {
+                what: format!("An operator holds the feature level at {level}."),
+                advice: "Run `jam cluster feature-level raise` once you no longer need to roll back.",
+            });
         }
+
         let is_possible = self.reports.iter().all(|report| report.level_known > level);
-        let is_capped = self.reports.iter().any(|it| it.level_allowed <= level && !it.is_legacy);
-        (is_possible && is_capped).then(|| {
-            (
-                format!(
-                    "--level-max holds the feature level at {level}, so newer features are off."
-                ),
-                "Restart the nodes without that flag once you no longer need to roll back.",
-            )
+        let is_capped =
+            self.reports.iter().any(|report| report.level_allowed <= level && !report.is_legacy);
+        (is_possible && is_capped).then(|| LevelHold {
+            what: format!(
+                "--level-max holds the feature level at {level}, so newer features are off."
+            ),
+            advice: "Restart the nodes without that flag once you no longer need to roll back.",
         })
     }
 
-    /// How many voters answer, and how many there are.
-    pub fn voters(&self) -> (usize, usize) {
+    pub fn voters(&self) -> VoterCount {
         let voters: Vec<_> = self.members().into_iter().filter(Member::votes).collect();
-        (voters.iter().filter(|voter| voter.answers()).count(), voters.len())
+        let answering = voters.iter().filter(|voter| voter.answers()).count();
+        VoterCount { answering, voters: voters.len() }
     }
 }
 
-/// Orders builds from old to new.
+/// A sort key that orders builds from old to new: the feature level, then the version.
 fn build(report: &NodeReport) -> (u32, Vec<u64>) {
     let numbers = report.version.split('.').map(|part| part.parse().unwrap_or(0));
     (report.level_known, numbers.collect())
 }
 
 impl Member<'_> {
-    /// Such as `node 2 (bob)`.
+    /// The member's name in messages, such as `node 2 (bob)`.
     fn label(&self) -> String {
         let node = format!("node {}", self.node.place);
-        match self.machine.filter(|it| it.name != node) {
+        match self.machine.filter(|machine| machine.name != node) {
             Some(machine) => format!("{node} ({})", text::clean(&machine.name)),
             None => node,
         }
@@ -199,16 +231,22 @@ impl Member<'_> {
         place::is_edge(self.node.id)
     }
 
-    /// A personal machine that was switched off, which is no failure.
+    /// Whether it is somebody's own machine, which runs `jam host`, and not a server.
+    pub fn is_personal(&self) -> bool {
+        self.machine.is_some_and(|machine| machine.is_personal)
+    }
+
+    /// Whether it is a personal machine that was switched off, which is not a failure.
     pub fn is_away(&self) -> bool {
-        !self.answers() && self.machine.is_some_and(|it| it.is_away)
+        !self.answers() && self.machine.is_some_and(|machine| machine.is_away)
     }
 
     pub fn answers(&self) -> bool {
         self.node.alive || self.report.is_some()
     }
 
-    /// Why it can't take edits or serve current state; `None`: it can, or it does not say.
+    /// Why it can't take edits or serve current state. Returns `None` if it can, or if it does not
+    /// report that.
     pub fn fault(&self) -> Option<&'static str> {
         match self.report {
             None if self.refuses => Some("refuses calls"),

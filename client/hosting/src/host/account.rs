@@ -18,10 +18,10 @@ use super::folder::{Folder, PASSWORD, unusable};
 
 /// The name of this machine's login.
 pub(super) const DEVICE: &str = "jam host";
-/// Of the invites that `jam host` makes for itself.
+/// The lifetime of the invites that `jam host` makes for itself.
 pub(super) const OWN_INVITE_LIFETIME: Duration = Duration::from_secs(300);
 const TICKET_LIFETIME_SECS: i64 = 3600;
-/// More than a cluster has machines.
+/// This is more than the number of machines in a cluster.
 const NAMES_TRIED: usize = 20;
 
 /// Returns `local` with the host's login, if it has one. The port may have changed, and other
@@ -31,22 +31,27 @@ pub(super) fn saved_login(local: &Options, folder: &Folder) -> Result<Option<Opt
         return Ok(None);
     };
     note_device(folder, &saved)?;
+
     let reach = local.reach()?;
     if saved.reach.servers == reach.servers {
         return Ok(Some(with_login(local, folder, Saved { nodes: Vec::new(), ..saved })));
     }
-    keep(local, folder, Saved { reach, nodes: Vec::new(), ..saved }).map(Some)
+    save_login(local, folder, Saved { reach, nodes: Vec::new(), ..saved }).map(Some)
 }
 
+/// Records the login's device and person in the host's state.
 fn note_device(folder: &Folder, saved: &Saved) -> Result<(), Failure> {
     let device = RefreshToken(saved.refresh).device().0.to_vec();
     if folder.state().device == device {
         return Ok(());
     }
-    folder.update(|state| (state.device, state.device_person) = (device, saved.person.clone()))
+    folder.update(|state| {
+        state.device = device;
+        state.device_person = saved.person.clone();
+    })
 }
 
-fn keep(local: &Options, folder: &Folder, saved: Saved) -> Result<Options, Failure> {
+fn save_login(local: &Options, folder: &Folder, saved: Saved) -> Result<Options, Failure> {
     let written = saved.write(World::real().disk.as_ref(), &folder.login());
     written.map_err(|error| unusable(&folder.path, error))?;
     Ok(with_login(local, folder, saved))
@@ -57,7 +62,7 @@ fn with_login(local: &Options, folder: &Folder, saved: Saved) -> Options {
 }
 
 /// Returns `local` with the host's login. Creates the account, or logs in again, if that is needed.
-/// An account that was deleted gets a successor only with `may_replace`.
+/// An account that was deleted is replaced only if `may_replace` is set.
 pub(super) async fn log_in(
     local: &Options,
     admin: &Options,
@@ -65,42 +70,52 @@ pub(super) async fn log_in(
     may_replace: bool,
 ) -> Result<Options, Failure> {
     if let Some(user) = saved_login(local, folder)? {
-        let me = ask(&user, "your account", async |mut it| it.me(wire::MeRequest::default()).await);
+        let me =
+            ask(&user, "your account", async |mut node| node.me(wire::MeRequest::default()).await);
         match me.await {
             Err(failure) if failure.code() == ErrorCode::LoggedOut => {}
             checked => return checked.map(|_| user),
         }
     }
+
     let token = RefreshToken(rand::random());
     let device = Credentials {
         device: DEVICE.to_owned(),
         refresh_token: token.0.to_vec(),
         ..Credentials::default()
     };
+
     let people = ask(admin, "the accounts", async |mut node| {
         node.list_people(wire::ListPeopleRequest::default()).await
     });
-    let (people, state) = (people.await?.people, folder.state());
+    let people = people.await?.people;
+    let state = folder.state();
     let exists = |id: &[u8]| people.iter().any(|person| person.id == id);
     let former = state.former_persons().find(|id| exists(id));
-    if let Some(former) = former.filter(|_| may_replace && !exists(&state.person)) {
-        folder.update(|it| it.person = former)?;
+    if may_replace
+        && !exists(&state.person)
+        && let Some(former) = former
+    {
+        folder.update(|state| state.person = former)?;
     }
+
     let own = folder.state().person;
-    let reply = match exists(&own) {
-        true => {
-            send_login(local, Credentials { invite: ticket(folder)?.0.to_vec(), ..device }).await?
-        }
-        false if own.is_empty() || may_replace => register(local, admin, folder, device).await?,
-        false => return Err(Failure::refused(ErrorCode::PersonUnknown, "the account was deleted")),
+    let reply = if exists(&own) {
+        let invite = ticket(folder)?.0.to_vec();
+        send_login(local, Credentials { invite, ..device }).await?
+    } else if own.is_empty() || may_replace {
+        register(local, admin, folder, device).await?
+    } else {
+        return Err(Failure::refused(ErrorCode::PersonUnknown, "the account was deleted"));
     };
+
     let saved = Saved::new(local.reach()?, token, reply, World::real().clock.unix_secs());
     folder.update(|state| state.person.clone_from(&saved.person))?;
     if state.device_person == saved.person {
         local.move_downloads(&state.device, &RefreshToken(saved.refresh));
     }
     note_device(folder, &saved)?;
-    keep(local, folder, saved)
+    save_login(local, folder, saved)
 }
 
 /// Leaves a ticket in the node's folder that logs one device in as the host. It replaces the
@@ -132,22 +147,27 @@ pub(super) async fn invite(
     change(admin, "the invite", async |mut node| node.invite(request.clone()).await).await.map(drop)
 }
 
-/// Under the user's name. If that is taken, as on a second machine, a number is added.
+/// Registers an operator under the user's name. If that is taken, as on a second machine, a number
+/// is added.
 async fn register(
     local: &Options,
     admin: &Options,
     folder: &Folder,
     device: Credentials,
 ) -> Result<wire::Login, Failure> {
+    // There is no password file unless an earlier run got this far.
     let earlier = std::fs::read_to_string(folder.path.join(PASSWORD)).ok();
     let password = match &earlier {
         Some(password) => password.trim().to_owned(),
         None => hex::encode(rand::random::<[u8; 12]>()),
     };
     folder.write(PASSWORD, &password)?;
+
     let secret = InviteSecret(rand::random());
     invite(admin, secret, &Purpose::Operator, OWN_INVITE_LIFETIME, 1).await?;
-    let (user, dialer) = (local.user()?, local.dialer()?);
+
+    let user = local.user()?;
+    let dialer = local.dialer()?;
     for number in 1..=NAMES_TRIED {
         let name = if number == 1 { user.clone() } else { format!("{user} {number}") };
         let login = Credentials { name, password: password.clone(), ..device.clone() };
@@ -162,6 +182,7 @@ async fn register(
             }
             registered => return registered,
         }
+
         // An earlier run may have registered, and ended before it could save that.
         if earlier.is_some() {
             match send_login(local, login).await {

@@ -159,21 +159,26 @@ impl HostArgs {
         self.choices = Choices::new(sources, self.volume, self.cache_mb, &self.channel);
     }
 
-    /// Whether IPv6 is accepted beside `--listen`. An address that was given means just what it
-    /// says.
+    /// Whether IPv6 is accepted in addition to `--listen`. An explicit address is used exactly as
+    /// given.
     pub(crate) fn local_ipv6(&self) -> bool {
         !self.has_listen && self.listen.ip() == Ipv4Addr::UNSPECIFIED
     }
 
     pub(crate) fn validate(&self) -> Result<(), Failure> {
         self.bridge.validate()?;
-        if self.backup_folder.as_ref().is_some_and(|it| it.to_string_lossy().contains("://")) {
+        if self
+            .backup_folder
+            .as_ref()
+            .is_some_and(|folder| folder.to_string_lossy().contains("://"))
+        {
             let why = "--backup-folder takes a folder; for an object store, run `jam cluster backup URL --songs`";
             return Err(Failure::Usage(why.to_owned()));
         }
         if self.keep_logins && !self.recover {
             return Err(Failure::Usage("--keep-logins works only with --recover".to_owned()));
         }
+
         let modes = [self.recover, self.restore.is_some(), self.join.is_some()];
         match modes.into_iter().filter(|is_given| *is_given).count() {
             0 | 1 => Ok(()),
@@ -182,10 +187,12 @@ impl HostArgs {
     }
 }
 
-/// Refuses what can't start a link. The node checks the rest.
+/// Refuses a URL that can't be the start of a link. The node validates the rest, including URLs
+/// that don't parse here.
 fn public_url(text: &str) -> Result<String, &'static str> {
     let url = text.parse::<Uri>().unwrap_or_default();
     let host = url.host().unwrap_or_default().trim_matches(['[', ']']);
+
     if host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified()) {
         Err("must be an address that guests can open, such as http://192.168.1.20:7700")
     } else if text != "none" && !text.contains("://") {

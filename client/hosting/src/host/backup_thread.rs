@@ -11,6 +11,7 @@ pub(super) fn on_thread<T: Send + 'static>(
 ) -> impl Future<Output = Result<T, Failure>> {
     let (sender, done) = oneshot::channel();
     let thread = std::thread::Builder::new().name("jam-backup".into());
+    // Sending fails only if nobody waits for the result any more.
     let spawned = thread.spawn(move || drop(sender.send(work())));
     async move {
         spawned.map_err(cannot_run)?;

@@ -35,10 +35,11 @@ use crate::cluster::download;
 /// The music starts first.
 const START_DELAY: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(30);
-const ROUND: Duration = Duration::from_secs(30 * 60);
+/// The shortest time between two backups.
+const BACKUP_INTERVAL: Duration = Duration::from_secs(30 * 60);
 /// Short enough that a backup follows a log entry before the disk has gone back to sleep.
 const POLL_INTERVAL: Duration = Duration::from_secs(30);
-/// For a clock that stands still.
+/// After this much running time a daily backup is due, even if the date has not changed.
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// More than one, so that the backups of short runs are deleted in time.
 const DELETED_PER_BACKUP: usize = 2;
@@ -49,10 +50,17 @@ static WRITING: Mutex<()> = Mutex::new(());
 /// The backups of one cluster.
 struct Backups {
     data: PathBuf,
-    /// The start of its id, in hex.
+    /// The start of the cluster's id, in hex.
     cluster: String,
-    /// How their names end.
+    /// How the backups' file names end.
     suffix: String,
+}
+
+/// The file of a daily backup. These sort from oldest to newest.
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
+struct DailyBackup {
+    number: u32,
+    name: String,
 }
 
 pub(super) async fn run(admin: &Options, copier: &Arc<Copier>) -> Infallible {
@@ -68,23 +76,28 @@ pub(super) async fn run(admin: &Options, copier: &Arc<Copier>) -> Infallible {
 async fn keep_writing(admin: &Options, backups: &Backups, changed: &Notify) -> Infallible {
     let data = &backups.data;
     sleep(START_DELAY).await;
-    let (mut last_daily, mut has_warned) = (Instant::now(), false);
-    let mut written = None;
+
+    let mut last_daily = Instant::now();
+    let mut has_warned = false;
+    let mut latest_fingerprint = None;
     loop {
         let applied = applied_index(admin).await;
         let today = day(World::real().clock.unix_secs());
         let daily = backups.due(&today, last_daily.elapsed());
         let file = daily.clone().unwrap_or_else(|| backups.latest());
-        let unless = written.filter(|_| daily.is_none());
-        let outcome = write(admin, data, &file, unless).await;
-        if outcome.as_ref().is_ok_and(|contents| contents.is_none() || *contents != unless) {
+        // A daily backup is written even if nothing has changed.
+        let previous = if daily.is_some() { None } else { latest_fingerprint };
+        let outcome = write(admin, data, &file, previous).await;
+
+        if outcome.as_ref().is_ok_and(|contents| contents.is_none() || *contents != previous) {
             changed.notify_one();
         }
         if let Ok(contents) = &outcome
             && daily.is_none()
         {
-            written = *contents;
+            latest_fingerprint = *contents;
         }
+
         if let Err(failure) = outcome {
             // A lost quorum has its own notice.
             if failure.code().kind() == ErrorKind::Refused && !has_warned {
@@ -95,16 +108,21 @@ async fn keep_writing(admin: &Options, backups: &Backups, changed: &Notify) -> I
             continue;
         }
         has_warned = false;
+
         if daily.is_some() {
             last_daily = Instant::now();
             let file = text::path(&file);
             let text = format!("Today's backup is {file}");
             banner::event(admin, "backup", &text, json!({"file": file})).await;
         }
-        sleep(ROUND).await;
-        if let Some(Err(error)) = daily.map(|_| backups.prune()) {
+
+        sleep(BACKUP_INTERVAL).await;
+        if daily.is_some()
+            && let Err(error) = backups.prune()
+        {
             banner::notice(admin, "no_backup", &format!("Can't delete old backups: {error}")).await;
         }
+
         // Even fetching the state writes to the audit log, so an idle node is left alone until its
         // next log entry. That takes an hour at most.
         while applied_index(admin).await == applied {
@@ -120,7 +138,7 @@ async fn applied_index(admin: &Options) -> Option<u64> {
     own.map(|node| node.applied)
 }
 
-/// Writes the latest state to the data folder. It does not copy it.
+/// Writes the latest state to the data folder, without copying it to the second folder.
 pub(super) async fn write_latest(admin: Options, copier: Arc<Copier>) -> Result<(), Failure> {
     let cluster = admin.find_for_operator().await?;
     let backups = Backups::new(&copier.data, &cluster.status().cluster_id);
@@ -128,7 +146,7 @@ pub(super) async fn write_latest(admin: Options, copier: Arc<Copier>) -> Result<
     write(&admin, &copier.data, &backups.latest(), None).await.map(drop)
 }
 
-/// Such as `2026-12-25`, in UTC.
+/// The date in UTC, such as `2026-12-25`.
 pub(super) fn day(unix: i64) -> String {
     let time = UNIX_EPOCH + Duration::from_secs(unix.clamp(0, u32::MAX.into()).unsigned_abs());
     humantime::format_rfc3339_seconds(time).to_string()[..10].to_owned()
@@ -148,13 +166,15 @@ impl Backups {
         self.path("latest")
     }
 
-    /// The numbers and names of the daily backups of all clusters, oldest first.
-    fn daily(&self) -> Vec<(u32, String)> {
-        let entries = fs::read_dir(self.data.join(BACKUPS)).into_iter().flatten().flatten();
-        let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
+    /// The daily backups of all clusters, oldest first.
+    fn daily(&self) -> Vec<DailyBackup> {
+        // The folder does not exist before the first backup.
+        let Ok(entries) = fs::read_dir(self.data.join(BACKUPS)) else { return Vec::new() };
+        let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
         let numbered = names.filter_map(|name| {
             let (number, _) = name.strip_suffix(".jam")?.split_once('-')?;
-            Some((number.parse().ok()?, name))
+            let number = number.parse().ok()?;
+            Some(DailyBackup { number, name })
         });
         let mut all: Vec<_> = numbered.collect();
         all.sort();
@@ -163,16 +183,20 @@ impl Backups {
 
     /// The file for a daily backup, if one is due.
     fn due(&self, today: &str, since_last: Duration) -> Option<PathBuf> {
-        let (number, newest) = self.daily().pop().unwrap_or_default();
-        let is_due = !newest.ends_with(&format!("{today}{}", self.suffix)) || since_last >= DAY;
-        is_due.then(|| self.path(&format!("{:06}-{today}", number.saturating_add(1))))
+        let newest = self.daily().pop().unwrap_or_default();
+        let is_from_today = newest.name.ends_with(&format!("{today}{}", self.suffix));
+        let is_due = !is_from_today || since_last >= DAY;
+        is_due.then(|| self.path(&format!("{:06}-{today}", newest.number.saturating_add(1))))
     }
 
+    /// Deletes the oldest daily backups of this cluster that exceed the number to keep.
     fn prune(&self) -> io::Result<()> {
         let mut own = self.daily();
-        own.retain(|(_, name)| name.ends_with(&self.suffix));
-        for (_, name) in &own[..own.len().saturating_sub(BACKUPS_KEPT).min(DELETED_PER_BACKUP)] {
-            let file = self.data.join(BACKUPS).join(name);
+        own.retain(|backup| backup.name.ends_with(&self.suffix));
+        let excess = own.len().saturating_sub(BACKUPS_KEPT);
+
+        for backup in &own[..excess.min(DELETED_PER_BACKUP)] {
+            let file = self.data.join(BACKUPS).join(&backup.name);
             swap::unless_missing(fs::remove_dir_all(songs_of(&file)))?;
             swap::unless_missing(fs::remove_file(subscriptions_of(&file)))?;
             fs::remove_file(file)?;
@@ -181,24 +205,34 @@ impl Backups {
     }
 }
 
-/// On its own thread, because decoding a large state would hold up the player for seconds. Returns
-/// the [`fingerprint`] of the backup, and writes nothing if that is `unless`.
+/// Writes a backup and returns its [`fingerprint`]. An existing file is left alone if the
+/// fingerprint equals `previous`.
+///
+/// This runs on its own thread, because decoding a large state would hold up the player for
+/// seconds.
 async fn write(
     admin: &Options,
     data: &Path,
     file: &Path,
-    unless: Option<blake3::Hash>,
+    previous: Option<blake3::Hash>,
 ) -> Result<Option<blake3::Hash>, Failure> {
-    let (admin, data, file) = (admin.clone(), data.to_owned(), file.to_owned());
+    let admin = admin.clone();
+    let data = data.to_owned();
+    let file = file.to_owned();
+
     on_thread(move || {
-        let _turn = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
+        let _writing = WRITING.lock().unwrap_or_else(PoisonError::into_inner);
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        let fetch = async { download::state(&mut admin.find_for_operator().await?, false).await };
+        let fetch = async {
+            let mut cluster = admin.find_for_operator().await?;
+            download::state(&mut cluster, false).await
+        };
         let state = runtime.map_err(cannot_run)?.block_on(fetch)?;
+
         let subscriptions =
             Subscriptions::of(&admin, &state.shard)?.encode().map_err(cannot_run)?;
         let contents = fingerprint(&state.shard, subscriptions.as_deref());
-        if contents.is_none() || contents != unless || !file.exists() {
+        if contents.is_none() || contents != previous || !file.exists() {
             store(state, subscriptions.as_deref(), &data, &file)?;
         }
         Ok(contents)
@@ -206,7 +240,8 @@ async fn write(
     .await
 }
 
-/// Equal for backups that differ only in their time. `None`: a room plays, so the time matters.
+/// A hash that is equal for backups that differ only in their time. Returns `None` while a room
+/// plays, because the time matters then.
 fn fingerprint(shard: &Shard, subscriptions: Option<&[u8]>) -> Option<blake3::Hash> {
     if shard.rooms_playing_at(shard.last_stamp()).next().is_some() {
         return None;
@@ -226,13 +261,16 @@ fn store(
 ) -> Result<(), Failure> {
     system::create_private_folder(&data.join(BACKUPS)).map_err(|error| unusable(data, error))?;
     let kept = irreplaceable(&state);
-    let (writer, songs) = (Writer::open(file)?, songs_of(file));
+    let writer = Writer::open(file)?;
+    let songs = songs_of(file);
     jam_backup::link_songs(&data.join(NODE), &songs, kept.iter().copied())?;
+
     let saved = match subscriptions {
         Some(bytes) => replace_secret(World::real().disk.as_ref(), &subscriptions_of(file), bytes),
         None => swap::unless_missing(fs::remove_file(subscriptions_of(file))),
     };
     saved.map_err(|error| unusable(data, error))?;
+
     writer.finish(state)?;
     Ok(jam_backup::retain_songs(&songs, &kept)?)
 }
@@ -250,15 +288,17 @@ mod tests {
             let file = backups.due(&format!("{year}-01-01"), Duration::ZERO).expect("it is due");
             fs::write(file, "").expect("a file");
         };
+
         make(&other, 2030);
         for year in [2030, 2099, 2031, 2032, 2033, 2034, 2035, 2036, 2037, 1970] {
             make(&own, year);
         }
-        assert_eq!(own.due("1970-01-01", ROUND), None);
+
+        assert_eq!(own.due("1970-01-01", BACKUP_INTERVAL), None);
         assert!(own.due("1970-01-01", DAY).is_some());
         for first in [4, 5, 5] {
             own.prune().expect("pruned");
-            let left: Vec<_> = own.daily().into_iter().map(|(number, _)| number).collect();
+            let left: Vec<_> = own.daily().into_iter().map(|backup| backup.number).collect();
             assert_eq!(left, [1].into_iter().chain(first..=11).collect::<Vec<_>>());
         }
     }

@@ -16,17 +16,20 @@ use super::party::{Link, Party};
 const UNENCRYPTED: &str = "The link is not encrypted: use it only on a network that you trust.";
 const LOGIN_LINK: &str = "login-link";
 
-/// The guests' link, and the host's own.
+/// Prints the guests' link, and the host's own login link.
 pub(super) async fn welcome(party: &Party<'_>, link: &Link) -> Result<(), Failure> {
     let secret = account::ticket(party.folder)?.reveal();
     let login = format!("http://{}/j/{}#login={secret}", party.server(), party.room);
     party.folder.write(LOGIN_LINK, &login)?;
     let file = party.folder.path.join(LOGIN_LINK).display().to_string();
+
     // Anything but a terminal may be a log.
-    let own = match stdout().is_terminal() {
-        true => format!("Only for you, to log your browser in once:\n  {login}"),
-        false => format!("A link that logs your browser in once is in {file}"),
+    let own = if stdout().is_terminal() {
+        format!("Only for you, to log your browser in once:\n  {login}")
+    } else {
+        format!("A link that logs your browser in once is in {file}")
     };
+
     let (mut object, text) = describe(party, link);
     object["login_link_file"] = file.into();
     print(&party.user, object, format!("{own}\n\n{text}")).await;
@@ -38,13 +41,13 @@ pub(super) async fn link_changed(party: &Party<'_>, link: &Link, why: &str) {
     print(&party.user, object, format!("\n{why}\n{text}")).await;
 }
 
-/// `kind` is for programs.
+/// Prints a notice, and repeats it beside the QR code. `kind` identifies it in JSON output.
 pub(super) async fn notice(options: &Options, kind: &str, text: &str) {
     pinned::add_notice(text);
     event(options, kind, text, json!({})).await;
 }
 
-/// Only for people. Programs get the player's events.
+/// Prints a text, except with `--json`, where programs get the player's events.
 pub(super) async fn remark(options: &Options, text: &str) {
     if !options.json {
         print(options, Value::Null, text.to_owned()).await;
@@ -60,13 +63,16 @@ pub(super) async fn event(options: &Options, kind: &str, text: &str, fields: Val
     print(options, object, text.to_owned()).await;
 }
 
-/// Also pins the QR code in the live display. If it can't be shown there, the text has it.
+/// Describes the link, as JSON and as text. This also pins the QR code in the live display. If it
+/// can't be shown there, the text includes it.
 fn describe(party: &Party<'_>, link: &Link) -> (Value, String) {
     let public = party.args.public_url.first().map(|url| url.trim_end_matches('/'));
     let url = public.map_or_else(|| link.url(), |base| format!("{base}{}", link.path));
     let mut object = json!({"link": url, "room": party.room.as_str(), "servers": party.server()});
-    let code = qr_code(&url).filter(|_| stdout().is_terminal()).unwrap_or_default();
+    let code =
+        if stdout().is_terminal() { qr_code(&url).unwrap_or_default() } else { String::new() };
     let mut text = format!("Guests: {url}\n");
+
     let warning = if url.starts_with("https:") {
         "The link is encrypted only as far as your proxy."
     } else if public.is_some() {
@@ -85,6 +91,7 @@ fn describe(party: &Party<'_>, link: &Link) -> (Value, String) {
         UNENCRYPTED
     };
     object["warning"] = warning.into();
+
     let caption = format!("Scan to join, or scroll up for links.\n{warning}");
     let is_live = !party.args.headless && !party.user.json && !code.is_empty();
     if !is_live || !pinned::pin(&code, caption) {
@@ -93,6 +100,7 @@ fn describe(party: &Party<'_>, link: &Link) -> (Value, String) {
     (object, text + warning)
 }
 
+/// Whether this machine is reachable only by IPv6, which `--listen` has turned off.
 fn misses_ipv6(party: &Party<'_>) -> bool {
     let address = |local_ipv6| Scope::new(party.args.listen.ip(), local_ipv6).address();
     address(party.args.local_ipv6()).is_none() && address(true).is_some()

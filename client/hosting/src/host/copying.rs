@@ -1,5 +1,5 @@
-//! Has all machines copy the music while friends are there, so that the party outlives the machine
-//! that has it.
+//! Makes all machines copy the music while friends' machines are present, so that the party
+//! survives the loss of the machine that has the music.
 //!
 //! Each machine turns copying on for its own sources, and the founder turns it off when the party
 //! ends. Every change is recorded before it is made, so a crash never makes it look like an
@@ -17,7 +17,7 @@ use jam_proto::wire::v1::{ConfigureLibraryRequest, ShowFailoverReply, SourceStat
 use super::folder::{Folder, State};
 use super::{banner, music, quorum};
 
-/// What this machine knows when it decides.
+/// The facts on which this machine bases its decisions.
 struct Survey {
     state: State,
     party: ShowFailoverReply,
@@ -26,6 +26,7 @@ struct Survey {
 
 #[derive(Debug, PartialEq)]
 enum Step {
+    /// This machine turns copying on.
     Enable,
     /// An operator or another machine has turned copying on.
     Report,
@@ -38,21 +39,29 @@ impl Survey {
         Ok(Self { state: folder.state(), party, sources })
     }
 
-    /// A source is set once. If an operator turns copying off afterwards, it stays off.
+    /// What to do about a source, if anything. Copying is turned on only once for each source, so
+    /// it stays off if an operator turns it off afterwards.
     fn step(&self, source: &SourceStatus) -> Option<Step> {
         let is_suspended = self.state.copying.suspended.contains(&source.name);
         let is_first_join = self.party.machines.len() == 2;
         let is_due = self.is_new(source) && (self.is_own(source) || is_first_join);
-        if source.dropped || !is_due && !is_suspended {
+        if source.dropped || (!is_due && !is_suspended) {
             return None;
         }
+
         if source.copy_all {
             return Some(if self.has_enabled(source) { Step::Enable } else { Step::Report });
         }
-        // Otherwise the founder would take a friend's change for the setting from before the party.
-        let is_left_to_founder = self.state.is_joined
-            && !self.is_own(source)
-            && self.party.machines.iter().any(|it| it.node == source.node && it.is_personal);
+
+        // Otherwise the founder would mistake a friend's change for the setting from before the
+        // party.
+        let is_on_personal_machine = self
+            .party
+            .machines
+            .iter()
+            .any(|machine| machine.node == source.node && machine.is_personal);
+        let is_left_to_founder =
+            self.state.is_joined && !self.is_own(source) && is_on_personal_machine;
         (!is_left_to_founder).then_some(Step::Enable)
     }
 
@@ -62,19 +71,21 @@ impl Survey {
         let is_brought = |source: &SourceStatus| {
             !self.state.is_joined && !self.is_own(source) && !source.dropped
         };
-        let copied = self.sources.iter().filter(|it| it.copy_all);
+        let copied = self.sources.iter().filter(|source| source.copy_all);
         copied
-            .filter(|it| self.has_enabled(it) || is_brought(it))
-            .map(|it| it.name.clone())
+            .filter(|source| self.has_enabled(source) || is_brought(source))
+            .map(|source| source.name.clone())
             .collect()
     }
 
-    /// A renamed folder is a new source that inherits the setting.
+    /// Whether this machine turned copying on for the source. A renamed folder is a new source that
+    /// inherits the setting.
     fn has_enabled(&self, source: &SourceStatus) -> bool {
         let enabled = &self.state.copying.enabled;
-        let is_gone = |name: &String| self.sources.iter().all(|it| it.name != *name || it.dropped);
-        enabled.contains(&source.name)
-            || self.is_new(source) && self.is_own(source) && enabled.iter().any(is_gone)
+        let is_gone =
+            |name: &String| self.sources.iter().all(|other| other.name != *name || other.dropped);
+        let is_renamed = self.is_new(source) && self.is_own(source) && enabled.iter().any(is_gone);
+        enabled.contains(&source.name) || is_renamed
     }
 
     fn is_new(&self, source: &SourceStatus) -> bool {
@@ -91,6 +102,7 @@ pub(super) async fn begin(admin: &Options, folder: &Folder) -> Result<(), Failur
     if !folder.state().copying.is_active {
         folder.update(|state| state.copying.is_active = true)?;
     }
+
     let survey = Survey::take(admin, folder).await?;
     for source in &survey.sources {
         let Some(step) = survey.step(source) else { continue };
@@ -100,12 +112,14 @@ pub(super) async fn begin(admin: &Options, folder: &Folder) -> Result<(), Failur
             })?;
             configure(admin, &source.name, true).await?;
         }
+
         folder.update(|state| {
             state.copying.suspended.remove(&source.name);
             if survey.is_new(source) {
                 state.copied_sources.push(source.name.clone());
             }
         })?;
+
         if source.problem.is_empty() {
             let name = text::clean(&source.name);
             let text = format!(
@@ -124,11 +138,13 @@ pub(super) async fn end(admin: &Options, folder: &Folder) -> Result<(), Failure>
     if !folder.state().copying.is_active {
         return Ok(());
     }
+
     let names = Survey::take(admin, folder).await?.to_suspend();
     folder.update(|state| {
         state.copying.enabled.clone_from(&names);
         state.copying.suspended.extend(names.iter().cloned());
     })?;
+
     for name in &names {
         match configure(admin, name, false).await {
             // The source was forgotten.
@@ -140,6 +156,7 @@ pub(super) async fn end(admin: &Options, folder: &Folder) -> Result<(), Failure>
         state.copying.enabled.clear();
         state.copying.is_active = false;
     })?;
+
     if !names.is_empty() {
         let list = text::clean(&Vec::from_iter(names).join(", "));
         let text =
@@ -155,6 +172,7 @@ async fn configure(admin: &Options, source: &str, copy_all: bool) -> Result<(), 
         copy_all: Some(copy_all),
         ..Default::default()
     };
+
     let mut cluster = admin.find_for_operator().await?;
     let asked = cluster.ask("copying", async |node, _| {
         node.service(LibraryClient::new).configure(request.clone()).await
@@ -186,7 +204,7 @@ mod tests {
     }
 
     fn steps(survey: &Survey) -> Vec<Option<Step>> {
-        survey.sources.iter().map(|it| survey.step(it)).collect()
+        survey.sources.iter().map(|source| survey.step(source)).collect()
     }
 
     #[test]
@@ -222,7 +240,7 @@ mod tests {
 
         let mut restored = survey(1, &[("Music", 1, true)]);
         restored.state.copying.suspended.insert("Music".to_owned());
-        restored.state.copying.distrust();
+        restored.state.copying.mark_uncertain();
         assert!(restored.state.copying.is_active);
         assert_eq!(Vec::from_iter(restored.to_suspend()), ["Music"]);
     }

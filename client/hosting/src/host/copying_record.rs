@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-/// What this machine has changed, by the names of the sources.
+/// The settings that this machine has changed. Sources are identified by name.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Record {
@@ -17,9 +17,9 @@ pub(super) struct Record {
 }
 
 impl Record {
-    /// After a restore, each of these sources may have its setting from during a party, or from
-    /// between two.
-    pub fn distrust(&mut self) {
+    /// Marks each recorded source as both enabled and suspended. After a restore, its setting may
+    /// date from during a party, or from between two.
+    pub fn mark_uncertain(&mut self) {
         self.enabled.append(&mut self.suspended);
         self.suspended.clone_from(&self.enabled);
         self.is_active |= !self.enabled.is_empty();

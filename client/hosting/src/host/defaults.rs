@@ -17,7 +17,8 @@ use super::folder::{NODE, STATE, State, read_state, unusable};
 use super::swap::NEXT;
 
 pub(super) const FOUNDED: &str = hosts::FOUNDED;
-/// Each one beyond the first takes a recovery of somebody else's party.
+/// The most folders for joined parties. Each one beyond the first requires a recovery of somebody
+/// else's party.
 const JOINED_MAX: u32 = 100;
 
 /// What the command line asks for.
@@ -35,13 +36,19 @@ enum Intent {
 /// A machine can have a party of its own and also join a friend's, so these have different
 /// defaults.
 pub(super) fn path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> {
-    let path = args.data.clone().map_or_else(|| default_path(options, args), Ok)?;
+    let path = match &args.data {
+        Some(path) => path.clone(),
+        None => default_path(options, args)?,
+    };
     std::path::absolute(&path).map_err(|error| unusable(&path, error))
 }
 
 fn default_path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> {
-    let home = || home_folder("XDG_DATA_HOME", ".local/share", "--data");
-    let base = options.state_dir.clone().map_or_else(home, Ok)?;
+    let base = match &options.state_dir {
+        Some(state_dir) => state_dir.clone(),
+        None => home_folder("XDG_DATA_HOME", ".local/share", "--data")?,
+    };
+
     if args.join.is_some() {
         return choose(&base, Intent::Join);
     }
@@ -54,6 +61,7 @@ fn default_path(options: &Options, args: &HostArgs) -> Result<PathBuf, Failure> 
     {
         return Ok(running.to_owned());
     }
+
     let names_music = !args.folders.is_empty() || args.subsonic.is_some();
     let intent = match &args.restore {
         Some(_) => Intent::Restore,
@@ -68,36 +76,39 @@ fn choose(base: &Path, intent: Intent) -> Result<PathBuf, Failure> {
     // A start that failed early leaves a folder without a party.
     let has_founded = founded.join(NODE).exists() || is_own(&founded);
     let refused = |why: &str| Failure::refused(ErrorCode::Local, why);
+
     match intent {
         Intent::Join => {
-            let folder = visited(base).or_else(|| for_joining(base).find(|it| !is_own(it)));
+            let folder = joined(base).or_else(|| for_joining(base).find(|folder| !is_own(folder)));
             folder.ok_or_else(|| refused("every default data folder has a party; give --data"))
         }
-        Intent::Rejoin => visited(base).or_else(|| recovered(base).last()).ok_or_else(|| {
+        Intent::Rejoin => joined(base).or_else(|| recovered(base).last()).ok_or_else(|| {
             refused("this machine has not joined a party; run `jam host --join TOKEN`, or give the --data that it joined with")
         }),
         Intent::Restore => Ok(founded),
         Intent::Host | Intent::Resume if has_founded => Ok(founded),
         Intent::Host => Ok(recovered(base).next().unwrap_or(founded)),
-        Intent::Resume => Ok(recovered(base).next().or_else(|| visited(base)).unwrap_or(founded)),
+        Intent::Resume => Ok(recovered(base).next().or_else(|| joined(base)).unwrap_or(founded)),
     }
 }
 
 /// The folder in which this machine is a member of another machine's party.
-pub(super) fn visited(base: &Path) -> Option<PathBuf> {
-    for_joining(base).find(|it| state(it).is_some_and(|state| state.is_joined) && !is_own(it))
+pub(super) fn joined(base: &Path) -> Option<PathBuf> {
+    for_joining(base)
+        .find(|folder| state(folder).is_some_and(|state| state.is_joined) && !is_own(folder))
 }
 
 /// The folders that were joined once, and now hold a party of this machine's own.
 pub(super) fn recovered(base: &Path) -> impl Iterator<Item = PathBuf> {
-    for_joining(base).filter(|it| is_own(it))
+    for_joining(base).filter(|folder| is_own(folder))
 }
 
-/// Whether a command needs `--data` to be sure of its party.
+/// Whether there are several data folders, so that a command needs `--data` to select its party.
 pub(super) fn has_several(base: &Path) -> bool {
-    for_joining(base).chain([base.join(FOUNDED)]).filter(|it| it.exists()).count() > 1
+    for_joining(base).chain([base.join(FOUNDED)]).filter(|folder| folder.exists()).count() > 1
 }
 
+/// The candidate folders for a joined party, in order.
 fn for_joining(base: &Path) -> impl Iterator<Item = PathBuf> {
     (1..=JOINED_MAX).map(move |number| match number {
         1 => base.join("joined"),
@@ -105,14 +116,14 @@ fn for_joining(base: &Path) -> impl Iterator<Item = PathBuf> {
     })
 }
 
-/// Also true if a recovery or a restore was interrupted after its commit, while the state still
-/// says that the node has joined.
+/// Whether the folder holds a party of this machine's own. This includes a recovery or a restore
+/// that was interrupted after its commit, while the state still says that the node has joined.
 fn is_own(folder: &Path) -> bool {
     let next = folder.join(NEXT);
     folder.join(SEED).exists()
         || folder.join(NODE).join(SEED).exists()
-        || next.join(STATE).exists() && next.join(NODE).join(SEED).exists()
-        || state(folder).is_some_and(|it| !it.is_joined && !it.person.is_empty())
+        || (next.join(STATE).exists() && next.join(NODE).join(SEED).exists())
+        || state(folder).is_some_and(|state| !state.is_joined && !state.person.is_empty())
 }
 
 /// A damaged state is reported when its folder is opened.
@@ -155,14 +166,14 @@ mod tests {
     #[test]
     fn a_join_never_takes_the_folder_of_a_recovered_party() {
         let own = ("joined/host.json", OWN);
-        let visit = ("joined-2/host.json", JOINED);
+        let joined_later = ("joined-2/host.json", JOINED);
         assert_eq!(chosen(&[own]), ["joined-2", "joined", "joined", "joined"]);
-        assert_eq!(chosen(&[own, visit]), ["joined-2", "joined-2", "joined", "joined"]);
-        let all = chosen(&[own, visit, ("host/host.json", OWN)]);
+        assert_eq!(chosen(&[own, joined_later]), ["joined-2", "joined-2", "joined", "joined"]);
+        let all = chosen(&[own, joined_later, ("host/host.json", OWN)]);
         assert_eq!(all, ["joined-2", "joined-2", "host", "host"]);
         let twice = chosen(&[own, ("joined-2/host.json", OWN)]);
         assert_eq!(twice, ["joined-3", "joined-2", "joined", "joined"]);
-        assert_eq!(chosen(&[visit]), ["joined-2", "joined-2", "host", "joined-2"]);
+        assert_eq!(chosen(&[joined_later]), ["joined-2", "joined-2", "host", "joined-2"]);
     }
 
     #[test]

@@ -29,15 +29,15 @@ pub(super) const PASSWORD: &str = "password";
 pub(super) const SONGS: &str = "songs";
 pub(super) const SUBSONIC_PASSWORD: &str = "subsonic-password";
 const PARTY: &str = "node/party";
-/// What an unused folder may hold: it may be a mount point, or the first write may have been
-/// interrupted.
+/// The files that an unused folder may hold: it may be a mount point, or the first write may have
+/// been interrupted.
 const LEFTOVERS: [&str; 3] = ["lost+found", "host.tmp", system::FOLDER_LOCK];
 
-/// What one run leaves for the next. Random values are saved before they are used.
+/// The state that persists between runs. Random values are saved before they are used.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct State {
-    /// As `jamd --music` takes them.
+    /// The music folders, in the form that `jamd --music` takes.
     pub music: Vec<OsString>,
     /// The paths of the music folders of all runs.
     pub used_folders: Vec<OsString>,
@@ -54,16 +54,17 @@ pub(super) struct State {
     /// The id of the host's account.
     #[serde(with = "hex")]
     pub person: Vec<u8>,
-    /// Their id in this machine's own party, which a friend may have recovered.
+    /// The host's id in this machine's own party, which a friend may have recovered.
     #[serde(with = "hex")]
     pub former_person: Vec<u8>,
-    /// Their ids, in hex, in the parties that this machine has recovered. Another machine may have
-    /// recovered those too.
+    /// The host's ids, in hex, in the parties that this machine has recovered. Another machine may
+    /// have recovered those too.
     pub recovered_persons: Vec<String>,
-    /// The device of the latest login, and whose it was. Its downloads outlast a restore or a
-    /// recovery, which end the login.
+    /// The device of the latest login. Its downloads outlast a restore or a recovery, which end the
+    /// login.
     #[serde(with = "hex")]
     pub device: Vec<u8>,
+    /// The person of that login.
     #[serde(with = "hex")]
     pub device_person: Vec<u8>,
     pub room: String,
@@ -100,6 +101,7 @@ impl LastRun {
         Self { listen, has_listen: args.has_listen, output, host, public_url, allow_fetch }
     }
 
+    /// Applies these flags to `args`, except for those that were given.
     pub fn fill_in(&self, args: &mut HostArgs) {
         if !args.has_listen {
             // Earlier releases saved only the address.
@@ -113,7 +115,8 @@ impl LastRun {
 
 /// Without `--public-url` or `--allow-fetch`, the values of the last run apply. `none` clears them.
 pub(super) fn resolve_remembered(path: &Path, args: &mut HostArgs) {
-    if let Some(last_run) = read_state(path).ok().flatten().and_then(|it| it.last_run) {
+    // A damaged state is reported when the folder is opened.
+    if let Ok(Some(State { last_run: Some(last_run), .. })) = read_state(path) {
         if args.public_url.is_empty() {
             args.public_url = last_run.public_url;
         }
@@ -139,10 +142,12 @@ impl State {
         recovered.chain([self.former_person.clone()])
     }
 
-    /// Draws the code and the link of a new room.
+    /// Generates the code and the invite secret of a new room.
     pub fn reset_room(&mut self) {
         self.room = RoomCode::from_random(rand::random()).to_string();
-        (self.invite, self.is_room_ready, self.is_visiting) = (rand::random(), false, false);
+        self.invite = rand::random();
+        self.is_room_ready = false;
+        self.is_visiting = false;
     }
 }
 
@@ -157,6 +162,7 @@ impl Folder {
     pub fn open(path: &Path) -> Result<Self, Failure> {
         let failed = |error| unusable(path, error);
         system::create_private_folder(path).map_err(failed)?;
+
         let lock = system::open_to_lock(path).map_err(failed)?;
         system::try_lock(&lock).map_err(|error| match error {
             TryLockError::Error(error) => failed(error),
@@ -169,8 +175,13 @@ impl Folder {
                 ),
             ),
         })?;
-        let state = read_state(path)?.map_or_else(|| first_state(path), Ok)?;
+
+        let state = match read_state(path)? {
+            Some(state) => state,
+            None => first_state(path)?,
+        };
         let folder = Self { path: path.to_owned(), state: RefCell::new(state), _lock: lock };
+        // This saves a new folder's first state.
         folder.update(|_| ())?;
         Ok(folder)
     }
@@ -183,10 +194,11 @@ impl Folder {
     pub fn announce_party(&self) -> Result<(), Failure> {
         let State { room, person, .. } = self.state();
         let party = json!({"room": room, "person": hex::encode(person)}).to_string();
-        match fs::read_to_string(self.path.join(PARTY)).is_ok_and(|it| it.trim() == party) {
-            true => Ok(()),
-            false => self.write(PARTY, &party),
+        let announced = fs::read_to_string(self.path.join(PARTY));
+        if announced.is_ok_and(|announced| announced.trim() == party) {
+            return Ok(());
         }
+        self.write(PARTY, &party)
     }
 
     pub fn reload(&self) -> Result<(), Failure> {
@@ -205,7 +217,8 @@ impl Folder {
 
     /// Replaces a file with one line that only this user can read.
     pub fn write(&self, name: &str, line: &str) -> Result<(), Failure> {
-        let (disk, text) = (World::real().disk, format!("{line}\n"));
+        let disk = World::real().disk;
+        let text = format!("{line}\n");
         replace_secret(disk.as_ref(), &self.path.join(name), text.as_bytes())
             .map_err(|error| unusable(&self.path, error))
     }
@@ -233,7 +246,7 @@ impl Folder {
     }
 }
 
-/// `None`: `jam host` has not used this folder.
+/// Returns `None` if `jam host` has not used this folder.
 pub(super) fn read_state(path: &Path) -> Result<Option<State>, Failure> {
     let file = path.join(STATE);
     match fs::read(&file) {
@@ -246,9 +259,11 @@ pub(super) fn read_state(path: &Path) -> Result<Option<State>, Failure> {
     }
 }
 
+/// The state for a folder that `jam host` has not used. Fails if the folder holds foreign files.
 fn first_state(path: &Path) -> Result<State, Failure> {
     let mut entries = fs::read_dir(path).map_err(|error| unusable(path, error))?.flatten();
-    // What `jam cluster restore` leaves, in this folder or in the node's.
+
+    // `jam cluster restore` leaves these files, in this folder or in the node's.
     let restored: &[&str] = match (path.join(SEED).exists(), path.join(NODE).join(SEED).exists()) {
         (true, _) => &[SEED, SONGS],
         (_, true) => &[NODE],
@@ -262,6 +277,7 @@ fn first_state(path: &Path) -> Result<State, Failure> {
         );
         return Err(Failure::refused(ErrorCode::Local, why));
     }
+
     let mut state =
         State { name: format!("jam-{:04x}", rand::random::<u16>()), ..State::default() };
     state.reset_room();

@@ -1,5 +1,5 @@
-//! Whoever recovers or restores a party keeps their rights. The accounts of the other machines are
-//! locked, and the host is told.
+//! The person who recovers or restores a party keeps their rights. The accounts of the other
+//! machines are locked, and the host is notified.
 
 use jam_backup::{SEED, State};
 use jam_listener::error::Failure;
@@ -12,7 +12,7 @@ use jam_proto::wire::v1::BackupHead;
 use super::folder::{Folder, unusable};
 use super::{banner, swap};
 
-/// Names the host in the state from which the node is about to found its cluster.
+/// Records the host as the founder in the state from which the node is about to start its cluster.
 pub(super) async fn appoint(
     typed: &Options,
     folder: &Folder,
@@ -23,6 +23,7 @@ pub(super) async fn appoint(
     let others = shard.people().machine_accounts().filter(|(person, _)| Some(person.id) != host);
     let mut names: Vec<_> = others.map(|(person, _)| text::clean(&person.name.shown)).collect();
     names.sort();
+
     if shard.set_founders(host.as_slice()) {
         let staged = swap::begin(folder)?;
         jam_backup::seed_writer(&staged)?.finish(State::of(head, shard))?;
@@ -30,6 +31,7 @@ pub(super) async fn appoint(
             .map_err(|error| unusable(&folder.path, error))?;
         swap::finish(folder)?;
     }
+
     if !names.is_empty() {
         let text = format!(
             "These accounts were operators because of their machines, and are locked until those join again: {}. \

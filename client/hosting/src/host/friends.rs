@@ -1,4 +1,4 @@
-//! What happens when friends' machines come, and when the party with them ends.
+//! Reacts when friends' machines join the party, and when the party with them ends.
 
 use std::time::Duration;
 
@@ -25,20 +25,24 @@ pub(super) struct Presence {
 }
 
 impl Presence {
-    /// A poll that fails does not count.
+    /// Starts or ends copying in the polls after the number of running `nodes` has changed. A poll
+    /// that fails is not counted.
     pub async fn poll(
         &mut self,
         admin: &Options,
         folder: &Folder,
         nodes: usize,
     ) -> Result<(), Failure> {
-        if nodes > self.nodes || nodes == 1 && self.nodes > 1 {
+        let is_left_alone = nodes == 1 && self.nodes > 1;
+        if nodes > self.nodes || is_left_alone {
             self.polls_left = SETTLE_POLLS;
         }
         self.nodes = nodes;
+
         match self.polls_left {
             0 => return Ok(()),
             _ if nodes > 1 => copying::begin(admin, folder).await?,
+            // Only the last poll ends the party, so that a short stall does not.
             1 => end_if_alone(admin, folder).await?,
             _ => {}
         }
@@ -51,14 +55,15 @@ async fn end_if_alone(admin: &Options, folder: &Folder) -> Result<(), Failure> {
     let state = folder.state();
     if state.copying.is_active && !state.is_joined {
         let now = quorum::show(admin).await?;
-        if others(&now).all(|it| !it.is_running) {
+        if others(&now).all(|machine| !machine.is_running) {
             end_party(admin, folder, &now).await;
         }
     }
     Ok(())
 }
 
-/// For a machine that quits or is left alone. `now` says which machines there are.
+/// Ends copying and lists the machines that still hold data, when this machine quits or is left
+/// alone. `now` says which machines there are.
 pub(super) async fn end_party(admin: &Options, folder: &Folder, now: &ShowFailoverReply) {
     let is_joined = folder.state().is_joined;
     if now.has_quorum && ends_copying(now, is_joined) {
@@ -68,20 +73,23 @@ pub(super) async fn end_party(admin: &Options, folder: &Folder, now: &ShowFailov
             Err(_) => tracing::warn!("could not turn copying off in time"),
         }
     }
+
     if !is_joined && let Some(text) = reminder(now) {
-        let machines = friends(now).map(|it| json!({"node": it.node, "name": it.name}));
+        let machines =
+            friends(now).map(|machine| json!({"node": machine.node, "name": machine.name}));
         let fields = json!({"machines": Vec::from_iter(machines)});
         banner::event(admin, "machines_remain", &text, fields).await;
     }
 }
 
-/// Machines that stay need the copies. A server has no `jam host`, so the last friend to leave it
-/// ends the copying.
+/// Whether this machine should turn copying off. Machines that stay need the copies. A server has
+/// no `jam host`, so the last friend to leave it ends the copying.
 fn ends_copying(now: &ShowFailoverReply, is_joined: bool) -> bool {
-    let services = others(now).filter(|it| !it.is_personal).count();
-    match is_joined {
-        true => services == 1 && friends(now).all(|it| !it.is_running),
-        false => services == 0,
+    let services = others(now).filter(|machine| !machine.is_personal).count();
+    if is_joined {
+        services == 1 && friends(now).all(|machine| !machine.is_running)
+    } else {
+        services == 0
     }
 }
 
@@ -91,6 +99,7 @@ fn reminder(now: &ShowFailoverReply) -> Option<String> {
         format!("\n  {name}: jam cluster remove {}", argument(now, machine))
     };
     let lines: String = friends(now).map(line).collect();
+
     (!lines.is_empty()).then(|| {
         format!(
             "These machines still hold the party's data, with its accounts and copied songs, and have an operator's rights. \
@@ -103,24 +112,25 @@ fn reminder(now: &ShowFailoverReply) -> Option<String> {
 /// The machine's name if a shell and `jam cluster remove` both take it as it is, or else its id.
 fn argument(now: &ShowFailoverReply, machine: &MachineStatus) -> String {
     let name = &machine.name;
-    let namesakes = now.machines.iter().filter(|it| it.name.to_lowercase() == name.to_lowercase());
+    let namesakes =
+        now.machines.iter().filter(|other| other.name.to_lowercase() == name.to_lowercase());
     let is_word = name.starts_with(char::is_alphabetic) && name.chars().all(char::is_alphanumeric);
     if is_word && namesakes.count() == 1 { name.clone() } else { machine.node.to_string() }
 }
 
 fn others(now: &ShowFailoverReply) -> impl Iterator<Item = &MachineStatus> {
-    now.machines.iter().filter(move |it| it.node != now.answered_by)
+    now.machines.iter().filter(move |machine| machine.node != now.answered_by)
 }
 
 fn friends(now: &ShowFailoverReply) -> impl Iterator<Item = &MachineStatus> {
-    others(now).filter(|it| it.is_personal)
+    others(now).filter(|machine| machine.is_personal)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// As node 1 sees them. All run, and only `nas` is a service.
+    /// The machines as node 1 sees them. All run, and only `nas` is a service.
     fn party(names: &[&str]) -> ShowFailoverReply {
         let machines = names.iter().zip(1_u64..).map(|(&name, node)| MachineStatus {
             node,

@@ -10,8 +10,9 @@ use jam_proto::wire::v1 as wire;
 use super::account::DEVICE;
 use super::party::Party;
 
-/// For a party that has just begun to play. `rooms` are those of the owner.
-pub(super) async fn fetch(
+/// Brings an idle speaker back to a party that has just begun to play. `rooms` are those of the
+/// owner.
+pub(super) async fn recall(
     party: &Party<'_>,
     cluster: &mut ClusterConnection,
     rooms: &[wire::RoomSummary],
@@ -45,12 +46,15 @@ fn idle_elsewhere<'a>(
     party: &str,
     rooms: &[wire::RoomSummary],
 ) -> Option<&'a wire::HouseSpeaker> {
-    let own = list.house.iter().find(|it| it.is_own && it.is_running && it.name == DEVICE)?;
+    let own = list
+        .house
+        .iter()
+        .find(|speaker| speaker.is_own && speaker.is_running && speaker.name == DEVICE)?;
     let is_in_use = own.is_busy || rooms.iter().any(|room| room.code == own.room && room.playing);
 
     // In the party's room, the player offers itself.
     let is_at_party = |row: &wire::Speaker| {
-        row.asked_room == party || row.room == party && (row.sounds || row.house == own.id)
+        row.asked_room == party || (row.room == party && (row.sounds || row.house == own.id))
     };
     (!is_in_use && !list.speakers.iter().any(is_at_party)).then_some(own)
 }

@@ -1,4 +1,4 @@
-//! The backup at the exit. It is finished, or the user is told that it is not.
+//! The backup at the exit. If it can't be finished, the user gets a warning.
 //!
 //! The state is fetched while the node runs. The copy to the second folder may take much longer,
 //! so it is awaited after the votes have moved and the node has stopped.
@@ -20,16 +20,17 @@ use tokio::time::{Instant, sleep, timeout};
 use super::second_folder::{Copied, Copier};
 use super::{backups, banner};
 
-/// A copy that ends within this time needs no words, even for a user in a hurry.
+/// A copy that ends within this time is awaited without a message, even if the user is in a hurry.
 const SILENT_WAIT: Duration = Duration::from_secs(1);
-/// A disk that takes no byte for this long hangs. It is less than systemd waits for a service.
+/// A disk that accepts no data for this long counts as hung. This is less than systemd waits for a
+/// service.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 const TICK: Duration = Duration::from_millis(200);
 const TEMPLATE: &str = "Copying the backup [{bar:24}] {decimal_bytes}/{decimal_total_bytes}";
 
 pub(super) struct LastBackup {
     pub copier: Arc<Copier>,
-    /// From the moment of quitting until its outcome is known.
+    /// The backup of the latest state, from the moment of quitting until its outcome is known.
     writing: Option<LocalBoxFuture<'static, Result<(), Failure>>>,
     copying: Option<LocalBoxFuture<'static, Copied>>,
     is_hurried: bool,
@@ -46,10 +47,12 @@ impl LastBackup {
         self.writing = Some(writing.boxed_local());
     }
 
-    /// Writes the backup, and starts its copy. After `limit`, the next call goes on with that.
+    /// Writes the backup, and starts its copy. If that takes longer than `limit`, the next call
+    /// continues it.
     pub async fn write(&mut self, options: &Options, limit: Duration) {
         let Some(writing) = &mut self.writing else { return };
         let Ok(outcome) = timeout(limit, writing).await else { return };
+
         self.writing = None;
         self.copying = Some(self.copier.start());
         if let Err(failure) = outcome {
@@ -64,7 +67,7 @@ impl LastBackup {
         }
     }
 
-    /// The exit must not wait for the copy.
+    /// Makes the exit skip a copy that takes more than a moment.
     pub fn hurry(&mut self) {
         self.is_hurried = true;
     }
@@ -118,7 +121,8 @@ async fn show_copy(
     progress.finish_and_clear();
     progress.set_draw_target(ProgressDrawTarget::hidden());
 
-    if let Some(folder) = outcome?.map_err(|failure| failure.to_string())? {
+    let copied = outcome?;
+    if let Some(folder) = copied.map_err(|failure| failure.to_string())? {
         let folder = text::path(&folder);
         let text = format!("The backups are copied to {folder}");
         banner::event(options, "backup_copied", &text, json!({"folder": folder})).await;
@@ -143,7 +147,7 @@ async fn await_copy<T>(
     }
 }
 
-/// Redraws the bar, and returns once it has stood still for too long.
+/// Redraws the bar, and returns once it has not advanced for too long.
 async fn stall(progress: &ProgressBar) {
     let mut position = progress.position();
     let mut moved_at = Instant::now();

@@ -1,5 +1,5 @@
-//! Whether a recovery keeps logins, links and app passwords, and from when it may lack their
-//! revocations.
+//! Decides whether a recovery keeps logins, links and app passwords, and tracks the time after
+//! which it may lack their revocations.
 
 use std::convert::Infallible;
 use std::fs;
@@ -48,7 +48,7 @@ impl Logins {
         }
     }
 
-    /// The lines about them in the list of a recovery's costs.
+    /// The lines about logins in the list of a recovery's costs.
     pub fn cost(self, synced_unix: Option<i64>) -> String {
         match self {
             Self::Keep => format!(
@@ -63,7 +63,7 @@ impl Logins {
         }
     }
 
-    /// Whether to keep them.
+    /// Returns whether to keep the logins, and asks the user if necessary.
     pub async fn decide(self, synced_unix: Option<i64>) -> bool {
         if self != Self::Ask {
             return self == Self::Keep;
@@ -92,7 +92,10 @@ fn risk(synced_unix: Option<i64>) -> String {
 pub(super) fn sync_time(data: &Path, cluster_id: &[u8]) -> Option<i64> {
     let text = fs::read_to_string(data.join(SYNCED)).ok()?;
     let (cluster, unix) = text.trim().split_once(' ')?;
-    unix.parse().ok().filter(|_| cluster == hex::encode(cluster_id))
+    if cluster != hex::encode(cluster_id) {
+        return None;
+    }
+    unix.parse().ok()
 }
 
 /// Keeps [`sync_time`] current while the party runs.
@@ -108,6 +111,7 @@ pub(super) async fn record_sync_time(admin: &Options, folder: &Folder) -> Infall
                 Err(failure) => tracing::debug!(%failure, "could not record the time of a quorum"),
             }
         }
+
         sleep(if is_recorded { RECORD_EVERY } else { RETRY_PAUSE }).await;
     }
 }
@@ -119,7 +123,7 @@ async fn record(admin: &Options, folder: &Folder, cluster_id: &[u8]) -> Result<(
     folder.write(SYNCED, &format!("{} {now_unix}", hex::encode(cluster_id)))
 }
 
-/// Gives the keys of app passwords to the `new` node, if the current one has any.
+/// Copies the keys of app passwords to the `new` node's folder, if the current node has any.
 pub(super) fn copy_app_keys(folder: &Folder, new: &Path) -> Result<(), Failure> {
     let copy = new.join(APP_KEYS);
     let copied = fs::copy(folder.node().join(APP_KEYS), &copy)
@@ -143,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn whoever_keeps_logins_is_told_from_when_a_revocation_may_be_missing() {
+    fn keeping_logins_warns_since_when_revocations_may_be_missing() {
         let unix = 1_800_000_000;
         assert!(Logins::Keep.cost(Some(unix)).contains(&dates::minute(unix)));
         assert!(Logins::Keep.cost(None).contains("unknown time"));

@@ -1,4 +1,4 @@
-//! The host's folders: starts their music.
+//! Starts the music from the host's folders, and reports on their scan.
 
 use std::time::Duration;
 
@@ -10,6 +10,7 @@ use jam_commands::common::view::View;
 use jam_commands::party::last_song::begin_evening;
 use jam_listener::error::Failure;
 use jam_listener::options::Options;
+use jam_listener::options::target::Target;
 use jam_listener::print::output::Output;
 use jam_listener::print::text;
 use jam_proto::room::{Action, LastAction};
@@ -19,15 +20,15 @@ use jam_proto::wire::v1::sources_client::SourcesClient;
 use tokio::time::{Instant, sleep};
 
 use super::banner::{event, notice, remark};
-use super::folder::Folder;
+use super::folder::{Folder, State};
 use super::party::Party;
 use super::{defaults, schedule};
 
-/// While the first song is awaited, and afterwards.
+/// The poll interval while the first song is awaited.
 const FAST_POLL: Duration = Duration::from_millis(100);
 const SLOW_POLL: Duration = Duration::from_secs(1);
-/// While a folder is offline, which may be for the whole party.
-const AWAY_POLL: Duration = Duration::from_secs(3);
+/// The poll interval while a folder is offline, which may last for the whole party.
+const OFFLINE_POLL: Duration = Duration::from_secs(3);
 /// The node copies and decodes the first song before it answers.
 const FIRST_COPY_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long the party waits for a scan to find queued songs of a dropped folder in an unrelated
@@ -36,9 +37,11 @@ const SEARCH_TIME: Duration = Duration::from_secs(10);
 
 /// Takes the songs of folders that are no longer named out of the room, before anybody hears them.
 pub(super) async fn clear_dropped(party: &Party<'_>) -> Result<(), Failure> {
-    let (began, mut has_explained) = (Instant::now(), false);
+    let began = Instant::now();
+    let mut has_explained = false;
     let mut cluster = party.admin.find_for_operator().await?;
     cluster.allow_slow_answers();
+
     loop {
         let hurry = began.elapsed() > SEARCH_TIME;
         let request = wire::ClearDroppedRequest { room: party.room.to_string(), hurry };
@@ -47,18 +50,23 @@ pub(super) async fn clear_dropped(party: &Party<'_>) -> Result<(), Failure> {
             node.service(SourcesClient::new).clear_dropped(request.clone()).await
         });
         let reply = reply.await?;
+
         if reply.cleared {
             let text = "Took the songs of folders that you did not name out of the queue.";
             notice(&party.user, "dropped", text).await;
+
             // The song that was playing sounds until the change takes effect.
-            let view = View::of(&mut party.target().await?).await?;
-            sleep(Duration::from_nanos(view.settled().as_nanos().abs_diff(view.now().as_nanos())))
-                .await;
+            let mut target = party.target().await?;
+            let view = View::of(&mut target).await?;
+            let remaining_ns = view.settled().as_nanos().abs_diff(view.now().as_nanos());
+            sleep(Duration::from_nanos(remaining_ns)).await;
         }
+
         if !reply.waiting {
             return Ok(());
         }
-        if hurry && !std::mem::replace(&mut has_explained, true) {
+        if hurry && !has_explained {
+            has_explained = true;
             let text = "Looking for the queued songs in the renamed folder.";
             notice(&party.user, "waiting", text).await;
         }
@@ -66,7 +74,7 @@ pub(super) async fn clear_dropped(party: &Party<'_>) -> Result<(), Failure> {
     }
 }
 
-/// The songs that are not in a dropped folder.
+/// The number of songs that are not in a dropped folder.
 fn offered(status: &wire::LibraryStatus) -> u32 {
     let dropped = status.sources.iter().filter(|source| source.dropped);
     status.items.saturating_sub(dropped.map(|source| source.items).sum())
@@ -76,62 +84,95 @@ fn offered(status: &wire::LibraryStatus) -> u32 {
 /// host's folders that it reported as offline.
 pub(super) async fn start(party: &Party<'_>) -> Vec<String> {
     let state = party.folder.state();
-    let own: Vec<_> = state.music.iter().map(|it| MusicFolder::split(it).source_name()).collect();
-    let mut away = Vec::new();
+    let mut offline = Vec::new();
     // A machine that joins leaves the queue as it finds it.
-    let (mut is_started, mut is_reported) = (state.is_joined, false);
-    let (request, mut last_failure) = (hex::encode(rand::random::<[u8; 16]>()), None);
+    let mut is_started = state.is_joined;
+    let mut is_reported = false;
+    let request = hex::encode(rand::random::<[u8; 16]>());
+    let mut last_failure = None;
+
     while !is_started || !is_reported {
         let step = async {
             let status = status(&party.admin).await?;
-            is_started = is_started || play(party, offered(&status) > 0, &request).await?;
+            if !is_started {
+                is_started = play(party, offered(&status) > 0, &request).await?;
+            }
             if is_started && party.folder.state().resumes {
                 party.folder.update(|state| state.resumes = false)?;
             }
-            let is_scanned =
-                |it: &wire::SourceStatus| it.scanned_unix > 0 || !it.problem.is_empty();
-            let scanned = status.sources.iter().filter(|source| is_scanned(source)).count();
-            let has_no_source = state.music.is_empty() && state.subsonic.is_none();
-            if !is_reported && !status.scanning && (scanned > 0 || has_no_source) {
+
+            if !is_reported && is_scan_finished(&status, &state) {
                 is_reported = true;
-                let mut text = summary(&status, state.subsonic.is_some());
-                if has_no_source && status.sources.iter().any(|it| !it.online && !it.dropped) {
-                    let flag = flag_for_this_party(party.folder, state.is_joined);
-                    text += &format!(
-                        "\nIf that music is on this machine, quit and run `jam host{flag} DIR`."
-                    );
-                }
-                notice(&party.user, "library", &text).await;
-                for source in status.sources.iter().filter(|it| !it.online && !it.dropped) {
-                    let name = source.name.split('@').next().unwrap_or_default();
-                    if !source.problem.is_empty() && own.iter().any(|it| it == name) {
-                        away.push(source.name.clone());
-                    }
-                }
+                report_scan(party, &status, &state).await;
+                offline = own_offline_folders(&status, &state);
             }
             Ok::<(), Failure>(())
         };
+
         if let Err(failure) = step.await
-            && last_failure.replace(failure.code()) != Some(failure.code())
+            && last_failure != Some(failure.code())
         {
-            notice(&party.user, "not_started", &format!("Can't start the music yet: {failure}"))
-                .await;
+            last_failure = Some(failure.code());
+            let text = format!("Can't start the music yet: {failure}");
+            notice(&party.user, "not_started", &text).await;
         }
+
         let is_urgent = !is_started && !is_reported && last_failure.is_none();
         sleep(if is_urgent { FAST_POLL } else { SLOW_POLL }).await;
     }
-    away
+    offline
 }
 
-/// Says when each of the folders that were `away` is back and scanned.
-pub(super) async fn report_returns(party: &Party<'_>, mut away: Vec<String>) {
-    while !away.is_empty() {
-        sleep(AWAY_POLL).await;
+fn has_no_source(state: &State) -> bool {
+    state.music.is_empty() && state.subsonic.is_none()
+}
+
+fn is_offline(source: &wire::SourceStatus) -> bool {
+    !source.online && !source.dropped
+}
+
+fn is_scan_finished(status: &wire::LibraryStatus, state: &State) -> bool {
+    let has_result =
+        status.sources.iter().any(|source| source.scanned_unix > 0 || !source.problem.is_empty());
+    !status.scanning && (has_result || has_no_source(state))
+}
+
+async fn report_scan(party: &Party<'_>, status: &wire::LibraryStatus, state: &State) {
+    let mut text = summary(status, state.subsonic.is_some());
+    if has_no_source(state) && status.sources.iter().any(is_offline) {
+        let flag = flag_for_this_party(party.folder, state.is_joined);
+        text += &format!("\nIf that music is on this machine, quit and run `jam host{flag} DIR`.");
+    }
+    notice(&party.user, "library", &text).await;
+}
+
+/// The source names of the host's folders that are offline because of a problem.
+fn own_offline_folders(status: &wire::LibraryStatus, state: &State) -> Vec<String> {
+    let own: Vec<_> =
+        state.music.iter().map(|word| MusicFolder::split(word).source_name()).collect();
+
+    let mut offline = Vec::new();
+    for source in &status.sources {
+        let name = source.name.split('@').next().unwrap_or_default();
+        let is_own = own.iter().any(|own_name| own_name == name);
+        if is_own && is_offline(source) && !source.problem.is_empty() {
+            offline.push(source.name.clone());
+        }
+    }
+    offline
+}
+
+/// Prints a notice when each of the `offline` folders is back and scanned.
+pub(super) async fn report_returns(party: &Party<'_>, mut offline: Vec<String>) {
+    while !offline.is_empty() {
+        sleep(OFFLINE_POLL).await;
+        // After a failure, the next poll tries again.
         let Ok(status) = status(&party.admin).await else { continue };
+
         for source in &status.sources {
             let is_back = source.online && !source.scanning && source.scanned_unix > 0;
-            if is_back && away.contains(&source.name) {
-                away.retain(|name| *name != source.name);
+            if is_back && offline.contains(&source.name) {
+                offline.retain(|name| *name != source.name);
                 let name = text::clean(&source.name);
                 let songs = text::count(source.items as usize, "song");
                 let text = format!("{name}: the folder is back, with {songs}.");
@@ -141,22 +182,26 @@ pub(super) async fn report_returns(party: &Party<'_>, mut away: Vec<String>) {
     }
 }
 
-/// Resumes the queue, or fills an empty one from the library. False: there is nothing to play yet.
+/// Resumes the queue, or fills an empty one from the library. Returns false if there is nothing to
+/// play yet.
 async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool, Failure> {
     let mut target = party.target().await?;
     if let Some(text) = Box::pin(schedule::awaited_start(party, &mut target)).await? {
         // A room that was playing when the power failed plays on.
-        if !View::of(&mut target).await?.room.is_sounding() {
+        let view = View::of(&mut target).await?;
+        if !view.room.is_sounding() {
             notice(&party.user, "scheduled", &text).await;
         }
         return Ok(true);
     }
+
     let is_open = Box::pin(begin_evening(&party.user, &mut target)).await?;
     let view = View::of(&mut target).await?;
     // A list has no queue entry while its next song is being copied, or its source is offline.
     let order = read::head(&party.user, &mut target).await?;
     let has_more =
-        |it: &wire::OrderPage| it.list.is_some() || it.current.is_some() || it.requests > 0;
+        |page: &wire::OrderPage| page.list.is_some() || page.current.is_some() || page.requests > 0;
+
     // Starting the library would end a station.
     if !view.playing().has_sound() && !order.as_ref().is_some_and(has_more) {
         if !is_open {
@@ -165,41 +210,28 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
             notice(&party.user, "ended", text).await;
             return Ok(true);
         }
-        if !view.room.is_sounding() && view.room.stopped().is_some_and(|it| it.by.is_schedule()) {
+        if !view.room.is_sounding()
+            && view.room.stopped().is_some_and(|pause| pause.by.is_schedule())
+        {
             remark(&party.user, "paused by the schedule; `jam play --all` starts the music").await;
             return Ok(true);
         }
+
         if !has_songs {
             return Ok(false);
         }
-        let request = wire::QueueRequest {
-            room: party.room.to_string(),
-            id: "library".to_owned(),
-            shuffle: true,
-            request: request.to_owned(),
-            report_progress: true,
-            ..Default::default()
-        };
-        target.cluster.allow_slow_answers();
-        let mut lines = PreparationLines::default();
-        loop {
-            target.cluster.extend(FIRST_COPY_TIMEOUT);
-            let queued = target.cluster.ask("the library's songs", async |node, _| {
-                node.service(LibraryClient::new).queue(request.clone()).await
-            });
-            let Some(preparation) = queued.await?.preparing else { break };
-            if let Some(line) = lines.next(&preparation) {
-                let fields = serde_json::json!({"percent": preparation.percent});
-                event(&party.user, "preparing", &format!("Preparing {line}"), fields).await;
-            }
-        }
-        target.cluster.extend(party.user.deadline);
+        queue_library(party, &mut target, request).await?;
     } else if view.room.is_sounding() {
         return Ok(true);
-    } else if view.room.stopped().is_some_and(|it| stays_paused(it, party.folder.state().resumes)) {
+    } else if view
+        .room
+        .stopped()
+        .is_some_and(|pause| stays_paused(pause, party.folder.state().resumes))
+    {
         remark(&party.user, "paused; `jam play` starts the music").await;
         return Ok(true);
     }
+
     Editor::of(&party.user, target, Output::silent()).play().await?;
     if view.room.stopped().is_some() {
         remark(&party.user, "resumed").await;
@@ -207,14 +239,49 @@ async fn play(party: &Party<'_>, has_songs: bool, request: &str) -> Result<bool,
     Ok(true)
 }
 
-/// The cluster pauses a room by itself only when nobody listens. A pause without a name is one that
-/// outlasted live sound. `resumes`: this machine paused the room when it quit. A closing time may
-/// have passed since.
-fn stays_paused(pause: &LastAction, resumes: bool) -> bool {
-    pause.by.is_schedule() || pause.what != Action::PausedNobodyListening && !resumes
+/// Queues the whole library, shuffled, and reports the progress until its first song is ready.
+async fn queue_library(
+    party: &Party<'_>,
+    target: &mut Target,
+    request: &str,
+) -> Result<(), Failure> {
+    let request = wire::QueueRequest {
+        room: party.room.to_string(),
+        id: "library".to_owned(),
+        shuffle: true,
+        request: request.to_owned(),
+        report_progress: true,
+        ..Default::default()
+    };
+    target.cluster.allow_slow_answers();
+
+    let mut lines = PreparationLines::default();
+    loop {
+        target.cluster.extend(FIRST_COPY_TIMEOUT);
+        let queued = target.cluster.ask("the library's songs", async |node, _| {
+            node.service(LibraryClient::new).queue(request.clone()).await
+        });
+        let Some(preparation) = queued.await?.preparing else { break };
+        if let Some(line) = lines.next(&preparation) {
+            let fields = serde_json::json!({"percent": preparation.percent});
+            event(&party.user, "preparing", &format!("Preparing {line}"), fields).await;
+        }
+    }
+
+    target.cluster.extend(party.user.deadline);
+    Ok(())
 }
 
-/// What `jam host DIR` needs to open this party, and not another one on this machine.
+/// Whether a paused room stays paused when `jam host` starts.
+///
+/// The cluster pauses a room by itself only when nobody listens. A pause without an author is one
+/// that outlasted live sound. `resumes` says that this machine paused the room when it quit, but a
+/// scheduled closing time may have passed since.
+fn stays_paused(pause: &LastAction, resumes: bool) -> bool {
+    pause.by.is_schedule() || (pause.what != Action::PausedNobodyListening && !resumes)
+}
+
+/// The flag that `jam host DIR` needs to open this party, and not another one on this machine.
 fn flag_for_this_party(folder: &Folder, is_joined: bool) -> String {
     if is_joined {
         return " --rejoin".to_owned();
@@ -238,6 +305,7 @@ fn summary(status: &wire::LibraryStatus, has_server: bool) -> String {
         }
         (items, _) => format!("The library has {}.", text::count(items as usize, "song")),
     };
+
     if status.skipped > 0 {
         let files = text::count(status.skipped as usize, "file");
         text += &format!(" Skipped {files}; `jam library status` says why.");

@@ -1,5 +1,5 @@
-//! The speaker of `jam host` outlives the party's room. The next room of the host's that it is sent
-//! becomes the party.
+//! The speaker of `jam host` outlives the party's room. When it is next sent to a room that the
+//! host owns, that room becomes the party.
 
 use std::time::Duration;
 
@@ -35,6 +35,7 @@ pub(super) async fn adopt(closed: &Party<'_>, speaker: u64) -> Result<(), Failur
             break room.to_string();
         }
     };
+
     closed.folder.update(|state| {
         state.reset_room();
         state.room = room;
@@ -42,7 +43,7 @@ pub(super) async fn adopt(closed: &Party<'_>, speaker: u64) -> Result<(), Failur
     })
 }
 
-/// A speaker that has lost another room comes back to the party.
+/// Sends this machine's speaker back to the party if it has lost its other room.
 pub(super) async fn recall_speaker(
     party: &Party<'_>,
     cluster: &mut ClusterConnection,
@@ -51,6 +52,7 @@ pub(super) async fn recall_speaker(
     let Some(row) = listed(cluster, speaker).await?.filter(|row| row.room.is_empty()) else {
         return Ok(());
     };
+
     let send = wire::SendSoundRequest {
         speaker: row.id,
         room: party.room.to_string(),
@@ -62,17 +64,20 @@ pub(super) async fn recall_speaker(
     sent.await.map(drop)
 }
 
+/// The room that the speaker was sent to, if the host owns it and it is not a personal room.
 async fn find(closed: &Party<'_>, speaker: u64) -> Result<Option<RoomCode>, Failure> {
     let quiet = Options { quiet: true, ..closed.user.clone() };
     let mut cluster = quiet.find().await?;
     let row = listed(&mut cluster, speaker).await?;
     let Some(code) = row.and_then(|row| RoomCode::parse(&row.room).ok()) else { return Ok(None) };
-    let room = View::of(&mut Target::new(&quiet, cluster, code.clone())).await?.room;
+
+    let mut target = Target::new(&quiet, cluster, code.clone());
+    let room = View::of(&mut target).await?.room;
     let is_own = room.owner() == Some(&quiet.author()?);
     Ok((is_own && !room.settings().is_on(Switch::Personal)).then_some(code))
 }
 
-/// `None` also while somebody has borrowed it.
+/// This machine's row in the user's list of speakers. It has none while somebody has borrowed it.
 async fn listed(
     cluster: &mut ClusterConnection,
     speaker: u64,

@@ -26,6 +26,10 @@ pub(super) const LOG: &str = "jamd.log";
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Longer than a node takes to hand over leadership and close its store.
 const STOP_TIMEOUT: Duration = Duration::from_secs(20);
+/// The exit code of jamd for a wrong command line.
+const USAGE_EXIT_CODE: i32 = 2;
+/// For a port that is in use, the error suggests the one this much higher.
+const SUGGESTED_PORT_STEP: u16 = 10;
 /// The `JAM_*` variables that only tune a node. Any other one could change its identity, its
 /// addresses or who has access.
 const TUNING: &str = "BACKUP_EVERY BACKUP_KEEP BACKUP_STORE EAGER_RENDITIONS ELECTION_MS FORGET_AFTER HEARTBEAT_MS HOT_MB LOG \
@@ -50,14 +54,17 @@ impl Node {
         let listen = free_port(args.listen)?;
         let log = folder.path.join(LOG);
         let stderr = open_log(&log).map_err(|error| unusable(&folder.path, error))?;
+
         let own = std::env::current_exe().and_then(|path| system::real_path(&path));
         let jamd = own
             .map_err(|error| Failure::local("can't find jamd", error))?
             .with_file_name("jamd")
             .with_extension(std::env::consts::EXE_EXTENSION);
+
         let mut command = command(&jamd, folder, args, listen);
         command.arg("--data").arg(data).args(sources.flags(folder)?);
         command.arg(format!("--machine-name={}", machine_name(typed, folder)?));
+
         let mut child = command.stderr(stderr).spawn().map_err(|error| {
             let what =
                 format!("can't start {}; install jamd in the same folder as jam", jamd.display());
@@ -67,8 +74,8 @@ impl Node {
         Ok(Self { child, input, listen, log })
     }
 
-    /// A shutdown sends SIGTERM to both processes. This has the node stay until the party is ended
-    /// or handed over.
+    /// A system shutdown sends SIGTERM to both processes. This makes the node keep running until
+    /// the party is ended or handed over.
     pub fn hold_at_shutdown(&self) -> impl Future<Output = Infallible> + use<> {
         let input = self.input.clone();
         async move {
@@ -90,6 +97,8 @@ impl Node {
                 Err(error) => return Failure::local("can't wait for jamd", error),
             }
         };
+
+        // Without a readable log, the exit status is reported instead.
         let log = fs::read_to_string(&self.log).unwrap_or_default();
         let why = match log.lines().rev().find_map(|line| line.strip_prefix("jamd: ")) {
             Some(sentence) => text::clean(sentence),
@@ -98,13 +107,14 @@ impl Node {
                 self.log.display()
             ),
         };
-        if status.code() == Some(2) {
+        if status.code() == Some(USAGE_EXIT_CODE) {
             Failure::Usage(why)
         } else {
             Failure::refused(ErrorCode::Local, why)
         }
     }
 
+    /// Closes the node's standard input, and kills it if it does not exit in time.
     pub async fn stop(mut self) {
         self.input = None;
         if timeout(STOP_TIMEOUT, self.exited()).await.is_err() {
@@ -137,44 +147,54 @@ pub(super) fn options(typed: &Options, listen: SocketAddr) -> Result<Options, Fa
     })
 }
 
-/// Those options with the admin token of the node in the host's folder `data`.
+/// Adds the admin token of the node in the host's folder `data` to the `local` options.
 pub(super) fn admin(local: &Options, data: &Path) -> Options {
     Options { token_file: Some(data.join(hosts::ADMIN_TOKEN)), quiet: true, ..local.clone() }
 }
 
-/// That of the host's account.
+/// The name of the host's account, or the user's name if there is no login yet.
 fn machine_name(typed: &Options, folder: &Folder) -> Result<String, Failure> {
     let saved = Saved::read(World::real().disk.as_ref(), &folder.login());
     saved.map(|login| login.name).or_else(|_| typed.user())
 }
 
 fn command(jamd: &Path, folder: &Folder, args: &HostArgs, listen: SocketAddr) -> Command {
-    let (mut command, state) = (Command::new(jamd), folder.state());
+    let mut command = Command::new(jamd);
+    let state = folder.state();
+
     for (name, _) in std::env::vars_os() {
         let flag = name.to_str().and_then(|name| name.strip_prefix("JAM_"));
         if flag.is_some_and(|flag| TUNING.split(' ').all(|tuning| tuning != flag)) {
             command.env_remove(name);
         }
     }
+
     command.arg(format!("--listen={listen}"));
-    command.args(args.local_ipv6().then_some("--local-ipv6"));
+    if args.local_ipv6() {
+        command.arg("--local-ipv6");
+    }
     command.args(["--exit-with-stdin", "--personal"]);
     // Other users of this machine can read arguments, but not the environment.
-    command.envs(args.join.iter().map(|token| ("JAM_JOIN", token)));
+    if let Some(token) = &args.join {
+        command.env("JAM_JOIN", token);
+    }
+
     if args.join.is_none() && !state.is_joined {
         command.arg("--found");
     }
     if !listen.ip().is_loopback() {
         command.args(["--insecure-listen", "--mdns", &state.name]);
     }
+
     command.args(args.public_url.iter().map(|url| format!("--public-url={url}")));
     command.args(args.allow_fetch.iter().map(|host| format!("--allow-fetch={host}")));
-    // It gets neither Ctrl-C, so that the player stops first, nor Ctrl-Z.
+
+    // The node receives neither Ctrl-Z nor Ctrl-C, so that the player stops first.
     system::detach(&mut command).stdin(Stdio::piped()).stdout(Stdio::null());
     command
 }
 
-/// Waits for the node of an earlier run, which inherited its log.
+/// Waits until the node of an earlier run has exited. It holds its log open until then.
 pub(super) async fn stopped(data: &Path) -> io::Result<()> {
     let log = data.join(LOG);
     let stopped = async {
@@ -196,13 +216,15 @@ fn open_log(path: &Path) -> io::Result<File> {
     Ok(log)
 }
 
-/// Checked here too, so that no credential goes to another program on that port.
+/// Returns the address to listen on, if its port is free. The node checks that too, but no
+/// credential may go to another program on that port.
 fn free_port(listen: SocketAddr) -> Result<SocketAddr, Failure> {
     TcpListener::bind(listen).and_then(|probe| probe.local_addr()).map_err(|error| {
         if error.kind() != ErrorKind::AddrInUse {
             return Failure::local(format!("can't listen on {listen}; check --listen"), error);
         }
-        let other = SocketAddr::new(listen.ip(), listen.port().wrapping_add(10));
+
+        let other = SocketAddr::new(listen.ip(), listen.port().wrapping_add(SUGGESTED_PORT_STEP));
         let why = format!(
             "port {} is already in use; stop the program that uses it, or pass --listen {other}",
             listen.port()

@@ -23,27 +23,34 @@ pub(super) fn music_folder(options: &Options, args: &HostArgs) -> Result<Option<
     if names_music || has_party || is_scripted || !can_ask {
         return Ok(None);
     }
+
     let found = system::music_folder().filter(|path| sources::validate(path).is_ok());
     // After a double click, this question is the only way to name a folder.
     let is_clicked = double_click::has_happened();
     let is_due = match folder::read_state(&super::defaults::path(options, args)?)? {
         None => is_clicked || found.is_some(),
-        Some(it) => is_clicked && it.music.is_empty() && it.subsonic.is_none() && !it.is_joined,
+        Some(state) => {
+            is_clicked && state.music.is_empty() && state.subsonic.is_none() && !state.is_joined
+        }
     };
     Ok(if is_due { ask(found.as_deref(), is_clicked) } else { None })
 }
 
+/// Asks until the user names a valid folder or declines. Unless `is_present` says that somebody is
+/// there, the first question times out.
 fn ask(found: Option<&Path>, mut is_present: bool) -> Option<PathBuf> {
     loop {
         match found.map(|path| text::clean(&path.to_string_lossy())) {
             Some(name) => eprint!("Play the music in {name}? [Y/n, or another folder] "),
             None => eprint!("Drag your music folder here, or leave this empty, and press Enter: "),
         }
+
         if !is_present && !system::wait_for_input(ANSWER_TIMEOUT_SECS) {
             eprintln!("\nNo answer; starting without a music folder.");
             return None;
         }
         is_present = true;
+
         let line = stdin().lines().next()?.ok()?;
         // Terminals quote the path of a folder that is dropped on them.
         let answer = line.trim().trim_matches(['"', '\'']);

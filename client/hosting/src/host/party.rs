@@ -30,7 +30,7 @@ use crate::cluster;
 const LINK_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// The most that an invite allows.
 const LINK_USES: u32 = 1000;
-/// In a new room, no guest can take over the evening.
+/// The settings of a new room. They keep any one guest from taking over the queue.
 const SETTINGS: [Setting; 2] =
     [Setting::Switch(Switch::FairTurns, true), Setting::Waiting(Some(10))];
 
@@ -49,7 +49,7 @@ pub(super) struct Party<'a> {
     pub room: RoomCode,
 }
 
-/// How guests get in.
+/// The invite link for guests.
 pub(super) struct Link {
     /// `HOST:PORT`, as the node advertises it.
     pub address: String,
@@ -65,7 +65,8 @@ impl Link {
 }
 
 impl<'a> Party<'a> {
-    /// A room or an account that is gone is replaced only while `jam host` `is_starting`.
+    /// Logs in and opens the room. A room or an account that is gone is replaced only if
+    /// `is_starting` is set.
     pub async fn open(
         local: &Options,
         admin: Options,
@@ -78,6 +79,7 @@ impl<'a> Party<'a> {
         folder.announce_party()?;
         let user = account::log_in(local, &admin, folder, may_register).await?;
         folder.announce_party()?;
+
         let mut party = Self { args, folder, admin, user, room: RoomCode::parse(&state.room)? };
         party.ensure_room(is_starting).await?;
         party.set_up_room().await?;
@@ -96,12 +98,13 @@ impl<'a> Party<'a> {
         let purpose = Purpose::Room(self.room.clone(), Role::Guest);
         let mut secret = InviteSecret(self.folder.state().invite);
         let open = invites::list_open(&self.admin).await?;
-        let mut uses_left =
-            open.iter().find(|it| it.id == secret.id().to_wire()).map(|it| it.uses_left);
+        let listed = open.iter().find(|invite| invite.id == secret.id().to_wire());
+        let mut uses_left = listed.map(|invite| invite.uses_left);
         if uses_left.is_none() {
             (secret, uses_left) = Box::pin(self.new_link(&purpose)).await?;
             self.folder.update(|state| state.invite = secret.0)?;
         }
+
         Ok(Link {
             address: self.address().await?,
             path: invite_link::write("", &purpose, secret),
@@ -109,7 +112,8 @@ impl<'a> Party<'a> {
         })
     }
 
-    /// The room's shared link, which the sender of a ban and the walls show too, and its uses.
+    /// Returns the secret of the room's shared link, and how many uses it has left if that is
+    /// known. The walls and the person who issued a ban show the same link.
     async fn new_link(&self, purpose: &Purpose) -> Result<(InviteSecret, Option<u32>), Failure> {
         let request = wire::InviteRequest {
             secret: Vec::new(),
@@ -117,11 +121,15 @@ impl<'a> Party<'a> {
             lifetime_secs: LINK_LIFETIME.as_secs() as u32,
             uses: LINK_USES,
         };
-        let asked = calls::change(&self.admin, "the invite", async |mut it| {
-            it.invite(request.clone()).await
+        let asked = calls::change(&self.admin, "the invite", async |mut node| {
+            node.invite(request.clone()).await
         });
+
         match asked.await {
-            Ok(reply) => Ok((invites::shared_secret(&reply)?, reply.invite.map(|it| it.uses_left))),
+            Ok(reply) => {
+                let secret = invites::shared_secret(&reply)?;
+                Ok((secret, reply.invite.map(|invite| invite.uses_left)))
+            }
             // A node of an earlier release has no shared links.
             Err(failure) if failure.code() == ErrorCode::Invalid => {
                 let secret = InviteSecret(rand::random());
@@ -144,30 +152,36 @@ impl<'a> Party<'a> {
         if !self.args.listen.ip().is_unspecified() {
             return Ok(server);
         }
+
         let scope = Scope::new(self.args.listen.ip(), self.args.local_ipv6());
         let deadline = Instant::now() + READDRESS_TIMEOUT;
         while let Some(best) = scope.address() {
             let status = self.admin.find_for_operator().await?.status().clone();
             let own = status.nodes.iter().find(|node| node.id == status.answered_by);
             let advertised = own.and_then(|node| node.address.parse::<SocketAddr>().ok());
-            let usable = advertised.filter(|at| {
-                server.ends_with(&format!(":{}", at.port()))
-                    && jam_lan::addresses().iter().any(|address| address.ip() == at.ip())
+            let usable = advertised.filter(|advertised| {
+                server.ends_with(&format!(":{}", advertised.port()))
+                    && jam_lan::addresses().iter().any(|address| address.ip() == advertised.ip())
             });
-            if usable.is_some_and(|at| at.ip() == best) || Instant::now() >= deadline {
-                return Ok(usable.map_or(server, |at| at.to_string()));
+
+            if usable.is_some_and(|address| address.ip() == best) || Instant::now() >= deadline {
+                return Ok(usable.map_or(server, |address| address.to_string()));
             }
             sleep(SLOW_POLL).await;
         }
         Ok(server)
     }
 
+    /// Makes sure that the host is in a room: the saved one, the founder's party on a joined
+    /// machine, or else a new one.
     async fn ensure_room(&mut self, is_starting: bool) -> Result<(), Failure> {
         use ErrorCode::{NotMember, RoomClosed, RoomUnknown};
-        let (state, author) = (self.folder.state(), self.user.author()?);
+        let state = self.folder.state();
+        let author = self.user.author()?;
         if state.is_visiting && !state.is_room_ready {
             return self.enter(self.room.clone()).await;
         }
+
         let failure = match View::of(&mut self.target().await?).await {
             // An open room still admits somebody who was kicked.
             Ok(view) if state.is_joined && view.room.member_role(&author).is_none() => {
@@ -178,11 +192,12 @@ impl<'a> Party<'a> {
             }
             found => return found.map(drop),
         };
+
         if state.is_joined {
             if state.is_room_ready && failure.code() == NotMember {
                 return self.withdraw_link().await.and(Err(failure));
             }
-            let token = self.args.join.as_deref().filter(|_| !state.is_room_ready);
+            let token = if state.is_room_ready { None } else { self.args.join.as_deref() };
             let party = match cluster::party::find(&self.admin, token).await {
                 // The founder is away, so there is no new party yet.
                 Err(_) if state.is_visiting => None,
@@ -194,13 +209,16 @@ impl<'a> Party<'a> {
                 None => {}
             }
         }
+
         if !is_starting {
             return Err(failure);
         }
+
         self.folder.update(|state| state.reset_room())?;
         self.room = RoomCode::parse(&self.folder.state().room)?;
         let create = Command::Create { name: name(&self.user.user()?) };
-        let mut editor = Editor::of(&self.user, self.target().await?, Output::silent());
+        let target = self.target().await?;
+        let mut editor = Editor::of(&self.user, target, Output::silent());
         editor.send("create", &create).await.map(drop)
     }
 
@@ -218,20 +236,25 @@ impl<'a> Party<'a> {
                 node.service(LibraryClient::new).change_room(request.clone()).await
             });
             asked.await?;
-            let mut editor = Editor::of(&self.user, self.target().await?, Output::silent());
+
+            let editor_target = self.target().await?;
+            let mut editor = Editor::of(&self.user, editor_target, Output::silent());
             for setting in SETTINGS {
                 editor.send(setting.name(), &Command::Configure(setting)).await?;
             }
             self.folder.update(|state| state.is_room_ready = true)?;
         }
-        // This makes it the default room of other commands.
+
+        // Viewing the room makes it the default room of other commands.
         View::of(&mut target).await.map(drop)
     }
 
-    /// This ties the link and the account to the node, also if it joined before feature level 12.
+    /// Sends the link's invite again. That ties the link and the account to the node, even if it
+    /// joined before feature level 12.
     async fn repeat_link(&self) -> Result<(), Failure> {
         let secret = InviteSecret(self.folder.state().invite);
-        if invites::list_open(&self.admin).await?.iter().any(|it| it.id == secret.id().to_wire()) {
+        let open = invites::list_open(&self.admin).await?;
+        if open.iter().any(|invite| invite.id == secret.id().to_wire()) {
             let purpose = Purpose::Room(self.room.clone(), Role::Guest);
             match account::invite(&self.admin, secret, &purpose, LINK_LIFETIME, LINK_USES).await {
                 // Somebody else has made it, after a ban.
@@ -245,10 +268,11 @@ impl<'a> Party<'a> {
     /// A machine that is out of the room admits no more guests to it.
     async fn withdraw_link(&self) -> Result<(), Failure> {
         let invite = InviteSecret(self.folder.state().invite).id().to_wire();
-        if invites::list_open(&self.admin).await?.iter().any(|it| it.id == invite) {
+        let open = invites::list_open(&self.admin).await?;
+        if open.iter().any(|listed| listed.id == invite) {
             let request = wire::WithdrawRequest { invite };
-            calls::change(&self.admin, "the link", async |mut it| {
-                it.withdraw(request.clone()).await
+            calls::change(&self.admin, "the link", async |mut node| {
+                node.withdraw(request.clone()).await
             })
             .await?;
         }
@@ -261,32 +285,36 @@ impl<'a> Party<'a> {
         use ErrorCode::{NotMember, RoomClosed, RoomUnknown};
         self.folder.update(|state| {
             state.reset_room();
-            (state.room, state.is_visiting) = (room.to_string(), true);
+            state.room = room.to_string();
+            state.is_visiting = true;
         })?;
         self.folder.announce_party()?;
         self.room = room;
+
         let entered = self.become_dj().await;
-        if matches!(
+        let is_settled = matches!(
             entered.as_ref().map_err(Failure::code),
             Ok(()) | Err(NotMember | RoomClosed | RoomUnknown)
-        ) {
+        );
+        if is_settled {
             self.folder.update(|state| state.is_room_ready = true)?;
         }
         entered
     }
 
     async fn become_dj(&self) -> Result<(), Failure> {
-        let (secret, purpose) =
-            (InviteSecret(rand::random()), Purpose::Room(self.room.clone(), Role::Dj));
+        let secret = InviteSecret(rand::random());
+        let purpose = Purpose::Room(self.room.clone(), Role::Dj);
         account::invite(&self.admin, secret, &purpose, OWN_INVITE_LIFETIME, 1).await?;
+
         let request = wire::AcceptRequest { invite: secret.0.to_vec() };
-        calls::change(&self.user, "the invite", async |mut it| it.accept(request.clone()).await)
+        calls::change(&self.user, "the invite", async |mut node| node.accept(request.clone()).await)
             .await
             .map(drop)
     }
 }
 
-/// Of the room of a new party.
+/// The name of a new party's room.
 pub(super) fn name(host: &str) -> String {
     format!("{host}'s party")
 }

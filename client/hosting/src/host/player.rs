@@ -31,9 +31,10 @@ use super::{banner, music, next_party, node, quorum, schedule, speakers, watch};
 /// How long the player gets to close its device and restore the terminal.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
-/// After a refusal, which lasts until somebody acts.
+/// The pause after a refusal, which lasts until somebody acts.
 const REFUSED_PAUSE: Duration = Duration::from_secs(3);
 
+/// Why the player stopped.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stop {
     /// By a key or Ctrl-C, so somebody may be there to answer a question.
@@ -42,12 +43,13 @@ pub(super) enum Stop {
 }
 
 pub(super) struct Player<'a> {
-    /// Leads to the node, without credentials.
+    /// The options that reach the node, without credentials.
     pub local: &'a Options,
     pub args: &'a HostArgs,
     pub folder: &'a Folder,
     commands: Commands,
-    /// From then on, this run does not replace a room or an account that is gone.
+    /// The party has been opened once. From then on, this run does not replace a room or an account
+    /// that is gone.
     has_opened: bool,
     has_started_music: bool,
     /// The end of `--for`.
@@ -82,32 +84,39 @@ impl<'a> Player<'a> {
     pub async fn run(&mut self, end: &mut EndSignals) -> Result<Stop, Failure> {
         let mut terminated = system::terminations()
             .map_err(|error| Failure::local("can't listen for signals", error))?;
+
         let mut pause = Duration::ZERO;
         while let Err(failure) = self.attempt(pause, end).await {
             let code = failure.code();
             if !self.has_opened && matches!(code, ErrorCode::Usage | ErrorCode::NameTaken) {
                 return Err(failure);
             }
+
             let is_refused = code.kind() == ErrorKind::Refused && code != ErrorCode::LoggedOut;
             pause = if is_refused { REFUSED_PAUSE } else { RETRY_PAUSE };
             if is_refused {
                 self.start_timer();
             }
-            if code != ErrorCode::LoggedOut && self.reported.replace(code.clone()) != Some(code) {
+
+            if code != ErrorCode::LoggedOut && self.reported.as_ref() != Some(&code) {
+                self.reported = Some(code);
                 self.report(&failure).await;
             }
         }
+
         let is_unattended = terminated.recv().now_or_never().is_some()
             || self.leave_at.is_some_and(|at| at <= Instant::now());
         Ok(if is_unattended { Stop::Unattended } else { Stop::ByHand })
     }
 
+    /// Opens the party after `pause`, and plays it until it is ended or fails.
     async fn attempt(&mut self, pause: Duration, end: &mut EndSignals) -> Result<(), Failure> {
         let (party, link) = tokio::select! {
             opened = self.open(pause) => opened?,
             Some(()) = OptionFuture::from(self.leave_at.map(sleep_until)) => return Ok(()),
             () = end.recv() => return Ok(()),
         };
+
         // A player that keeps failing on this machine must not fill the terminal with links.
         if !self.has_opened || !matches!(self.reported, Some(ErrorCode::Local | ErrorCode::Audio)) {
             banner::welcome(&party, &link).await?;
@@ -115,17 +124,18 @@ impl<'a> Player<'a> {
         }
         self.has_opened = true;
         self.start_timer();
+
         let user = party.user.clone();
         let room = party.room.clone();
         let mut playing =
             pin!(play(self.args, &user, room, self.speaker, self.leave_at, self.commands));
-        let tell = async |text: String| banner::notice(&user, "podcasts", &text).await;
+        let notify_user = async |text: String| banner::notice(&user, "podcasts", &text).await;
         tokio::select! {
             ended = &mut playing => ended,
             never = self.follow_parties(party, link).boxed_local() => match never {},
-            never = podcasts::keep_refreshing(&user, tell) => match never {},
+            never = podcasts::keep_refreshing(&user, notify_user) => match never {},
             () = end.recv() => {
-                // The player has received the same signal.
+                // The player has received the same signal, and its outcome no longer matters.
                 let _ = timeout(STOP_TIMEOUT, playing).await;
                 Ok(())
             }
@@ -139,6 +149,7 @@ impl<'a> Player<'a> {
                 next = self.await_next_party(&party, link).boxed_local() => next,
                 never = speakers::run(&party).boxed_local() => match never {},
             };
+
             (party, link) = next;
             self.reported = None;
             if let Err(failure) = banner::welcome(&party, &link).await {
@@ -147,14 +158,14 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Looks after a party until its room is closed, and then opens the next one.
+    /// Watches a party until its room is closed, and then opens the next one.
     async fn await_next_party(&mut self, party: &Party<'a>, link: Link) -> (Party<'a>, Link) {
         let speaker = self.speaker;
         let start_music = async {
             if !self.has_started_music {
-                let away = music::start(party).await;
+                let offline = music::start(party).await;
                 self.has_started_music = true;
-                music::report_returns(party, away).await;
+                music::report_returns(party, offline).await;
             }
             pending::<Infallible>().await
         };
@@ -162,6 +173,7 @@ impl<'a> Player<'a> {
             () = watch::run(party, link, speaker) => {}
             never = start_music => match never {},
         }
+
         let is_joined = self.folder.state().is_joined;
         self.reported = Some(ErrorCode::RoomClosed);
         if is_joined {
@@ -171,13 +183,15 @@ impl<'a> Player<'a> {
             self.has_started_music = false;
             next_party::announce_close(party).await;
         }
+
         loop {
-            let opened = match is_joined {
-                true => self.open(REFUSED_PAUSE).await,
-                false => match next_party::adopt(party, speaker).await {
+            let opened = if is_joined {
+                self.open(REFUSED_PAUSE).await
+            } else {
+                match next_party::adopt(party, speaker).await {
                     Ok(()) => self.open(Duration::ZERO).await,
                     Err(failure) => Err(failure),
-                },
+                }
             };
             match opened {
                 Ok(next) => return next,
@@ -193,6 +207,7 @@ impl<'a> Player<'a> {
             _ = quorum::ready(&admin) => {}
             never = quorum::explain_delay(&admin, &self.folder.path) => match never {},
         }
+
         let party =
             Party::open(self.local, admin, self.args, self.folder, !self.has_opened).await?;
         if !self.has_opened && !self.folder.state().is_joined {
@@ -203,8 +218,13 @@ impl<'a> Player<'a> {
         Ok((party, link))
     }
 
+    /// Starts the time of `--for`, unless it runs already.
     fn start_timer(&mut self) {
-        self.leave_at = self.leave_at.or_else(|| Instant::now().checked_add(self.args.stay?));
+        if self.leave_at.is_none()
+            && let Some(stay) = self.args.stay
+        {
+            self.leave_at = Instant::now().checked_add(stay);
+        }
     }
 
     async fn report(&self, failure: &Failure) {
@@ -213,6 +233,7 @@ impl<'a> Player<'a> {
             let text = format!("The node is not ready yet ({code}). Trying again.");
             return banner::notice(self.local, "waiting", &text).await;
         }
+
         let (reason, what) = match code {
             ErrorCode::RoomClosed | ErrorCode::RoomUnknown => {
                 ("closed", "The party's room is closed.".to_owned())
@@ -228,6 +249,7 @@ impl<'a> Player<'a> {
             ("closed", true) => "This machine plays again when the host opens a new one.",
             (_, true) => "To play again, have this machine removed, and join with a new token.",
         };
+
         let text = format!("{what} {next} The node runs until you press Ctrl-C.");
         banner::event(self.local, "not_playing", &text, json!({"reason": reason})).await;
     }
@@ -261,14 +283,17 @@ async fn play(
             cache_mb: args.cache_mb,
             choices: args.choices.clone(),
         };
+
         let identity = Identity::of_host(speaker, waits_for_output);
         let room = FirstRoom::Named(Some(&code));
         join_as(user, room, &args, identity, commands, user.output()).await
     };
+
     let failure = match listen(args.output.clone(), false).await {
         Err(failure) if failure.code() == ErrorCode::Audio => failure,
         ended => return ended,
     };
+
     let text = format!(
         "This machine is silent until a sound card can be used. Guests still hear the music.\n({failure})"
     );

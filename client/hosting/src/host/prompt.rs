@@ -20,24 +20,30 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(60);
 /// The player's thread reads keys for up to 250 ms after the player has ended.
 const KEYS_RELEASED: Duration = Duration::from_millis(300);
 
-/// Says what a step costs, and fails unless the user agrees. Without a terminal, only `--yes`
-/// agrees.
-pub(super) async fn confirm(options: &Options, cost: &str, is_sure: bool) -> Result<(), Failure> {
+/// Says what a step costs, and fails unless the user agrees. Without a terminal, the user must have
+/// given `--yes`, which sets `is_confirmed`.
+pub(super) async fn confirm(
+    options: &Options,
+    cost: &str,
+    is_confirmed: bool,
+) -> Result<(), Failure> {
     let refused = |text: String| Err(Failure::refused(ErrorCode::NotConfirmed, text));
-    if is_sure {
+    if is_confirmed {
         banner::notice(options, "confirmed", cost).await;
         return Ok(());
     }
     if !stdin().is_terminal() {
         return refused(format!("{cost}\nNothing was changed; to go on, add --yes"));
     }
-    match agrees(&format!("{cost}\nGo on?")).await {
-        true => Ok(()),
-        false => refused("nothing was changed".to_owned()),
+
+    if agrees(&format!("{cost}\nGo on?")).await {
+        Ok(())
+    } else {
+        refused("nothing was changed".to_owned())
     }
 }
 
-/// Any answer but yes means no.
+/// Asks a yes-or-no question. Any answer but yes means no, and so does a failure to read one.
 pub(super) async fn agrees(question: &str) -> bool {
     eprint!("{question} [y/N] ");
     let (sender, answer) = oneshot::channel();
@@ -50,14 +56,17 @@ pub(super) fn is_attended(options: &Options) -> bool {
     !options.json && stdout().is_terminal() && system::is_in_foreground()
 }
 
-/// `None`: nobody is there to answer.
+/// Asks whether to end the party or leave it. Returns `None` if nobody is there to answer.
 pub(super) async fn end_or_leave(options: &Options, question: &str) -> Option<OnQuit> {
     if !is_attended(options) {
         return None;
     }
+
     sleep(KEYS_RELEASED).await;
-    let _raw = enable_raw_mode().ok().map(|()| RawMode)?;
+    enable_raw_mode().ok()?;
+    let _raw = RawMode;
     banner::notice(options, "question", question).await;
+
     let mut keys = keys::read(true, choice, || OnQuit::Leave);
     timeout(ANSWER_TIMEOUT, keys.recv()).await.ok()?
 }
@@ -72,6 +81,7 @@ fn choice(event: &Event) -> Option<OnQuit> {
     }
 }
 
+/// Turns the terminal's raw mode off when it is dropped.
 struct RawMode;
 
 impl Drop for RawMode {

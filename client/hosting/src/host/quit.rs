@@ -21,9 +21,10 @@ use super::folder::Folder;
 use super::last_backup::LastBackup;
 use super::{account, banner, friends, node, prompt, quorum};
 
-/// For each step that the exit can do without.
+/// The timeout of each step that the exit can do without.
 const STEP_TIMEOUT: Duration = Duration::from_secs(5);
-/// For the backup of a large state, once the votes have moved. At a shutdown the node stays 60 s.
+/// The timeout for the backup of a large state, once the votes have moved. At a system shutdown the
+/// node keeps running for 60 s.
 const BACKUP_TIMEOUT: Duration = Duration::from_secs(30);
 /// The node answers within about 10 s.
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(15);
@@ -37,6 +38,7 @@ pub(super) async fn run(
 ) {
     let admin = &node::admin(local, &folder.path);
     last_backup.prepare(admin);
+
     let Ok(Ok(now)) = timeout(STEP_TIMEOUT, quorum::show(admin)).await else {
         return last_backup.write(admin, BACKUP_TIMEOUT).await;
     };
@@ -63,26 +65,33 @@ async fn settle_party(
         leave(admin, false, is_by_hand).await;
         return friends::end_party(admin, folder, now).await;
     }
+
     let can_go_on = others_have_quorum(now);
     let choice = match args.on_quit {
         None if is_by_hand && can_go_on => prompt::end_or_leave(local, &question(now)).await,
         given => given,
     };
+
     let is_alone = now.machines.len() < 2;
     // A party that stops anyway must not keep this machine from starting alone.
-    let ends = is_alone || choice == Some(OnQuit::End) || choice.is_none() && !can_go_on;
+    let ends = is_alone || choice == Some(OnQuit::End) || (choice.is_none() && !can_go_on);
     // Nobody asked for silence if a service manager restarts the host.
-    let pauses = ends && is_by_hand || choice == Some(OnQuit::End);
-    let is_paused =
-        pauses && matches!(timeout(STEP_TIMEOUT, pause(local, folder)).await, Ok(Ok(())));
+    let pauses = (ends && is_by_hand) || choice == Some(OnQuit::End);
+
+    let mut is_paused = false;
+    if pauses {
+        is_paused = matches!(timeout(STEP_TIMEOUT, pause(local, folder)).await, Ok(Ok(())));
+    }
     if pauses && !is_paused {
         tracing::debug!("could not pause the party");
     }
+
     if ends {
         let state = if is_paused { "is paused" } else { "stops" };
         let command = local.host_command(&folder.path);
         banner::remark(local, &format!("The party {state}. To resume it, run `{command}`.")).await;
     }
+
     if is_alone {
         return friends::end_party(admin, folder, now).await;
     }
@@ -90,18 +99,19 @@ async fn settle_party(
         leave(admin, true, is_by_hand).await;
         return friends::end_party(admin, folder, now).await;
     }
-    let text = match can_go_on {
-        true => {
-            "The party goes on without this machine. Its next start needs the others, or `jam host --recover`."
-        }
-        false => "The other machines have no quorum until this one is back.",
+
+    let text = if can_go_on {
+        "The party goes on without this machine. Its next start needs the others, or `jam host --recover`."
+    } else {
+        "The other machines have no quorum until this one is back."
     };
     banner::notice(admin, "left_playing", text).await;
 }
 
 fn others_have_quorum(now: &ShowFailoverReply) -> bool {
-    let voters = || now.machines.iter().filter(|it| it.is_voter);
-    voters().filter(|it| it.is_running && it.node != now.answered_by).count() * 2 > voters().count()
+    let voters = || now.machines.iter().filter(|machine| machine.is_voter);
+    let remaining = voters().filter(|voter| voter.is_running && voter.node != now.answered_by);
+    remaining.count() * 2 > voters().count()
 }
 
 fn question(now: &ShowFailoverReply) -> String {
@@ -114,26 +124,31 @@ fn question(now: &ShowFailoverReply) -> String {
     )
 }
 
-/// Otherwise players would go on with the songs that they have, and the queue would advance while
-/// no node runs.
+/// Pauses the party. Otherwise players would go on with the songs that they have, and the queue
+/// would advance while no node runs.
 async fn pause(local: &Options, folder: &Folder) -> Result<(), Failure> {
     let Some(user) = account::saved_login(local, folder)? else { return Ok(()) };
-    let mut target = Target::new(&user, user.find().await?, RoomCode::parse(&folder.state().room)?);
-    if View::of(&mut target).await?.current().playing {
+    let cluster = user.find().await?;
+    let room = RoomCode::parse(&folder.state().room)?;
+    let mut target = Target::new(&user, cluster, room);
+
+    let view = View::of(&mut target).await?;
+    if view.current().playing {
         folder.update(|state| state.resumes = true)?;
         Editor::of(&user, target, Output::silent()).pause().await?;
     }
     Ok(())
 }
 
-/// Somebody at a terminal waits for songs that are still being copied, since they can interrupt
-/// that.
+/// Hands back the votes. If somebody is at the terminal, this waits for songs that are still being
+/// copied, since they can interrupt that.
 async fn leave(admin: &Options, ends_party: bool, is_by_hand: bool) {
     loop {
         let reply = request_leave(admin, None, ends_party).await;
         if !(reply.is_waiting && is_by_hand && prompt::is_attended(admin)) {
             return report_votes(admin, &reply).await;
         }
+
         let text = text::clean(&reply.summary);
         banner::notice(admin, "waiting", &format!("{text} Trying again; Ctrl-C quits now.")).await;
     }
@@ -144,7 +159,8 @@ pub(super) async fn report_votes(admin: &Options, reply: &LeaveClusterReply) {
     banner::event(admin, "votes", &text, json!({"done": reply.is_done})).await;
 }
 
-/// Asks over the connection `open`, or else over a new one.
+/// Asks the node to leave, over the connection `open` or else over a new one. A failure becomes the
+/// summary of the reply.
 pub(super) async fn request_leave(
     admin: &Options,
     open: Option<ClusterConnection>,

@@ -33,8 +33,8 @@ const SETTLE_TIME: Duration = Duration::from_secs(2);
 
 #[derive(Clone, PartialEq)]
 enum Condition {
-    /// The voters that do not answer.
     NoQuorum {
+        /// The names of the voters that do not answer.
         missing: Vec<String>,
         /// The only voter has quit, as a founder who ends the party does.
         has_ended: bool,
@@ -70,6 +70,7 @@ pub(super) async fn ready(admin: &Options) -> ClusterStatusReply {
         {
             return status;
         }
+        // The longer the wait has lasted, the less often it polls.
         sleep((began.elapsed() / 20).clamp(FAST_POLL, SLOW_POLL)).await;
     }
 }
@@ -77,7 +78,7 @@ pub(super) async fn ready(admin: &Options) -> ClusterStatusReply {
 /// Explains a slow start that is not for lack of a quorum.
 pub(super) async fn explain_delay(admin: &Options, data: &Path) -> Infallible {
     sleep(SLOW_START).await;
-    if !show(admin).await.is_ok_and(|it| missing(&it).is_some()) {
+    if !show(admin).await.is_ok_and(|reply| missing(&reply).is_some()) {
         let log = text::path(&data.join(node::LOG));
         let text = format!("Waiting for the node to catch up with the party. Its log is {log}.");
         banner::notice(admin, "waiting", &text).await;
@@ -97,31 +98,37 @@ async fn show_at(mut cluster: ClusterConnection) -> Result<ShowFailoverReply, Fa
 
 /// The names of the voters that do not answer, if the others are no quorum.
 pub(super) fn missing(reply: &ShowFailoverReply) -> Option<Vec<String>> {
-    let missing = reply.machines.iter().filter(|it| it.is_voter && !it.is_running);
-    let names: Vec<_> = missing.map(|it| text::clean(&it.name)).collect();
+    let missing = reply.machines.iter().filter(|machine| machine.is_voter && !machine.is_running);
+    let names: Vec<_> = missing.map(|machine| text::clean(&machine.name)).collect();
     (!reply.has_quorum && !names.is_empty()).then_some(names)
 }
 
+/// Polls the party's condition, and reports each change once it has settled.
 pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> Infallible {
-    let (mut reported, mut differs_since) = (None, None);
+    let mut reported = None;
+    let mut differs_since = None;
     let mut split = SplitReporter::start();
-    let mut has_had_company = false;
+    let mut has_had_others = false;
+
     loop {
+        // After a failure, the next poll tries again.
         let mut reply = None;
         if let Ok(cluster) = admin.find_for_operator().await {
             split.update(admin, cluster.status()).await;
             reply = show_at(cluster).await.ok();
         }
-        let is_alone = reply.as_ref().is_some_and(|it| it.machines.len() == 1);
-        has_had_company |= reply.as_ref().is_some_and(needs_or_has_others);
+
+        let is_alone = reply.as_ref().is_some_and(|reply| reply.machines.len() == 1);
+        has_had_others |= reply.as_ref().is_some_and(needs_or_has_others);
+
         if let Some(now) = reply.as_ref().and_then(condition) {
             mark_waiting(admin, folder, matches!(now, Condition::NoQuorum { .. }));
             if reported.as_ref() == Some(&now) {
                 differs_since = None;
             } else if differs_since.get_or_insert_with(Instant::now).elapsed() >= SETTLE_TIME {
-                // Nobody expects a party on one machine to survive it. Programs are told in any
-                // case.
-                if has_had_company || admin.json {
+                // Nobody expects a party on a single machine to survive its loss, so that is
+                // reported only in JSON output.
+                if has_had_others || admin.json {
                     let command = recover_command(admin, args, folder);
                     report(admin, reported.as_ref(), &now, &command).await;
                 }
@@ -130,19 +137,21 @@ pub(super) async fn watch(admin: &Options, args: &HostArgs, folder: &Folder) -> 
                 {
                     banner::notice(admin, "waiting", text).await;
                 }
-                (reported, differs_since) = (Some(now), None);
+                reported = Some(now);
+                differs_since = None;
             }
         }
+
         sleep(if is_alone && differs_since.is_none() { ALONE_POLL } else { SLOW_POLL }).await;
     }
 }
 
 fn needs_or_has_others(reply: &ShowFailoverReply) -> bool {
-    let mut others = reply.machines.iter().filter(|it| it.node != reply.answered_by);
-    others.any(|it| it.is_running || it.is_voter)
+    let mut others = reply.machines.iter().filter(|machine| machine.node != reply.answered_by);
+    others.any(|machine| machine.is_running || machine.is_voter)
 }
 
-/// The missing machines may be running as a new cluster.
+/// Advice for the case that the missing machines are running as a new cluster.
 fn rejoin_hint(folder: &Folder) -> Option<&'static str> {
     if rejoin::has_joined_successor(folder) {
         return Some(
@@ -153,25 +162,31 @@ fn rejoin_hint(folder: &Folder) -> Option<&'static str> {
 }
 
 fn condition(reply: &ShowFailoverReply) -> Option<Condition> {
-    let running =
-        Condition::Running { survives: reply.survives, summary: text::clean(&reply.summary) };
-    let voters = Vec::from_iter(reply.machines.iter().filter(|it| it.is_voter));
-    let has_ended = matches!(voters[..], [only] if only.is_away && only.is_personal);
-    let stopped = missing(reply).map(|missing| Condition::NoQuorum { missing, has_ended });
-    stopped.or(reply.has_quorum.then_some(running))
+    if let Some(missing) = missing(reply) {
+        let voters = Vec::from_iter(reply.machines.iter().filter(|machine| machine.is_voter));
+        let has_ended = matches!(voters[..], [only] if only.is_away && only.is_personal);
+        return Some(Condition::NoQuorum { missing, has_ended });
+    }
+
+    reply.has_quorum.then(|| Condition::Running {
+        survives: reply.survives,
+        summary: text::clean(&reply.summary),
+    })
 }
 
-/// Has `jam cluster` commands use the admin token, because a login can't be renewed without a
-/// quorum.
+/// Makes `jam cluster` commands use the admin token while `is_waiting`, because a login can't be
+/// renewed without a quorum.
 fn mark_waiting(admin: &Options, folder: &Folder, is_waiting: bool) {
     let marked = match (is_waiting, folder.path.join(hosts::WAITING).exists()) {
         (true, false) => {
-            admin.reach().and_then(|it| folder.write(hosts::WAITING, &it.servers.join(",")))
+            admin.reach().and_then(|reach| folder.write(hosts::WAITING, &reach.servers.join(",")))
         }
         (false, true) => folder.remove(hosts::WAITING),
         _ => Ok(()),
     };
-    marked.unwrap_or_else(|failure| tracing::warn!(%failure, "could not record the quorum"));
+    if let Err(failure) = marked {
+        tracing::warn!(%failure, "could not record the quorum");
+    }
 }
 
 async fn report(admin: &Options, before: Option<&Condition>, now: &Condition, command: &[String]) {
@@ -179,22 +194,19 @@ async fn report(admin: &Options, before: Option<&Condition>, now: &Condition, co
         Condition::NoQuorum { missing, has_ended } => {
             let line = shlex::try_join(command.iter().map(String::as_str)).unwrap_or_default();
             let names = missing.join(" and ");
-            let text = match has_ended {
-                true => format!(
+            let text = if *has_ended {
+                format!(
                     "{names} has ended the party. You can quit, or wait for it to start again. Only if that machine will not return, run `{line}` here."
-                ),
-                false => format!(
+                )
+            } else {
+                format!(
                     "The party has no quorum: waiting for {names}. Start Jam there, or run `{line}` on this machine to go on alone."
-                ),
+                )
             };
+
             pinned::set_status(&text);
-            banner::event(
-                admin,
-                "no_quorum",
-                &text,
-                json!({"missing": missing, "command": command}),
-            )
-            .await;
+            let fields = json!({"missing": missing, "command": command});
+            banner::event(admin, "no_quorum", &text, fields).await;
         }
         Condition::Running { survives, summary } => {
             if matches!(before, Some(Condition::NoQuorum { .. })) {
@@ -206,7 +218,8 @@ async fn report(admin: &Options, before: Option<&Condition>, now: &Condition, co
     }
 }
 
-/// It must find this data folder from any terminal, whether or not this process still runs.
+/// The words of the command that recovers this party. It must find this data folder from any
+/// terminal, whether or not this process still runs.
 fn recover_command(options: &Options, args: &HostArgs, folder: &Folder) -> Vec<String> {
     let mut words = ["jam", "host", "--recover"].map(str::to_owned).to_vec();
     if args.data.is_some() || defaults::has_several(folder.base()) {

@@ -23,40 +23,47 @@ use crate::cluster::recover::last_state;
 
 /// A node that has just started gets this long to find the others.
 const SEARCH_TIME: Duration = Duration::from_secs(5);
-/// For a node to conclude that it has no quorum.
-const VERDICT_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long a node may take to conclude that it has no quorum.
+const NO_QUORUM_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Also fills in the flags of the last run, so that the printed command needs none.
+/// Recovers the party in `path`. This also fills in the flags of the last run, so that the printed
+/// command needs none.
 pub(super) async fn run(
     typed: &Options,
     args: &mut HostArgs,
     path: &Path,
 ) -> Result<Folder, Failure> {
     let Some(saved) = folder::read_state(path)? else { return Err(no_party(path)) };
-    let visited = path.parent().and_then(defaults::visited).filter(|it| it != path);
-    if let Some(visited) = visited.filter(|_| args.data.is_none()) {
+    let joined = path.parent().and_then(defaults::joined).filter(|joined| joined != path);
+    if args.data.is_none()
+        && let Some(joined) = joined
+    {
         let text = format!(
             "This is about your own party. For the one that this machine has joined, run `jam host --recover --data {}`.",
-            shlex::try_quote(&text::path(&visited)).unwrap_or_default()
+            shlex::try_quote(&text::path(&joined)).unwrap_or_default()
         );
         banner::notice(typed, "other_party", &text).await;
     }
+
     if let Some(last_run) = &saved.last_run {
         last_run.fill_in(args);
     }
-    let (folder, state) = match saved.last_run.filter(|_| system::is_locked(path)) {
-        Some(running) => {
+    let (folder, state) = match saved.last_run {
+        // A `jam host` is running with this folder.
+        Some(running) if system::is_locked(path) => {
             let admin = node::admin(&node::options(typed, running.listen)?, path);
             let state = confirmed_state(&admin, args, path, Duration::ZERO).await?;
-            (takeover::request(path).await?, state)
+            let folder = takeover::request(path).await?;
+            (folder, state)
         }
-        None => {
+        _ => {
             let folder = swap::open(path).await?;
             let state = from_stopped_node(typed, args, &folder).await?;
             (folder, state)
         }
     };
+
     let new = swap::begin(&folder)?;
     jam_backup::link_songs(&folder.node(), &new, state.songs().into_keys())?;
     let seed = jam_backup::seed_writer(&new)?.finish(state)?;
@@ -64,6 +71,7 @@ pub(super) async fn run(
         logins::copy_app_keys(&folder, &new)?;
     }
     let kept = swap::commit(&folder, &folder.state())?;
+
     let text = format!(
         "This machine now runs the party alone. `jam cluster invite` lets the others join again.{}",
         swap::describe(kept.as_deref())
@@ -73,6 +81,7 @@ pub(super) async fn run(
     Ok(folder)
 }
 
+/// Starts the node just long enough to get its state.
 async fn from_stopped_node(
     typed: &Options,
     args: &HostArgs,
@@ -85,12 +94,14 @@ async fn from_stopped_node(
     if folder.node().join(jam_backup::SEED).exists() {
         return Err(not_needed());
     }
+
     let mut node = Node::start(typed, folder, &folder.node(), args, &Sources::default())?;
     let admin = node::admin(&node::options(typed, node.listen)?, &folder.path);
     let asking = async {
         quorum::first_answer(&admin, &folder.path).await;
         confirmed_state(&admin, args, &folder.path, SEARCH_TIME).await
     };
+
     let state = tokio::select! {
         state = asking => state,
         failure = node.exited() => Err(failure),
@@ -99,6 +110,7 @@ async fn from_stopped_node(
     state
 }
 
+/// Returns the state to recover from, once the user has accepted the costs.
 async fn confirmed_state(
     admin: &Options,
     args: &HostArgs,
@@ -106,20 +118,23 @@ async fn confirmed_state(
     search_time: Duration,
 ) -> Result<jam_backup::State, Failure> {
     let (mut state, losses) = without_quorum(admin, search_time).await?;
+
     let synced_unix = logins::sync_time(data, &state.head.cluster_id);
     let choice = Logins::of(args);
     let cost = format!("{losses}\n  {}", choice.cost(synced_unix));
     prompt::confirm(admin, &cost, args.yes).await?;
     let keeps_logins = choice.decide(synced_unix).await;
+
     if !args.yes {
         // The others may have returned while the questions were open.
-        state = without_quorum(admin, Duration::ZERO).await?.0;
+        (state, _) = without_quorum(admin, Duration::ZERO).await?;
     }
     state.head.keeps_logins = keeps_logins;
     Ok(state)
 }
 
-/// All that the node has, and what a recovery from it may lose.
+/// Returns everything that the node has, and a description of what a recovery from it may lose.
+/// Fails if the party has a quorum.
 async fn without_quorum(
     admin: &Options,
     search_time: Duration,
@@ -130,12 +145,16 @@ async fn without_quorum(
         if now.has_quorum {
             return Err(not_needed());
         }
-        if began.elapsed() > VERDICT_TIMEOUT {
+        if began.elapsed() > NO_QUORUM_TIMEOUT {
             let why = "the node can't tell whether the party has a quorum, so nothing was changed; try again";
             return Err(Failure::refused(ErrorCode::Unavailable, why));
         }
-        if let Some(missing) = quorum::missing(&now).filter(|_| began.elapsed() >= search_time) {
-            match last_state(&mut admin.find_for_operator().await?).await {
+
+        if let Some(missing) = quorum::missing(&now)
+            && began.elapsed() >= search_time
+        {
+            let mut cluster = admin.find_for_operator().await?;
+            match last_state(&mut cluster).await {
                 Ok((state, own)) => return Ok((state, cost(&missing, own.songs_missing as usize))),
                 // The node waits for a few elections before it gives up on the others.
                 Err(failure) if failure.code() == ErrorCode::Invalid => {}

@@ -27,7 +27,8 @@ struct Enrollment {
     ca_fingerprint: String,
 }
 
-/// A party of one's own that `--data` names is never set aside: the node refuses that token.
+/// Whether `--join` names another cluster, so that this folder's data must be set aside. A party of
+/// one's own that `--data` names is never set aside: the node refuses that token.
 pub(super) fn is_other_cluster(folder: &Folder, args: &HostArgs) -> bool {
     let Some(token) = &args.join else { return false };
     let is_joined = folder.state().is_joined;
@@ -44,9 +45,14 @@ pub(super) fn is_other_cluster(folder: &Folder, args: &HostArgs) -> bool {
 pub(super) fn inherit_account(folder: &Folder, args: &HostArgs) -> Result<(), Failure> {
     let (Some(token), None) = (&args.join, &args.data) else { return Ok(()) };
     let person_in = |own: &Path| {
-        enrollment(&own.join(NODE)).filter(|it| !token.contains(&it.ca_fingerprint))?;
+        let enrolled = enrollment(&own.join(NODE))?;
+        if token.contains(&enrolled.ca_fingerprint) {
+            return None;
+        }
+        // A damaged state is reported when its own folder is opened.
         read_state(own).ok().flatten().map(|state| state.person)
     };
+
     let recovered = defaults::recovered(folder.base()).filter_map(|own| person_in(&own));
     folder.update(|state| {
         state.recovered_persons = recovered.map(hex::encode).collect();
@@ -56,7 +62,8 @@ pub(super) fn inherit_account(folder: &Folder, args: &HostArgs) -> Result<(), Fa
     })
 }
 
-/// From the first join on, `--rejoin` no longer leads to a party that this machine has recovered.
+/// Prints how to start the parties that this machine has recovered. From the first join on,
+/// `--rejoin` no longer leads to them.
 pub(super) async fn mention_own_parties(typed: &Options, folder: &Folder, args: &HostArgs) {
     if args.join.is_none() || args.data.is_some() || folder.state().is_joined {
         return;
@@ -75,24 +82,32 @@ pub(super) async fn mention_own_parties(typed: &Options, folder: &Folder, args: 
 /// made from this one.
 pub(super) fn has_joined_successor(folder: &Folder) -> bool {
     let own = folder.state();
-    let joined = defaults::visited(folder.base()).and_then(|it| read_state(&it).ok().flatten());
+    let joined = defaults::joined(folder.base()).and_then(|path| read_state(&path).ok().flatten());
     !own.is_joined
         && !own.person.is_empty()
-        && joined.is_some_and(|it| it.is_joined && it.person == own.person)
+        && joined.is_some_and(|state| state.is_joined && state.person == own.person)
 }
 
-/// A new node id, or a token for another room, is a new invitation. Nothing else lets a machine
-/// into a room that it has left.
+/// Records a joined machine's node id and its token's room. A new node id, or a token for another
+/// room, counts as a new invitation. Nothing else lets a machine into a room that it has left.
 pub(super) fn note_membership(folder: &Folder, token: Option<&str>) -> Result<(), Failure> {
-    let Some(node) = enrollment(&folder.node()).and_then(|it| it.id) else { return Ok(()) };
-    let room = token.and_then(|it| RoomCode::parse(it.trim().rsplit_once('.')?.1).ok());
+    let Some(node) = enrollment(&folder.node()).and_then(|enrolled| enrolled.id) else {
+        return Ok(());
+    };
+    let room = token.and_then(|token| {
+        let (_, code) = token.trim().rsplit_once('.')?;
+        RoomCode::parse(code).ok()
+    });
     if !folder.state().is_joined {
         return Ok(());
     }
+
     folder.update(|state| {
-        let is_new_node = state.node.replace(node).is_some_and(|before| before != node);
-        let room = room.map(|it| it.to_string()).filter(|it| *it != state.token_room);
-        if is_new_node || room.as_ref().is_some_and(|it| *it != state.room) {
+        let is_new_node = state.node.is_some_and(|before| before != node);
+        state.node = Some(node);
+
+        let room = room.map(|code| code.to_string()).filter(|code| *code != state.token_room);
+        if is_new_node || room.as_ref().is_some_and(|code| *code != state.room) {
             state.reset_room();
         }
         if let Some(room) = room {
@@ -101,12 +116,13 @@ pub(super) fn note_membership(folder: &Folder, token: Option<&str>) -> Result<()
     })
 }
 
-/// The node's own advice is for those who run `jamd`.
+/// Replaces the advice of a removed node, which is meant for people who run `jamd` directly.
 pub(super) fn explain_removal(failure: Failure) -> Failure {
     let advice = "this machine was removed from the party; to join again, ask the host for a new token from `jam cluster invite`";
-    match failure.to_string().contains("was removed from its cluster") {
-        true => Failure::refused(ErrorCode::Local, advice),
-        false => failure,
+    if failure.to_string().contains("was removed from its cluster") {
+        Failure::refused(ErrorCode::Local, advice)
+    } else {
+        failure
     }
 }
 
@@ -126,6 +142,7 @@ pub(super) async fn run(typed: &Options, args: &HostArgs, folder: &Folder) -> Re
         () = enrolled => node.stop().await,
         failure = node.exited() => return swap::finish(folder).and(Err(failure)),
     }
+
     let before = folder.state();
     let had_sources = !before.music.is_empty() || before.subsonic.is_some();
     let mut state = State {
@@ -139,6 +156,7 @@ pub(super) async fn run(typed: &Options, args: &HostArgs, folder: &Folder) -> Re
     state.reset_room();
     let kept = swap::commit(folder, &state)?;
     folder.remove(SUBSONIC_PASSWORD)?;
+
     let mut text = format!("Joining as a new machine.{}", swap::describe(kept.as_deref()));
     if had_sources && args.folders.is_empty() {
         text += " This party gets only the music that you name for it. To share a folder, quit and repeat the command with `--add DIR`.";
@@ -148,10 +166,12 @@ pub(super) async fn run(typed: &Options, args: &HostArgs, folder: &Folder) -> Re
     Ok(())
 }
 
+/// Returns `None` if the file is missing or can't be parsed.
 fn node_file(node: &Path) -> Option<Enrollment> {
     serde_json::from_slice(&std::fs::read(node.join("cluster/node.json")).ok()?).ok()
 }
 
+/// As [`node_file`], but only once the node has an id.
 fn enrollment(node: &Path) -> Option<Enrollment> {
-    node_file(node).filter(|it| it.id.is_some())
+    node_file(node).filter(|enrollment| enrollment.id.is_some())
 }

@@ -34,28 +34,35 @@ pub(super) async fn run(
     let keys = SecretKeys::read(args.identity.as_deref())?;
     let Choice { place, mut warnings } = choose(from, &keys)?;
     // A second folder may have been unplugged for a while.
-    if let BackupPlace::Path(file) = &place {
-        let own = warn_of_newer_in(&path.join(BACKUPS), file, &keys);
-        warnings.extend(own.filter(|_| warnings.iter().all(|it| !it.contains("not the newest"))));
+    let has_warned = warnings.iter().any(|warning| warning.contains("not the newest"));
+    if !has_warned && let BackupPlace::Path(file) = &place {
+        warnings.extend(warn_of_newer_in(&path.join(BACKUPS), file, &keys));
     }
     for warning in &warnings {
         banner::notice(typed, "backup_choice", warning).await;
     }
+
     let folder = swap::open(path).await?;
     let staged = stage(typed, args, &place, &keys, &folder).await;
-    // What is left now is discarded by the next start.
-    let what = staged.inspect_err(|_| drop(swap::finish(&folder)))?;
+    if staged.is_err() {
+        // If this cleanup fails too, the next start discards what is left.
+        let _ = swap::finish(&folder);
+    }
+    let what = staged?;
+
     if args.encrypt_to.is_none()
         && let BackupPlace::Path(file) = &place
         && let Some(key) = keys.public_key_of(file)
     {
         second_folder::inherit_key(typed, path, key).await?;
     }
+
     let mut state = folder.state();
     // The backup may be from before copying was turned on, which must not look like an operator's
     // choice.
     state.copied_sources.clear();
     let kept = swap::commit(&folder, &state)?;
+
     let mut text = format!("Restored {what}.{}", swap::describe(kept.as_deref()));
     let has_server = args.subsonic.is_some() || state.subsonic.is_some();
     if args.folders.is_empty() && state.music.is_empty() && !has_server {
@@ -77,6 +84,7 @@ async fn stage(
     let state = backup::unpack(from, &new, keys).await?.state;
     find_host(typed, &folder.state(), &state.shard)?;
     jam_backup::link_songs(&folder.node(), &new, state.songs().into_keys())?;
+
     let missing = attachments::count_missing(&state, &new);
     if missing > 0 {
         let text = format!(
@@ -86,10 +94,12 @@ async fn stage(
         );
         banner::notice(typed, "backup_incomplete", &text).await;
     }
+
     let subscriptions = match from {
         BackupPlace::Path(file) => read_subscriptions(typed, file, keys).await,
         BackupPlace::Store(..) => Subscriptions::default(),
     };
+
     let day = backups::day(state.head.taken_unix);
     let what = format!("the backup of {day} ({})", backup::summary(&state));
     if folder.node().exists() {
@@ -100,13 +110,15 @@ async fn stage(
         );
         prompt::confirm(typed, &cost, args.yes).await?;
     }
+
     Ok(match subscriptions.restore(typed).await? {
         0 => what,
         added => format!("{what}, and {}", text::count(added, "podcast subscription")),
     })
 }
 
-/// The party is worth restoring without them.
+/// Reads the podcast subscriptions beside a backup. A failure only gives a notice, because the
+/// party is worth restoring without them.
 async fn read_subscriptions(typed: &Options, backup: &Path, keys: &SecretKeys) -> Subscriptions {
     let file = attachments::subscriptions_of(backup);
     match attachments::read(&file, keys).and_then(|bytes| Subscriptions::decode(&bytes)) {
@@ -124,8 +136,11 @@ async fn read_subscriptions(typed: &Options, backup: &Path, keys: &SecretKeys) -
 
 /// If the node is about to found a cluster from a backup, makes that backup's party this host's.
 pub(super) async fn adopt(typed: &Options, folder: &Folder) -> Result<(), Failure> {
-    let (node, failed) = (folder.node(), |error| unusable(&folder.path, error));
+    let node = folder.node();
+    let failed = |error| unusable(&folder.path, error);
     let seed = node.join(SEED);
+
+    // `jam cluster restore` writes to the data folder itself, and not to the node's.
     if folder.path.join(SEED).exists() && jam_backup::expect_empty(&node).is_ok() {
         system::create_private_folder(&node).map_err(failed)?;
         for name in [SONGS, SEED] {
@@ -136,15 +151,17 @@ pub(super) async fn adopt(typed: &Options, folder: &Folder) -> Result<(), Failur
     if !seed.try_exists().map_err(failed)? {
         return Ok(());
     }
+
     let file = BufReader::new(File::open(&seed).map_err(failed)?);
     let jam_backup::State { head, shard, .. } = jam_backup::read_state(file, &seed)?;
     let before = folder.state();
     let host = find_host(typed, &before, &shard)?;
     let room = host.and_then(|host| find_room(&before, &shard, host));
     founder::appoint(typed, folder, head.clone(), shard.clone(), host.map(|host| host.id)).await?;
+
     swap::unless_missing(std::fs::remove_file(folder.login())).map_err(failed)?;
     if let Some(host) = host.filter(|host| host.id.to_wire() != before.person) {
-        // It is that of another account.
+        // The saved password is that of another account.
         folder.remove(PASSWORD)?;
         let token = text::path(&folder.path.join(hosts::ADMIN_TOKEN));
         let name = text::clean(&host.name.shown);
@@ -154,13 +171,15 @@ pub(super) async fn adopt(typed: &Options, folder: &Folder) -> Result<(), Failur
         );
         banner::notice(typed, "account", &text).await;
     }
+
     folder.update(|state| {
         state.is_joined = false;
-        state.copying.distrust();
+        state.copying.mark_uncertain();
         state.person = host.map(|host| host.id.to_wire()).unwrap_or_default();
         state.reset_room();
         if let Some(room) = room {
-            (state.room, state.is_room_ready) = (room.code().to_string(), true);
+            state.room = room.code().to_string();
+            state.is_room_ready = true;
         }
         if head.keeps_logins && state.room == before.room {
             state.invite = before.invite;
@@ -168,8 +187,8 @@ pub(super) async fn adopt(typed: &Options, folder: &Folder) -> Result<(), Failur
     })
 }
 
-/// The operator that this folder had, or else the one with the user's name, or else the owner of
-/// the party.
+/// Finds the host's account in a backup: the operator that this folder had, or else the one with
+/// the user's name, or else the owner of the party.
 fn find_host<'a>(
     typed: &Options,
     state: &State,
@@ -177,35 +196,42 @@ fn find_host<'a>(
 ) -> Result<Option<&'a Person>, Failure> {
     let operators = || shard.people().iter().filter(|person| person.kind == Kind::Operator);
     let user = typed.user()?.to_lowercase();
-    let known = operators().find(|it| it.id.to_wire() == state.person);
-    let known = known.or_else(|| operators().find(|it| it.name.shown.to_lowercase() == user));
+    let known = operators().find(|person| person.id.to_wire() == state.person);
+    let known =
+        known.or_else(|| operators().find(|person| person.name.shown.to_lowercase() == user));
+
     if known.is_none() && typed.user.is_some() && operators().next().is_some() {
-        let names: Vec<_> = operators().map(|it| text::clean(&it.name.shown)).collect();
+        let names: Vec<_> = operators().map(|person| text::clean(&person.name.shown)).collect();
         return Err(Failure::Usage(format!(
             "the backup has no operator of that name; give --user one of: {}",
             names.join(", ")
         )));
     }
+
     let likelihood = |person: &&Person| {
         let room = find_room(state, shard, person);
         let has_hosted = person.devices.values().any(|device| device.name == account::DEVICE);
-        (room.is_some_and(|room| room.owner() == Some(&person.author)), has_hosted)
+        let owns_party = room.is_some_and(|room| room.owner() == Some(&person.author));
+        (owns_party, has_hosted)
     };
     Ok(known.or_else(|| operators().max_by_key(likelihood)))
 }
 
-/// Only a room that `jam host` had opened to guests, since it gets a new link. Such links are made
-/// without a login.
+/// Finds the party's room in a backup. The room gets a new link, so it must be one that `jam host`
+/// had opened to guests. `jam host` makes its links without a login.
 fn find_room<'a>(state: &State, shard: &'a Shard, host: &Person) -> Option<&'a Room> {
     let evidence = |room: &Room| {
         let purpose = Purpose::Room(room.code().clone(), Role::Guest);
         let mut invites = shard.people().invites_of(Actor::Admin);
-        [
-            room.code().as_str() == state.room,
-            invites.any(|(_, invite)| invite.by.is_none() && invite.purpose == purpose),
-            room.owner() == Some(&host.author) && room.name() == party::name(&host.name.shown),
-        ]
+        let is_saved_room = room.code().as_str() == state.room;
+        let has_guest_link =
+            invites.any(|(_, invite)| invite.by.is_none() && invite.purpose == purpose);
+        let has_party_name =
+            room.owner() == Some(&host.author) && room.name() == party::name(&host.name.shown);
+        // The strongest evidence comes first.
+        [is_saved_room, has_guest_link, has_party_name]
     };
+
     let rooms = shard.rooms().map(|(_, room)| room);
     rooms
         .filter(|room| room.member_role(&host.author).is_some() && evidence(room).contains(&true))

@@ -1,4 +1,4 @@
-//! How the start of `jam host` gives way to the room's weekly times.
+//! Makes the start of `jam host` respect the room's weekly schedule.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ use super::party::Party;
 const POLL: Duration = Duration::from_millis(200);
 /// A new leader first waits five seconds for the listeners.
 const CATCH_UP_MAX: Duration = Duration::from_secs(15);
-/// A machine that is turned on so shortly before a start is turned on for it.
+/// A machine that is turned on within this time before a scheduled start waits for that start.
 const SOON_SECS: i64 = 10 * 60;
 
 /// Waits until the closing times that passed while the cluster was off have taken effect.
@@ -34,7 +34,7 @@ pub(super) async fn await_closing(party: &Party<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What to tell the user, if the room is left as it is until a scheduled start.
+/// Returns a message for the user if the room must be left as it is until a scheduled start.
 pub(super) async fn awaited_start(
     party: &Party<'_>,
     target: &mut Target,
@@ -43,20 +43,25 @@ pub(super) async fn awaited_start(
     if schedule.times.is_empty() {
         return Ok(None);
     }
-    let is_closed = read::head(&party.user, target).await?.is_some_and(|it| it.requests_closed);
+
+    let head = read::head(&party.user, target).await?;
+    let is_closed = head.is_some_and(|page| page.requests_closed);
     if !awaits_start(&schedule, is_closed, Timestamp::now().as_second()) {
         return Ok(None);
     }
+
     let due = dates::minute(schedule.next_due_unix);
     let advice = if is_closed { " `jam last-song --cancel` opens requests now." } else { "" };
     Ok(Some(format!("Waiting for the scheduled start at {due}.{advice}")))
 }
 
-/// Empty if the user no longer owns the room, or the cluster has no schedules yet.
+/// The room's schedule. It is empty if the user no longer owns the room, or the cluster has no
+/// schedules yet.
 async fn show(party: &Party<'_>, target: &mut Target) -> RoomSchedule {
     let user = party.user.user().unwrap_or_default();
     let asked = ShowScheduleRequest { room: party.room.to_string(), user };
     target.cluster.extend(party.user.deadline);
+
     let asking = target.cluster.ask("the schedule", async |node, _| {
         node.service(ScheduleClient::new).show(asked.clone()).await
     });
@@ -70,8 +75,8 @@ fn next(schedule: &RoomSchedule) -> Option<&WeeklyTime> {
     schedule.times.iter().find(|time| time.id == schedule.next_time)
 }
 
-/// A start that can still fire does not count, because it may be waiting for this machine's
-/// speaker.
+/// Whether the next scheduled time is overdue. A start that can still fire does not count, because
+/// it may be waiting for this machine's speaker.
 fn is_behind(schedule: &RoomSchedule, now_unix: i64) -> bool {
     let late_secs = now_unix - schedule.next_due_unix;
     next(schedule).is_some_and(|time| match time.action.as_str() {
@@ -85,7 +90,7 @@ fn awaits_start(schedule: &RoomSchedule, requests_closed: bool, now_unix: i64) -
     let has_hours = schedule.times.iter().any(|time| !time.off && time.action == "last-song");
     let is_soon = schedule.next_due_unix - now_unix <= SOON_SECS;
     next(schedule).is_some_and(|time| time.action == "start")
-        && (is_soon || requests_closed && has_hours)
+        && (is_soon || (requests_closed && has_hours))
 }
 
 #[cfg(test)]

@@ -36,18 +36,18 @@ use crate::cluster::backup::listing::has_encrypted_backups;
 
 const RETRY_PAUSE: Duration = Duration::from_secs(5 * 60);
 
-/// The folder with the copies. `None`: there is nothing to copy, or no second folder.
+/// The folder with the copies, or `None` if there is nothing to copy or no second folder.
 pub(super) type Copied = Result<Option<PathBuf>, Failure>;
 
 /// Makes the copies of one run of `jam host`.
 pub(super) struct Copier {
     pub data: PathBuf,
-    /// The start of the cluster's id, in hex, once the node has told it.
+    /// The start of the cluster's id, in hex, once the node has reported it.
     pub cluster: OnceLock<String>,
-    /// The bytes of the running copy. It is hidden unless somebody waits for them.
+    /// Counts the bytes of the running copy. The bar is hidden unless somebody waits for the copy.
     pub progress: ProgressBar,
     /// The copy at the exit may begin while the thread of an earlier one still runs.
-    turn: Mutex<()>,
+    copying: Mutex<()>,
     /// A station's password was copied unencrypted, and the user has not been told yet.
     has_exposed_password: AtomicBool,
 }
@@ -59,6 +59,7 @@ pub(super) async fn run(admin: &Options, copier: &Arc<Copier>, written: &Notify)
     loop {
         let outcome = copier.start().await;
         copier.warn_of_password(admin).await;
+
         let message = match &outcome {
             Ok(None) => String::new(),
             Ok(Some(folder)) => format!("The backups are copied to {}", text::path(folder)),
@@ -77,10 +78,13 @@ pub(super) async fn run(admin: &Options, copier: &Arc<Copier>, written: &Notify)
             Err(_) => banner::notice(admin, "no_backup", &message).await,
         }
         reported = message;
+
         match outcome {
             Ok(_) => written.notified().await,
-            // Either way it is time to try again.
-            Err(_) => _ = timeout(RETRY_PAUSE, written.notified()).await,
+            Err(_) => {
+                // After a new backup or a timeout alike, it is time to try again.
+                let _ = timeout(RETRY_PAUSE, written.notified()).await;
+            }
         }
     }
 }
@@ -91,18 +95,19 @@ impl Copier {
             data: data.to_owned(),
             cluster: OnceLock::new(),
             progress: ProgressBar::hidden(),
-            turn: Mutex::new(()),
+            copying: Mutex::new(()),
             has_exposed_password: AtomicBool::new(false),
         })
     }
 
     /// Whether this run has a second folder. Settings that can't be read may name one.
     pub fn has_work(&self) -> bool {
-        let has_none = SecondFolder::read(&self.data).is_ok_and(|it| it.folder.is_none());
+        let has_none =
+            SecondFolder::read(&self.data).is_ok_and(|settings| settings.folder.is_none());
         self.cluster.get().is_some() && !has_none
     }
 
-    /// The copy runs whether or not the result is awaited.
+    /// Starts a copy, which runs whether or not the result is awaited.
     pub fn start(self: &Arc<Self>) -> LocalBoxFuture<'static, Copied> {
         let copier = Arc::clone(self);
         on_thread(move || copier.copy()).boxed_local()
@@ -117,9 +122,9 @@ impl Copier {
         }
     }
 
-    /// Blocks.
+    /// Updates the second folder, and records the outcome in its settings. This blocks.
     fn copy(&self) -> Copied {
-        let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
+        let _copying = self.copying.lock().unwrap_or_else(PoisonError::into_inner);
         let Some(cluster) = self.cluster.get() else { return Ok(None) };
         let saved = SecondFolder::read(&self.data)?;
         let mut second = saved.clone();
@@ -134,13 +139,17 @@ impl Copier {
             second.copied_unix = Some(World::real().clock.unix_secs());
         }
 
-        // A copy that has failed may have written some of them.
+        // Even a copy that has failed may have written some of the fresh backups.
         let may_expose = mirror.key.is_none() && !second.has_warned_of_password;
-        if may_expose && mirror.to.is_dir() && fresh.iter().any(|it| has_station_password(it)) {
+        if may_expose
+            && mirror.to.is_dir()
+            && fresh.iter().any(|backup| has_station_password(backup))
+        {
             second.has_warned_of_password = true;
             self.has_exposed_password.store(true, Ordering::Relaxed);
         }
-        // The retries for a missing disk must not keep this one awake.
+
+        // Retries for a missing disk must not keep the local disk awake.
         if second != saved {
             second.write(&self.data)?;
         }
@@ -156,6 +165,7 @@ impl Copier {
         if let Some(key) = key {
             name += &format!("-{}", &blake3::hash(key.as_bytes()).to_hex()[..8]);
         }
+
         Ok(Mirror {
             from: self.data.join(BACKUPS),
             to: root.join(name),

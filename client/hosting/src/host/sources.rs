@@ -14,19 +14,20 @@ use jam_proto::error_code::ErrorCode;
 use jam_world::system;
 
 use super::args::HostArgs;
-use super::folder::{Folder, SUBSONIC_PASSWORD, Server, State};
-use super::subsonic;
+use super::folder::{Folder, SUBSONIC_PASSWORD, State};
+use super::subsonic::{self, ServerLogin};
 
-/// Of a generated name. With a number, it stays within the node's limit of 64.
+/// The maximum length of a generated name. With a number appended, it stays within the node's limit
+/// of 64.
 const NAME_BYTES_MAX: usize = 56;
 /// As many links as Linux follows in one path.
 const LINKS_MAX: u32 = 40;
 
-/// By default, those of the last run.
+/// The sources of music for one run. The default value keeps those of the last run.
 #[derive(Default)]
 pub(super) struct Sources {
     music: Vec<MusicFolder>,
-    server: Option<(Server, String)>,
+    server: Option<ServerLogin>,
     /// Nothing of the last run is kept.
     replaces: bool,
 }
@@ -36,14 +37,16 @@ impl Sources {
     pub fn ask(args: &HostArgs, earlier: &State) -> Result<Self, Failure> {
         let used = used_folders(earlier);
         let music = args.folders.iter().map(|word| {
-            let folder = match word.exists() {
-                true => MusicFolder { name: None, path: word.clone() },
-                false => MusicFolder::split(word.as_os_str()),
+            let folder = if word.exists() {
+                MusicFolder { name: None, path: word.clone() }
+            } else {
+                MusicFolder::split(word.as_os_str())
             };
             let path = jam_cli::expanded(folder.path).map_err(Failure::Usage)?;
             Ok(MusicFolder { name: folder.name, path: validate_or_await(&path, &used)? })
         });
         let music = music.collect::<Result<Vec<_>, Failure>>()?;
+
         let server = subsonic::ask(args)?;
         let replaces = !args.add && (!music.is_empty() || server.is_some());
         Ok(Self { music, server, replaces })
@@ -54,23 +57,24 @@ impl Sources {
         Self { replaces: true, ..Self::default() }
     }
 
-    /// The node's flags for them.
+    /// The flags of jamd for these sources.
     pub fn flags(&self, folder: &Folder) -> Result<Vec<OsString>, Failure> {
         let state = folder.state();
         let music = self.named(&state.music);
         let server = match &self.server {
             None if self.replaces => None,
             None => state.subsonic.zip(Some(SUBSONIC_PASSWORD)),
-            Some((server, password)) => {
+            Some(ServerLogin { server, password }) => {
                 folder.write(subsonic::PENDING_PASSWORD, password)?;
                 Some((server.clone(), subsonic::PENDING_PASSWORD))
             }
         };
-        let mut flags: Vec<_> = music.iter().map(|it| pair("--music", it)).collect();
-        if let Some((server, password)) = server {
+
+        let mut flags: Vec<_> = music.iter().map(|word| pair("--music", word)).collect();
+        if let Some((server, password_file)) = server {
             flags.push(pair("--subsonic", server.url));
             flags.extend(server.user.map(|user| pair("--subsonic-user", user)));
-            flags.push(pair("--subsonic-password-file", folder.path.join(password)));
+            flags.push(pair("--subsonic-password-file", folder.path.join(password_file)));
         }
         Ok(flags)
     }
@@ -81,42 +85,46 @@ impl Sources {
         }
         folder.update(|state| {
             let mut used = used_folders(state);
-            used.extend(self.music.iter().map(|it| it.path.clone()));
+            used.extend(self.music.iter().map(|music| music.path.clone()));
             state.used_folders = used.into_iter().map(PathBuf::into_os_string).collect();
             state.music = self.named(&state.music);
         })?;
         subsonic::discard_pending(folder)
     }
 
-    /// The folders of the last run that stay, even if their drive is away. A typed folder takes the
-    /// place of those within it.
+    /// The folders of the last run that stay, even if their drive is not connected. A folder on the
+    /// command line replaces those within it.
     fn kept(&self, last_run: &[OsString]) -> Vec<MusicFolder> {
-        let mut kept: Vec<_> = last_run.iter().map(|it| MusicFolder::split(it)).collect();
+        let mut kept: Vec<_> = last_run.iter().map(|word| MusicFolder::split(word)).collect();
         kept.retain(|old| {
             !self.replaces && !self.music.iter().any(|new| old.path.starts_with(&new.path))
         });
         kept
     }
 
-    /// Gives the folders different names. Folders that stay keep theirs; then come typed names, and
-    /// then those of the last run.
+    /// All folders in the form that `jamd --music` takes, with distinct names. Folders that stay
+    /// keep their names. Names on the command line take precedence over those of the last run.
     fn named(&self, last_run: &[OsString]) -> Vec<OsString> {
         let earlier = |path: &Path| {
-            last_run.iter().map(|it| MusicFolder::split(it)).find(|it| it.path == path)
+            last_run.iter().map(|word| MusicFolder::split(word)).find(|folder| folder.path == path)
         };
+
         let mut folders = self.music.clone();
-        let mut taken: Vec<_> = folders.iter().filter_map(|it| it.name.clone()).collect();
+        let mut taken: Vec<_> = folders.iter().filter_map(|folder| folder.name.clone()).collect();
         let kept = self.kept(last_run);
         taken.extend(kept.iter().map(MusicFolder::source_name));
-        let mut unnamed: Vec<_> = folders.iter_mut().filter(|it| it.name.is_none()).collect();
-        unnamed.sort_by_key(|it| earlier(&it.path).is_none());
+
+        let mut unnamed: Vec<_> =
+            folders.iter_mut().filter(|folder| folder.name.is_none()).collect();
+        unnamed.sort_by_key(|folder| earlier(&folder.path).is_none());
         for folder in unnamed {
-            folder.name = earlier(&folder.path).and_then(|it| it.name);
+            folder.name = earlier(&folder.path).and_then(|before| before.name);
             if taken.contains(&folder.source_name()) {
                 folder.name = free_name(&folder.path, &taken);
             }
             taken.push(folder.source_name());
         }
+
         let word = |MusicFolder { name, path }| match name {
             Some(name) => pair(name, path),
             None => path.into_os_string(),
@@ -125,7 +133,7 @@ impl Sources {
     }
 }
 
-/// Such as `usb-Music` for `/media/usb/Music`.
+/// A source name that is not `taken`, such as `usb-Music` for `/media/usb/Music`.
 fn free_name(path: &Path, taken: &[OsString]) -> Option<OsString> {
     let names = [path.parent().and_then(Path::file_name), path.file_name()];
     let names: Vec<_> = names.into_iter().flatten().map(OsStr::to_string_lossy).collect();
@@ -133,35 +141,39 @@ fn free_name(path: &Path, taken: &[OsString]) -> Option<OsString> {
     while name.len() > NAME_BYTES_MAX {
         name.pop();
     }
+
     let numbered = (2..taken.len() + 2).map(|number| format!("{name}-{number}"));
-    std::iter::once(name.clone()).chain(numbered).map(OsString::from).find(|it| !taken.contains(it))
+    let mut candidates = std::iter::once(name.clone()).chain(numbered).map(OsString::from);
+    candidates.find(|candidate| !taken.contains(candidate))
 }
 
 fn pair(name: impl AsRef<OsStr>, value: impl AsRef<OsStr>) -> OsString {
     [name.as_ref(), value.as_ref()].join(OsStr::new("="))
 }
 
-/// Earlier releases have saved only those of the last run.
+/// The music folders of all runs. A state from an earlier release lists only those of the last run.
 fn used_folders(state: &State) -> BTreeSet<PathBuf> {
     let last_run = state.music.iter().map(|word| MusicFolder::split(word).path);
     state.used_folders.iter().map(PathBuf::from).chain(last_run).collect()
 }
 
-/// As [`validate`], but a folder that was `used` before is no typing mistake. Its drive is away,
-/// and the node waits for it.
+/// As [`validate`], but accepts an unavailable folder that was `used` before. That is not a typing
+/// mistake: its drive is not connected, and the node waits for it.
 fn validate_or_await(folder: &Path, used: &BTreeSet<PathBuf>) -> Result<PathBuf, Failure> {
     validate(folder).or_else(|failure| {
-        let path = std::path::absolute(folder).ok().and_then(|it| resolve_absent(&it, LINKS_MAX));
+        let absolute = std::path::absolute(folder).ok();
+        let path = absolute.and_then(|path| resolve_absent(&path, LINKS_MAX));
         path.filter(|path| used.contains(path) && !path.is_file()).ok_or(failure)
     })
 }
 
-/// An absolute path without its links, of which the end need not exist. A link may lead to a drive
-/// that is away.
+/// Resolves the links in an absolute path whose last components need not exist. A link may lead to
+/// a drive that is not connected.
 fn resolve_absent(path: &Path, links_left: u32) -> Option<PathBuf> {
     if let Ok(real) = system::real_path(path) {
         return Some(real);
     }
+
     // On Windows, the drive itself may be absent.
     let Some(parent) = path.parent() else { return Some(path.to_owned()) };
     let parent = resolve_absent(parent, links_left)?;
@@ -196,7 +208,7 @@ mod tests {
     use super::*;
 
     fn named(last_run: &[&str], typed: &[&str], replaces: bool) -> Vec<OsString> {
-        let music = typed.iter().map(|it| MusicFolder::split(OsStr::new(it))).collect();
+        let music = typed.iter().map(|word| MusicFolder::split(OsStr::new(word))).collect();
         let last_run: Vec<_> = last_run.iter().map(OsString::from).collect();
         Sources { music, server: None, replaces }.named(&last_run)
     }
@@ -220,11 +232,13 @@ mod tests {
         for (link, target) in [("Music", "usb/Music"), ("drive", "usb"), ("loop", "loop")] {
             std::os::unix::fs::symlink(target, home.join(link))?;
         }
+
         let state = State {
             music: vec![pair("live", home.join("nas"))],
             used_folders: vec![home.join("usb/Music").into()],
             ..State::default()
         };
+
         let accepted = |typed| validate_or_await(&home.join(typed), &used_folders(&state)).ok();
         assert_eq!(accepted("nas"), Some(home.join("nas")));
         for typed in ["usb/Music", "usb/Music/", "Music", "drive/Music", "new/../usb/Music"] {

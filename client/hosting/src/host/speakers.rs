@@ -21,7 +21,8 @@ pub(super) async fn run(party: &Party<'_>) -> Infallible {
     while party.args.bridge.is_on()
         && let Err(failure) = Box::pin(serve(party)).await
     {
-        if reported.replace(failure.code()) != Some(failure.code()) {
+        if reported != Some(failure.code()) {
+            reported = Some(failure.code());
             let text = format!("Network speakers are silent: {failure}. Jam keeps trying.");
             banner::notice(&party.user, "no_bridge", &text).await;
         }
@@ -35,9 +36,12 @@ async fn serve(party: &Party<'_>) -> Result<(), Failure> {
     let mut flags = args.bridge.clone();
     // The bridge's own default has both families on every system.
     let has_both_families = args.local_ipv6() || args.listen.ip() == Ipv6Addr::UNSPECIFIED;
-    let listens_on = (!has_both_families).then_some(args.listen.ip());
-    flags.bridge_address = flags.bridge_address.or(listens_on);
-    let target = Target::new(user, user.find().await?, room.clone());
+    if !has_both_families && flags.bridge_address.is_none() {
+        flags.bridge_address = Some(args.listen.ip());
+    }
+
+    let cluster = user.find().await?;
+    let target = Target::new(user, cluster, room.clone());
     let cache = CacheLimit { mb: args.choices.cache_mb, is_beside_node: true };
     bridge::serve(user, target, &flags, true, cache, pending()).await
 }

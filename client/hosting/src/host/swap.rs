@@ -35,16 +35,18 @@ pub(super) fn begin(folder: &Folder) -> Result<PathBuf, Failure> {
 /// running.
 pub(super) fn commit(folder: &Folder, state: &State) -> Result<Option<PathBuf>, Failure> {
     let old = folder.path.join(NEXT).join("old");
-    let keep = || {
+    let prepare = || {
         create_private_folder(&old)?;
         for name in [STATE, PASSWORD, SUBSONIC_PASSWORD] {
             let copied = fs::copy(folder.path.join(name), old.join(name));
             unless_missing(copied.and_then(|_| sync_path(&old.join(name))))?;
         }
-        sync_path(&old).and_then(|()| sync_path(&folder.path))?;
+        sync_path(&old)?;
+        sync_path(&folder.path)?;
         Ok::<_, io::Error>(serde_json::to_string(state)?)
     };
-    let text = keep().map_err(|error| unusable(&folder.path, error))?;
+    let text = prepare().map_err(|error| unusable(&folder.path, error))?;
+
     folder.write(&format!("{NEXT}/{STATE}"), &text)?;
     finish(folder)
 }
@@ -52,12 +54,15 @@ pub(super) fn commit(folder: &Folder, state: &State) -> Result<Option<PathBuf>, 
 /// Completes a committed swap, or discards an uncommitted one.
 pub(super) fn finish(folder: &Folder) -> Result<Option<PathBuf>, Failure> {
     let kept = move_into_place(folder).map_err(|error| unusable(&folder.path, error))?;
-    folder.reload().map(|()| kept)
+    folder.reload()?;
+    Ok(kept)
 }
 
 fn move_into_place(folder: &Folder) -> io::Result<Option<PathBuf>> {
     let next = folder.path.join(NEXT);
-    let (old, mut kept) = (next.join("old"), None);
+    let old = next.join("old");
+    let mut kept = None;
+
     if next.join(STATE).try_exists()? {
         if next.join(NODE).try_exists()? {
             unless_missing(rename(&folder.node(), &old.join(NODE)))?;
@@ -65,27 +70,34 @@ fn move_into_place(folder: &Folder) -> io::Result<Option<PathBuf>> {
         }
         if old.join(NODE).try_exists()? {
             let mut names = (1..u32::MAX).map(|number| folder.path.join(format!("old-{number}")));
-            let name = names.find(|it| !it.exists()).ok_or(ErrorKind::AlreadyExists)?;
+            let name = names.find(|name| !name.exists()).ok_or(ErrorKind::AlreadyExists)?;
             rename(&old, &name)?;
             kept = Some(name);
         }
+
         unless_missing(fs::remove_file(folder.login()))?;
         rename(&next.join(STATE), &folder.path.join(STATE))?;
     }
-    unless_missing(fs::remove_dir_all(next)).map(|()| kept)
+
+    unless_missing(fs::remove_dir_all(next))?;
+    Ok(kept)
 }
 
-/// For the end of a notice.
+/// A sentence for the end of a notice that says where the old data is kept, if there is any.
 pub(super) fn describe(kept: Option<&Path>) -> String {
-    kept.map(|it| format!(" The old data is kept in {}.", it.display())).unwrap_or_default()
+    kept.map(|path| format!(" The old data is kept in {}.", path.display())).unwrap_or_default()
 }
 
 /// Renames durably.
 pub(super) fn rename(from: &Path, to: &Path) -> io::Result<()> {
     fs::rename(from, to)?;
-    [to, from].into_iter().filter_map(Path::parent).try_for_each(sync_path)
+    for folder in [to, from].into_iter().filter_map(Path::parent) {
+        sync_path(folder)?;
+    }
+    Ok(())
 }
 
+/// Treats a file that is not found as success.
 pub(super) fn unless_missing(result: io::Result<()>) -> io::Result<()> {
     result.or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }

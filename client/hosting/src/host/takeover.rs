@@ -17,17 +17,22 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Longer than a host waits for its node to stop.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Has the host that uses the folder stop, and opens it.
+/// Asks the host that uses the folder to stop, and then opens the folder.
 pub(super) async fn request(path: &Path) -> Result<Folder, Failure> {
     let request = File::create(path.join(REQUEST)).map_err(|error| unusable(path, error))?;
-    let (deadline, mut is_requested) = (Instant::now() + TIMEOUT, false);
+    let deadline = Instant::now() + TIMEOUT;
+
+    let mut is_requested = false;
     while is_locked(path) && Instant::now() < deadline {
-        is_requested = is_requested || request.try_lock().is_ok();
+        if !is_requested {
+            is_requested = request.try_lock().is_ok();
+        }
         sleep(POLL_INTERVAL).await;
     }
     swap::open(path).await
 }
 
+/// Returns when another process asks to take the folder over.
 pub(super) async fn requested(path: &Path) {
     while !is_locked(&path.join(REQUEST)) {
         sleep(POLL_INTERVAL).await;

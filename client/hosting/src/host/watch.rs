@@ -1,4 +1,4 @@
-//! What `jam host` looks after while the party runs.
+//! The periodic checks of `jam host` while the party runs.
 
 use std::time::Duration;
 
@@ -18,10 +18,12 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 struct Watch<'a> {
     party: &'a Party<'a>,
-    /// As it was printed last.
+    /// The link as it was last printed.
     link: Link,
+    /// Keeps the machine from sleeping while the party plays.
     awake: Option<Awake>,
-    /// `None`: a guest has arrived, or the hint was given.
+    /// When to print the hint about firewalls. `None` once a guest has arrived or the hint was
+    /// given.
     hint_at: Option<Instant>,
     presence: Presence,
     /// The id of this machine's speaker.
@@ -30,12 +32,16 @@ struct Watch<'a> {
 
 /// Returns when the party's room is closed.
 pub(super) async fn run(party: &Party<'_>, link: Link, speaker: u64) {
-    let hint_at = Instant::now().checked_add(party.args.hint_after);
-    let hint_at = hint_at.filter(|_| !party.args.listen.ip().is_loopback());
+    let hint_at = if party.args.listen.ip().is_loopback() {
+        None
+    } else {
+        Instant::now().checked_add(party.args.hint_after)
+    };
     let mut watch =
         Watch { party, link, awake: None, hint_at, presence: Presence::default(), speaker };
+
     loop {
-        // The player reports outages, and the next round tries again.
+        // The player reports outages, and the next poll tries again.
         for result in [watch.check_link().await, watch.check_room().await] {
             match result {
                 Err(failure) if failure.code() == ErrorCode::RoomClosed => return,
@@ -68,32 +74,41 @@ impl Watch<'_> {
             node.rooms().list_rooms(wire::ListRoomsRequest {}).await
         });
         let rooms = listed.await?.rooms;
-        let room = rooms.iter().find(|it| it.code == room.as_str()).cloned().unwrap_or_default();
+        let room =
+            rooms.iter().find(|listed| listed.code == room.as_str()).cloned().unwrap_or_default();
         if room.code.is_empty() {
             // This fails if the room is closed.
-            View::of(&mut self.party.target().await?).await?;
+            let mut target = self.party.target().await?;
+            View::of(&mut target).await?;
         }
+
         let mut is_playing = room.playing;
         if is_playing && room.entries == 0 {
-            let view = View::of(&mut self.party.target().await?).await?;
+            let mut target = self.party.target().await?;
+            let view = View::of(&mut target).await?;
             is_playing = view.playing().has_sound();
         }
         let has_begun = is_playing && self.awake.is_none();
         if is_playing != self.awake.is_some() {
             self.awake = is_playing.then(Awake::keep);
         }
+
         // Guests who return use no invite.
-        self.hint_at.take_if(|_| room.listeners > 1);
+        if room.listeners > 1 {
+            self.hint_at = None;
+        }
         if self.hint_at.take_if(|at| *at <= Instant::now()).is_some() {
             banner::notice(user, "no_guests", &hint(&self.link)).await;
         }
+
         let nodes = cluster.status().nodes.iter().filter(|node| node.alive).count();
         let polled = self.presence.poll(&self.party.admin, self.party.folder, nodes).await;
         cluster.extend(user.deadline);
         if has_begun {
-            idle_speaker::fetch(self.party, &mut cluster, &rooms).await?;
+            idle_speaker::recall(self.party, &mut cluster, &rooms).await?;
         }
-        polled.and(next_party::recall_speaker(self.party, &mut cluster, self.speaker).await)
+        let recalled = next_party::recall_speaker(self.party, &mut cluster, self.speaker).await;
+        polled.and(recalled)
     }
 }
 

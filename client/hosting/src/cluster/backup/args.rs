@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 use jam_backup::BackupName;
 use jam_store::StoreUrl;
 
-/// Where a backup is.
+/// The location of a backup.
 #[derive(Debug, Clone)]
 pub enum BackupPlace {
     /// In a file or a folder.
@@ -41,7 +41,7 @@ pub struct BackupArgs {
     /// Also copy the files of all songs
     #[arg(long)]
     pub songs: bool,
-    // Not parsed yet: clap would repeat a secret key in its error.
+    // This is parsed later, because clap would repeat a secret key in its error.
     /// Encrypt the backup to this public key from `age-keygen`; the destination must be a new file
     #[arg(long, value_name = "KEY", hide_env_values = true)]
     pub encrypt_to: Option<String>,

@@ -1,4 +1,4 @@
-//! What `jam host` keeps beside a backup file, because it cannot be made again.
+//! The files that `jam host` stores beside a backup file, because they cannot be recreated.
 //!
 //! ```text
 //! NAME.jam          the state
@@ -21,7 +21,7 @@ use jam_proto::library::{Item, Source};
 use jam_proto::wire::v1::Track;
 use jam_world::system;
 
-use super::encryption::{SecretKeys, at, encrypted_name};
+use super::encryption::{SecretKeys, encrypted_name, file_error};
 
 pub(crate) const SHARED_SONGS: &str = "shared.uploads";
 
@@ -34,13 +34,14 @@ pub(crate) fn subscriptions_of(backup: &Path) -> PathBuf {
 }
 
 fn plain_name(backup: &Path) -> PathBuf {
-    match backup.extension().is_some_and(|it| it == "age") {
-        true => backup.with_extension(""),
-        false => backup.to_owned(),
+    if backup.extension().is_some_and(|extension| extension == "age") {
+        backup.with_extension("")
+    } else {
+        backup.to_owned()
     }
 }
 
-/// The bytes of such a file, or else of its encrypted copy.
+/// Reads an attachment, or else its encrypted copy.
 pub(crate) fn read(file: &Path, keys: &SecretKeys) -> io::Result<Vec<u8>> {
     if file.try_exists()? {
         return fs::read(file);
@@ -57,8 +58,9 @@ pub(crate) fn irreplaceable(state: &State) -> Vec<ContentHash> {
     tracks.flat_map(|(id, track)| files_of(*id, track)).collect()
 }
 
-/// How many of the files that a backup lacks must stop it. It can do without what its node makes
-/// again, and without the deferred copies of a machine that is off, which were never acknowledged.
+/// How many of the `lacking` files are required to finish a backup. It does not need files that its
+/// node can recreate, nor the deferred copies of a machine that is off, which were never
+/// acknowledged.
 pub(super) fn count_required(state: &State, lacking: &[(ContentHash, u64)]) -> usize {
     let deferred = state
         .shard
@@ -69,14 +71,15 @@ pub(super) fn count_required(state: &State, lacking: &[(ContentHash, u64)]) -> u
     lacking.iter().filter(|(id, _)| kept.contains(id) && !optional.contains(id)).count()
 }
 
+/// The hashes of a song's audio, cover and lyrics.
 fn files_of(id: TrackId, track: &Track) -> impl Iterator<Item = ContentHash> {
     let extras =
-        track.derived.iter().filter(|it| it.name == "cover" || it.name.ends_with("lyrics"));
-    let extras = extras.filter_map(|it| ContentHash::from_wire(&it.id).ok());
+        track.derived.iter().filter(|file| file.name == "cover" || file.name.ends_with("lyrics"));
+    let extras = extras.filter_map(|file| ContentHash::from_wire(&file.id).ok());
     std::iter::once(id.into()).chain(extras)
 }
 
-/// How many such songs the restored data folder `data` lacks.
+/// How many irreplaceable songs the restored data folder `data` lacks.
 pub(crate) fn count_missing(state: &State, data: &Path) -> usize {
     let needed = state.songs();
     let tracks = state.shard.tracks().filter(|(id, _)| !has_original(state, **id));
@@ -84,12 +87,13 @@ pub(crate) fn count_missing(state: &State, data: &Path) -> usize {
     files.filter(|id| needed.contains_key(id) && !song_path(data, id).exists()).count()
 }
 
+/// Whether the backup's node can copy the song again from one of its sources.
 fn has_original(state: &State, track: TrackId) -> bool {
     let library = state.shard.library();
     let is_original = |item: &Item| {
         let source = item.source.and_then(|id| library.source(id));
         let is_current = !item.is_missing && !item.is_hidden && item.current_track() == Some(track);
-        is_current && source.is_some_and(|it| is_readable_at(it, state.head.place))
+        is_current && source.is_some_and(|source| is_readable_at(source, state.head.place))
     };
     library.items_of(track).any(|item| is_original(item))
 }
@@ -100,7 +104,8 @@ fn is_readable_at(source: &Source, node: u64) -> bool {
     source.node == node && source.is_online && !is_gone
 }
 
-/// Gives the data folder that was restored from `backup` the songs that lie beside that file.
+/// Adds the songs that are stored beside `backup` to the data folder that was restored from it, and
+/// updates the counts in `contents`.
 pub(super) fn restore_songs(
     backup: &Path,
     data: &Path,
@@ -109,13 +114,14 @@ pub(super) fn restore_songs(
 ) -> Result<(), Failure> {
     let songs = contents.state.songs();
     let folders = [songs_of(backup), backup.with_file_name(SHARED_SONGS)];
-    for folder in folders.iter().filter(|it| it.is_dir()) {
+    for folder in folders.iter().filter(|folder| folder.is_dir()) {
         jam_backup::link_songs(folder, data, songs.keys().copied())?;
         for id in songs.keys() {
             let source = encrypted_name(&song_path(folder, id));
             decrypt_song(&source, &song_path(data, id), keys)
-                .map_err(|error| at(&source, error))?;
+                .map_err(|error| file_error(&source, error))?;
         }
+
         let present = songs.iter().filter(|(id, _)| song_path(data, id).exists());
         let lengths: Vec<u64> = present.map(|(_, bytes)| *bytes).collect();
         contents.files = lengths.len();
@@ -125,11 +131,12 @@ pub(super) fn restore_songs(
     Ok(())
 }
 
-/// Leaves out a song that is missing or damaged, which must not cost the whole backup.
+/// Skips a song that is missing or damaged, since that must not fail the whole restore.
 fn decrypt_song(source: &Path, target: &Path, keys: &SecretKeys) -> io::Result<()> {
     if target.exists() || !source.try_exists()? {
         return Ok(());
     }
+
     let folder = target.parent().expect("a song is in a folder");
     system::create_private_folder(folder)?;
     let part = target.with_extension("part");
@@ -138,16 +145,21 @@ fn decrypt_song(source: &Path, target: &Path, keys: &SecretKeys) -> io::Result<(
     let copied = keys.decrypt(source).and_then(|mut song| io::copy(&mut song, &mut file));
     file.sync_all()?;
     drop(file);
+
     if let Err(error) = copied {
         fs::remove_file(&part)?;
         return if error.kind() == ErrorKind::InvalidData { Ok(()) } else { Err(error) };
     }
+
     fs::rename(&part, target)?;
     // The song's folder, `songs` and the data folder may each have a new entry.
-    folder.ancestors().take(3).try_for_each(system::sync_path)
+    for changed in folder.ancestors().take(3) {
+        system::sync_path(changed)?;
+    }
+    Ok(())
 }
 
-/// In a data folder, and in a backup's folder of songs.
+/// The path of a song in a data folder, or in a backup's folder of songs.
 fn song_path(folder: &Path, id: &ContentHash) -> PathBuf {
     let name = id.to_string();
     folder.join("songs").join(&name[..2]).join(&name)
@@ -163,12 +175,13 @@ mod tests {
         own.node = 1;
         own.is_online = true;
         assert!(is_readable_at(&own, 1));
+
         let changes: [fn(&mut Source); 5] = [
-            |it| it.node = 2,
-            |it| it.is_online = false,
-            |it| it.is_dropped = true,
-            |it| it.is_forgotten = true,
-            |it| it.is_restored = true,
+            |source| source.node = 2,
+            |source| source.is_online = false,
+            |source| source.is_dropped = true,
+            |source| source.is_forgotten = true,
+            |source| source.is_restored = true,
         ];
         for change in changes {
             let mut source = own.clone();

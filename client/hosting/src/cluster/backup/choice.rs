@@ -1,8 +1,8 @@
 //! Finds the newest backup in a folder.
 //!
-//! It goes by the backups' headers, because copying changes the times of files. The log orders the
-//! backups of one cluster. Only their dates can order clusters, so the user is told of the
-//! runner-up.
+//! It compares the backups' headers, because copying changes the times of files. The log index
+//! orders the backups of one cluster. Different clusters can only be ordered by date, so the user
+//! is also told about the second newest.
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -38,8 +38,8 @@ struct Locked {
     error: BackupError,
 }
 
-/// A folder of backup files stands for the newest one that `keys` open. Anything else stands for
-/// itself, and fails if they do not open it.
+/// For a folder of backup files, chooses the newest one that `keys` open. Any other location is
+/// chosen as it is, which fails if `keys` do not open it.
 pub(crate) fn choose(given: &BackupPlace, keys: &SecretKeys) -> Result<Choice, Failure> {
     let warnings = match given {
         BackupPlace::Path(folder) if folder.is_dir() && !folder.join("state.jam").exists() => {
@@ -71,7 +71,7 @@ fn newest_in(folder: &Path, keys: &SecretKeys) -> Result<Choice, Failure> {
             Err(error) => return Err(error.into()),
         }
     }
-    let last_locked = locked.into_iter().max_by_key(|it| modified(&it.file));
+    let last_locked = locked.into_iter().max_by_key(|backup| modified(&backup.file));
 
     let mut clusters = newest_per_cluster(candidates);
     let Some(newest) = clusters.pop() else {
@@ -85,7 +85,7 @@ fn newest_in(folder: &Path, keys: &SecretKeys) -> Result<Choice, Failure> {
         ));
     }
     if let Some(locked) = last_locked {
-        warnings.push(pass_over(&locked, &newest)?);
+        warnings.push(warn_of_locked(&locked, &newest)?);
     }
     warnings.extend(newest.warn_of_unfinished_in(folder));
     Ok(Choice { place: BackupPlace::Path(newest.file), warnings })
@@ -93,10 +93,11 @@ fn newest_in(folder: &Path, keys: &SecretKeys) -> Result<Choice, Failure> {
 
 fn no_backup_in(folder: &Path, locked: Option<Locked>, mut warnings: Vec<String>) -> Failure {
     for subfolder in folders_in(folder) {
-        if unfinished::trace_in(&subfolder).is_some() {
+        if unfinished::evidence_in(&subfolder).is_some() {
             warnings.push(format!("A copy to {} was cut short.", text::path(&subfolder)));
         }
     }
+
     let problem = match locked {
         Some(locked) => locked.error.to_string(),
         None => format!(
@@ -110,16 +111,18 @@ fn no_backup_in(folder: &Path, locked: Option<Locked>, mut warnings: Vec<String>
 }
 
 /// The warning for restoring `chosen` although `locked` can't be read.
-fn pass_over(locked: &Locked, chosen: &Candidate) -> Result<String, Failure> {
+fn warn_of_locked(locked: &Locked, chosen: &Candidate) -> Result<String, Failure> {
     let file = text::path(&locked.file);
     if modified(&locked.file) < modified(&chosen.file) {
         return Ok(format!("Skipped older files that need another key, such as {file}."));
     }
+
     // A key that is forgotten or wrong must not bring back the time before encryption.
     if !is_encrypted(&chosen.file) {
         let why = format!("{}, or name the unencrypted {}", locked.error, chosen.describe());
         return Err(Failure::refused(ErrorCode::Local, why));
     }
+
     Ok(format!(
         "The newest backup that this key opens is {}. A newer file, {file}, needs another key; \
          to restore it, give --identity the file with that key.",
@@ -127,13 +130,15 @@ fn pass_over(locked: &Locked, chosen: &Candidate) -> Result<String, Failure> {
     ))
 }
 
-/// Whatever is wrong with `file` itself shows when it is restored.
+/// Warnings about newer backups beside `file`. Errors are ignored here, because the restore reports
+/// any problem with `file` itself.
 fn warn_if_older(file: &Path, keys: &SecretKeys) -> Option<Vec<String>> {
     let absolute = std::path::absolute(file).ok()?;
     let mut folder = absolute.parent()?;
     if folder.join(SHARED_SONGS).is_dir() {
         folder = folder.parent()?;
     }
+
     let mut warnings = Vec::from_iter(warn_of_newer_in(folder, file, keys));
     warnings.extend(Candidate::read(&absolute, keys).ok()?.warn_of_unfinished_in(folder));
     Some(warnings)
@@ -142,11 +147,15 @@ fn warn_if_older(file: &Path, keys: &SecretKeys) -> Option<Vec<String>> {
 /// A warning if `folder` has a backup that is newer than `file`.
 pub(crate) fn warn_of_newer_in(folder: &Path, file: &Path, keys: &SecretKeys) -> Option<String> {
     let given = Candidate::read(file, keys).ok()?;
-    let others = backups_in(folder).into_iter().filter_map(|it| Candidate::read(&it, keys).ok());
+    // A backup that can't be read can't be compared, and is left out.
+    let others =
+        backups_in(folder).into_iter().filter_map(|other| Candidate::read(&other, keys).ok());
     let newest = newest_per_cluster(others.collect()).pop()?;
-    let (is_newer, whose) = match newest.head.cluster_id == given.head.cluster_id {
-        true => (newest.head.index > given.head.index, ""),
-        false => (newest.head.taken_unix > given.head.taken_unix, " of another cluster"),
+
+    let (is_newer, whose) = if newest.head.cluster_id == given.head.cluster_id {
+        (newest.head.index > given.head.index, "")
+    } else {
+        (newest.head.taken_unix > given.head.taken_unix, " of another cluster")
     };
     is_newer.then(|| {
         format!(
@@ -157,15 +166,16 @@ pub(crate) fn warn_of_newer_in(folder: &Path, file: &Path, keys: &SecretKeys) ->
     })
 }
 
-/// Oldest cluster first.
+/// The newest backup of each cluster, ordered from oldest to newest.
 fn newest_per_cluster(mut candidates: Vec<Candidate>) -> Vec<Candidate> {
-    candidates.sort_by_key(|it| (it.head.index, it.head.taken_unix));
+    candidates.sort_by_key(|candidate| (candidate.head.index, candidate.head.taken_unix));
     let mut clusters = BTreeMap::new();
     for candidate in candidates {
         clusters.insert(candidate.head.cluster_id.clone(), candidate);
     }
+
     let mut newest: Vec<Candidate> = clusters.into_values().collect();
-    newest.sort_by_key(|it| it.head.taken_unix);
+    newest.sort_by_key(|candidate| candidate.head.taken_unix);
     newest
 }
 
@@ -185,7 +195,7 @@ impl Candidate {
 
     fn warn_of_unfinished_in(&self, folder: &Path) -> Vec<String> {
         let folders = folders_in(folder).into_iter();
-        folders.filter_map(|it| unfinished::warning(&it, &self.file, &self.head)).collect()
+        folders.filter_map(|folder| unfinished::warning(&folder, &self.file, &self.head)).collect()
     }
 
     fn describe(&self) -> String {
@@ -224,6 +234,7 @@ mod tests {
         fs::create_dir_all(folder.join(SHARED_SONGS)).expect("a folder");
         let mut file = folder.join("latest.jam");
         write(&file, 1, unix.into(), unix.into());
+
         if let Some(key) = PublicKey::parse(key).expect("a key") {
             let mut cipher = key.encrypt(Vec::new()).expect("a writer");
             cipher.write_all(&fs::read(&file).expect("a backup")).expect("written");
@@ -231,6 +242,7 @@ mod tests {
             file = folder.join("latest.jam.age");
             fs::write(&file, cipher.finish().expect("finished")).expect("a file");
         }
+
         let opened = File::options().write(true).open(&file).expect("a file");
         opened.set_modified(UNIX_EPOCH + Duration::from_secs(unix.into())).expect("a time");
         file

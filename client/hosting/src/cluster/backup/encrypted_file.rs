@@ -1,5 +1,5 @@
-//! `jam cluster backup FILE --encrypt-to KEY`. No plain byte reaches the disk, so an interrupted
-//! backup starts again.
+//! `jam cluster backup FILE --encrypt-to KEY`. No plaintext reaches the disk, so an interrupted
+//! backup cannot be resumed.
 
 use std::io;
 use std::path::Path;
@@ -14,8 +14,8 @@ use jam_world::system;
 
 use super::args::BackupPlace;
 use super::attachments::count_required;
-use super::encryption::{PublicKey, STORE_REFUSAL, at};
-use super::expect_all;
+use super::encryption::{PublicKey, STORE_REFUSAL, file_error};
+use super::expect_none_lacking;
 use crate::cluster::download;
 
 pub(super) fn expect_new_file(to: &BackupPlace) -> Result<(), Failure> {
@@ -24,6 +24,7 @@ pub(super) fn expect_new_file(to: &BackupPlace) -> Result<(), Failure> {
         let why = "--encrypt-to needs a file, because each backup into a folder reads the songs of the last; give a file name";
         return Err(Failure::Usage(why.to_owned()));
     }
+
     if path.exists() {
         let why = format!(
             "{} exists. An encrypted backup replaces no file, because Jam can't read which cluster an earlier one is of; give it \
@@ -43,16 +44,19 @@ pub(super) async fn write(
     key: &PublicKey,
     path: &Path,
 ) -> Result<Contents, Failure> {
-    let failed = |error: io::Error| at(path, error);
-    let folder = path.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let failed = |error: io::Error| file_error(path, error);
+    let folder =
+        path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let part = tempfile::Builder::new().prefix("jam-backup-").suffix(".part").tempfile_in(folder);
     let mut cipher = key.encrypt(part.map_err(failed)?).map_err(failed)?;
+
     let mut writer = SequentialWriter::new(&mut cipher, path)?;
     if with_songs {
         let lacking = writer.lacking(&state);
         download::fetch(options, cluster, &lacking, async |piece| writer.add(piece)).await?;
-        expect_all(count_required(&state, &writer.lacking(&state)))?;
+        expect_none_lacking(count_required(&state, &writer.lacking(&state)))?;
     }
+
     let contents = writer.finish(state)?;
     let part = cipher.finish().map_err(failed)?;
     part.as_file().sync_all().map_err(failed)?;

@@ -21,7 +21,7 @@ pub(crate) const STORE_REFUSAL: &str = "a store can't be encrypted with --encryp
 
 const MAGIC: &[u8; 19] = b"age-encryption.org/";
 
-/// What backups are encrypted to.
+/// The key that backups are encrypted to.
 pub(crate) struct PublicKey(Box<dyn Recipient>);
 
 /// The keys of `--identity`; none without that flag.
@@ -30,7 +30,7 @@ pub(crate) struct SecretKeys(Vec<KeyPair>);
 
 struct KeyPair {
     secret: Box<dyn Identity + Send + Sync>,
-    /// As `--encrypt-to` takes it.
+    /// In the form that `--encrypt-to` takes.
     public: String,
 }
 
@@ -43,7 +43,8 @@ pub(crate) enum Plaintext {
 impl PublicKey {
     /// Reads the value of `--encrypt-to`, which may be `none`.
     pub fn parse(given: Option<&str>) -> Result<Option<Self>, Failure> {
-        let Some(given) = given.filter(|it| *it != "none") else { return Ok(None) };
+        let Some(given) = given.filter(|given| *given != "none") else { return Ok(None) };
+
         #[expect(deprecated, reason = "Debian's age-keygen makes only this kind of key")]
         if let Ok(key) = given.parse::<age::x25519::Recipient>() {
             return Ok(Some(Self(Box::new(key))));
@@ -51,11 +52,12 @@ impl PublicKey {
         if let Ok(key) = given.parse::<age::pq::Recipient>() {
             return Ok(Some(Self(Box::new(key))));
         }
+
         let why = "--encrypt-to takes a public key that begins with age1, as `age-keygen -y KEY_FILE` prints it";
         Err(Failure::Usage(why.to_owned()))
     }
 
-    /// The file is whole only after [`StreamWriter::finish`].
+    /// The output is complete only after [`StreamWriter::finish`].
     pub fn encrypt<W: Write>(&self, output: W) -> io::Result<StreamWriter<W>> {
         let recipient: &dyn Recipient = &*self.0;
         let encryptor = Encryptor::with_recipients(std::iter::once(recipient))
@@ -71,9 +73,11 @@ impl SecretKeys {
             let why = "--identity takes the file that holds the secret key, and not the key itself";
             return Err(Failure::Usage(why.to_owned()));
         }
+
         let opened = File::open(file).map_err(|error| {
             Failure::local(format!("can't read the key file {}", text::path(file)), error)
         })?;
+        // The parser's error is dropped, so that no message can repeat a key.
         let parsed = IdentityFile::from_buffer(BufReader::new(opened)).ok();
         parsed.and_then(key_pairs).map(Self).ok_or_else(|| {
             Failure::Usage(format!(
@@ -83,33 +87,39 @@ impl SecretKeys {
         })
     }
 
-    /// The public key that a file is encrypted to. `None`: it is plain, or no key opens it.
+    /// The public key that a file is encrypted to. Returns `None` if the file is not encrypted, or
+    /// if no key opens it.
     pub fn public_key_of(&self, path: &Path) -> Option<&str> {
         if !is_encrypted(path) {
             return None;
         }
+
         let opens = |key: &KeyPair| {
             let Ok(file) = File::open(path) else { return false };
             let secret = std::iter::once(&*key.secret as &dyn Identity);
-            Decryptor::new_buffered(BufReader::new(file)).and_then(|it| it.decrypt(secret)).is_ok()
+            let decryptor = Decryptor::new_buffered(BufReader::new(file));
+            decryptor.and_then(|decryptor| decryptor.decrypt(secret)).is_ok()
         };
         self.0.iter().find(|key| opens(key)).map(|key| key.public.as_str())
     }
 
     /// Opens a backup file, whether it is encrypted or not.
     pub fn open(&self, path: &Path) -> Result<Plaintext, BackupError> {
-        let opened = match is_encrypted(path) {
-            true => self.decrypt(path),
-            false => File::open(path).map(Plaintext::Unencrypted),
+        let opened = if is_encrypted(path) {
+            self.decrypt(path)
+        } else {
+            File::open(path).map(Plaintext::Unencrypted)
         };
-        opened.map_err(|error| at(path, error))
+        opened.map_err(|error| file_error(path, error))
     }
 
     /// Damage is an error of the kind [`ErrorKind::InvalidData`], here and while reading.
     pub fn decrypt(&self, path: &Path) -> io::Result<Plaintext> {
         let file = BufReader::new(File::open(path)?);
         let keys = self.0.iter().map(|key| &*key.secret as &dyn Identity);
-        let why = match Decryptor::new_buffered(file).and_then(|it| it.decrypt(keys)) {
+
+        let why = match Decryptor::new_buffered(file).and_then(|decryptor| decryptor.decrypt(keys))
+        {
             Ok(reader) => return Ok(Plaintext::Decrypted(Box::new(reader))),
             Err(DecryptError::NoMatchingKeys) if self.0.is_empty() => {
                 "it is encrypted; give the file with its secret key as --identity FILE"
@@ -124,7 +134,7 @@ impl SecretKeys {
     }
 }
 
-/// `None`: the file has no key.
+/// Returns `None` if the file has no key.
 fn key_pairs(file: IdentityFile<NoCallbacks>) -> Option<Vec<KeyPair>> {
     let mut public_keys = Vec::new();
     file.write_recipients_file(&mut public_keys).ok()?;
@@ -161,7 +171,8 @@ fn explain(error: io::Error) -> io::Error {
     }
 }
 
-/// It does not look into a pipe, which can be read only once.
+/// Whether the file starts with age's magic bytes. A pipe counts as unencrypted, because it can be
+/// read only once.
 pub(super) fn is_encrypted(path: &Path) -> bool {
     let mut start = [0; MAGIC.len()];
     path.is_file()
@@ -182,7 +193,7 @@ pub(crate) fn encrypted_name(path: &Path) -> PathBuf {
     name.into()
 }
 
-pub(super) fn at(path: &Path, error: io::Error) -> BackupError {
+pub(super) fn file_error(path: &Path, error: io::Error) -> BackupError {
     BackupError::File { path: path.to_owned(), flaw: Flaw::Io(error) }
 }
 
@@ -223,11 +234,13 @@ mod tests {
         fs::write(&key_file, format!("# a comment\n{SECRET}\n")).expect("a file");
         let keys = SecretKeys::read(Some(key_file.as_path())).expect("a key");
         let public = PublicKey::parse(Some(PUBLIC)).expect("valid").expect("a key");
+
         // Several chunks of 64 KiB.
         let plain = vec![7; 150_000];
         let mut writer = public.encrypt(Vec::new()).expect("a writer");
         writer.write_all(&plain).expect("written");
         let whole = writer.finish().expect("finished");
+
         let read = |bytes: &[u8]| -> io::Result<Vec<u8>> {
             let file = home.path().join("backup");
             fs::write(&file, bytes)?;
@@ -235,6 +248,7 @@ mod tests {
             keys.decrypt(&file)?.read_to_end(&mut decrypted)?;
             Ok(decrypted)
         };
+
         assert_eq!(read(&whole).expect("intact"), plain);
         let mut changed = whole.clone();
         changed[100_000] ^= 1;

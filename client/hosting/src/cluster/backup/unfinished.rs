@@ -1,5 +1,5 @@
-//! What a copy to a second folder leaves there until it is finished, so that a restore can tell
-//! that a newer backup never arrived.
+//! The marker that stays in a second folder until a copy to it is finished. It lets a restore
+//! detect that a newer backup never arrived.
 
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
@@ -16,7 +16,8 @@ use super::listing::modified;
 pub(crate) const PART: &str = "copy.part";
 const MARKER: &str = "unfinished.json";
 
-/// The newest backup that the copy brings. It is not encrypted, so it holds none of its contents.
+/// Identifies the newest backup that is being copied. The marker is not encrypted, so it holds none
+/// of the backup's contents.
 #[derive(Serialize, Deserialize)]
 struct Marker {
     #[serde(with = "hex")]
@@ -25,14 +26,16 @@ struct Marker {
     taken_unix: i64,
 }
 
-/// Call it before the first byte of a copy.
+/// Writes the marker. Call this before the first byte of a copy.
 pub(crate) fn mark(folder: &Path, newest: &BackupHead) -> io::Result<()> {
     let marker = Marker {
         cluster: newest.cluster_id.clone(),
         index: newest.index,
         taken_unix: newest.taken_unix,
     };
-    // Not by a rename: on a full disk, the empty file still tells of the attempt.
+
+    // The file is written in place, so that on a full disk even an empty marker records the
+    // attempt.
     let path = folder.join(MARKER);
     let mut file =
         system::open_private(File::options().write(true).create(true).truncate(true), &path)?;
@@ -41,7 +44,7 @@ pub(crate) fn mark(folder: &Path, newest: &BackupHead) -> io::Result<()> {
     system::sync_path(folder)
 }
 
-/// Call it once every backup is in place.
+/// Removes the marker. Call this once every backup is in place.
 pub(crate) fn unmark(folder: &Path) -> io::Result<()> {
     for name in [PART, MARKER] {
         match fs::remove_file(folder.join(name)) {
@@ -53,29 +56,31 @@ pub(crate) fn unmark(folder: &Path) -> io::Result<()> {
 }
 
 /// A file that shows that a copy to `folder` was cut short.
-pub(super) fn trace_in(folder: &Path) -> Option<PathBuf> {
-    [MARKER, PART].into_iter().map(|name| folder.join(name)).find(|it| it.exists())
+pub(super) fn evidence_in(folder: &Path) -> Option<PathBuf> {
+    [MARKER, PART].into_iter().map(|name| folder.join(name)).find(|file| file.exists())
 }
 
 /// A warning if a copy to `folder` was cut short that may be newer than the backup `file`.
 pub(super) fn warning(folder: &Path, file: &Path, head: &BackupHead) -> Option<String> {
-    let trace = trace_in(folder)?;
+    let evidence = evidence_in(folder)?;
     let name = text::path(file);
     let advice =
         "If you still have that machine's data folder, restore from its `backups` instead.";
 
+    // Without a readable marker, only the locations and times of the files can be compared.
     let bytes = fs::read(folder.join(MARKER)).unwrap_or_default();
     let Ok(marker) = serde_json::from_slice::<Marker>(&bytes) else {
-        let may_be_newer = file.parent() == Some(folder) || modified(&trace) > modified(file);
+        let may_be_newer = file.parent() == Some(folder) || modified(&evidence) > modified(file);
         let folder = text::path(folder);
         return may_be_newer.then(|| {
             format!("A copy to {folder} was cut short, so {name} may lack later changes. {advice}")
         });
     };
 
-    let is_newer = match marker.cluster == head.cluster_id {
-        true => (marker.index, marker.taken_unix) > (head.index, head.taken_unix),
-        false => marker.taken_unix > head.taken_unix,
+    let is_newer = if marker.cluster == head.cluster_id {
+        (marker.index, marker.taken_unix) > (head.index, head.taken_unix)
+    } else {
+        marker.taken_unix > head.taken_unix
     };
     is_newer.then(|| {
         format!(

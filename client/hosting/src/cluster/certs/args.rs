@@ -33,7 +33,7 @@ pub struct CertsArgs {
     pub lifetime: Duration,
 }
 
-/// Nodes by their places, and where they are reached.
+/// The host names and IP addresses of nodes, by node id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeHosts(pub BTreeMap<u64, Vec<String>>);
 
@@ -43,25 +43,28 @@ impl FromStr for NodeHosts {
     fn from_str(text: &str) -> Result<Self, String> {
         let mut nodes = BTreeMap::<u64, Vec<String>>::new();
         for item in text.split(',').map(str::trim).filter(|item| !item.is_empty()) {
-            let (place, at) =
+            let (id, address) =
                 item.split_once('=').ok_or_else(|| format!("'{item}' must look like 1=host1"))?;
-            let place = place.trim().parse().ok().filter(|place| (1..=PLACE_MAX).contains(place));
-            let place = place
-                .ok_or_else(|| format!("'{item}' must begin with a node id, 1 to {PLACE_MAX}"))?;
-            nodes.entry(place).or_default().push(host(at.trim())?);
+            let id = id.trim().parse().ok().filter(|id| (1..=PLACE_MAX).contains(id));
+            let id =
+                id.ok_or_else(|| format!("'{item}' must begin with a node id, 1 to {PLACE_MAX}"))?;
+            nodes.entry(id).or_default().push(host(address.trim())?);
         }
-        match nodes.is_empty() {
-            true => Err("name at least one node, as in 1=host1".to_owned()),
-            false => Ok(Self(nodes)),
+
+        if nodes.is_empty() {
+            return Err("name at least one node, as in 1=host1".to_owned());
         }
+        Ok(Self(nodes))
     }
 }
 
-/// A name or an IP address. An address with a port is taken too, so that one can paste `--peers`.
+/// Parses a host name or an IP address. A port is accepted and ignored, so that the value of
+/// `--peers` can be pasted.
 fn host(text: &str) -> Result<String, String> {
     if text.parse::<Ipv6Addr>().is_ok() {
         return Ok(text.to_owned());
     }
+    // `Address` requires a port, so a bare host gets a dummy one.
     let address = Address::parse(text).or_else(|_| Address::parse(&format!("{text}:1")));
     address.map(|address| address.host().to_owned()).map_err(|error| error.to_string())
 }
@@ -76,7 +79,8 @@ mod tests {
             "1=host1, 2=host2:7801,2=10.0.0.2,3=[fd00::3]:7801,3=fd00::4".parse().expect("nodes");
         let hosts: Vec<String> = nodes.0.values().map(|hosts| hosts.join(" ")).collect();
         assert_eq!(hosts, ["host1", "host2 10.0.0.2", "fd00::3 fd00::4"]);
-        for (wrong, said) in [
+
+        for (wrong, expected) in [
             ("", "at least one node"),
             ("host1", "must look like"),
             ("0=host1", "1 to 99"),
@@ -85,7 +89,7 @@ mod tests {
             ("1=a/b", "is not an address"),
         ] {
             let refusal = wrong.parse::<NodeHosts>().expect_err(wrong);
-            assert!(refusal.contains(said), "{wrong}: {refusal}");
+            assert!(refusal.contains(expected), "{wrong}: {refusal}");
         }
     }
 }

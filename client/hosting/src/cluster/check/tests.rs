@@ -1,4 +1,4 @@
-//! What is found in a cluster with one trouble, or with several.
+//! The findings for clusters with one or several faults.
 
 use jam_proto::wire::v1::{
     ClusterStatusReply, DiskReport, MachineStatus, NodeStatus, ShowFailoverReply,
@@ -6,8 +6,8 @@ use jam_proto::wire::v1::{
 
 use super::*;
 
-/// Three nodes that are well. Node 1 leads and was asked.
-fn well() -> Survey {
+/// Three healthy nodes. Node 1 leads and was asked.
+fn healthy() -> Survey {
     let node = |id| NodeStatus { id, place: id, alive: true, ..NodeStatus::default() };
     let report = |id| NodeReport {
         id,
@@ -21,15 +21,16 @@ fn well() -> Survey {
         }),
         ..NodeReport::default()
     };
+
     let nodes = (1..=3).map(node).collect();
     let status = ClusterStatusReply { leader: 1, answered_by: 1, nodes, ..Default::default() };
     Survey { status, reports: (1..=3).map(report).collect(), ..Survey::default() }
 }
 
 fn found(change: impl FnOnce(&mut Survey)) -> Vec<(Kind, Option<u64>)> {
-    let mut survey = well();
+    let mut survey = healthy();
     change(&mut survey);
-    judge(&survey).into_iter().map(|finding| (finding.kind, finding.node)).collect()
+    diagnose(&survey).into_iter().map(|finding| (finding.kind, finding.node)).collect()
 }
 
 fn stop(survey: &mut Survey, id: u64) {
@@ -57,13 +58,18 @@ fn the_clock_of_a_distant_node_is_held_to_its_own_limit() {
 }
 
 #[test]
-fn each_trouble_of_a_node_is_found_and_nothing_else() {
+fn each_fault_of_a_node_gives_exactly_one_finding() {
     assert_eq!(found(|_| ()), []);
-    let later =
-        |survey: &mut Survey| survey.reports.iter_mut().for_each(|it| it.now_unix = 1 << 20);
+
+    let later = |survey: &mut Survey| {
+        for report in &mut survey.reports {
+            report.now_unix = 1 << 20;
+        }
+    };
     assert_eq!(found(later), [(Kind::BackupOld, None)]);
-    type Trouble = fn(&mut NodeReport);
-    let troubles: [(Kind, Trouble); 11] = [
+
+    type Fault = fn(&mut NodeReport);
+    let faults: [(Kind, Fault); 11] = [
         (Kind::DiskStalled, |node| node.stall = Some("no space".to_owned())),
         (Kind::NodeCutOff, |node| node.hears_leader = false),
         (Kind::NodeBehind, |node| node.has_caught_up = false),
@@ -76,13 +82,13 @@ fn each_trouble_of_a_node_is_found_and_nothing_else() {
         (Kind::ClockOff, |node| node.clock_error_ns = None),
         (Kind::WallClockOff, |node| node.now_unix = 61),
     ];
-    for (kind, trouble) in troubles {
-        assert_eq!(found(|survey| trouble(&mut survey.reports[1])), [(kind, Some(2))]);
+    for (kind, fault) in faults {
+        assert_eq!(found(|survey| fault(&mut survey.reports[1])), [(kind, Some(2))]);
     }
 }
 
 #[test]
-fn the_lost_quorum_comes_first_and_explains_who_hears_no_leader() {
+fn a_lost_quorum_comes_first_and_hides_that_nodes_hear_no_leader() {
     let found = found(|survey| {
         survey.status.leader = 0;
         survey.reports[0].hears_leader = false;
@@ -91,6 +97,7 @@ fn the_lost_quorum_comes_first_and_explains_who_hears_no_leader() {
         stop(survey, 3);
         survey.refusing = vec![3];
     });
+
     let in_order = [
         (Kind::NoQuorum, None),
         (Kind::NodeRefuses, Some(3)),
@@ -101,7 +108,7 @@ fn the_lost_quorum_comes_first_and_explains_who_hears_no_leader() {
 }
 
 #[test]
-fn a_replaced_node_keeps_its_name() {
+fn a_replaced_node_is_reported_by_its_node_id() {
     let found = found(|survey| {
         stop(survey, 3);
         survey.status.nodes[2].id = 100;
@@ -134,22 +141,23 @@ fn an_outdated_edge_is_found() {
 
 #[test]
 fn the_nodes_that_are_still_to_be_upgraded_are_named() {
-    let mut survey = well();
+    let mut survey = healthy();
     for (report, version) in survey.reports.iter_mut().zip(["0.2.10", "0.2.9", "0.2.9"]) {
         report.version = version.to_owned();
     }
     let machines = vec![MachineStatus { node: 2, name: "bob".to_owned(), ..Default::default() }];
     survey.failover = Some(ShowFailoverReply { machines, ..Default::default() });
-    assert_eq!(judge(&survey)[0].what, "An older Jam still runs on node 2 (bob), node 3.");
+
+    assert_eq!(diagnose(&survey)[0].what, "An older Jam still runs on node 2 (bob), node 3.");
     survey.reports.truncate(1);
-    assert!(judge(&survey)[0].what.starts_with("No report came from node 2 (bob), node 3"));
+    assert!(diagnose(&survey)[0].what.starts_with("No report came from node 2 (bob), node 3"));
 }
 
 #[test]
 fn a_lost_disk_is_replaced_only_with_fixed_peers() {
-    let mut survey = well();
+    let mut survey = healthy();
     stop(&mut survey, 2);
-    assert!(judge(&survey)[0].advice.contains("`jam cluster replace 2`"));
+    assert!(diagnose(&survey)[0].advice.contains("`jam cluster replace 2`"));
     survey.managed = vec![1, 2, 3];
-    assert!(judge(&survey)[0].advice.contains("`jam cluster remove 2`"));
+    assert!(diagnose(&survey)[0].advice.contains("`jam cluster remove 2`"));
 }

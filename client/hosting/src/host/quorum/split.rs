@@ -9,7 +9,7 @@ use serde_json::json;
 use crate::host::banner;
 
 pub(super) struct SplitReporter {
-    /// The warning that stands, or nothing.
+    /// The current warning, or an empty string.
     shown: String,
 }
 
@@ -25,6 +25,7 @@ impl SplitReporter {
         if warning == self.shown {
             return;
         }
+
         pinned::set_warning((!warning.is_empty()).then(|| warning.clone()));
         if !warning.is_empty() {
             banner::event(options, "split", &warning, json!({"replaced": status.is_replaced}))

@@ -32,7 +32,7 @@ pub(super) struct Mirror {
 }
 
 impl Mirror {
-    /// Blocks.
+    /// Copies the backups that are due, and deletes old copies. This blocks.
     pub fn update(&self) -> io::Result<()> {
         self.make_folder(&self.to.join(SHARED_SONGS))?;
         let local = backups_in(&self.from, &self.suffix)?;
@@ -52,7 +52,8 @@ impl Mirror {
         self.prune(&local, &songs)
     }
 
-    /// The local backups that an update would copy. Errors are left to that update. Blocks.
+    /// The local backups that an update would copy. Errors are left for that update to report. This
+    /// blocks.
     pub fn due_backups(&self) -> Vec<PathBuf> {
         let local = backups_in(&self.from, &self.suffix).unwrap_or_default();
         let due = local.iter().filter(|name| self.is_due(name));
@@ -63,9 +64,9 @@ impl Mirror {
         is_latest(name) || !self.stored(self.to.join(name)).exists()
     }
 
-    /// Of the states and the songs that an update would copy.
+    /// The total size of the states and the songs that an update would copy.
     fn due_bytes(&self, local: &BTreeSet<String>) -> io::Result<u64> {
-        let size = |file: PathBuf| file.metadata().map_or(0, |it| it.len());
+        let size = |file: PathBuf| file.metadata().map_or(0, |metadata| metadata.len());
         let mut seen = BTreeSet::new();
         let mut bytes = 0;
         for name in local {
@@ -82,6 +83,7 @@ impl Mirror {
         Ok(bytes)
     }
 
+    /// The header of the newest local backup that can be read.
     fn newest(&self, local: &BTreeSet<String>) -> Option<BackupHead> {
         let heads = local.iter().filter_map(|name| {
             let path = self.from.join(name);
@@ -90,20 +92,21 @@ impl Mirror {
         heads.max_by_key(|head| (head.index, head.taken_unix))
     }
 
-    /// The state comes last, so a backup that has its name is whole. Adds the paths of its songs'
-    /// copies to `songs`.
+    /// Copies a backup with its attachments, and adds the paths of its songs' copies to `songs`.
+    /// The state is copied last, so a backup whose file exists is complete.
     fn copy_backup(&self, name: &str, songs: &mut BTreeSet<PathBuf>) -> io::Result<()> {
         let source = self.from.join(name);
         let state = File::open(&source)?;
         let links = songs_of(&source);
         // A file with an extension is unfinished.
-        for song in songs_in(&links)?.iter().filter(|it| it.extension().is_none()) {
+        for song in songs_in(&links)?.iter().filter(|song| song.extension().is_none()) {
             let target = self.stored_song(song);
             if !target.try_exists()? {
                 self.copy(File::open(links.join(song))?, &target)?;
             }
             songs.insert(target);
         }
+
         if !self.is_due(name) {
             return Ok(());
         }
@@ -132,6 +135,7 @@ impl Mirror {
         let part = self.to.join(unfinished::PART);
         let file =
             system::open_private(File::options().write(true).create(true).truncate(true), &part)?;
+
         if let Some(key) = &self.key {
             let mut cipher = key.encrypt(&file)?;
             self.transfer(source, &mut cipher, &file)?;
@@ -139,12 +143,13 @@ impl Mirror {
         } else {
             self.transfer(source, &mut &file, &file)?;
         }
+
         file.sync_all()?;
         drop(file);
         rename(&part, target)
     }
 
-    /// `output` writes to `file`.
+    /// Copies `source` to `output`, which must write to `file`, and syncs after each step.
     fn transfer(&self, mut source: File, output: &mut impl Write, file: &File) -> io::Result<()> {
         loop {
             let bytes = io::copy(&mut Read::by_ref(&mut source).take(STEP_BYTES), output)?;
@@ -164,25 +169,37 @@ impl Mirror {
         if !is_full && !copies.is_subset(local) {
             return Ok(());
         }
+
         for name in copies.difference(local) {
             let backup = self.stored(self.to.join(name));
             fs::remove_file(&backup)?;
             unless_missing(fs::remove_file(self.stored(subscriptions_of(&backup))))?;
         }
+
         let shared = self.to.join(SHARED_SONGS);
         let all = songs_in(&shared)?.into_iter().map(|song| shared.join(song));
-        all.filter(|song| !songs.contains(song)).try_for_each(fs::remove_file)
+        for song in all {
+            if !songs.contains(&song) {
+                fs::remove_file(song)?;
+            }
+        }
+        Ok(())
     }
 
-    /// Never makes the second folder itself: without its disk, that would end up on the local one.
+    /// Creates a folder within `to`. It never creates the second folder itself, which without its
+    /// disk would end up on the local one.
     fn make_folder(&self, folder: &Path) -> io::Result<()> {
         if folder.is_dir() {
             return Ok(());
         }
-        let Some(parent) = folder.parent().filter(|_| folder.starts_with(&self.to)) else {
-            let why = "there is no such folder; connect its disk, or create it";
-            return Err(io::Error::new(ErrorKind::NotFound, why));
+        let parent = match folder.parent() {
+            Some(parent) if folder.starts_with(&self.to) => parent,
+            _ => {
+                let why = "there is no such folder; connect its disk, or create it";
+                return Err(io::Error::new(ErrorKind::NotFound, why));
+            }
         };
+
         self.make_folder(parent)?;
         system::create_private_folder(folder)?;
         system::sync_path(parent)
@@ -193,14 +210,14 @@ fn is_latest(name: &str) -> bool {
     name.starts_with("latest-")
 }
 
-/// Their names, without `.age`.
+/// The names of the backups in `folder` that end in `suffix`, without `.age`.
 fn backups_in(folder: &Path, suffix: &str) -> io::Result<BTreeSet<String>> {
     let names = names_in(folder)?;
     let plain = names.iter().map(|name| name.trim_end_matches(".age"));
     Ok(plain.filter(|name| name.ends_with(suffix)).map(str::to_owned).collect())
 }
 
-/// Relative paths, such as `songs/ab/HASH`.
+/// The relative paths of the songs in `folder`, such as `songs/ab/HASH`.
 fn songs_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut songs = Vec::new();
     for prefix in names_in(&folder.join(SONGS))? {
@@ -210,7 +227,8 @@ fn songs_in(folder: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(songs)
 }
 
-/// Without the hidden files that file managers leave. Empty if `folder` is missing, or is a file.
+/// The names in `folder`, without the hidden files that file managers leave. The list is empty if
+/// `folder` is missing, or is a file.
 fn names_in(folder: &Path) -> io::Result<Vec<String>> {
     let entries = match fs::read_dir(folder) {
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
@@ -218,9 +236,14 @@ fn names_in(folder: &Path) -> io::Result<Vec<String>> {
         }
         listed => listed?,
     };
+
     let mut names = Vec::new();
     for entry in entries {
-        names.extend(entry?.file_name().into_string().ok().filter(|it| !it.starts_with('.')));
+        if let Ok(name) = entry?.file_name().into_string()
+            && !name.starts_with('.')
+        {
+            names.push(name);
+        }
     }
     Ok(names)
 }
@@ -289,10 +312,12 @@ mod tests {
             let writer = Writer::open(&latest).expect("a writer");
             writer.finish(State::of(head, Shard::default())).expect("a backup");
         };
+
         let warnings = || {
             let choice = choose(&BackupPlace::Path(disk.clone()), &SecretKeys::default());
             choice.expect("a backup").warnings.join("\n")
         };
+
         write(1);
         mirror.update().expect("copied");
         assert_eq!(warnings(), "");
@@ -322,11 +347,13 @@ mod tests {
             back_up(&mirror, &number.to_string(), "a paid feed");
         }
         mirror.update().expect("copied");
+
         let names = ["0-c.jam.age", "0-c.podcasts.age", "shared.uploads/songs/ab/0.age"];
         for name in names {
             let bytes = fs::read(mirror.to.join(name)).expect(name);
             assert!(!String::from_utf8_lossy(&bytes).contains("a paid feed"), "{name}");
         }
+
         fs::remove_file(mirror.from.join("0-c.jam")).expect("removed");
         mirror.update().expect("copied");
         assert!(names.iter().all(|name| !mirror.to.join(name).exists()));
@@ -341,6 +368,7 @@ mod tests {
         back_up(&mirror, "old", "");
         mirror.update().expect("copied");
         fs::remove_dir_all(&mirror.from).expect("removed");
+
         for number in 1..=BACKUPS_KEPT {
             back_up(&mirror, &number.to_string(), "");
             mirror.update().expect("copied");

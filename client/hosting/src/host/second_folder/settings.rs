@@ -34,7 +34,7 @@ pub(super) struct SecondFolder {
 
 /// Refuses a wrong `--encrypt-to` before anything starts.
 pub(in crate::host) fn check_key(args: &HostArgs) -> Result<(), Failure> {
-    let has_store = std::env::var_os("JAM_BACKUP_STORE").is_some_and(|it| !it.is_empty());
+    let has_store = std::env::var_os("JAM_BACKUP_STORE").is_some_and(|store| !store.is_empty());
     match PublicKey::parse(args.encrypt_to.as_deref())? {
         Some(_) if has_store => {
             Err(Failure::Usage(format!("JAM_BACKUP_STORE is set, and {STORE_REFUSAL}")))
@@ -53,6 +53,7 @@ pub(in crate::host) async fn configure(
     if args.backup_folder.is_none() && args.encrypt_to.is_none() {
         return Ok(());
     }
+
     let saved = SecondFolder::read(data)?;
     let folder = match &args.backup_folder {
         None => saved.folder.clone(),
@@ -60,12 +61,15 @@ pub(in crate::host) async fn configure(
         Some(given) => Some(std::path::absolute(given).map_err(|error| cannot_copy(given, error))?),
     };
     let encrypt_to =
-        args.encrypt_to.clone().or_else(|| saved.encrypt_to.clone()).filter(|it| it != "none");
-    let is_plain_chosen = args.encrypt_to.as_ref().map_or(saved.is_plain_chosen, |it| it == "none");
+        args.encrypt_to.clone().or_else(|| saved.encrypt_to.clone()).filter(|key| key != "none");
+    let is_plain_chosen =
+        args.encrypt_to.as_ref().map_or(saved.is_plain_chosen, |key| key == "none");
+
     if folder.is_none() && args.encrypt_to.is_some() && encrypt_to.is_some() {
         let text = "No backup is encrypted yet: --encrypt-to applies to the copies in --backup-folder DIR.";
         banner::notice(local, "unencrypted", text).await;
     }
+
     if folder == saved.folder && encrypt_to == saved.encrypt_to {
         return SecondFolder { is_plain_chosen, ..saved }.write(data);
     }
@@ -86,6 +90,7 @@ pub(in crate::host) async fn inherit_key(
     if saved.encrypt_to.is_some() || saved.is_plain_chosen {
         return Ok(());
     }
+
     let folder = saved.folder.clone();
     let encrypt_to = Some(key.to_owned());
     SecondFolder { folder, encrypt_to, ..SecondFolder::default() }.write(data)?;
@@ -97,7 +102,7 @@ pub(in crate::host) async fn inherit_key(
     Ok(())
 }
 
-/// For the moment at which a key is set.
+/// Warns that earlier copies are not encrypted. Call this when a key is set.
 async fn warn_of_plain_copies(options: &Options, before: &SecondFolder) {
     if let Some(earlier) = &before.folder
         && before.copied_unix.is_some()

@@ -22,13 +22,16 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 /// Runs until the bus goes away.
 pub(super) async fn follow(admin: &Options) -> zbus::Result<()> {
     let bus = Connection::system().await?;
-    // NetworkManager takes the network down at the same signal, which leaves no time to connect.
+    // This connects in advance, because NetworkManager takes the network down at the signal to
+    // sleep. If it fails, the call at that signal connects instead.
     let open = admin.find_for_operator().await.ok();
+
     let logind = Proxy::new(&bus, SERVICE, PATH, INTERFACE).await?;
     let mut signals = logind.receive_signal("PrepareForSleep").await?;
     let mut lock = inhibit(&logind).await;
     let mut has_left = false;
     let mut is_asleep = false;
+
     loop {
         let is_returning = has_left && !is_asleep;
         let signal = tokio::select! {
@@ -38,6 +41,7 @@ pub(super) async fn follow(admin: &Options) -> zbus::Result<()> {
                 continue;
             }
         };
+
         let Some(signal) = signal else { break };
         let Ok(is_starting) = signal.body().deserialize::<bool>() else { continue };
         is_asleep = is_starting;
@@ -52,6 +56,7 @@ pub(super) async fn follow(admin: &Options) -> zbus::Result<()> {
             lock = inhibit(&logind).await;
         }
     }
+
     if has_left {
         resume(admin).await;
     }
@@ -67,7 +72,8 @@ async fn inhibit(logind: &Proxy<'_>) -> Option<OwnedFd> {
     lock.inspect_err(|error| tracing::info!(%error, "can't delay sleep")).ok()
 }
 
-/// Keeps trying, because the network returns later than the machine.
+/// Makes this machine take part again. It keeps trying, because the network returns later than the
+/// machine wakes.
 async fn resume(admin: &Options) {
     while let Err(failure) = request_resume(admin).await {
         tracing::debug!(%failure, "this machine can't take part again yet");

@@ -9,7 +9,7 @@ pub const OTHER_PUBLIC: &str = "age1dklx39gj62jz87ywz459meurcy20tfm92sfdj4p8k48d
 pub const OTHER_SECRET: &str =
     "AGE-SECRET-KEY-1TENY65CAYGYUR9RE8J9MKCUMFZVP9ZQMD6D4JPYRVF6SZC9CYVDQ76R2T9";
 
-/// As `--identity` reads a file with these lines.
+/// The keys that `--identity` reads from a file with these lines.
 pub fn identity(secrets: &[&str]) -> SecretKeys {
     let home = tempfile::tempdir().expect("a folder");
     let file = home.path().join("key");
