@@ -1,7 +1,8 @@
 //! Plays songs without a cluster: a room that began at a given reading of this machine's raw
 //! clock.
 //!
-//! To measure the audio half alone. Processes that are given the same start play the same room:
+//! This measures the audio code in isolation. Processes that are given the same start play the same
+//! room:
 //!
 //! ```text
 //! cargo run --release --example alone -- START_NS SECONDS OUTPUT TRACE|- SONG…
@@ -28,6 +29,9 @@ use jam_proto::sync::SharedMap;
 use jam_proto::time::SharedTime;
 use jam_world::World;
 
+/// The queue lasts this much longer than the run.
+const MARGIN_SECS: f64 = 300.0;
+
 fn main() -> Result<()> {
     tracing_subscriber::fmt().with_writer(std::io::stderr).init();
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -35,9 +39,11 @@ fn main() -> Result<()> {
         bail!("usage: alone START_NS SECONDS OUTPUT TRACE|- SONG…");
     };
     let seconds: u64 = seconds.parse().context("SECONDS")?;
+
     let map = SharedMap { raw_ns: 0, shared: SharedTime(0), drift: 0.0 };
     let start = map.at(start_ns.parse().context("START_NS")?);
     let (room, files) = room_of(songs, start, seconds)?;
+
     let slept_ns = slept_ns(World::real().clock.as_ref());
     let view = ClockView {
         map,
@@ -53,6 +59,7 @@ fn main() -> Result<()> {
         clock: Arc::new(ArcSwapOption::from_pointee(view)),
         songs: Arc::new(files),
     };
+
     let config = PlayerConfig {
         normalizes: true,
         output: OutputSpec::parse(output)?,
@@ -60,10 +67,11 @@ fn main() -> Result<()> {
         volume: 1.0,
         trim_ns: None,
         trims: Trims::default(),
-        trace: Some(PathBuf::from(trace)).filter(|path| path != Path::new("-")),
+        trace: (Path::new(trace) != Path::new("-")).then(|| PathBuf::from(trace)),
         sink: None,
         urgent: true,
     };
+
     let player = Player::start(&World::real(), config, inputs)?;
     for _ in 0..seconds {
         std::thread::sleep(Duration::from_secs(1));
@@ -88,14 +96,15 @@ fn room_of(songs: &[String], start: SharedTime, seconds: u64) -> Result<(Room, S
     };
     let created = EventKind::Created { code: RoomCode::from_random(0), name: "alone".into() };
     let mut room = Room::begin(&next(created)).context("a room begins with its creation")?;
+
     let files = SongFiles::default();
     let mut entries = Vec::new();
-    for (n, song) in songs.iter().enumerate() {
+    for (index, song) in songs.iter().enumerate() {
         let path = PathBuf::from(song);
         let limit = jam_media::Limits { secs_max: limits::SONG_SECS_MAX };
         let info =
             jam_media::inspect(jam_media::file(&path)?, limit).with_context(|| song.clone())?;
-        let track = TrackId([n as u8; 32]);
+        let track = TrackId([index as u8; 32]);
         files.add(track, path);
         entries.push(Entry {
             id: EntryId(0),
@@ -114,10 +123,11 @@ fn room_of(songs: &[String], start: SharedTime, seconds: u64) -> Result<(Room, S
             gain: Gain(0),
         });
     }
-    let lap: f64 = entries.iter().map(|entry| entry.length().as_secs_f64()).sum();
-    let laps = ((seconds as f64 + 300.0) / lap).ceil() as usize;
-    for (n, entry) in entries.iter().cycle().take(laps * entries.len()).enumerate() {
-        let entry = Entry { id: EntryId(n as u64 + 1), ..entry.clone() };
+
+    let cycle_secs: f64 = entries.iter().map(|entry| entry.length().as_secs_f64()).sum();
+    let cycles = ((seconds as f64 + MARGIN_SECS) / cycle_secs).ceil() as usize;
+    for (index, entry) in entries.iter().cycle().take(cycles * entries.len()).enumerate() {
+        let entry = Entry { id: EntryId(index as u64 + 1), ..entry.clone() };
         room.fold(&next(EventKind::Enqueued { entry, before: None }))?;
     }
     room.fold(&next(EventKind::Played))?;

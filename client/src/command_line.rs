@@ -20,6 +20,9 @@ use jam_proto::error_code::ErrorCode;
 
 use crate::commands::JamCommand;
 
+/// The exit code for a wrong command line.
+const USAGE_EXIT_CODE: u8 = 2;
+
 /// Listen to the same music at the same instant, on servers you own.
 #[derive(Parser)]
 #[command(
@@ -39,23 +42,23 @@ struct Jam {
     command: JamCommand,
 }
 
-/// `jam`, built from this commit.
+/// Describes the program `jam`, as built from this commit.
 pub fn program(commit: Option<&'static str>) -> Program {
     Program {
         name: "jam",
         version: env!("CARGO_PKG_VERSION"),
         commit,
-        usage_code: 2,
+        usage_code: USAGE_EXIT_CODE,
         synonyms: hints::SYNONYMS,
     }
 }
 
-/// Why there is no command to carry out.
+/// Why reading the command line gave no command to run.
 #[derive(Debug)]
 pub enum Unread {
     /// There is help to print, or the version.
     Help(clap::Error),
-    /// The command line is wrong, or the configuration file.
+    /// The command line or the configuration file is wrong.
     Wrong(Failure),
 }
 
@@ -97,14 +100,14 @@ pub(crate) fn read_with<T>(
             let bare = help::with_overview(Command::new("jam")).arg_required_else_help(true);
             error = bare.try_get_matches_from(["jam"]).err().unwrap_or(error);
         }
+
         let is_help = jam_cli::is_help(&error) && !is_json_asked_for();
-        match is_help || !error.use_stderr() {
-            true => Unread::Help(error),
-            false => {
-                let line = Vec::from_iter(std::env::args_os());
-                Unread::Wrong(Failure::Usage(hints::complaint(program, &error, &command, &line)))
-            }
+        if is_help || !error.use_stderr() {
+            return Unread::Help(error);
         }
+
+        let line = Vec::from_iter(std::env::args_os());
+        Unread::Wrong(Failure::Usage(hints::complaint(program, &error, &command, &line)))
     })
 }
 
@@ -139,6 +142,7 @@ pub(crate) async fn run_main(typed: &Options, command: JamCommand) -> Result<(),
     if ended.as_ref().is_err_and(|failure| failure.code() == ErrorCode::LoggedOut) {
         downloads::check_in(typed).await;
     }
+
     ended
         .map_err(|failure| typed.mention_host(failure))
         .map_err(|failure| typed.mention_stopped_host(failure))

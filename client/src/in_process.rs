@@ -13,18 +13,20 @@ use jam_world::World;
 
 use crate::command_line;
 
+const SUCCESS: u8 = 0;
+
 /// One run of `jam`. Its output can be read while it runs.
 #[derive(Clone)]
 pub struct Invocation(Arc<Simulated>);
 
 impl Invocation {
-    /// On this machine.
+    /// A run on the simulated machine `world`, without a terminal.
     pub fn on(world: World) -> Self {
         Self(Simulated::new(world, false))
     }
 
-    /// The same for a person who reads the output at a terminal, so that `jam` may guess what words
-    /// mean. It asks no questions, and has no full screen.
+    /// As [`Self::on`], but for a person who reads the output at a terminal, so that `jam` may
+    /// guess what words mean. It asks no questions, and has no full screen.
     pub fn at_terminal(world: World) -> Self {
         Self(Simulated::new(world, true))
     }
@@ -56,7 +58,7 @@ async fn run_command(arguments: &[String]) -> u8 {
 
     let output = options.output();
     match command_line::run_main(&options, command).await {
-        Ok(()) => 0,
+        Ok(()) => SUCCESS,
         Err(failure) => fail(output, &failure),
     }
 }

@@ -1,18 +1,18 @@
 //! Listen together: the jam command line and the player behind it.
 //!
 //! ```text
-//!  commands ─▶ session ─▶ connection ─▶ nodes             edits: numbered, written down, sent until settled
+//!  commands ─▶ session ─▶ connection ─▶ nodes     edits are numbered, saved and retried
 //!
 //!  join ─▶ listener:
 //!        follow (the room) ─┐
-//!        clock (its time)  ─┼─▶ audio (the player)         each goes on with what it has when another falls silent
+//!        clock (its time)  ─┼─▶ audio (player)    each keeps going when another one stalls
 //!        songs (the bytes) ─┘
 //! ```
 //!
-//! Everything but the terminal can be used without it. A
+//! Everything except the terminal interface can be used as a library. A
 //! [`ClusterConnection`](net::connection::ClusterConnection) is a connection to whichever node
-//! answers; a [`Session`](net::session::Session) has an edit applied once, whatever gets lost on
-//! the way; a [`Listener`](listener::Listener) plays a room.
+//! answers. A [`Session`](net::session::Session) makes sure that an edit is applied once, even if
+//! messages are lost. A [`Listener`](listener::Listener) plays a room.
 //!
 //! ```
 //! use std::time::Duration;
@@ -23,7 +23,7 @@
 //!
 //! # #[tokio::main]
 //! # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! // Where `scripts/cluster up` starts its first node is port 7701. Nothing listens at port 1.
+//! // `scripts/cluster up` starts its first node at port 7701. Nothing listens at port 1.
 //! let servers: Addresses = "127.0.0.1:1".parse()?;
 //! let dialer = Dialer::new(World::real(), Bearer::new(None)?);
 //! match ClusterConnection::find(dialer, servers.0, Duration::from_secs(10)).await {
@@ -82,57 +82,72 @@ use jam_listener::options::double_click;
 use jam_listener::print::log;
 use jam_listener::print::output::{self, Output};
 
-/// The `jam` command: reads the command line, does what it says, and returns the exit code.
-/// `commit`: what it was built from.
+/// The `jam` command: reads the command line, runs it, and returns the exit code. `commit` is the
+/// commit that the program was built from.
 pub fn run(commit: Option<&'static str>) -> ExitCode {
-    match double_click::has_happened() {
-        true => double_click::offer(|| run_command(commit)),
-        false => run_command(commit),
+    if double_click::has_happened() {
+        double_click::offer(|| run_command(commit))
+    } else {
+        run_command(commit)
     }
 }
+
+/// The threads of the async runtime.
+const WORKER_THREADS: usize = 2;
 
 fn run_command(commit: Option<&'static str>) -> ExitCode {
     #[cfg(feature = "planted")]
     jam_proto::planted::Bug::plant_as_told();
     let program = command_line::program(commit);
     command_line::complete_for_shell(&program);
+
     let (options, command) = match command_line::read(&program) {
         Ok(read) => read,
         Err(Unread::Wrong(failure)) => return failed(Output::new(is_json_asked_for()), &failure),
         Err(Unread::Help(help)) => {
-            // Nobody is left to tell if it can't be printed.
+            // If the help can't be printed, an error can't be either.
             let _ = help.print();
-            return ExitCode::from(if help.use_stderr() { program.usage_code } else { 0 });
+            return if help.use_stderr() {
+                ExitCode::from(program.usage_code)
+            } else {
+                ExitCode::SUCCESS
+            };
         }
     };
+
     let output = options.output();
-    // Writes what waits when it is dropped.
+    // Dropping this guard flushes the log.
     let _log = match options.log_file.as_deref().map(log::start).transpose() {
         Ok(log) => log,
         Err(failure) => return failed(output, &failure),
     };
+
     let endpoint = jam_trace::endpoint(options.otlp_endpoint.as_deref());
     let traces = |endpoint| jam_trace::start(endpoint, "jam", std::process::id().to_string());
     let _traces = match endpoint.as_deref().map(traces).transpose() {
         Ok(traces) => traces,
         Err(sentence) => return failed(output, &Failure::Usage(sentence)),
     };
+
     let is_done = command.args().changes_something();
-    let ended =
-        match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
-            Ok(runtime) => {
-                let ended = runtime.block_on(command_line::run_main(&options, command));
-                // A blocking read that hangs (a file on a dead network disk) must not keep the
-                // process.
-                runtime.shutdown_background();
-                ended
-            }
-            Err(error) => Err(Failure::local("can't start", error)),
-        };
-    let unwritten = |why: &std::io::Error| Failure::Unwritten { is_done, why: why.to_string() };
-    match ended.and_then(|()| output::unwritten().map_or(Ok(()), |why| Err(unwritten(why)))) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(failure) => failed(output, &failure),
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(WORKER_THREADS)
+        .enable_all()
+        .build();
+    let runtime = match runtime {
+        Ok(runtime) => runtime,
+        Err(error) => return failed(output, &Failure::local("can't start", error)),
+    };
+    let ended = runtime.block_on(command_line::run_main(&options, command));
+    // A blocking read that hangs (a file on a dead network disk) must not keep the process alive.
+    runtime.shutdown_background();
+
+    if let Err(failure) = ended {
+        return failed(output, &failure);
+    }
+    match output::unwritten() {
+        Some(error) => failed(output, &Failure::Unwritten { is_done, why: error.to_string() }),
+        None => ExitCode::SUCCESS,
     }
 }
 

@@ -49,7 +49,9 @@ pub(crate) fn with_heading(arg: Arg) -> Arg {
 
 /// Makes the top-level help show only the most common commands.
 pub(super) fn with_overview(jam: Command) -> Command {
-    let (header, literal) = (*jam.get_styles().get_header(), *jam.get_styles().get_literal());
+    let header = *jam.get_styles().get_header();
+    let literal = *jam.get_styles().get_literal();
+
     let mut text = format!("{header}Usage:{header:#} jam [OPTIONS] <COMMAND>\n");
     for (heading, commands) in OVERVIEW {
         text += &format!("\n{header}{heading}:{header:#}\n");
@@ -57,6 +59,7 @@ pub(super) fn with_overview(jam: Command) -> Command {
             text += &format!("  {literal}jam {line:16}{literal:#}  {about}\n");
         }
     }
+
     jam.help_template(
         text + "\n`jam --help` lists all commands and options. `jam COMMAND --help` explains one.",
     )
@@ -64,10 +67,12 @@ pub(super) fn with_overview(jam: Command) -> Command {
 
 /// Makes the top-level help list the commands by task.
 pub(super) fn with_groups(jam: Command) -> Command {
-    let (header, literal) = (*jam.get_styles().get_header(), *jam.get_styles().get_literal());
+    let header = *jam.get_styles().get_header();
+    let literal = *jam.get_styles().get_literal();
     let width = jam.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or(0);
     // clap adds this command only when it parses.
     let help = Command::new("help").about("Print this message, or the help of a command");
+
     let mut lines = vec!["{about-with-newline}\n{usage-heading} {usage}".to_owned()];
     for (group, heading) in HEADINGS {
         let mut commands = commands_in(&jam, *group);
@@ -81,6 +86,7 @@ pub(super) fn with_groups(jam: Command) -> Command {
             lines.push(format!("  {literal}{name:width$}{literal:#}  {}", summary(command)));
         }
     }
+
     lines.push(format!("\n{header}{GLOBAL_OPTIONS}:{header:#}\n{{options}}{{after-help}}"));
     jam.help_template(lines.join("\n"))
 }
@@ -88,7 +94,10 @@ pub(super) fn with_groups(jam: Command) -> Command {
 fn commands_in(jam: &Command, group: Group) -> Vec<&Command> {
     let mut entries: Vec<_> = HELP_ENTRIES.iter().filter(|entry| entry.group == group).collect();
     entries.sort_by_key(|entry| entry.position);
-    entries.iter().filter_map(|entry| jam.get_subcommands().find(|it| entry.is_for(it))).collect()
+    entries
+        .iter()
+        .filter_map(|entry| jam.get_subcommands().find(|command| entry.is_for(command)))
+        .collect()
 }
 
 fn summary(command: &Command) -> String {

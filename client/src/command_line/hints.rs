@@ -67,13 +67,15 @@ fn advice(error: &clap::Error, jam: &Command, line: &[OsString]) -> Option<Strin
     let mut words = line.iter().skip(1).filter_map(|word| word.to_str());
     let command = words.find_map(|word| jam.find_subcommand(word)).map(Command::get_name);
     let first = words.next().unwrap_or_default();
+
     if let Some(ContextValue::String(word)) = error.get(ContextKind::InvalidSubcommand) {
         return for_unknown_command(word).map(str::to_owned);
     }
     match (error.kind(), error.get(ContextKind::InvalidArg)?) {
         (_, ContextValue::String(flag)) if flag == "--domain" => Some(DOMAIN.to_owned()),
         (ErrorKind::UnknownArgument, ContextValue::String(word)) => {
-            if let Some(advice) = for_argument(command?, first).filter(|_| command == Some("queue"))
+            if command == Some("queue")
+                && let Some(advice) = for_argument("queue", first)
             {
                 return Some(format!("unexpected argument '{first}'; {advice}"));
             }
@@ -91,7 +93,7 @@ fn advice(error: &clap::Error, jam: &Command, line: &[OsString]) -> Option<Strin
     }
 }
 
-/// For features that have no command.
+/// Advice for features that have no command.
 fn for_unknown_command(word: &str) -> Option<&'static str> {
     match word {
         "rate" | "rating" | "ratings" | "stars" => {

@@ -1,4 +1,4 @@
-//! The commands as the full screen gets them. Behind `:`, they are typed without the word `jam`.
+//! The commands of the full screen. After `:`, they are typed without the word `jam`.
 
 use std::ffi::OsString;
 use std::iter::once;
@@ -36,6 +36,7 @@ fn read(line: &str) -> Result<Asked, String> {
     if ["q", "quit"].contains(&line.trim()) {
         return Ok(Asked::Quit);
     }
+
     let words = split(line)?;
     let mut command = Line::command();
     let matches = command.try_get_matches_from_mut(with_plain_offsets(words.clone()));
@@ -59,12 +60,17 @@ fn complete(line: &str) -> (String, Vec<String>) {
     let command = before
         .split_whitespace()
         .fold(&root, |command, word| command.find_subcommand(word).unwrap_or(command));
-    let names = command.get_subcommands().map(|it| it.get_name().to_owned());
-    let flags = command.get_arguments().filter_map(|it| Some(format!("--{}", it.get_long()?)));
-    let flags = flags.filter(|_| word.starts_with('-'));
-    let candidates: Vec<String> = names.chain(flags).filter(|it| it.starts_with(word)).collect();
+
+    let mut candidates: Vec<String> =
+        command.get_subcommands().map(|subcommand| subcommand.get_name().to_owned()).collect();
+    if word.starts_with('-') {
+        let flags = command.get_arguments().filter_map(clap::Arg::get_long);
+        candidates.extend(flags.map(|flag| format!("--{flag}")));
+    }
+    candidates.retain(|candidate| candidate.starts_with(word));
+
     let mut shared = candidates.first().map_or(word, String::as_str).to_owned();
-    while !candidates.iter().all(|it| it.starts_with(&shared)) {
+    while !candidates.iter().all(|candidate| candidate.starts_with(&shared)) {
         shared.pop();
     }
     let space = if candidates.len() == 1 { " " } else { "" };
@@ -110,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_takes_the_words_of_a_shell() {
+    fn a_line_is_split_into_words_as_in_a_shell() {
         let Ok(Asked::Run(job)) = read("rename 'Late night'") else { panic!("it is a command") };
         assert!(job.changes_something);
         let Line { command } = Line::parse_from(split("rename 'Late night'").expect("words"));
@@ -122,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named() {
+    fn an_error_names_what_is_wrong_with_the_line() {
         let why = |line| read(line).err().unwrap_or_default();
         assert_eq!(why("seek"), "POSITION is missing; see `jam seek --help`");
         assert!(why("rename 'Late").starts_with("a quote is not closed"));

@@ -22,7 +22,7 @@ fn the_command_line_is_consistent() {
 }
 
 #[test]
-fn words_that_people_try_stand_for_commands() {
+fn each_synonym_suggests_an_existing_command() {
     let command = parser();
     for (word, meant) in hints::SYNONYMS {
         assert!(command.find_subcommand(word).is_none(), "`jam {word}` is a command");
@@ -33,7 +33,7 @@ fn words_that_people_try_stand_for_commands() {
 }
 
 #[test]
-fn remove_means_what_the_other_words_do() {
+fn remove_is_an_alias_of_revoke_forget_and_withdraw() {
     for name in ["app-password revoke", "devices forget", "invites withdraw", "people forget"] {
         let (parent, _) = name.split_once(' ').expect("two words");
         assert_eq!(described(&format!("{parent} remove x")), described(&format!("{name} x")));
@@ -50,6 +50,7 @@ fn list_means_what_the_bare_command_does() {
             assert!(!command.args().changes_something(), "{line}");
         }
     }
+
     assert_eq!(described("cluster list"), described("cluster members"));
     assert_eq!(described("playlists"), described("playlist"));
     assert_eq!(described("playlists list"), described("playlist list"));
@@ -66,6 +67,7 @@ fn settings_for_other_commands_do_not_make_play_replace_the_list() {
         let jam = parser().mut_subcommands(|command| command.mut_args(always));
         parse(jam, line).expect(line)
     };
+
     assert!(matches!(read("play"), JamCommand::Play(args) if args.typed_flags().is_none()));
     assert!(matches!(read("play --all"), JamCommand::Play(args) if args.typed_flags().is_some()));
     assert!(matches!(read("move 3 --to-end"), JamCommand::Move(args) if !args.goes_next()));

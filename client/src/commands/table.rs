@@ -28,7 +28,7 @@ pub(crate) enum Group {
     Shell,
 }
 
-/// In the order of the help.
+/// The headings of the groups, in the order of the help.
 pub(crate) const HEADINGS: &[(Group, &str)] = &[
     (Group::Room, "Room commands"),
     (Group::Playback, "Playback commands"),

@@ -20,8 +20,8 @@ use super::verb::Verb;
 use crate::commands::JamCommand;
 
 impl Verb {
-    /// Whether it changes something that lasts when it succeeds, so that it must not be run again
-    /// to see its result.
+    /// Whether the command makes a lasting change when it succeeds. Such a command must not be run
+    /// again just to see its result.
     pub fn changes_something(&self) -> bool {
         self.to_command().args().changes_something()
     }
@@ -36,6 +36,7 @@ impl Verb {
             }
             Self::Rooms(args) => To::Rooms(args.clone()),
             Self::Status(args) => To::Status(args.clone()),
+
             Self::Add(args) => To::Add(args.clone().into_current()),
             Self::Play(args) => To::Play(args.clone().into_current()),
             Self::Pause(room) => To::Pause(pause::PauseArgs { room: room.clone() }),
@@ -57,12 +58,14 @@ impl Verb {
                 To::Shuffle(shuffle::ShuffleArgs { room: room.clone(), off: false, mode: None })
             }
             Self::Repeat(args) => To::Repeat(args.clone().into_current()),
+
             Self::History(args) => To::History(args.clone()),
             Self::Export(room) => To::Export(export::ExportArgs { room: room.clone() }),
             Self::Wait(args) => To::Wait(args.clone()),
             Self::Join(args) => To::Join(args.clone().into_current()),
             Self::Outputs { host } => To::Outputs(outputs::OutputsArgs { host: host.clone() }),
             Self::Calibrate(args) => To::Calibrate(args.clone()),
+
             Self::Rule(verb) => verb.to_command(),
             Self::Person(verb) => verb.to_command(),
             Self::Cluster(verb) => To::Cluster(ClusterArgs { verb: verb.clone().into_current() }),
@@ -168,6 +171,7 @@ impl PersonVerb {
                 verb: verb.as_ref().map(InvitesVerb::to_current),
             }),
             Self::Register(args) => To::Register(args.clone()),
+
             Self::Login { name, device } => To::Login(login::LoginArgs {
                 name: name.clone(),
                 device: device.clone(),
@@ -180,6 +184,7 @@ impl PersonVerb {
             Self::Passwd { reset, device } => {
                 To::Passwd(passwd::PasswdArgs { reset: reset.clone(), device: device.clone() })
             }
+
             Self::Devices { verb } => To::Devices(devices::DevicesArgs {
                 verb: verb.as_ref().map(DevicesVerb::to_current),
             }),
