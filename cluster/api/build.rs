@@ -23,6 +23,7 @@ struct Declaration {
 
 fn main() -> Outcome<()> {
     println!("cargo:rerun-if-changed={WIRE}");
+
     let mut compiler = Compiler::new([WIRE])?;
     for entry in fs::read_dir(WIRE)? {
         compiler.open_file(entry?.path())?;
@@ -34,15 +35,18 @@ fn main() -> Outcome<()> {
     let mut routes = String::new();
     for service in services {
         let calls = service.methods().map(Declaration::of).collect::<Outcome<Vec<_>>>()?;
+
         writeln!(table, "Service {{ name: {:?}, calls: &[", service.full_name())?;
         for call in &calls {
             writeln!(table, "{},", call.row())?;
         }
         writeln!(table, "] }},")?;
+
         if calls.iter().any(|call| call.flag("json")) {
             write_routes(&mut routes, service.name(), &calls)?;
         }
     }
+
     let out = PathBuf::from(env::var("OUT_DIR")?);
     fs::write(out.join("services.rs"), format!("&[{table}]"))?;
     fs::write(out.join("routes.rs"), format!("impl Routes {{ {routes} }}"))?;
@@ -60,6 +64,7 @@ fn write_routes(out: &mut String, service: &str, calls: &[Declaration]) -> Outco
         let server = {module}::{service}Server::from_arc(service.clone());
         self.grpc.add_service(server.max_decoding_message_size(request_bytes_max));"
     )?;
+
     for call in calls.iter().filter(|call| call.flag("json")) {
         let path = call.json_path();
         let method = call.method.name().to_snake_case();
@@ -69,6 +74,7 @@ fn write_routes(out: &mut String, service: &str, calls: &[Declaration]) -> Outco
 }
 
 impl Declaration {
+    /// Reads and validates the declaration of a call. Its own options override its service's.
     fn of(method: MethodDescriptor) -> Outcome<Self> {
         let pool = method.parent_pool();
         let option = |options: DynamicMessage, name: &str| -> Outcome<DynamicMessage> {
@@ -76,11 +82,13 @@ impl Declaration {
             let value = options.get_extension(&extension);
             Ok(value.as_message().ok_or("the option is not a message")?.clone())
         };
+
         let own = option(method.options(), "jam.call")?;
         let mut options = option(method.parent_service().options(), "jam.calls")?;
         for (field, value) in own.fields() {
             options.set_field(&field, value.clone());
         }
+
         let declaration = Self { method, options };
         match declaration.problem(&own) {
             Some(problem) => {
@@ -91,12 +99,14 @@ impl Declaration {
         }
     }
 
-    /// What is wrong with the declaration. `own` has the options that the call states itself.
+    /// Returns what is wrong with the declaration. `own` has the options that the call states
+    /// itself.
     fn problem(&self, own: &DynamicMessage) -> Option<&'static str> {
         let rights = self.variant("rights");
         let logs_in = matches!(rights.as_str(), "Client" | "Monitor" | "Operator");
         let is_stream = self.method.is_client_streaming() || self.method.is_server_streaming();
         let is_for_nodes = self.method.parent_service().package_name().starts_with("jam.peer.");
+
         if !own.has_field_by_name("rights") {
             Some("needs `option (call) = { rights: ... }`")
         } else if logs_in && !own.has_field_by_name("quorum") {
@@ -143,7 +153,8 @@ impl Declaration {
 
     /// The Rust name of an enum field's value.
     fn variant(&self, field: &str) -> String {
-        let kind = self.options.descriptor().get_field_by_name(field).map(|it| it.kind());
+        let descriptor = self.options.descriptor().get_field_by_name(field);
+        let kind = descriptor.map(|descriptor| descriptor.kind());
         let number = self.value(field).as_enum_number();
         let value = kind.zip(number).and_then(|(kind, number)| kind.as_enum()?.get_value(number));
         value.expect("an enum field of jam.Call").name().to_upper_camel_case()

@@ -1,4 +1,4 @@
-//! What `jamd` is started with: flags, `JAM_<FLAG>` from the environment, or keys of a file.
+//! The configuration of `jamd`, from flags, `JAM_<FLAG>` environment variables or a TOML file.
 
 mod access;
 mod backups;
@@ -31,7 +31,7 @@ use jam_proto::level::FeatureLevel;
 use jam_proto::limits::PLACE_MAX;
 use jam_store::StoreUrl;
 
-use access::Door;
+use access::Port;
 pub use access::{Access, AccessFlags};
 pub use backups::{BackupFlags, BackupSchedule};
 pub use file::FileFlags;
@@ -41,13 +41,15 @@ pub use managed::implied_flags;
 pub(crate) use startup::Exceptions;
 use startup::Waivers;
 pub use startup::{CommandLine, Startup};
-use tls::Listens;
+use tls::ListenAddresses;
 pub use tls::{NodeTlsFiles, PairFiles, PeerTls, TlsFiles, TlsFlags};
 pub use values::{ElectionMs, Ladder, Peers};
-use values::{address, admin_address, grace, ladder, resolve};
+use values::{address, admin_address, ladder, resolve, time_span};
 
 /// The default of `--packs-mb`.
 pub const PACKS_MB_DEFAULT: u64 = 8192;
+const BYTES_PER_MB: u64 = 1_000_000;
+const DEFAULT_WORKERS_MAX: usize = 4;
 
 /// A Jam node: it stores rooms and songs, and replicates them to its peers.
 ///
@@ -151,10 +153,10 @@ pub struct Args {
     #[arg(long, value_name = "MB", default_value_t = 64, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub hot_mb: u64,
     /// How long a song is kept after the last room has played it, if no queue has it
-    #[arg(long, value_name = "7d|12h|30m", default_value = "7d", value_parser = grace)]
+    #[arg(long, value_name = "7d|12h|30m", default_value = "7d", value_parser = time_span)]
     pub forget_after: Duration,
     /// How long a room is kept without listeners or edits
-    #[arg(long, value_name = "90d|12h|30m", default_value = "90d", value_parser = grace)]
+    #[arg(long, value_name = "90d|12h|30m", default_value = "90d", value_parser = time_span)]
     pub expire_rooms_after: Duration,
     /// Where to keep an extra copy of every song: s3://BUCKET/PREFIX (with AWS_ENDPOINT and similar
     /// variables) or file:///FOLDER
@@ -196,130 +198,104 @@ pub enum LogFormat {
     Json,
 }
 
-/// The flags, checked against each other.
+/// The validated flags.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// This node's place.
+    /// This node's id, as given by `--id`.
     pub place: u64,
-    /// Its data folder.
+    /// The data folder.
     pub data: PathBuf,
-    /// Where it listens.
+    /// The address of the client port.
     pub listen: SocketAddr,
-    /// What clients are told.
+    /// The address that is advertised to clients.
     pub advertise: String,
-    /// Where it listens for nodes, if they have a door of their own.
+    /// The address of a separate port for other nodes, if there is one.
     pub peer_listen: Option<SocketAddr>,
-    /// Where it listens for operators, if they have a door of their own.
+    /// The address of a separate port for operators, if there is one.
     pub admin_listen: Option<SocketAddr>,
-    /// What nodes are told.
+    /// The address that is advertised to other nodes.
     pub peer_advertise: String,
-    /// All places, this one included.
+    /// The addresses of all nodes by node id, including this one.
     pub peers: BTreeMap<u64, String>,
-    /// Who may come in.
+    /// The settings for authentication and encryption.
     pub access: Access,
-    /// Raft's numbers.
+    /// Raft's timeouts and snapshot intervals.
     pub timing: Timing,
     /// The highest feature level that the cluster may rise to.
     pub level_max: FeatureLevel,
-    /// Threads that serve requests.
+    /// The number of threads that serve requests.
     pub workers: usize,
-    /// After how long without a listener a playing room is paused.
+    /// How long a room plays without a listener before it is paused.
     pub pause_idle_ms: u64,
-    /// How fast songs are read to check them.
+    /// How fast the songs on the disk are checked for damage.
     pub scrub_mb_per_s: u64,
-    /// The bitrates that songs are rendered at, in kbit/s.
+    /// The Opus bitrates that songs are transcoded to, in kbit/s.
     pub renditions: Vec<u32>,
-    /// Bytes of packs of segments on the disk.
+    /// The maximum size of the cache of song segments on the disk.
     pub packs_bytes: u64,
-    /// Bytes of segments in memory.
+    /// The maximum size of the cache of song segments in memory.
     pub hot_bytes: u64,
-    /// When a song that no room needs is forgotten.
+    /// How long a song that no room needs is kept.
     pub forget_after: Duration,
-    /// When a room that nobody uses is closed.
+    /// How long a room that nobody uses is kept.
     pub expire_rooms_after: Duration,
-    /// Where songs are kept besides the nodes.
+    /// The store that keeps an extra copy of every song.
     pub songs_store: Option<StoreUrl>,
-    /// The backups that the leader makes.
+    /// The schedule of the backups that the leader makes.
     pub backups: Option<BackupSchedule>,
 }
 
-/// Half the cores, since the store's threads and decoding need some too, and more than a few only
-/// wake each other.
-fn workers_by_default() -> usize {
+/// Uses half the cores, because the store's threads and decoding need some too. More than a few
+/// workers would only wake each other.
+fn default_workers() -> usize {
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    (cores / 2).clamp(1, 4)
+    (cores / 2).clamp(1, DEFAULT_WORKERS_MAX)
 }
 
-/// What is wrong with the flags.
+/// Why the configuration is refused.
 #[derive(Debug, thiserror::Error)]
 pub enum ConfigError {
-    /// They don't fit together.
+    /// The flags are invalid or contradict each other.
     #[error("{0}")]
     Usage(String),
-    /// A file they name can't be used.
+    /// A file that a flag names can't be used.
     #[error("{0}")]
     File(String),
 }
 
 impl Args {
-    /// Checks what the flags say together, and reads the tokens.
+    /// Validates the flags against each other, and reads the token files.
     pub fn check(self) -> Result<Config, ConfigError> {
         self.check_with(Waivers::default())
     }
 
     fn check_with(self, waivers: Waivers) -> Result<Config, ConfigError> {
         let usage = |message: String| Err(ConfigError::Usage(message));
-        let Some(own) = self.peers.0.get(&self.id) else {
+        let Some(own_address) = self.peers.0.get(&self.id) else {
             return usage(format!(
                 "--peers does not name node {}; it must list all nodes, this one included",
                 self.id
             ));
         };
-        let listen = resolve("--listen", &self.listen)?;
-        let own_door =
-            |flag, at: &Option<String>| at.as_deref().map(|at| resolve(flag, at)).transpose();
-        let peer_listen = own_door("--peer-listen", &self.peer_listen)?;
-        let admin_listen = own_door("--admin-listen", &self.admin_listen)?;
+        let addresses = self.listen_addresses()?;
         if self.heartbeat_ms * 2 > self.election_ms.min {
             return usage(format!(
                 "--election-ms {} must be at least twice --heartbeat-ms {}",
                 self.election_ms.min, self.heartbeat_ms
             ));
         }
-        let (advertise, peer_advertise) = self.advertised(own, listen, peer_listen.is_some())?;
-        if peer_listen == Some(listen) {
-            return usage(format!(
-                "--peer-listen {listen} is the same address as --listen; use another port"
-            ));
-        }
-        if let Some(at) = admin_listen
-            && (at == listen || peer_listen == Some(at))
-        {
-            return usage(format!(
-                "--admin-listen {at} is the same address as --listen or --peer-listen; use another port"
-            ));
-        }
-        let wants_peer_tokens = self.tls.peer_cert.is_none() && !waivers.peer_token;
-        let door = |flag, at| Door { flag, at, wants_peer_tokens, takes_proxies: false };
-        let doors = [
-            Some(Door { takes_proxies: true, ..door("--listen", listen) }),
-            peer_listen.map(|at| door("--peer-listen", at)),
-            admin_listen.map(|at| Door { wants_peer_tokens: false, ..door("--admin-listen", at) }),
-        ];
-        let names = [Some(&self.listen), Some(&advertise), self.admin_listen.as_ref()];
-        let names = names.into_iter().flatten().map(String::as_str);
-        let mut access =
-            self.access.check(names, doors.into_iter().flatten(), waivers.open_access)?;
-        let listens = Listens { clients: listen, nodes: peer_listen, operators: admin_listen };
-        access.tls = self.tls.check(listens, access.peer_tokens.is_some())?;
-        access.web_origins.is_tls = access.tls.clients.is_some();
+
+        let (advertise, peer_advertise) = self.advertised(own_address, addresses)?;
+        check_distinct(addresses)?;
+        let access = self.check_access(addresses, &advertise, waivers)?;
+
         Ok(Config {
             place: self.id,
             data: self.data,
-            listen,
+            listen: addresses.clients,
             advertise,
-            peer_listen,
-            admin_listen,
+            peer_listen: addresses.nodes,
+            admin_listen: addresses.operators,
             peer_advertise,
             peers: self.peers.0,
             access,
@@ -335,12 +311,12 @@ impl Args {
             level_max: self.level_max.map_or(FeatureLevel::CURRENT, |level| {
                 FeatureLevel(level).min(FeatureLevel::CURRENT)
             }),
-            workers: self.workers.map_or_else(workers_by_default, usize::from),
+            workers: self.workers.map_or_else(default_workers, usize::from),
             pause_idle_ms: self.pause_idle_ms,
             scrub_mb_per_s: self.scrub_mb_per_s,
             renditions: self.renditions.0.clone(),
-            packs_bytes: self.packs_mb.saturating_mul(1_000_000),
-            hot_bytes: self.hot_mb * 1_000_000,
+            packs_bytes: self.packs_mb.saturating_mul(BYTES_PER_MB),
+            hot_bytes: self.hot_mb * BYTES_PER_MB,
             forget_after: self.forget_after,
             expire_rooms_after: self.expire_rooms_after,
             songs_store: self.songs_store,
@@ -348,18 +324,56 @@ impl Args {
         })
     }
 
-    /// The addresses that clients and nodes are told. `own`: this node's in `--peers`.
+    fn listen_addresses(&self) -> Result<ListenAddresses, ConfigError> {
+        let resolve_optional = |flag, text: &Option<String>| {
+            text.as_deref().map(|text| resolve(flag, text)).transpose()
+        };
+        Ok(ListenAddresses {
+            clients: resolve("--listen", &self.listen)?,
+            nodes: resolve_optional("--peer-listen", &self.peer_listen)?,
+            operators: resolve_optional("--admin-listen", &self.admin_listen)?,
+        })
+    }
+
+    /// Validates the access flags and the TLS flags against the ports that the node opens.
+    fn check_access(
+        &self,
+        addresses: ListenAddresses,
+        advertise: &str,
+        waivers: Waivers,
+    ) -> Result<Access, ConfigError> {
+        let needs_peer_token = self.tls.peer_cert.is_none() && !waivers.peer_token;
+        let port = |flag, address| Port { flag, address, needs_peer_token, allows_proxies: false };
+
+        let mut ports = vec![Port { allows_proxies: true, ..port("--listen", addresses.clients) }];
+        if let Some(address) = addresses.nodes {
+            ports.push(port("--peer-listen", address));
+        }
+        if let Some(address) = addresses.operators {
+            ports.push(Port { needs_peer_token: false, ..port("--admin-listen", address) });
+        }
+
+        let names = [Some(self.listen.as_str()), Some(advertise), self.admin_listen.as_deref()];
+        let mut access =
+            self.access.check(names.into_iter().flatten(), ports, waivers.open_access)?;
+        access.tls = self.tls.check(addresses, access.peer_tokens.is_some())?;
+        access.web_origins.is_tls = access.tls.clients.is_some();
+        Ok(access)
+    }
+
+    /// Returns the addresses to advertise to clients and to other nodes, in that order.
+    /// `own_address` is this node's entry in `--peers`.
     fn advertised(
         &self,
-        own: &str,
-        listen: SocketAddr,
-        has_peer_listen: bool,
+        own_address: &str,
+        addresses: ListenAddresses,
     ) -> Result<(String, String), ConfigError> {
-        let own = || own.to_owned();
-        if !has_peer_listen {
-            let advertise = self.advertise.clone().unwrap_or_else(own);
+        if addresses.nodes.is_none() {
+            let advertise = self.advertise.clone().unwrap_or_else(|| own_address.to_owned());
             return Ok((advertise.clone(), advertise));
         }
+
+        let listen = addresses.clients;
         let advertise = match &self.advertise {
             Some(advertise) => advertise.clone(),
             None if listen.ip().is_unspecified() || listen.port() == 0 => {
@@ -370,8 +384,27 @@ impl Args {
             }
             None => self.listen.clone(),
         };
-        Ok((advertise, self.peer_advertise.clone().unwrap_or_else(own)))
+        let peer_advertise = self.peer_advertise.clone().unwrap_or_else(|| own_address.to_owned());
+        Ok((advertise, peer_advertise))
     }
+}
+
+/// Refuses two ports with the same address.
+fn check_distinct(addresses: ListenAddresses) -> Result<(), ConfigError> {
+    let listen = addresses.clients;
+    if addresses.nodes == Some(listen) {
+        return Err(ConfigError::Usage(format!(
+            "--peer-listen {listen} is the same address as --listen; use another port"
+        )));
+    }
+    if let Some(admin_listen) = addresses.operators
+        && (admin_listen == listen || addresses.nodes == Some(admin_listen))
+    {
+        return Err(ConfigError::Usage(format!(
+            "--admin-listen {admin_listen} is the same address as --listen or --peer-listen; use another port"
+        )));
+    }
+    Ok(())
 }
 
 #[cfg(test)]

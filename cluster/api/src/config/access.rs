@@ -1,4 +1,4 @@
-//! Flags that say who may come in, checked against each other.
+//! The flags for authentication, and their validation.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -50,79 +50,70 @@ pub struct AccessFlags {
     pub trusted_proxies: Proxies,
     /// How many unauthenticated connections one address (or one IPv6 /64) may have at a time
     /// [default: any that are free]
-    #[arg(long, value_name = "N", value_parser = strangers)]
+    #[arg(long, value_name = "N", value_parser = unauthenticated_limit)]
     pub strangers_per_address: Option<usize>,
 }
 
 /// A port that a node listens on.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Door {
+pub(super) struct Port {
     /// The flag that opens it.
     pub flag: &'static str,
-    /// What the flag means.
-    pub at: SocketAddr,
-    /// Nodes would come in there by nothing but a peer token.
-    pub wants_peer_tokens: bool,
-    /// Proxies may stand in front of it.
-    pub takes_proxies: bool,
+    /// The resolved value of that flag.
+    pub address: SocketAddr,
+    /// Whether only a peer token could authenticate other nodes on this port.
+    pub needs_peer_token: bool,
+    /// Whether `--trusted-proxies` applies to this port.
+    pub allows_proxies: bool,
 }
 
-/// Who may come in.
+/// The validated settings for authentication and encryption.
 #[derive(Clone, Debug, Default)]
 pub struct Access {
-    /// Nobody comes in who presents nothing.
+    /// Whether requests without credentials are refused.
     pub requires_login: bool,
-    /// What else the flags say about people.
+    /// The settings for accounts and public URLs.
     pub people: Settings,
-    /// What lets clients in without a login.
+    /// The token that admits clients without a login.
     pub token: Option<String>,
-    /// What opens the metrics, besides that.
+    /// A further token, which gives access to the metrics only.
     pub metrics_token: Option<String>,
-    /// What nodes must present. `None`: they come from this machine.
+    /// The tokens that other nodes must present, if `--peer-token-file` is given.
     pub peer_tokens: Option<PeerTokens>,
-    /// Whether nodes without a peer token are taken too.
+    /// Whether nodes without a peer token are accepted too.
     pub peer_token_optional: bool,
-    /// The names that browsers and the like may ask for.
+    /// The host names that HTTP requests may use.
     pub host_names: HostNames,
-    /// Where browsers reach the nodes.
+    /// The URLs at which browsers reach the nodes.
     pub web_origins: WebOrigins,
-    /// The proxies that are believed.
+    /// The proxies that are trusted to report a client's address.
     pub proxies: Proxies,
-    /// Connections of one address that have shown nothing yet. `None`: the default.
+    /// The maximum number of unauthenticated connections from one address. `None` selects the
+    /// default.
     pub strangers_per_address: Option<usize>,
-    /// How connections are encrypted.
+    /// The certificate files.
     pub tls: TlsFiles,
 }
 
 impl AccessFlags {
-    /// Reads the files. `names`: the addresses that this node has by its other flags.
+    /// Validates the flags and reads the token files. `names` are the addresses that the other
+    /// flags give this node. The caller fills in the TLS settings.
     pub(super) fn check<'a>(
         &'a self,
         names: impl IntoIterator<Item = &'a str>,
-        doors: impl IntoIterator<Item = Door>,
+        ports: impl IntoIterator<Item = Port>,
         open_access: bool,
     ) -> Result<Access, ConfigError> {
         let usage = |message: String| Err(ConfigError::Usage(message));
-        let mut requires_login = false;
-        for door in doors {
-            requires_login |= self.check_door(door)?;
-        }
-        if !requires_login && !open_access && self.public_url.iter().any(exposure::is_public) {
-            requires_login = true;
-            if self.token_file.is_none() {
-                tracing::warn!(
-                    "--public-url is public, so clients need a login, and other nodes need a --peer-token-file or certificates; \
-                     --open-access serves everybody without credentials"
-                );
-            }
-        }
+        let requires_login = self.requires_login(ports, open_access)?;
         if self.peer_token_optional && self.peer_token_file.is_none() {
             return usage(
                 "--peer-token-optional has no effect without --peer-token-file".to_owned(),
             );
         }
-        let token = self.token_file.as_deref().map(token).transpose()?;
-        let peer_tokens = self.peer_token_file.as_deref().map(peer_tokens).transpose()?;
+
+        let token = self.token_file.as_deref().map(read_token).transpose()?;
+        let peer_tokens = self.peer_token_file.as_deref().map(read_peer_tokens).transpose()?;
         if let (Some(token), Some(peers)) = (&token, &peer_tokens)
             && peers.all().contains(token)
         {
@@ -134,9 +125,12 @@ impl AccessFlags {
         }
         let metrics_token =
             self.metrics_token(requires_login, token.as_deref(), peer_tokens.as_ref())?;
-        let named = || self.public_url.iter().chain(&self.web_origins);
-        let public = named().chain(&self.cdn_url).filter_map(|url| Some(url.authority()?.as_str()));
+
+        let page_urls = || self.public_url.iter().chain(&self.web_origins);
+        let public_hosts =
+            page_urls().chain(&self.cdn_url).filter_map(|url| Some(url.authority()?.as_str()));
         let base = |url: &Uri| url.to_string().trim_end_matches('/').to_owned();
+
         Ok(Access {
             requires_login,
             people: Settings {
@@ -148,9 +142,11 @@ impl AccessFlags {
             metrics_token,
             peer_tokens,
             peer_token_optional: self.peer_token_optional,
-            host_names: HostNames::of(names.into_iter().chain(public)),
+            host_names: HostNames::of(names.into_iter().chain(public_hosts)),
             web_origins: WebOrigins {
-                named: named().map(|url| origin(url) + url.path().trim_end_matches('/')).collect(),
+                named: page_urls()
+                    .map(|url| origin(url) + url.path().trim_end_matches('/'))
+                    .collect(),
                 is_tls: false,
             },
             proxies: self.trusted_proxies.clone(),
@@ -159,6 +155,31 @@ impl AccessFlags {
         })
     }
 
+    /// Validates each port, and returns whether clients must log in.
+    fn requires_login(
+        &self,
+        ports: impl IntoIterator<Item = Port>,
+        open_access: bool,
+    ) -> Result<bool, ConfigError> {
+        let mut has_exposed_port = false;
+        for port in ports {
+            has_exposed_port |= self.check_port(port)?;
+        }
+        if has_exposed_port {
+            return Ok(true);
+        }
+
+        let has_public_url = !open_access && self.public_url.iter().any(exposure::is_public);
+        if has_public_url && self.token_file.is_none() {
+            tracing::warn!(
+                "--public-url is public, so clients need a login, and other nodes need a --peer-token-file or certificates; \
+                 --open-access serves everybody without credentials"
+            );
+        }
+        Ok(has_public_url)
+    }
+
+    /// Reads the metrics token, which must differ from the tokens that grant more.
     fn metrics_token(
         &self,
         requires_login: bool,
@@ -173,7 +194,8 @@ impl AccessFlags {
                  metrics",
             );
         }
-        let token = token(path)?;
+
+        let token = read_token(path)?;
         if client_token == Some(&token)
             || peer_tokens.is_some_and(|peers| peers.all().contains(&token))
         {
@@ -184,28 +206,30 @@ impl AccessFlags {
         Ok(Some(token))
     }
 
-    /// Whether a door needs logins. What a proxy on this machine passes on may look as if it came
-    /// from here, so that counts for nothing behind one.
-    fn check_door(&self, door: Door) -> Result<bool, ConfigError> {
-        let Door { flag, at, .. } = door;
-        let is_proxied = door.takes_proxies && self.trusted_proxies != Proxies::default();
-        let (whom, instead) = match (at.ip().is_loopback(), is_proxied) {
+    /// Returns whether a port needs logins, and refuses one that lacks a necessary peer token.
+    /// Loopback is no protection behind a proxy, because the requests that it forwards may look
+    /// local.
+    fn check_port(&self, port: Port) -> Result<bool, ConfigError> {
+        let Port { flag, address, .. } = port;
+        let is_proxied = port.allows_proxies && self.trusted_proxies != Proxies::default();
+        let (callers, alternative) = match (address.ip().is_loopback(), is_proxied) {
             (false, _) => ("other machines", "listen on 127.0.0.1"),
             (true, true) => ("other machines through --trusted-proxies", "leave those out"),
             _ if self.require_login => ("programs without a login", "leave out --require-login"),
             _ => return Ok(false),
         };
-        if self.peer_token_file.is_none() && door.wants_peer_tokens {
+
+        if self.peer_token_file.is_none() && port.needs_peer_token {
             return Err(ConfigError::Usage(format!(
-                "{flag} {at} is reachable from {whom}, and without a --peer-token-file any of them could \
-                 impersonate a node: make one with `openssl rand -hex 32`, give it to all nodes, or {instead}"
+                "{flag} {address} is reachable from {callers}, and without a --peer-token-file any of them could \
+                 impersonate a node: make one with `openssl rand -hex 32`, give it to all nodes, or {alternative}"
             )));
         }
         Ok(true)
     }
 }
 
-fn strangers(text: &str) -> Result<usize, String> {
+fn unauthenticated_limit(text: &str) -> Result<usize, String> {
     let count = text.parse().ok().filter(|count| (1..=STRANGERS_MAX).contains(count));
     count.ok_or_else(|| format!("'{text}' must be a number from 1 to {STRANGERS_MAX}"))
 }
@@ -216,7 +240,7 @@ fn read(what: &str, path: &Path) -> Result<String, ConfigError> {
     })
 }
 
-fn token(path: &Path) -> Result<String, ConfigError> {
+fn read_token(path: &Path) -> Result<String, ConfigError> {
     let text = read("token", path)?;
     let token = text.trim();
     if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
@@ -228,34 +252,37 @@ fn token(path: &Path) -> Result<String, ConfigError> {
     Ok(token.to_owned())
 }
 
-fn peer_tokens(path: &Path) -> Result<PeerTokens, ConfigError> {
+fn read_peer_tokens(path: &Path) -> Result<PeerTokens, ConfigError> {
     read("peer token", path)?.parse().map_err(|why| {
         ConfigError::File(format!("the peer token file {} can't be used: {why}", path.display()))
     })
 }
 
+/// Parses an HTTP or HTTPS URL that has a host.
 fn public_url(text: &str) -> Result<Uri, String> {
-    let url = text.parse::<Uri>().ok();
-    let url = url.filter(|url| {
-        let web = [Some(&Scheme::HTTP), Some(&Scheme::HTTPS)];
-        web.contains(&url.scheme()) && url.host().is_some_and(|host| !host.is_empty())
-    });
+    let is_web_url = |url: &Uri| {
+        let web_schemes = [Some(&Scheme::HTTP), Some(&Scheme::HTTPS)];
+        web_schemes.contains(&url.scheme()) && url.host().is_some_and(|host| !host.is_empty())
+    };
+    let url = text.parse::<Uri>().ok().filter(is_web_url);
     url.ok_or_else(|| format!("'{text}' must look like http://jam.example.net:7701"))
 }
 
-/// The node removes the path from requests, so it must not be one of the node's own. It also
-/// becomes part of a cookie.
+/// Parses a URL of the web app. The node strips its path from requests, so the path must not be one
+/// of the node's own. It must also be plain, because it becomes part of a cookie.
 fn page_url(text: &str) -> Result<Uri, String> {
     let url = public_url(text)?;
     let parts = Vec::from_iter(url.path().trim_end_matches('/').split('/').skip(1));
+
     let is_plain = |part: &&str| {
         !matches!(*part, "" | "." | "..")
-            && part.bytes().all(|it| it.is_ascii_alphanumeric() || b"-._~%".contains(&it))
+            && part.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._~%".contains(&byte))
     };
     let is_taken = |first: &&str| {
         matches!(*first, "web" | "audio" | "j" | "metrics" | "livez" | "readyz")
             || first.starts_with("jam.")
     };
+
     if parts.first().is_some_and(is_taken) || !parts.iter().all(is_plain) {
         return Err(format!(
             "a node can't be served under {}; choose a path such as /jam",
@@ -265,9 +292,11 @@ fn page_url(text: &str) -> Result<Uri, String> {
     Ok(url)
 }
 
-/// As a browser writes it: in lower case, without a path or the scheme's usual port.
+/// Formats the origin as a browser does: in lower case, without a path or the scheme's default
+/// port.
 fn origin(url: &Uri) -> String {
-    let (scheme, host) = (url.scheme_str().unwrap_or_default(), url.host().unwrap_or_default());
+    let scheme = url.scheme_str().unwrap_or_default();
+    let host = url.host().unwrap_or_default();
     let port = match (scheme, url.port_u16()) {
         ("http", Some(80)) | ("https", Some(443)) | (_, None) => String::new(),
         (_, Some(port)) => format!(":{port}"),
@@ -288,7 +317,8 @@ mod tests {
 
     const PEER_TOKEN: &str = "a-token-that-only-nodes-know";
 
-    /// What comes of flags, which may name these files, on this address.
+    /// Validates `flags` for a node that listens on `listen`. In the flags, `@NAME` stands for one
+    /// of the token files below.
     fn checked(listen: &str, flags: &str) -> Result<Access, ConfigError> {
         let folder = tempfile::tempdir().expect("a folder");
         for (name, text) in [
@@ -300,55 +330,58 @@ mod tests {
         ] {
             std::fs::write(folder.path().join(name), text).expect("a file");
         }
+
         let flags = flags.replace('@', &format!("{}/", folder.path().display()));
         let flags = std::iter::once("jamd").chain(flags.split_whitespace());
         let flags = Flags::try_parse_from(flags).expect("flags");
-        let at = listen.parse().expect("an address");
-        let door = Door { flag: "--listen", at, wants_peer_tokens: true, takes_proxies: true };
-        flags.access.check([listen, "host1:7701"], [door], false)
+        let address = listen.parse().expect("an address");
+        let port = Port { flag: "--listen", address, needs_peer_token: true, allows_proxies: true };
+        flags.access.check([listen, "host1:7701"], [port], false)
     }
 
     #[test]
-    fn an_open_door_wants_logins_and_a_peer_token() {
-        let far = "10.0.0.1:7701";
-        for (flags, said) in [
+    fn an_exposed_port_needs_logins_and_a_peer_token() {
+        let exposed = "10.0.0.1:7701";
+        for (flags, expected) in [
             ("", "without a --peer-token-file"),
             ("--token-file @token", "without a --peer-token-file"),
             ("--token-file @token --peer-token-file @same", "give the nodes another one"),
         ] {
-            let refusal = checked(far, flags).expect_err(flags);
+            let refusal = checked(exposed, flags).expect_err(flags);
             assert!(matches!(refusal, ConfigError::Usage(_)), "{refusal}");
-            assert!(refusal.to_string().contains(said), "{refusal}");
+            assert!(refusal.to_string().contains(expected), "{refusal}");
         }
-        let access = checked(far, "--token-file @token --peer-token-file @peers").expect("both");
+
+        let access =
+            checked(exposed, "--token-file @token --peer-token-file @peers").expect("both");
         assert_eq!(access.peer_tokens.expect("tokens").first(), PEER_TOKEN);
         assert!(!access.peer_token_optional);
         let access = checked("127.0.0.1:7701", "").expect("loopback needs none");
         assert!(access.token.is_none() && access.peer_tokens.is_none() && !access.requires_login);
-        assert!(checked(far, "--peer-token-file @peers").expect("accounts").requires_login);
+        assert!(checked(exposed, "--peer-token-file @peers").expect("accounts").requires_login);
         assert!(checked("127.0.0.1:7701", "--require-login").is_err());
     }
 
     #[test]
-    fn a_door_behind_a_proxy_is_an_open_one() {
-        let near = |flags| {
+    fn a_port_behind_a_proxy_counts_as_exposed() {
+        let loopback = |flags| {
             let checked = checked("127.0.0.1:7701", &format!("--trusted-proxies 10.0.0.1 {flags}"));
             checked.map(|_| ()).map_err(|refusal| refusal.to_string())
         };
-        for (flags, said) in [
+        for (flags, expected) in [
             ("", "through --trusted-proxies, and without"),
             ("--token-file @token", "without a --peer-token-file"),
         ] {
-            let refusal = near(flags).expect_err(flags);
-            assert!(refusal.contains(said), "{refusal}");
+            let refusal = loopback(flags).expect_err(flags);
+            assert!(refusal.contains(expected), "{refusal}");
         }
-        assert_eq!(near("--token-file @token --peer-token-file @peers"), Ok(()));
+        assert_eq!(loopback("--token-file @token --peer-token-file @peers"), Ok(()));
     }
 
     #[test]
-    fn files_that_hold_no_tokens_are_named() {
-        let near = "127.0.0.1:7701";
-        for (flags, said) in [
+    fn unusable_token_flags_are_refused_with_the_reason() {
+        let loopback = "127.0.0.1:7701";
+        for (flags, expected) in [
             ("--peer-token-file @none", "can't read the peer token file"),
             ("--peer-token-file @short", "openssl rand"),
             ("--peer-token-optional", "no effect without --peer-token-file"),
@@ -362,8 +395,8 @@ mod tests {
                 "gives access to more than the metrics",
             ),
         ] {
-            let refusal = checked(near, flags).expect_err(flags).to_string();
-            assert!(refusal.contains(said), "{refusal}");
+            let refusal = checked(loopback, flags).expect_err(flags).to_string();
+            assert!(refusal.contains(expected), "{refusal}");
         }
     }
 

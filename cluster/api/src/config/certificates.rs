@@ -1,7 +1,7 @@
-//! The certificates of a node's doors, by the files that its operator gave.
+//! The certificates of a node's ports, loaded from the files that the flags name.
 //!
-//! The files are read again and again, so that a certificate is renewed without a restart. What
-//! can't be used changes nothing: the one before stays, and the log says so.
+//! The files are polled, so that a certificate can be renewed without a restart. If a new
+//! certificate can't be used, the previous one stays in use and an error is logged.
 
 mod files;
 
@@ -19,28 +19,30 @@ use rustls::ServerConfig;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::config::{Config, NodeTlsFiles};
-use files::{Ends, Files, Validity};
+use crate::config::{Config, NodeTlsFiles, PairFiles};
+use files::{Files, LoadedCertificate, Validity};
 
-/// Between two looks at the files.
-const LOOK_EVERY: Duration = Duration::from_secs(10);
+/// How often the files are checked for changes.
+const RELOAD_EVERY: Duration = Duration::from_secs(10);
 
 /// The certificates of a node. Without any, nothing is encrypted.
 #[derive(Default)]
 pub struct Certificates {
-    clients: Option<ClientDoor>,
-    nodes: Option<NodeDoor>,
+    clients: Option<ClientPort>,
+    nodes: Option<PeerPort>,
 }
 
-struct ClientDoor {
+/// The TLS state of the port for clients.
+struct ClientPort {
     files: Files,
     acceptor: Arc<Acceptor>,
 }
 
-struct NodeDoor {
+/// The TLS state of the port for other nodes, and of the connections to them.
+struct PeerPort {
     files: Files,
     flags: NodeTlsFiles,
-    place: u64,
+    node_id: u64,
     acceptor: Arc<Acceptor>,
     connector: Arc<Connector>,
 }
@@ -49,58 +51,37 @@ impl Certificates {
     /// Reads the files that the flags name.
     ///
     /// # Errors
-    /// One of them can't be used.
+    /// One of the files can't be used.
     pub fn open(world: &World, config: &Config) -> anyhow::Result<Self> {
-        let flags = &config.access.tls;
-        let clients = flags.clients.as_ref().map(|pair| {
-            let files = Files::open(world, "clients", [&pair.certificate, &pair.key])?;
-            let (served, ends) = files.used(for_clients(world, &files.texts()))?;
-            files.count(ends);
-            Ok::<_, anyhow::Error>(ClientDoor {
-                files,
-                acceptor: Arc::new(Acceptor::new(served, false)),
-            })
-        });
-        let nodes = flags.nodes.as_ref().map(|flags| {
-            let names = [&flags.pair.certificate, &flags.pair.key, &flags.authorities];
-            let files = Files::open(world, "nodes", names)?;
-            let made = for_nodes(world, flags, config.place, &files.texts());
-            let (NodeConfigs { server, client }, ends) = files.used(made)?;
-            files.count(ends);
-            Ok::<_, anyhow::Error>(NodeDoor {
-                files,
-                flags: flags.clone(),
-                place: config.place,
-                acceptor: Arc::new(Acceptor::new(server, flags.allows_plaintext)),
-                connector: Connector::new(client, flags.allows_plaintext),
-            })
-        });
+        let tls = &config.access.tls;
+        let clients = tls.clients.as_ref().map(|pair| ClientPort::open(world, pair));
+        let nodes = tls.nodes.as_ref().map(|flags| PeerPort::open(world, flags, config.place));
         Ok(Self { clients: clients.transpose()?, nodes: nodes.transpose()? })
     }
 
-    /// What clients must speak.
+    /// The TLS acceptor for clients, if their port is encrypted.
     pub fn for_clients(&self) -> Option<Arc<Acceptor>> {
-        self.clients.as_ref().map(|door| door.acceptor.clone())
+        self.clients.as_ref().map(|port| port.acceptor.clone())
     }
 
-    /// What other nodes must speak.
+    /// The TLS acceptor for other nodes, if their port is encrypted.
     pub fn for_nodes(&self) -> Option<Arc<Acceptor>> {
-        self.nodes.as_ref().map(|door| door.acceptor.clone())
+        self.nodes.as_ref().map(|port| port.acceptor.clone())
     }
 
-    /// The same machine, whose connections to other nodes are encrypted if theirs to this one are.
+    /// Makes `world` encrypt its connections to other nodes, if this node has a peer certificate.
     #[must_use]
     pub fn apply_to(&self, world: World) -> World {
         match &self.nodes {
-            Some(door) => door.connector.clone().apply_to(world),
+            Some(port) => port.connector.clone().apply_to(world),
             None => world,
         }
     }
 
-    /// Looks at the files for as long as the node runs.
+    /// Reloads changed files periodically, for as long as the node runs.
     pub async fn run(self: Arc<Self>, world: World) {
         loop {
-            sleep(LOOK_EVERY).await;
+            sleep(RELOAD_EVERY).await;
             self.reload(&world).await;
         }
     }
@@ -117,94 +98,148 @@ impl Certificates {
         }])
     }
 
+    /// Loads the files that have changed, off the threads that serve clients.
     pub async fn reload(self: &Arc<Self>, world: &World) {
-        let (certificates, machine) = (self.clone(), world.clone());
-        if let Err(error) = world.blocking(move || certificates.look(&machine)).await {
+        let certificates = self.clone();
+        let task_world = world.clone();
+        let reloaded = world.blocking(move || certificates.reload_blocking(&task_world)).await;
+        if let Err(error) = reloaded {
             tracing::warn!(%error, "could not check the certificates");
         }
     }
 
-    fn look(&self, world: &World) {
-        if let Some(ClientDoor { files, acceptor }) = &self.clients {
-            files.look(world, |texts| {
-                let (served, ends) = for_clients(world, texts)?;
-                acceptor.replace(served);
-                Ok(ends)
-            });
+    fn reload_blocking(&self, world: &World) {
+        if let Some(port) = &self.clients {
+            port.reload(world);
         }
-        if let Some(NodeDoor { files, flags, place, acceptor, connector }) = &self.nodes {
-            files.look(world, |texts| {
-                let (NodeConfigs { server, client }, ends) =
-                    for_nodes(world, flags, *place, texts)?;
-                acceptor.replace(server);
-                connector.replace(client);
-                Ok(ends)
-            });
+        if let Some(port) = &self.nodes {
+            port.reload(world);
         }
     }
 
-    /// Seconds until the first of them ends; `None`: there are none.
-    pub fn first_end_secs(&self) -> Option<i64> {
-        self.left().map(|it| it.left_secs).min()
+    /// The seconds until the first certificate expires, or `None` if the node has no certificates.
+    pub fn secs_until_first_expiry(&self) -> Option<i64> {
+        self.validities().map(|validity| validity.left_secs).min()
     }
 
-    /// Whether none of them is near its end.
+    /// Whether no certificate expires soon.
     pub(crate) fn are_fresh(&self) -> bool {
-        !self.left().any(|it| it.ends_soon())
+        !self.validities().any(|validity| validity.expires_soon())
     }
 
-    fn left(&self) -> impl Iterator<Item = Validity> {
-        let doors = [
-            self.clients.as_ref().map(|door| &door.files),
-            self.nodes.as_ref().map(|door| &door.files),
-        ];
-        doors.into_iter().flatten().flat_map(Files::left)
+    fn validities(&self) -> impl Iterator<Item = Validity> {
+        let client_files = self.clients.as_ref().map(|port| &port.files);
+        let peer_files = self.nodes.as_ref().map(|port| &port.files);
+        client_files.into_iter().chain(peer_files).flat_map(Files::validities)
     }
 
-    /// Writes how long they hold.
-    pub fn tell(&self, page: &mut Page) {
-        let help = "Seconds until a certificate of this node ends; negative: since then.";
-        let left = GaugeVec::new(Opts::new("jam_tls_certificate_expires_seconds", help), &["kind"]);
-        let left = left.expect("the name and the label are valid");
-        let help = "Seconds from the start to the end of a certificate of this node.";
-        let lifetime =
-            GaugeVec::new(Opts::new("jam_tls_certificate_lifetime_seconds", help), &["kind"]);
-        let lifetime = lifetime.expect("the name and the label are valid");
-        for Validity { kind, left_secs, lifetime_secs } in self.left() {
+    /// Adds the lifetime and the remaining validity of each certificate to the metrics page.
+    pub fn write_metrics(&self, page: &mut Page) {
+        let gauge = |name: &str, help: &str| {
+            GaugeVec::new(Opts::new(name, help), &["kind"])
+                .expect("the name and the label are valid")
+        };
+        let left = gauge(
+            "jam_tls_certificate_expires_seconds",
+            "Seconds until a certificate of this node ends; negative: since then.",
+        );
+        let lifetime = gauge(
+            "jam_tls_certificate_lifetime_seconds",
+            "Seconds from the start to the end of a certificate of this node.",
+        );
+
+        for Validity { kind, left_secs, lifetime_secs } in self.validities() {
             left.with_label_values(&[kind]).set(left_secs as f64);
             lifetime.with_label_values(&[kind]).set(lifetime_secs as f64);
         }
+
         page.add(&lifetime);
         page.add(&left);
     }
 }
 
-/// From the texts of the certificate and its key.
-fn for_clients(world: &World, texts: &[Vec<u8>]) -> anyhow::Result<(ServerConfig, Ends)> {
-    let pair = Pair::parse(&texts[0], &texts[1], world.clock.wall())?;
-    let ends = vec![("client", pair.contents.clone())];
-    Ok((server_config(&pair, world.clock.clone())?, ends))
+impl ClientPort {
+    fn open(world: &World, pair: &PairFiles) -> anyhow::Result<Self> {
+        let files = Files::open(world, "clients", [&pair.certificate, &pair.key])?;
+        let parsed = parse_client_files(world, &files.texts());
+        let (config, loaded) = files.name_in_error(parsed)?;
+        files.set_loaded(loaded);
+
+        Ok(Self { files, acceptor: Arc::new(Acceptor::new(config, false)) })
+    }
+
+    fn reload(&self, world: &World) {
+        self.files.reload(world, |texts| {
+            let (config, loaded) = parse_client_files(world, texts)?;
+            self.acceptor.replace(config);
+            Ok(loaded)
+        });
+    }
 }
 
-/// From the texts of the certificate, its key, and the CAs.
-fn for_nodes(
+impl PeerPort {
+    fn open(world: &World, flags: &NodeTlsFiles, node_id: u64) -> anyhow::Result<Self> {
+        let paths = [&flags.pair.certificate, &flags.pair.key, &flags.authorities];
+        let files = Files::open(world, "nodes", paths)?;
+        let parsed = parse_peer_files(world, flags, node_id, &files.texts());
+        let (NodeConfigs { server, client }, loaded) = files.name_in_error(parsed)?;
+        files.set_loaded(loaded);
+
+        Ok(Self {
+            files,
+            flags: flags.clone(),
+            node_id,
+            acceptor: Arc::new(Acceptor::new(server, flags.allows_plaintext)),
+            connector: Connector::new(client, flags.allows_plaintext),
+        })
+    }
+
+    fn reload(&self, world: &World) {
+        self.files.reload(world, |texts| {
+            let (NodeConfigs { server, client }, loaded) =
+                parse_peer_files(world, &self.flags, self.node_id, texts)?;
+            self.acceptor.replace(server);
+            self.connector.replace(client);
+            Ok(loaded)
+        });
+    }
+}
+
+/// Builds the TLS configuration of the client port. `texts` are the certificate and its key.
+fn parse_client_files(
+    world: &World,
+    texts: &[Vec<u8>],
+) -> anyhow::Result<(ServerConfig, Vec<LoadedCertificate>)> {
+    let pair = Pair::parse(&texts[0], &texts[1], world.clock.wall())?;
+    let loaded = vec![LoadedCertificate { kind: "client", contents: pair.contents.clone() }];
+    Ok((server_config(&pair, world.clock.clone())?, loaded))
+}
+
+/// Builds the TLS configurations for connections between nodes. `texts` are the certificate, its
+/// key and the CAs.
+fn parse_peer_files(
     world: &World,
     flags: &NodeTlsFiles,
-    place: u64,
+    node_id: u64,
     texts: &[Vec<u8>],
-) -> anyhow::Result<(NodeConfigs, Ends)> {
+) -> anyhow::Result<(NodeConfigs, Vec<LoadedCertificate>)> {
     let pair = Pair::parse(&texts[0], &texts[1], world.clock.wall())?;
     let name = NodeName::judge(&flags.cluster, &pair.contents.uris)?;
-    if name.place != place {
-        return Err(anyhow!("the certificate is for {name}, and this node is --id {place}"));
+    if name.place != node_id {
+        return Err(anyhow!("the certificate is for {name}, and this node is --id {node_id}"));
     }
     let authorities = certificates(&texts[2]).context("the file with the CA")?;
-    let mut ends = vec![("node", pair.contents.clone())];
-    let known = authorities.iter().filter_map(|authority| Contents::parse(authority));
-    ends.extend(known.min_by_key(|it| it.expires_unix).map(|it| ("node_ca", it)));
+
+    // Of several CAs, only the one that expires first is monitored.
+    let mut loaded = vec![LoadedCertificate { kind: "node", contents: pair.contents.clone() }];
+    let parsed_authorities = authorities.iter().filter_map(|authority| Contents::parse(authority));
+    if let Some(contents) = parsed_authorities.min_by_key(|authority| authority.expires_unix) {
+        loaded.push(LoadedCertificate { kind: "node_ca", contents });
+    }
+
     let identity = NodeIdentity { pair, authorities, cluster: flags.cluster.clone() };
     let configs = identity.configs(world.clock.clone()).context(
         "other nodes would refuse the certificate; it must be signed by a CA in --peer-ca",
     )?;
-    Ok((configs, ends))
+    Ok((configs, loaded))
 }

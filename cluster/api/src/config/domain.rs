@@ -8,6 +8,9 @@ use rustls::pki_types::DnsName;
 
 use super::Args;
 
+/// The length of the hash that names the folder of one domain and ACME server.
+const FOLDER_NAME_DIGITS: usize = 16;
+
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct DomainFlags {
     /// Serve https://NAME with a certificate that is obtained and renewed by ACME. Port 443 of NAME
@@ -27,7 +30,9 @@ pub(crate) struct DomainFlags {
 #[derive(Clone, Debug)]
 pub struct Domain {
     pub name: String,
+    /// The directory URL of the ACME server.
     pub directory: String,
+    /// The CA certificate of a private ACME server.
     pub directory_ca: Option<PathBuf>,
     /// The file with the account's key.
     pub account: PathBuf,
@@ -36,19 +41,24 @@ pub struct Domain {
 }
 
 impl DomainFlags {
-    /// Fills in the flags that `--domain` implies.
+    /// Fills in the flags that `--domain` implies. Returns `None` if it is not given.
     pub(super) fn apply(self, args: &mut Args) -> Option<Domain> {
         let name = self.domain?;
         let directory =
             self.acme_directory.unwrap_or_else(|| LetsEncrypt::Production.url().to_owned());
+
         // A certificate from a staging server must not stay in use after the switch to production.
         let key = blake3::hash(format!("{name} {directory}").as_bytes()).to_hex();
-        let folder = args.data.join("acme").join(&key[..16]);
-        let (account, identity) = (folder.join("account.json"), folder.join("identity.pem"));
-        (args.tls.cert, args.tls.key) = (Some(identity.clone()), Some(identity.clone()));
+        let folder = args.data.join("acme").join(&key[..FOLDER_NAME_DIGITS]);
+        let account = folder.join("account.json");
+        let identity = folder.join("identity.pem");
+
+        args.tls.cert = Some(identity.clone());
+        args.tls.key = Some(identity.clone());
         // The CA validates at port 443, so that port is known to lead here.
         args.advertise.get_or_insert_with(|| format!("{name}:443"));
         args.access.require_login = true;
+
         Some(Domain { name, directory, directory_ca: self.acme_ca, account, identity })
     }
 }
@@ -65,5 +75,8 @@ fn name(text: &str) -> Result<String, &'static str> {
 
 fn directory(text: &str) -> Result<String, &'static str> {
     let is_https = text.parse::<Uri>().is_ok_and(|url| url.scheme_str() == Some("https"));
-    is_https.then(|| text.to_owned()).ok_or("it must look like https://ca.example.net/directory")
+    if !is_https {
+        return Err("it must look like https://ca.example.net/directory");
+    }
+    Ok(text.to_owned())
 }

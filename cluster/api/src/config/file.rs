@@ -1,4 +1,4 @@
-//! Flags that are about the settings themselves.
+//! The flags that load, check and print the configuration.
 
 use std::path::PathBuf;
 

@@ -11,7 +11,7 @@ use jam_proto::ids::RoomCode;
 const PREFIX: &str = "jam1_";
 const FINGERPRINT_DIGITS: usize = 64;
 
-/// What `jam cluster invite` prints and `jamd --join` takes.
+/// The token that `jam cluster invite` prints and `jamd --join` takes.
 #[derive(Clone, PartialEq, Eq)]
 pub struct JoinToken {
     #[doc(hidden)]
@@ -31,9 +31,11 @@ impl JoinToken {
     fn parse(text: &str) -> Option<Self> {
         let (founder, digits) = text.trim().strip_prefix(PREFIX)?.rsplit_once('_')?;
         let digits = match digits.split_once('.') {
-            Some((digits, room)) => RoomCode::parse(room).ok().and(Some(digits))?,
+            Some((digits, room)) if RoomCode::parse(room).is_ok() => digits,
+            Some(_) => return None,
             None => digits,
         };
+
         let (ca, secret) = digits.split_at_checked(FINGERPRINT_DIGITS)?;
         let secret = hex::FromHex::from_hex(secret).ok()?;
         Some(Self { founder: Address::parse(founder).ok()?, ca: ca.parse().ok()?, secret })

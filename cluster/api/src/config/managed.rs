@@ -21,9 +21,11 @@ use super::{Args, ConfigError};
 /// The flags that a managed node sets itself.
 const REPLACED: [&str; 7] =
     ["id", "peers", "peer_cert", "peer_key", "peer_ca", "cluster_name", "peer_tls"];
+/// By default, the peer port is this far above the client port.
 const PEER_PORT_OFFSET: u16 = 100;
-/// For a client port that is privileged, or too high for the offset.
+/// The peer port if the client port is privileged, or too high for the offset.
 const USUAL_PEER_PORT: u16 = 7801;
+const FIRST_UNPRIVILEGED_PORT: u16 = 1024;
 
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct ManagedFlags {
@@ -50,9 +52,10 @@ pub(crate) struct ManagedFlags {
 /// The settings of a managed node that its `Config` has no field for.
 #[derive(Clone, Debug)]
 pub struct Managed {
+    /// The value of `--join`.
     pub token: Option<JoinToken>,
     pub is_edge: bool,
-    /// Empty if it has none.
+    /// The machine's name, or empty if it has none.
     pub name: String,
     pub is_personal: bool,
     /// Clients are served without TLS, and no flag asked for that.
@@ -69,12 +72,13 @@ pub struct Managed {
     pub peer_advertise: Option<String>,
 }
 
-/// The flags to add to the command line `given` if it starts a managed node.
+/// Returns the flags to add to the command line `given` if it starts a managed node.
 ///
 /// # Errors
-/// It has a flag that such a node sets itself, or no data folder is known.
+/// The command line has a flag that such a node sets itself, or no data folder is known.
 pub fn implied_flags(given: &ArgMatches, disk: &dyn Disk) -> Result<Vec<String>, String> {
-    let has = |id: &str| given.value_source(id).is_some_and(|it| it != ValueSource::DefaultValue);
+    let has =
+        |id: &str| given.value_source(id).is_some_and(|source| source != ValueSource::DefaultValue);
     let is_asked = given.get_flag("found") || has("join");
     let data = given.get_one::<PathBuf>("data");
     let resumes = data.is_some_and(|data| disk.look(&data.join(NODE)).is_ok());
@@ -82,6 +86,8 @@ pub fn implied_flags(given: &ArgMatches, disk: &dyn Disk) -> Result<Vec<String>,
     if has_no_cluster && given.get_flag("edge") {
         return Err("--edge needs --join with a token from `jam cluster invite`, or the --data of an edge that has joined".to_owned());
     }
+
+    // `--domain` alone is enough to found a cluster.
     let founds = has_no_cluster && has("domain");
     if !(is_asked || resumes || founds) {
         return Ok(Vec::new());
@@ -92,34 +98,48 @@ pub fn implied_flags(given: &ArgMatches, disk: &dyn Disk) -> Result<Vec<String>,
             "a node that was set up by --found or --join sets --{flag} itself; leave it out"
         ));
     }
+
     // Placeholders for the required flags. The node replaces them when it starts.
     let mut flags =
         vec![format!("--id={FOUNDER}"), format!("--peers={FOUNDER}=127.0.0.1:{USUAL_PEER_PORT}")];
-    flags.extend(founds.then(|| "--found".to_owned()));
+    if founds {
+        flags.push("--found".to_owned());
+    }
+
     if !has("listen") {
-        // A name may have only an AAAA record. With this setting, an IPv6 socket also takes IPv4.
-        let v6_only = disk.read(Path::new("/proc/sys/net/ipv6/bindv6only"));
-        let listen = match has("domain") {
-            true if v6_only.is_ok_and(|it| it.starts_with(b"0")) => "[::]:443",
-            true => "0.0.0.0:443",
-            false => "0.0.0.0:7701",
-        };
+        let listen = default_listen(has("domain"), disk);
         flags.push(format!("--listen={listen}"));
         if !has("domain") && !has("local_ipv6") && !has_given_address(given) {
             flags.push("--local-ipv6".to_owned());
         }
     }
+
     if data.is_none() {
         let home = system::jam_folder("XDG_DATA_HOME", ".local/share");
-        let data = home.and_then(|it| it.join("node").into_os_string().into_string().ok());
+        let data = home.and_then(|home| home.join("node").into_os_string().into_string().ok());
         let data = data.ok_or("HOME is not set; name a folder with --data")?;
         flags.push(format!("--data={data}"));
     }
+
     // Wi-Fi often stalls for longer than the default election timeout.
     if !has("election_ms") {
         flags.push("--election-ms=400..700".to_owned());
     }
     Ok(flags)
+}
+
+/// The value of `--listen` for a managed node that was given none.
+fn default_listen(has_domain: bool, disk: &dyn Disk) -> &'static str {
+    // A domain may have only an AAAA record. If this setting is 0, an IPv6 socket also accepts
+    // IPv4.
+    let v6_only = disk.read(Path::new("/proc/sys/net/ipv6/bindv6only"));
+    let is_dual_stack = v6_only.is_ok_and(|setting| setting.starts_with(b"0"));
+
+    match (has_domain, is_dual_stack) {
+        (true, true) => "[::]:443",
+        (true, false) => "0.0.0.0:443",
+        (false, _) => "0.0.0.0:7701",
+    }
 }
 
 /// Whether a flag gives the node's address, other than as an IPv6 address. Clients on other
@@ -137,8 +157,8 @@ pub(crate) fn cluster_name() -> ClusterName {
 }
 
 impl ManagedFlags {
-    /// Validates the flags against the data folder, and fills in those that they imply. `None`: the
-    /// node is not managed.
+    /// Validates the flags against the data folder, and fills in those that they imply. Returns
+    /// `None` if the node is not managed.
     pub(super) fn apply(
         self,
         args: &mut Args,
@@ -153,6 +173,7 @@ impl ManagedFlags {
             }
             return Ok(None);
         }
+
         let token = self.join.as_deref().map(str::parse::<JoinToken>).transpose();
         let token = token.map_err(|why| ConfigError::Usage(format!("--join: {why}")))?;
         let saved: Option<NodeFile> =
@@ -163,51 +184,39 @@ impl ManagedFlags {
                 args.data.display()
             )));
         }
+
         let listen = resolve("--listen", &args.listen)?;
         if listen.port() == 0 {
             return Err(ConfigError::Usage(
                 "--found and --join need a fixed port in --listen, such as 7701".to_owned(),
             ));
         }
-        let is_founder = self.found || saved.as_ref().is_some_and(|it| it.id == Some(FOUNDER));
-        let is_decided =
+
+        let is_founder =
+            self.found || saved.as_ref().is_some_and(|saved| saved.id == Some(FOUNDER));
+        let is_encryption_decided =
             args.tls.insecure_listen || args.tls.cert.is_some() || listen.ip().is_loopback();
+        // A host name that is no valid machine name leaves the machine unnamed.
         let name = self.machine_name.or_else(|| machine_name(&host_name(disk)?).ok());
-        let founder = saved.as_ref().and_then(|it| it.peers.get(&FOUNDER).cloned());
-        let founder = founder.or_else(|| Some(token.as_ref()?.founder.to_string()));
-        let founder_uses_ipv6 = !is_founder && founder.is_some_and(|it| it.starts_with('['));
+        let founder_uses_ipv6 = !is_founder && has_ipv6_founder(saved.as_ref(), token.as_ref());
+
         let managed = Managed {
             token,
             is_edge: self.edge,
             name: name.unwrap_or_default(),
             is_personal: self.personal,
-            assumes_plaintext: !is_founder && !is_decided,
+            assumes_plaintext: !is_founder && !is_encryption_decided,
             chooses_peer_port: args.peer_listen.is_none(),
             local_ipv6,
             founder_uses_ipv6,
             advertise: args.advertise.clone(),
             peer_advertise: args.peer_advertise.clone(),
         };
-        if let Some(saved @ NodeFile { id: Some(id), .. }) = &saved
-            && saved.peers.contains_key(id)
-        {
-            (args.id, args.peers.0) = (*id, saved.peers.clone());
-        }
-        let port = saved.and_then(|it| it.peer_port).filter(|port| *port != listen.port());
-        let beside = listen.port().checked_add(PEER_PORT_OFFSET).filter(|_| listen.port() >= 1024);
-        let port = port.or(beside).unwrap_or(USUAL_PEER_PORT);
-        args.peer_listen.get_or_insert_with(|| SocketAddr::new(listen.ip(), port).to_string());
-        args.advertise = Some(managed.client_address(listen).unwrap_or_else(|| loopback(listen)));
-        args.access.require_login = true;
-        args.tls.insecure_listen |= managed.assumes_plaintext;
-        args.tls.peer_cert = Some(args.data.join(IDENTITY));
-        args.tls.peer_key = Some(args.data.join(IDENTITY));
-        args.tls.peer_ca = Some(args.data.join(CA));
-        args.tls.cluster_name = Some(cluster_name());
+        managed.fill_in_flags(args, listen, saved.as_ref());
         Ok(Some(managed))
     }
 
-    /// Why these flags must not be used on this data folder.
+    /// Returns why these flags must not be used on this data folder, if they must not.
     fn conflict(
         &self,
         token: Option<&JoinToken>,
@@ -218,7 +227,9 @@ impl ManagedFlags {
         const OTHER_CLUSTER: &str = "belongs to another cluster, and was not changed; give this node an empty folder with --data";
         let has = |name| exists(disk, &data.join(name)).unwrap_or(false);
         let has_data = has(identity::FILE) || has(identity::RAFT);
-        match (saved.filter(|it| it.id.is_some()), token) {
+
+        let joined = saved.filter(|saved| saved.id.is_some());
+        match (joined, token) {
             (None, Some(_)) if has_data || has(jam_backup::SEED) => Some(OTHER_CLUSTER),
             (None, None) if has_data => Some(
                 "was not created by --found; start it with --id and --peers, or restore a backup into an empty folder",
@@ -241,50 +252,108 @@ impl ManagedFlags {
 }
 
 impl Managed {
-    /// What to advertise to clients now. `None`: the machine has no network address.
+    /// Sets the flags that a managed node does not take from its command line.
+    fn fill_in_flags(&self, args: &mut Args, listen: SocketAddr, saved: Option<&NodeFile>) {
+        if let Some(saved) = saved
+            && let Some(id) = saved.id
+            && saved.peers.contains_key(&id)
+        {
+            args.id = id;
+            args.peers.0 = saved.peers.clone();
+        }
+
+        let port = peer_port(saved, listen.port());
+        args.peer_listen.get_or_insert_with(|| SocketAddr::new(listen.ip(), port).to_string());
+        args.advertise = Some(self.client_address(listen).unwrap_or_else(|| loopback(listen)));
+
+        args.access.require_login = true;
+        args.tls.insecure_listen |= self.assumes_plaintext;
+        args.tls.peer_cert = Some(args.data.join(IDENTITY));
+        args.tls.peer_key = Some(args.data.join(IDENTITY));
+        args.tls.peer_ca = Some(args.data.join(CA));
+        args.tls.cluster_name = Some(cluster_name());
+    }
+
+    /// The address to advertise to clients now, or `None` if the machine has no network address.
     pub fn client_address(&self, listen: SocketAddr) -> Option<String> {
         self.advertise.clone().or_else(|| Some(self.reachable(listen)?.to_string()))
     }
 
-    /// The peer address to announce by mDNS. `None`: a flag fixes the address, or the node is on no
-    /// network.
+    /// The peer address to announce by mDNS, or `None` if a flag fixes the address or the node is
+    /// on no network.
     pub fn lan_address(&self, listen: SocketAddr) -> Option<SocketAddr> {
         if self.advertise.is_some() || self.peer_advertise.is_some() {
             return None;
         }
-        self.reachable_by_nodes(listen).filter(|it| !it.ip().is_loopback())
+        self.reachable_by_nodes(listen).filter(|address| !address.ip().is_loopback())
     }
 
-    /// What to advertise to other nodes now.
+    /// The address to advertise to other nodes now.
     pub fn peer_address(&self, listen: SocketAddr) -> Option<String> {
-        let beside_clients = || {
-            let clients = self.advertise.as_deref().filter(|_| listen.ip().is_unspecified())?;
-            let clients = Address::parse(clients).ok()?.to_string();
-            Some(format!("{}:{}", clients.rsplit_once(':')?.0, listen.port()))
-        };
-        let given = self.peer_advertise.clone().or_else(beside_clients);
+        let given = self.peer_advertise.clone().or_else(|| self.on_advertised_host(listen));
         given.or_else(|| Some(self.reachable_by_nodes(listen)?.to_string()))
     }
 
-    fn reachable_by_nodes(&self, listen: SocketAddr) -> Option<SocketAddr> {
-        let scope = Scope::new(listen.ip(), self.local_ipv6).without_ipv4();
-        let ipv6 = self.founder_uses_ipv6.then(|| scope.address()).flatten();
-        ipv6.map(|ip| SocketAddr::new(ip, listen.port())).or_else(|| self.reachable(listen))
+    /// The port of `listen` on the host of `--advertise`, provided that the port is open on all
+    /// interfaces.
+    fn on_advertised_host(&self, listen: SocketAddr) -> Option<String> {
+        if !listen.ip().is_unspecified() {
+            return None;
+        }
+
+        let advertised = Address::parse(self.advertise.as_deref()?).ok()?.to_string();
+        let (host, _) = advertised.rsplit_once(':')?;
+        Some(format!("{host}:{}", listen.port()))
     }
 
+    /// Like [`Self::reachable`], but prefers IPv6 if the founder uses it.
+    fn reachable_by_nodes(&self, listen: SocketAddr) -> Option<SocketAddr> {
+        let ipv6_scope = Scope::new(listen.ip(), self.local_ipv6).without_ipv4();
+        if self.founder_uses_ipv6
+            && let Some(ip) = ipv6_scope.address()
+        {
+            return Some(SocketAddr::new(ip, listen.port()));
+        }
+        self.reachable(listen)
+    }
+
+    /// The address at which other machines reach `listen`.
     fn reachable(&self, listen: SocketAddr) -> Option<SocketAddr> {
         let ip = Scope::new(listen.ip(), self.local_ipv6).address()?;
         Some(SocketAddr::new(ip, listen.port()))
     }
 }
 
-fn machine_name(name: &str) -> Result<String, &'static str> {
-    Some(name.trim().to_owned())
-        .filter(|name| !name.is_empty() && Machine::is_valid_name(name))
-        .ok_or("must be 1 to 64 characters, without control characters")
+/// Whether the founder's address is an IPv6 address. The saved address overrides the token's.
+fn has_ipv6_founder(saved: Option<&NodeFile>, token: Option<&JoinToken>) -> bool {
+    let saved_address = saved.and_then(|saved| saved.peers.get(&FOUNDER).cloned());
+    let address = saved_address.or_else(|| Some(token?.founder.to_string()));
+    address.is_some_and(|address| address.starts_with('['))
 }
 
-/// What a machine without a network advertises.
+/// Chooses the peer port: the saved one if it is not the client port, or else a default.
+fn peer_port(saved: Option<&NodeFile>, client_port: u16) -> u16 {
+    if let Some(port) = saved.and_then(|saved| saved.peer_port)
+        && port != client_port
+    {
+        return port;
+    }
+
+    if client_port < FIRST_UNPRIVILEGED_PORT {
+        return USUAL_PEER_PORT;
+    }
+    client_port.checked_add(PEER_PORT_OFFSET).unwrap_or(USUAL_PEER_PORT)
+}
+
+fn machine_name(name: &str) -> Result<String, &'static str> {
+    let name = name.trim();
+    if name.is_empty() || !Machine::is_valid_name(name) {
+        return Err("must be 1 to 64 characters, without control characters");
+    }
+    Ok(name.to_owned())
+}
+
+/// The address that a machine without a network advertises.
 pub fn loopback(listen: SocketAddr) -> String {
     SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), listen.port()).to_string()
 }

@@ -11,10 +11,10 @@ use jam_proto::ids::check_text;
 use jam_proto::library::{ITEMS_MAX, SOURCES_MAX};
 use jam_world::system;
 
-use super::subsonic::SubsonicFlags;
-use super::values::grace;
+use super::subsonic::{Server, SubsonicFlags};
+use super::values::time_span;
 
-/// Leaves space for `@` and a number.
+/// The maximum length of a source's name. It leaves space for `@` and a number.
 const NAME_BYTES_MAX: usize = 64;
 const HEADING: &str = "Library options";
 
@@ -29,7 +29,7 @@ pub(super) struct MusicFlags {
     servers: SubsonicFlags,
     /// How often sources are scanned for changes that the system did not report, as on a network
     /// share
-    #[arg(long, value_name = "1d|1h|30m", default_value = "1h", value_parser = grace, help_heading = HEADING)]
+    #[arg(long, value_name = "1d|1h|30m", default_value = "1h", value_parser = time_span, help_heading = HEADING)]
     scan_every: Duration,
     /// Scans add no more songs once the library has this many; each takes memory on every node
     #[arg(long, value_name = "N", default_value_t = ITEMS_MAX as u32, help_heading = HEADING)]
@@ -38,26 +38,15 @@ pub(super) struct MusicFlags {
 }
 
 impl MusicFlags {
-    /// Does not touch the folders: a hung mount must not hold up the start.
+    /// Validates the flags, and returns all sources: the folders, and then the servers. It does not
+    /// touch the folders, because a hung mount must not hold up the start.
     pub fn check(mut self) -> Result<Vec<MusicFolder>, String> {
         if self.music.len() > SOURCES_MAX {
             return Err(format!("a cluster may have {SOURCES_MAX} --music folders; use fewer"));
         }
-        for (index, one) in self.music.iter().enumerate() {
-            for other in &self.music[..index] {
-                let both = format!("--music {} and {}", other.path.display(), one.path.display());
-                if one.path.starts_with(&other.path) || other.path.starts_with(&one.path) {
-                    return Err(format!("{both} overlap; give only the outer folder"));
-                }
-                if one.name == other.name {
-                    return Err(format!(
-                        "{both} are both named '{}'; write NAME=DIR with different names",
-                        one.name
-                    ));
-                }
-            }
-        }
-        for (name, account) in self.servers.check()? {
+        check_distinct(&self.music)?;
+
+        for Server { name, account } in self.servers.check()? {
             let has_chosen_name = name.is_some() || !account.is_loopback();
             let name = name.map_or_else(|| default_name(OsStr::new(account.host())), str::to_owned);
             check_name(&name)?;
@@ -66,6 +55,7 @@ impl MusicFlags {
                     "two sources are named '{name}'; write --subsonic NAME=URL with another name"
                 ));
             }
+
             self.music.push(MusicFolder {
                 name,
                 has_chosen_name,
@@ -73,12 +63,35 @@ impl MusicFlags {
                 ..MusicFolder::default()
             });
         }
-        let (scan_every, items_max) = (self.scan_every, self.index_max as usize);
-        Ok(self.music.into_iter().map(|it| MusicFolder { scan_every, items_max, ..it }).collect())
+
+        for source in &mut self.music {
+            source.scan_every = self.scan_every;
+            source.items_max = self.index_max as usize;
+        }
+        Ok(self.music)
     }
 }
 
-/// With the defaults of the flags.
+/// Refuses folders that overlap or have the same name.
+fn check_distinct(folders: &[MusicFolder]) -> Result<(), String> {
+    for (index, one) in folders.iter().enumerate() {
+        for other in &folders[..index] {
+            let both = format!("--music {} and {}", other.path.display(), one.path.display());
+            if one.path.starts_with(&other.path) || other.path.starts_with(&one.path) {
+                return Err(format!("{both} overlap; give only the outer folder"));
+            }
+            if one.name == other.name {
+                return Err(format!(
+                    "{both} are both named '{}'; write NAME=DIR with different names",
+                    one.name
+                ));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// A music folder with the default values of the flags.
 pub(super) fn folder(name: &str, path: std::path::PathBuf) -> MusicFolder {
     MusicFolder {
         name: name.to_owned(),
@@ -90,21 +103,25 @@ pub(super) fn folder(name: &str, path: std::path::PathBuf) -> MusicFolder {
     }
 }
 
-/// A `=` after a `/` is part of the path.
+/// Parses `[NAME=]DIR`. A `=` after a `/` is part of the path.
 fn parse(value: OsString) -> Result<MusicFolder, String> {
     let bytes = value.as_encoded_bytes();
-    let split = bytes
-        .iter()
-        .position(|&byte| byte == b'=' || std::path::is_separator(byte.into()))
-        .filter(|at| bytes[*at] == b'=');
-    let path = std::path::absolute(system::os_str(&bytes[split.map_or(0, |at| at + 1)..]));
+    let first_delimiter =
+        bytes.iter().position(|&byte| byte == b'=' || std::path::is_separator(byte.into()));
+    let (given_name, path) = match first_delimiter {
+        Some(at) if bytes[at] == b'=' => (Some(&bytes[..at]), &bytes[at + 1..]),
+        _ => (None, bytes),
+    };
+
+    let path = std::path::absolute(system::os_str(path));
     let path = path.map_err(|_| "write the path of a folder, or NAME=DIR")?;
-    let name = match split {
-        Some(at) => String::from_utf8_lossy(&bytes[..at]).into_owned(),
+    let name = match given_name {
+        Some(name) => String::from_utf8_lossy(name).into_owned(),
         None => default_name(path.file_name().unwrap_or_default()),
     };
     check_name(&name)?;
-    Ok(MusicFolder { name, has_chosen_name: split.is_some(), path, ..MusicFolder::default() })
+
+    Ok(MusicFolder { name, has_chosen_name: given_name.is_some(), path, ..MusicFolder::default() })
 }
 
 fn check_name(name: &str) -> Result<(), String> {
@@ -115,6 +132,7 @@ fn check_name(name: &str) -> Result<(), String> {
     Ok(())
 }
 
+/// Derives a valid source name from the name of a folder or a host.
 fn default_name(folder: &OsStr) -> String {
     let mut name = names::display(folder).replace('@', "_");
     while name.len() > NAME_BYTES_MAX {

@@ -11,15 +11,16 @@ use serde::{Deserialize, Serialize};
 
 /// The founder's node id.
 pub const FOUNDER: u64 = 1;
-/// Holds a [`NodeFile`].
+/// The path of the [`NodeFile`] within the data folder.
 pub const NODE: &str = "cluster/node.json";
 /// The node's certificate chain and key. One file, so that a renewal replaces both at once.
 pub const IDENTITY: &str = "cluster/identity.pem";
+/// The certificate of the cluster's CA.
 pub const CA: &str = "cluster/ca.pem";
-/// Only the founder has it.
+/// The CA's private key, which only the founder has.
 pub const CA_KEY: &str = "cluster/ca-key.pem";
 
-/// What the node remembers instead of `--id` and `--peers`.
+/// The saved state of a managed node, which replaces `--id` and `--peers`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeFile {
     /// `None` until the founder has answered.
@@ -51,13 +52,18 @@ pub fn load<T: DeserializeOwned>(disk: &dyn Disk, path: &Path) -> io::Result<Opt
 
 /// Replaces a file with mode 0600, atomically and durably. Blocks.
 pub fn save(disk: &dyn Disk, path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let folder = path.parent().map_or(Ok(()), |folder| make_lasting_folder(disk, folder));
-    folder.and_then(|()| replace_secret(disk, path, bytes)).map_err(|error| {
+    let write = || {
+        if let Some(folder) = path.parent() {
+            make_lasting_folder(disk, folder)?;
+        }
+        replace_secret(disk, path, bytes)
+    };
+    write().map_err(|error| {
         io::Error::new(error.kind(), format!("can't write {}: {error}", path.display()))
     })
 }
 
-/// As [`save`], in JSON.
+/// Like [`save`], but writes a value as JSON.
 pub fn save_json(disk: &dyn Disk, path: &Path, value: &impl Serialize) -> io::Result<()> {
     save(disk, path, &serde_json::to_vec_pretty(value)?)
 }

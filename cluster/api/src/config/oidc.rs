@@ -38,35 +38,42 @@ pub(super) struct OidcFlags {
 #[derive(Clone, Debug)]
 pub struct Oidc {
     pub provider: Arc<Provider>,
+    /// The provider's name on the login page.
     pub name: String,
+    /// Whether a login through the provider may create an account.
     pub registers: bool,
 }
 
 impl OidcFlags {
-    /// Reads the secret, and does not contact the provider.
+    /// Validates the flags and reads the secret. It does not contact the provider.
     pub fn check(self) -> Result<Option<Oidc>, ConfigError> {
-        let (file, registers) = (self.oidc_client_secret_file, self.oidc_registration);
+        let secret_file = self.oidc_client_secret_file;
+        let registers = self.oidc_registration;
+        let has_other_flags = secret_file.is_some() || self.oidc_name.is_some() || registers;
         let (issuer, id) = match (self.oidc_issuer, self.oidc_client_id) {
             (Some(issuer), Some(id)) => (issuer, id),
-            (None, None) if file.is_none() && self.oidc_name.is_none() && !registers => {
+            (None, None) if !has_other_flags => {
                 return Ok(None);
             }
             _ => {
-                let both = "single sign-on needs both --oidc-issuer and --oidc-client-id";
-                return Err(ConfigError::Usage(both.to_owned()));
+                let message = "single sign-on needs both --oidc-issuer and --oidc-client-id";
+                return Err(ConfigError::Usage(message.to_owned()));
             }
         };
+
         let name = self.oidc_name.unwrap_or_else(|| "single sign-on".to_owned());
         check_text("--oidc-name", USER_NAME_BYTES_MAX, &name)
             .map_err(|error| ConfigError::Usage(error.to_string()))?;
-        let secret = file.as_deref().map(secret).transpose().map_err(ConfigError::File)?;
+
+        let secret =
+            secret_file.as_deref().map(read_secret).transpose().map_err(ConfigError::File)?;
         let provider = Provider::new(&issuer, &id, secret)
             .map_err(|why| ConfigError::Usage(format!("--oidc-issuer: {why}")))?;
         Ok(Some(Oidc { provider: Arc::new(provider), name, registers }))
     }
 }
 
-fn secret(path: &Path) -> Result<String, String> {
+fn read_secret(path: &Path) -> Result<String, String> {
     let flag = format!("--oidc-client-secret-file {}", path.display());
     let text =
         jam_files::settings::read(path).map_err(|error| format!("can't read {flag}: {error}"))?;

@@ -1,9 +1,9 @@
-//! What keeps foreign web pages out: any page may have a browser send requests to a node on
-//! loopback, or to one whose address its own name is made to mean (DNS rebinding).
+//! Keeps foreign web pages out. Any page can make a browser send requests to a node on loopback, or
+//! point its own name at a node's address (DNS rebinding).
 //!
-//! A page can't send gRPC's content type to another origin without asking first, nor leave out
-//! `Origin` where it writes, nor choose `Host`: each of these is checked. The cluster's own page
-//! may ask every node for what is made for it.
+//! A page can't send gRPC's content type to another origin without a CORS preflight, it can't omit
+//! `Origin` from a request that writes, and it can't choose `Host`. So all three are checked. The
+//! cluster's own page may call the web endpoints of every node.
 
 pub(super) mod machine;
 
@@ -16,15 +16,15 @@ use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, Version, header}
 use jam_engine::raft::status::Member;
 use jam_link::upgrade;
 
-/// All services of gRPC have names that begin so.
+/// The prefix of the paths of all gRPC services.
 const RPC_PATHS: &str = "/jam.";
 
-/// The names, besides `localhost` and IP addresses, that a node is asked for by.
+/// The host names that requests may use, besides `localhost` and IP addresses.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HostNames(BTreeSet<String>);
 
 impl HostNames {
-    /// Of the hosts in these `HOST:PORT`s.
+    /// Collects the hosts of addresses in the form `HOST:PORT`. Invalid addresses are skipped.
     pub fn of<'a>(authorities: impl IntoIterator<Item = &'a str>) -> Self {
         let parsed =
             authorities.into_iter().filter_map(|authority| authority.parse::<Authority>().ok());
@@ -35,30 +35,32 @@ impl HostNames {
         self.0.insert(host.to_ascii_lowercase());
     }
 
-    fn allow(&self, authority: &Authority) -> bool {
+    fn allows(&self, authority: &Authority) -> bool {
         let host = authority.host();
-        let literal = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
-        literal.unwrap_or(host).parse::<IpAddr>().is_ok()
+        let is_known = |name: &str| self.0.contains(&name.to_ascii_lowercase());
+        let ipv6_literal = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
+        // A fully qualified name may end with a dot.
+        let without_final_dot = host.strip_suffix('.').filter(|name| name.contains('.'));
+
+        ipv6_literal.unwrap_or(host).parse::<IpAddr>().is_ok()
             || host.eq_ignore_ascii_case("localhost")
-            || self.0.contains(&host.to_ascii_lowercase())
-            || host
-                .strip_suffix('.')
-                .is_some_and(|it| it.contains('.') && self.0.contains(&it.to_ascii_lowercase()))
+            || is_known(host)
+            || without_final_dot.is_some_and(is_known)
     }
 }
 
-/// Where browsers reach the nodes.
+/// The URLs at which browsers reach the nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WebOrigins {
-    /// As the flags name them: `SCHEME://HOST[:PORT][/PATH]`. Empty: the addresses that the members
-    /// advertise.
+    /// The URLs from the flags, as `SCHEME://HOST[:PORT][/PATH]`. If there are none, the addresses
+    /// that the members advertise are used.
     pub named: Vec<String>,
-    /// Whether those speak TLS.
+    /// Whether the advertised addresses use TLS.
     pub is_tls: bool,
 }
 
 impl WebOrigins {
-    /// Of a cluster with these members.
+    /// The origins of a cluster with these members.
     pub fn of(&self, members: &[Member]) -> Vec<String> {
         self.urls_of(members).iter().map(|url| split_path(url).0.to_owned()).collect()
     }
@@ -70,26 +72,32 @@ impl WebOrigins {
 
     /// The path that a page of this origin is served under. Empty for the root.
     pub fn base_path_at(&self, origin: &str) -> &str {
-        let found = self.named.iter().map(|url| split_path(url)).find(|(it, _)| *it == origin);
-        found.map_or("", |(_, path)| path)
+        let mut urls = self.named.iter().map(|url| split_path(url));
+        urls.find(|(known, _)| *known == origin).map_or("", |(_, path)| path)
     }
 
-    /// As [`Self::of`], with their paths.
+    /// Like [`Self::of`], but with the base paths.
     pub fn urls_of(&self, members: &[Member]) -> Vec<String> {
-        let (scheme, usual_port) = if self.is_tls { ("https", ":443") } else { ("http", ":80") };
+        if !self.named.is_empty() {
+            return self.named.clone();
+        }
+
+        let (scheme, default_port) = if self.is_tls { ("https", ":443") } else { ("http", ":80") };
         let advertised = members.iter().map(|member| {
             let address = member.addresses.clients.to_ascii_lowercase();
-            format!("{scheme}://{}", address.strip_suffix(usual_port).unwrap_or(&address))
+            format!("{scheme}://{}", address.strip_suffix(default_port).unwrap_or(&address))
         });
-        if self.named.is_empty() { advertised.collect() } else { self.named.clone() }
+        advertised.collect()
     }
 }
 
+/// Splits a URL into its origin and its path, which begins at the third slash.
 fn split_path(url: &str) -> (&str, &str) {
-    url.split_at(url.match_indices('/').nth(2).map_or(url.len(), |(at, _)| at))
+    let path_start = url.match_indices('/').nth(2).map_or(url.len(), |(at, _)| at);
+    url.split_at(path_start)
 }
 
-/// Whether the cluster's page may ask for a path.
+/// Whether the cluster's web app may request a path.
 pub fn is_for_pages(path: &str) -> bool {
     path.starts_with("/web/") || path.starts_with("/audio/")
 }
@@ -100,16 +108,18 @@ pub(crate) fn is_for_apps(path: &str) -> bool {
     path == "/rest" || path.starts_with("/rest/")
 }
 
-/// Lets every page read an answer, without cookies.
-pub(crate) fn share_with_all(headers: &mut HeaderMap) {
+/// Adds the CORS headers that let every page read a response, without cookies.
+pub(crate) fn allow_any_origin(headers: &mut HeaderMap) {
     headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
     headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, HeaderValue::from_static("*"));
 }
 
-/// Lets a page of `origin`, which has passed [`check`], read an answer.
-pub fn share(headers: &mut HeaderMap, origin: Option<HeaderValue>) {
+/// Adds the CORS headers that let a page of `origin` read a response. The origin must have passed
+/// [`check`].
+pub fn allow_origin(headers: &mut HeaderMap, origin: Option<HeaderValue>) {
     headers.append(header::VARY, HeaderValue::from_static("origin"));
     let Some(origin) = origin else { return };
+
     let exposed = HeaderValue::from_static(
         "jam-error, jam-receipt, jam-wait-ms, etag, content-range, jam-cdn",
     );
@@ -118,8 +128,8 @@ pub fn share(headers: &mut HeaderMap, origin: Option<HeaderValue>) {
     headers.insert(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
 }
 
-/// The answer to a browser that asks what it may send. It counts only with the headers of
-/// [`share`].
+/// The response to a CORS preflight request. It takes effect only with the headers of
+/// [`allow_origin`].
 pub fn preflight() -> Response {
     let headers = [
         (
@@ -131,10 +141,10 @@ pub fn preflight() -> Response {
     (StatusCode::NO_CONTENT, headers).into_response()
 }
 
-/// Refuses a request that a foreign page may have made. `origins`: those of the cluster.
+/// Refuses a request that a foreign page may have made. `origins` returns the cluster's origins.
 ///
 /// # Errors
-/// The HTTP status and a sentence.
+/// The HTTP status and the message to respond with.
 pub fn check<B>(
     request: &Request<B>,
     names: &HostNames,
@@ -144,16 +154,18 @@ pub fn check<B>(
         && !is_for_apps(request.uri().path())
     {
         if !is_for_pages(request.uri().path()) {
-            let sentence =
-                "this endpoint is not for web pages: a request with an Origin is refused";
-            return Err((StatusCode::FORBIDDEN, sentence.to_owned()));
+            let message = "this endpoint is not for web pages: a request with an Origin is refused";
+            return Err((StatusCode::FORBIDDEN, message.to_owned()));
         }
-        let (origin, origins) = (origin.to_str().unwrap_or_default(), origins());
+
+        let origin = origin.to_str().unwrap_or_default();
+        let origins = origins();
         if !is_among(origin, &origins) && !is_same_origin(request, origin, &origins) {
-            let sentence = "the requesting page's origin is not allowed; if it belongs to this cluster, add it to jamd --web-origins";
-            return Err((StatusCode::FORBIDDEN, sentence.to_owned()));
+            let message = "the requesting page's origin is not allowed; if it belongs to this cluster, add it to jamd --web-origins";
+            return Err((StatusCode::FORBIDDEN, message.to_owned()));
         }
     }
+
     match request.uri().path() {
         path if path.starts_with(RPC_PATHS) => check_rpc(request),
         "/livez" | "/readyz" => Ok(()),
@@ -162,63 +174,76 @@ pub fn check<B>(
     }
 }
 
-/// Whether the page came from the address that it asks. That address is checked afterwards.
+/// Whether the page came from the host that the request names. That host is checked afterwards.
 ///
-/// Behind a proxy the node can't see the scheme. But whoever sits on the way can answer `http://`
-/// with a page of their own, so that is another origin where the cluster's are `https://`.
+/// Behind a proxy the node can't see the request's scheme. But an attacker on the network can serve
+/// their own page under `http://`, so that counts as a foreign origin if the cluster uses
+/// `https://`.
 fn is_same_origin<B>(request: &Request<B>, origin: &str, origins: &[String]) -> bool {
-    let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
-    let Some(asked) = request.uri().authority().map(Authority::as_str).or(host) else {
+    let host_header = request.headers().get(header::HOST).and_then(|host| host.to_str().ok());
+    let Some(host) = request.uri().authority().map(Authority::as_str).or(host_header) else {
         return false;
     };
-    let secure = format!("https://{asked}");
-    let is_local = asked
+
+    let https_origin = format!("https://{host}");
+    if origin == https_origin {
+        return true;
+    }
+
+    let is_local = host
         .parse::<Authority>()
-        .is_ok_and(|asked| matches!(asked.host(), "localhost" | "127.0.0.1" | "[::1]"));
-    let takes_plain = is_local || origins.iter().any(|known| known.starts_with("http://"));
-    origin == secure
-        || origin.strip_prefix("http://") == Some(asked)
-            && takes_plain
-            && !origins.contains(&secure)
+        .is_ok_and(|authority| matches!(authority.host(), "localhost" | "127.0.0.1" | "[::1]"));
+    let allows_http = is_local || origins.iter().any(|known| known.starts_with("http://"));
+    origin.strip_prefix("http://") == Some(host) && allows_http && !origins.contains(&https_origin)
 }
 
-/// People type `localhost` where nodes advertise 127.0.0.1.
+/// Whether `origin` is one of `origins`. People type `localhost` where nodes advertise 127.0.0.1,
+/// so that matches too.
 fn is_among(origin: &str, origins: &[String]) -> bool {
     let by_address = origin.replacen("://localhost:", "://127.0.0.1:", 1);
     origins.iter().any(|known| known == origin || *known == by_address)
 }
 
+/// Refuses a request to a gRPC service that is not a gRPC call.
 fn check_rpc<B>(request: &Request<B>) -> Result<(), (StatusCode, String)> {
     if request.method() != Method::POST {
-        let sentence = "this is a gRPC service: it requires POST";
-        return Err((StatusCode::METHOD_NOT_ALLOWED, sentence.to_owned()));
+        let message = "this is a gRPC service: it requires POST";
+        return Err((StatusCode::METHOD_NOT_ALLOWED, message.to_owned()));
     }
+
     let has_streams = request.version() == Version::HTTP_2 || upgrade::is_requested(request);
     if has_streams && has_grpc_content(request.headers()) {
         return Ok(());
     }
-    let sentence =
+
+    let message =
         "this is a gRPC service: it requires HTTP/2 with the content type application/grpc";
-    Err((StatusCode::UNSUPPORTED_MEDIA_TYPE, sentence.to_owned()))
+    Err((StatusCode::UNSUPPORTED_MEDIA_TYPE, message.to_owned()))
 }
 
-/// Whether the content is gRPC's own, and not `application/grpc-web`, which is made for browsers.
+/// Whether the content type is gRPC's own, and not `application/grpc-web`, which browsers can send.
 pub fn has_grpc_content(headers: &HeaderMap) -> bool {
     let content = headers.get(header::CONTENT_TYPE).map(|value| value.as_bytes());
     let rest = content.and_then(|content| content.strip_prefix(b"application/grpc"));
     rest.is_some_and(|rest| matches!(rest.first(), None | Some(b'+' | b';')))
 }
 
+/// Requires that the request names a host, and that all hosts in its headers and its URI are
+/// allowed.
 fn check_host<B>(request: &Request<B>, names: &HostNames) -> Result<(), (StatusCode, String)> {
-    let named = request.headers().get_all(header::HOST).into_iter();
-    let named = named.map(|host| Authority::try_from(host.as_bytes()).ok());
-    let mut asked = named.chain(request.uri().authority().cloned().map(Some)).peekable();
-    if asked.peek().is_some() && asked.all(|asked| asked.is_some_and(|asked| names.allow(&asked))) {
+    // A header that can't be parsed becomes `None`, and is refused.
+    let host_headers = request.headers().get_all(header::HOST).into_iter();
+    let from_headers = host_headers.map(|host| Authority::try_from(host.as_bytes()).ok());
+    let mut hosts = from_headers.chain(request.uri().authority().cloned().map(Some)).peekable();
+
+    let has_host = hosts.peek().is_some();
+    if has_host && hosts.all(|host| host.is_some_and(|host| names.allows(&host))) {
         return Ok(());
     }
-    let sentence = "this node does not know the host name in the request; use its IP address, or start jamd \
-                    or `jam host` with --public-url http://NAME:PORT";
-    Err((StatusCode::MISDIRECTED_REQUEST, sentence.to_owned()))
+
+    let message = "this node does not know the host name in the request; use its IP address, or start jamd \
+                   or `jam host` with --public-url http://NAME:PORT";
+    Err((StatusCode::MISDIRECTED_REQUEST, message.to_owned()))
 }
 
 #[cfg(test)]
@@ -233,25 +258,26 @@ mod tests {
         HostNames::of(["node1:7701", "Jam.Example.net"])
     }
 
-    fn judged(version: Version, uri: &str, headers: &[(&'static str, &str)]) -> u16 {
+    fn status_of(version: Version, uri: &str, headers: &[(&'static str, &str)]) -> u16 {
         let method = if uri.contains(RPC_PATHS) { Method::POST } else { Method::GET };
         let mut request = Request::builder().version(version).uri(uri).method(method);
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
         let request = request.body(()).expect("a request");
+
         let origins = || vec!["http://127.0.0.1:7702".to_owned()];
         check(&request, &names(), origins).map_or_else(|(status, _)| status.as_u16(), |()| 200)
     }
 
     #[test]
-    fn what_a_page_may_send_is_refused() {
+    fn requests_that_a_foreign_page_can_send_are_refused() {
         let grpc = ("content-type", "application/grpc");
         let text = ("content-type", "text/plain");
         let origin = ("origin", "http://evil.example");
         let ip = ("host", "127.0.0.1:7701");
         let call = "/jam.v1.Cluster/Transfer";
-        for (version, uri, headers, wanted) in [
+        for (version, uri, headers, expected) in [
             (Version::HTTP_2, call, &[grpc][..], 200),
             (Version::HTTP_2, call, &[("content-type", "application/grpc+proto")], 200),
             // Clients and peers call by any name that they were given.
@@ -280,14 +306,14 @@ mod tests {
             (Version::HTTP_11, "/livez", &[("host", "evil.example")], 200),
             (Version::HTTP_10, "/readyz", &[], 200),
         ] {
-            assert_eq!(judged(version, uri, headers), wanted, "{version:?} {uri} {headers:?}");
+            assert_eq!(status_of(version, uri, headers), expected, "{version:?} {uri} {headers:?}");
         }
     }
 
     #[test]
-    fn only_the_clusters_own_page_reaches_what_is_made_for_it() {
+    fn only_the_clusters_own_page_may_call_the_web_endpoints() {
         let ip = "127.0.0.1:7701";
-        for (path, host, origin, wanted) in [
+        for (path, host, origin, expected) in [
             ("/web/room", ip, "http://127.0.0.1:7701", 200),
             ("/web/room", ip, "http://127.0.0.1:7702", 200),
             ("/audio/ab/cover", ip, "http://localhost:7702", 200),
@@ -300,12 +326,12 @@ mod tests {
             ("/metrics", ip, "http://127.0.0.1:7701", 403),
         ] {
             let headers = [("host", host), ("origin", origin)];
-            assert_eq!(judged(Version::HTTP_11, path, &headers), wanted, "{path} {headers:?}");
+            assert_eq!(status_of(Version::HTTP_11, path, &headers), expected, "{path} {headers:?}");
         }
     }
 
     #[test]
-    fn a_plain_page_is_not_the_encrypted_one_of_the_same_name() {
+    fn an_http_origin_does_not_pass_for_the_https_one_of_the_same_host() {
         let secure = || vec!["https://jam.example.net".to_owned()];
         let mixed = || [secure(), vec!["http://10.0.0.1:7701".to_owned()]].concat();
         for (host, origins, is_allowed) in [
@@ -323,14 +349,14 @@ mod tests {
     }
 
     #[test]
-    fn a_service_takes_nothing_but_post() {
+    fn a_grpc_service_accepts_only_post() {
         let request = Request::get("/jam.v1.Cluster/Status").body(()).expect("a request");
         let refused = check(&request, &names(), Vec::new).expect_err("a GET");
         assert_eq!(refused.0, StatusCode::METHOD_NOT_ALLOWED);
     }
 
     #[test]
-    fn every_service_is_known_by_its_name() {
+    fn the_path_of_every_service_has_the_grpc_prefix() {
         for name in [
             blobs_server::SERVICE_NAME,
             cluster_server::SERVICE_NAME,

@@ -16,10 +16,13 @@ use super::managed::{Managed, ManagedFlags};
 use super::music::MusicFlags;
 use super::oidc::{Oidc, OidcFlags};
 use super::values::resolve;
-use super::{Args, Config, ConfigError, PACKS_MB_DEFAULT};
+use super::{Access, Args, Config, ConfigError, PACKS_MB_DEFAULT};
 use crate::server::{CLIENTS_MAX, Proxies, check_descriptors};
 
+/// The default of `--songs-cache-mb`.
 const SONGS_CACHE_MB: u64 = 8192;
+/// The maximum length of one label of a DNS name (RFC 1035, 2.3.4).
+const DNS_LABEL_BYTES_MAX: usize = 63;
 
 // A doc comment would replace the description in `--help`, which comes from `Args`.
 #[allow(missing_docs)]
@@ -27,7 +30,7 @@ const SONGS_CACHE_MB: u64 = 8192;
 #[command(name = "jamd")]
 #[non_exhaustive]
 pub struct CommandLine {
-    // Before `args`, which takes its values out of the matches.
+    // This must come before `args`, which takes its values out of the matches.
     #[command(flatten)]
     packs: PacksSource,
     /// The flags that make up a [`Config`].
@@ -125,7 +128,7 @@ pub struct Startup {
     /// `--packs-mb` was not given, so the limit shrinks on a small disk.
     #[doc(hidden)]
     pub fits_packs_to_disk: bool,
-    /// Takes the place of `--songs-store`.
+    /// Overrides `--songs-store`.
     #[doc(hidden)]
     pub songs_store: Option<Arc<dyn MirrorStore>>,
     #[doc(hidden)]
@@ -144,7 +147,7 @@ pub struct Startup {
 /// Exceptions to the usual access rules.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Exceptions {
-    /// Signs of a proxy don't make credentials necessary.
+    /// Requests are served without credentials even if they show signs of a proxy.
     pub open_access: bool,
     pub legacy: LegacyMode,
     /// The certificates of removed nodes are refused, because their ids are never reused.
@@ -171,15 +174,20 @@ impl Startup {
 
     /// The local folders that `--music` names.
     pub fn music_folders(&self) -> impl Iterator<Item = &std::path::Path> {
-        self.music.iter().filter(|it| it.server.is_none()).map(|it| it.path.as_path())
+        let folders = self.music.iter().filter(|source| source.server.is_none());
+        folders.map(|folder| folder.path.as_path())
     }
 
     /// The configuration without the certificates that the node obtains itself, which may not exist
     /// before it has run.
     pub fn given_config(&self) -> Config {
         let mut config = self.config.clone();
-        config.access.tls.clients.take_if(|_| self.domain.is_some());
-        config.access.tls.nodes.take_if(|_| self.managed.is_some());
+        if self.domain.is_some() {
+            config.access.tls.clients = None;
+        }
+        if self.managed.is_some() {
+            config.access.tls.nodes = None;
+        }
         config
     }
 }
@@ -225,6 +233,7 @@ impl CommandLine {
             music,
             oidc,
         } = self;
+
         if backup_encrypt_to.is_some() {
             return Err(ConfigError::Usage(
                 "--backup-store can't be encrypted to a key: its backups share their songs, and the leader must read them to delete \
@@ -232,48 +241,31 @@ impl CommandLine {
                     .to_owned(),
             ));
         }
+
         let fits_packs_to_disk = packs.is_default && args.packs_mb == PACKS_MB_DEFAULT;
         let music = music.check().map_err(ConfigError::Usage)?;
-        let max_connections = max_connections.map(|count| count as usize);
-        max_connections.map_or(Ok(()), check_descriptors).map_err(ConfigError::Usage)?;
-        let max_connections = max_connections.unwrap_or(CLIENTS_MAX);
+        let max_connections = check_max_connections(max_connections)?;
         if local_ipv6 {
             check_local_ipv6(&args.listen)?;
         }
+
         let domain = acme.apply(&mut args);
         let expects_edge = managed.edge;
         let managed = managed.apply(&mut args, local_ipv6, disk)?;
-        let has_peer_credentials =
-            args.access.peer_token_file.is_some() || args.tls.peer_cert.is_some();
+
         let is_old = is_old_command_line(&args)?;
-        let legacy = LegacyMode::of(disk, &args.data, is_old, has_peer_credentials);
-        let legacy = legacy.map_err(|error| {
-            ConfigError::File(format!("can't use the data folder {}: {error}", args.data.display()))
-        })?;
+        let legacy = legacy_mode(&args, is_old, disk)?;
         let exceptions = Exceptions { open_access, legacy, refuses_removed: managed.is_some() };
-        let is_exempt = is_old && exceptions.is_legacy();
-        args.tls.insecure_listen |= is_exempt;
-        let mut config = args.check_with(Waivers { open_access, peer_token: is_exempt })?;
-        if let Some(name) = mdns {
-            config.access.host_names.add(&format!("{name}.local"));
-        }
-        // The local network can point these names at loopback, so a node that trusts every caller
-        // must not take them.
-        if config.access.requires_login || config.access.token.is_some() {
-            for name in super::origins::machine::names(disk) {
-                config.access.host_names.add(&name);
-            }
-        }
-        if exceptions.is_legacy() {
-            config.level_max = config.level_max.min(legacy::LEVEL_MAX);
-        }
-        if open_access && (config.access.requires_login || config.access.token.is_some()) {
+        let mut config = check_args(args, exceptions, is_old)?;
+        add_host_names(&mut config.access, mdns.as_deref(), disk);
+        if open_access && needs_credentials(&config.access) {
             return Err(ConfigError::Usage(
                 "--open-access is only for a node that listens on loopback, without --require-login, --token-file or \
                  --trusted-proxies; remove it, or remove those"
                     .to_owned(),
             ));
         }
+
         Ok(Startup {
             config,
             managed,
@@ -302,6 +294,62 @@ pub(super) struct Waivers {
     pub peer_token: bool,
 }
 
+/// Returns the limit on client connections. A given one must fit the limit on open files.
+fn check_max_connections(given: Option<u32>) -> Result<usize, ConfigError> {
+    let Some(count) = given else { return Ok(CLIENTS_MAX) };
+    check_descriptors(count as usize).map_err(ConfigError::Usage)?;
+    Ok(count as usize)
+}
+
+fn legacy_mode(
+    args: &Args,
+    is_old_command_line: bool,
+    disk: &dyn Disk,
+) -> Result<LegacyMode, ConfigError> {
+    let has_peer_credentials =
+        args.access.peer_token_file.is_some() || args.tls.peer_cert.is_some();
+    LegacyMode::of(disk, &args.data, is_old_command_line, has_peer_credentials).map_err(|error| {
+        ConfigError::File(format!("can't use the data folder {}: {error}", args.data.display()))
+    })
+}
+
+/// Validates `args`, with the waivers and the limit on the feature level that the exceptions imply.
+fn check_args(
+    mut args: Args,
+    exceptions: Exceptions,
+    is_old_command_line: bool,
+) -> Result<Config, ConfigError> {
+    // A node of the first release keeps its command line, which has neither TLS nor a peer token.
+    let is_exempt = is_old_command_line && exceptions.is_legacy();
+    args.tls.insecure_listen |= is_exempt;
+    let waivers = Waivers { open_access: exceptions.open_access, peer_token: is_exempt };
+
+    let mut config = args.check_with(waivers)?;
+    if exceptions.is_legacy() {
+        config.level_max = config.level_max.min(legacy::LEVEL_MAX);
+    }
+    Ok(config)
+}
+
+/// Allows requests under the name of `--mdns`, and under the machine's own names.
+fn add_host_names(access: &mut Access, mdns: Option<&str>, disk: &dyn Disk) {
+    if let Some(name) = mdns {
+        access.host_names.add(&format!("{name}.local"));
+    }
+
+    // The local network can point these names at loopback, so a node that trusts every caller must
+    // not accept them.
+    if needs_credentials(access) {
+        for name in super::origins::machine::names(disk) {
+            access.host_names.add(&name);
+        }
+    }
+}
+
+fn needs_credentials(access: &Access) -> bool {
+    access.requires_login || access.token.is_some()
+}
+
 fn check_local_ipv6(listen: &str) -> Result<(), ConfigError> {
     let listen = resolve("--listen", listen)?;
     if listen.ip() == Ipv4Addr::UNSPECIFIED && listen.port() != 0 {
@@ -313,14 +361,16 @@ fn check_local_ipv6(listen: &str) -> Result<(), ConfigError> {
 }
 
 fn dns_label(name: &str) -> Result<String, &'static str> {
-    let is_valid = (1..=63).contains(&name.len())
+    let is_valid = (1..=DNS_LABEL_BYTES_MAX).contains(&name.len())
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-');
-    is_valid
-        .then(|| name.to_owned())
-        .ok_or("must be 1 to 63 letters, digits or hyphens, without .local")
+    if !is_valid {
+        return Err("must be 1 to 63 letters, digits or hyphens, without .local");
+    }
+    Ok(name.to_owned())
 }
 
-/// One port off loopback and the client token, without the access flags of later releases.
+/// Whether the command line is one of the first release: a single port that is not on loopback, the
+/// client token, and none of the later access flags.
 fn is_old_command_line(args: &Args) -> Result<bool, ConfigError> {
     let access = &args.access;
     Ok(access.token_file.is_some()
@@ -376,6 +426,7 @@ mod tests {
     #[test]
     fn local_ipv6_needs_the_ipv4_wildcard_and_a_fixed_port() {
         let listens = ["0.0.0.0:7701", "0.0.0.0:0", "127.0.0.1:7701", "[::]:7701"];
-        assert_eq!(listens.map(|it| check_local_ipv6(it).is_ok()), [true, false, false, false]);
+        let accepted = listens.map(|listen| check_local_ipv6(listen).is_ok());
+        assert_eq!(accepted, [true, false, false, false]);
     }
 }

@@ -23,10 +23,16 @@ pub(super) struct SubsonicFlags {
     subsonic_password_file: Vec<PathBuf>,
 }
 
+/// One validated `--subsonic` flag.
+pub(super) struct Server<'a> {
+    /// The name of the source, if one was given.
+    pub name: Option<&'a str>,
+    pub account: Account,
+}
+
 impl SubsonicFlags {
-    /// The servers, each with its name if one was given. Reads the passwords, and contacts no
-    /// server.
-    pub fn check(&self) -> Result<Vec<(Option<&str>, Account)>, String> {
+    /// Validates the flags and reads the passwords. It contacts no server.
+    pub fn check(&self) -> Result<Vec<Server<'_>>, String> {
         let count = self.subsonic.len();
         if self.subsonic_password_file.len() != count {
             return Err("give one --subsonic-password-file for each --subsonic".to_owned());
@@ -34,24 +40,29 @@ impl SubsonicFlags {
         if ![0, count].contains(&self.subsonic_user.len()) {
             return Err("give one --subsonic-user for each --subsonic".to_owned());
         }
+
         let mut servers = Vec::new();
         for (index, value) in self.subsonic.iter().enumerate() {
             let (name, url) = match value.split_once('=') {
                 Some((name, url)) if !name.contains('/') => (Some(name), url),
                 _ => (None, value.as_str()),
             };
+
             let user = self.subsonic_user.get(index).map(String::as_str);
-            let account = Account::new(url, user, password(&self.subsonic_password_file[index])?);
-            servers.push((name, account.map_err(|why| format!("--subsonic: {why}"))?));
+            let password = read_password(&self.subsonic_password_file[index])?;
+            let account =
+                Account::new(url, user, password).map_err(|why| format!("--subsonic: {why}"))?;
+            servers.push(Server { name, account });
         }
         Ok(servers)
     }
 }
 
-fn password(path: &Path) -> Result<String, String> {
+fn read_password(path: &Path) -> Result<String, String> {
     let flag = format!("--subsonic-password-file {}", path.display());
     let text =
         jam_files::settings::read(path).map_err(|error| format!("can't read {flag}: {error}"))?;
+
     let line = text.split(['\r', '\n']).next().unwrap_or_default();
     if line.is_empty() || line.len() > PASSWORD_BYTES_MAX {
         return Err(format!(

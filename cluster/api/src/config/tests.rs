@@ -1,4 +1,4 @@
-//! Flags that make a configuration, and flags that are refused.
+//! Tests of valid and invalid command lines.
 
 use super::*;
 
@@ -6,11 +6,11 @@ fn parse(flags: &str) -> Result<Args, clap::Error> {
     Args::try_parse_from(std::iter::once("jamd").chain(flags.split_whitespace()))
 }
 
-const GOOD: &str = "--id 2 --data d --listen 127.0.0.1:0 --peers 1=a:1,2=b:2,3=c:3";
+const VALID: &str = "--id 2 --data d --listen 127.0.0.1:0 --peers 1=a:1,2=b:2,3=c:3";
 
 #[test]
-fn the_flags_and_their_defaults() {
-    let config = parse(GOOD).expect("flags").check().expect("they fit");
+fn omitted_flags_get_their_defaults() {
+    let config = parse(VALID).expect("flags").check().expect("they fit");
     assert_eq!(config.advertise, "b:2");
     assert_eq!(
         (config.timing.election_ms_min, config.timing.election_ms_max, config.timing.heartbeat_ms),
@@ -27,7 +27,7 @@ fn a_node_allows_no_level_that_its_build_does_not_know() {
         ("--level-max 0", FeatureLevel::FIRST),
         ("--level-max 99", FeatureLevel::CURRENT),
     ] {
-        let config = parse(&format!("{GOOD} {flag}")).expect("flags").check().expect("they fit");
+        let config = parse(&format!("{VALID} {flag}")).expect("flags").check().expect("they fit");
         assert_eq!(config.level_max, allowed, "{flag}");
     }
 }
@@ -35,51 +35,54 @@ fn a_node_allows_no_level_that_its_build_does_not_know() {
 #[test]
 fn a_renamed_flag_keeps_its_old_name() {
     for (flag, ms) in [("", 60_000), ("--pause-idle-ms 300", 300), ("--unheard-ms 300", 300)] {
-        let config = parse(&format!("{GOOD} {flag}")).expect("flags").check();
+        let config = parse(&format!("{VALID} {flag}")).expect("flags").check();
         assert_eq!(config.expect("they fit").pause_idle_ms, ms, "{flag}");
     }
 }
 
 #[test]
-fn each_door_has_an_address() {
-    let checked = |flags: &str| parse(&format!("{GOOD} {flags}")).expect("flags").check();
-    let told = |flags: &str| {
+fn each_port_has_an_advertised_address() {
+    let checked = |flags: &str| parse(&format!("{VALID} {flags}")).expect("flags").check();
+    let advertised = |flags: &str| {
         let config = checked(flags).expect("they fit");
         (config.advertise, config.peer_advertise)
     };
     let both = |one: &str, other: &str| (one.to_owned(), other.to_owned());
-    assert_eq!(told("--advertise x:9"), both("x:9", "x:9"));
-    let apart = "--peer-listen 127.0.0.1:8";
-    assert_eq!(told(&format!("{apart} --advertise x:9")), both("x:9", "b:2"));
-    let all = format!("{apart} --advertise x:9 --peer-advertise y:9");
-    assert_eq!(told(&all), both("x:9", "y:9"));
+
+    assert_eq!(advertised("--advertise x:9"), both("x:9", "x:9"));
+    let with_peer_port = "--peer-listen 127.0.0.1:8";
+    assert_eq!(advertised(&format!("{with_peer_port} --advertise x:9")), both("x:9", "b:2"));
+    let all = format!("{with_peer_port} --advertise x:9 --peer-advertise y:9");
+    assert_eq!(advertised(&all), both("x:9", "y:9"));
+
     let refusal = |flags: &str| checked(flags).expect_err(flags).to_string();
-    assert!(refusal(apart).contains("--advertise"), "a port that the system chooses");
+    assert!(refusal(with_peer_port).contains("--advertise"), "a port that the system chooses");
     let open = refusal("--advertise x:9 --peer-listen 0.0.0.0:8");
     assert!(open.contains("--peer-listen 0.0.0.0:8 is reachable"), "{open}");
-    assert!(parse(&format!("{GOOD} --peer-advertise y:9")).is_err());
+    assert!(parse(&format!("{VALID} --peer-advertise y:9")).is_err());
 }
 
 #[test]
 fn wrong_flags_are_named() {
-    for (flags, said) in [
-        (GOOD.replace("2=b:2", "2=b"), "'b' is not an address"),
-        (GOOD.replace("2=b:2", "1=b:2"), "named twice"),
-        (GOOD.replace("--id 2", "--id 0"), "0"),
-        (format!("{GOOD} --election-ms 120..75"), "60..95"),
-        (format!("{GOOD} --forget-after 0m"), "7d, 12h or 30m"),
-        (format!("{GOOD} --forget-after ä"), "7d, 12h or 30m"),
-        (format!("{GOOD} --scrub-mb-per-s 0"), "1..=10000"),
-        (format!("{GOOD} --renditions 24,5"), "6 to 510"),
-        (format!("{GOOD} --packs-mb 0"), "1.."),
-        (format!("{GOOD} --hot-mb x"), "x"),
-        (format!("{GOOD} --songs-store /srv/songs"), "file:///folder"),
-        (format!("{GOOD} --public-url jam.local"), "http://jam.example.net:7701"),
+    for (flags, expected) in [
+        (VALID.replace("2=b:2", "2=b"), "'b' is not an address"),
+        (VALID.replace("2=b:2", "1=b:2"), "named twice"),
+        (VALID.replace("--id 2", "--id 0"), "0"),
+        (format!("{VALID} --election-ms 120..75"), "60..95"),
+        (format!("{VALID} --forget-after 0m"), "7d, 12h or 30m"),
+        (format!("{VALID} --forget-after ä"), "7d, 12h or 30m"),
+        (format!("{VALID} --scrub-mb-per-s 0"), "1..=10000"),
+        (format!("{VALID} --renditions 24,5"), "6 to 510"),
+        (format!("{VALID} --packs-mb 0"), "1.."),
+        (format!("{VALID} --hot-mb x"), "x"),
+        (format!("{VALID} --songs-store /srv/songs"), "file:///folder"),
+        (format!("{VALID} --public-url jam.local"), "http://jam.example.net:7701"),
     ] {
         let error = parse(&flags).expect_err(&flags).to_string();
-        assert!(error.contains(said), "{error}");
+        assert!(error.contains(expected), "{error}");
     }
-    assert!(parse(&GOOD.replace("--id 2", "--id 100")).is_err(), "ids above are replacements'");
-    let strange = parse(&GOOD.replace("--id 2", "--id 9")).expect("flags").check();
-    assert!(strange.expect_err("not a peer").to_string().contains("node 9"));
+
+    assert!(parse(&VALID.replace("--id 2", "--id 100")).is_err(), "ids above are replacements'");
+    let unlisted = parse(&VALID.replace("--id 2", "--id 9")).expect("flags").check();
+    assert!(unlisted.expect_err("not a peer").to_string().contains("node 9"));
 }

@@ -1,4 +1,4 @@
-//! Flags that say how connections are encrypted, checked against each other.
+//! The flags for TLS, and their validation.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -8,14 +8,14 @@ use jam_certs::ClusterName;
 
 use super::ConfigError;
 
-/// Where a node listens, and for whom.
+/// The addresses of a node's ports.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Listens {
-    /// For nodes as well, if they have no address of their own.
+pub(super) struct ListenAddresses {
+    /// The port for clients. It also serves nodes and operators that have no port of their own.
     pub clients: SocketAddr,
-    /// For other nodes.
+    /// The separate port for other nodes.
     pub nodes: Option<SocketAddr>,
-    /// For operators.
+    /// The separate port for operators.
     pub operators: Option<SocketAddr>,
 }
 
@@ -62,12 +62,12 @@ pub enum PeerTls {
     Required,
 }
 
-/// The files of certificates. Without them, nothing is encrypted.
+/// The paths of a node's certificates. Without them, nothing is encrypted.
 #[derive(Clone, Debug, Default)]
 pub struct TlsFiles {
-    /// For the door of clients.
+    /// The files for the client port.
     pub clients: Option<PairFiles>,
-    /// For the door of nodes.
+    /// The files for connections between nodes.
     pub nodes: Option<NodeTlsFiles>,
 }
 
@@ -80,28 +80,30 @@ pub struct PairFiles {
     pub key: PathBuf,
 }
 
-/// What a node shows to others, and by what it knows them.
+/// The files with which a node identifies itself to other nodes, and verifies them.
 #[derive(Clone, Debug)]
 pub struct NodeTlsFiles {
-    /// Its own.
+    /// The node's own certificate and key.
     pub pair: PairFiles,
-    /// The CAs that it trusts.
+    /// The CAs that the node trusts.
     pub authorities: PathBuf,
     /// The cluster that certificates must name.
     pub cluster: ClusterName,
-    /// Whether nodes without TLS are taken too.
+    /// Whether nodes without TLS are accepted too.
     pub allows_plaintext: bool,
 }
 
 impl TlsFlags {
-    /// What they say together.
+    /// Validates the flags against each other and against the node's ports. Reads no file.
     pub(super) fn check(
         &self,
-        listens: Listens,
+        addresses: ListenAddresses,
         has_peer_tokens: bool,
     ) -> Result<TlsFiles, ConfigError> {
-        let files =
-            TlsFiles { clients: self.clients(listens.nodes)?, nodes: self.nodes(listens.nodes)? };
+        let files = TlsFiles {
+            clients: self.clients(addresses.nodes)?,
+            nodes: self.nodes(addresses.nodes)?,
+        };
         if files.nodes.as_ref().is_some_and(|nodes| nodes.allows_plaintext) && !has_peer_tokens {
             return usage(
                 "--peer-tls optional accepts nodes by their peer token until all have certificates; give the \
@@ -109,38 +111,26 @@ impl TlsFlags {
                     .to_owned(),
             );
         }
-        let plain = [
-            Some(("--listen", listens.clients, "--cert and --key"))
-                .filter(|_| files.clients.is_none()),
-            listens
-                .operators
-                .filter(|_| files.clients.is_none())
-                .map(|at| ("--admin-listen", at, "--cert and --key")),
-            listens.nodes.filter(|_| files.nodes.is_none()).map(|at| {
-                ("--peer-listen", at, "--peer-cert, --peer-key, --peer-ca and --cluster-name")
-            }),
-        ];
-        match plain.into_iter().flatten().find(|(_, at, _)| !at.ip().is_loopback()) {
-            Some((flag, at, wanted)) if !self.insecure_listen => usage(format!(
-                "{flag} {at} is reachable from other machines, and nothing there is encrypted: give {wanted}, or pass \
-                 --insecure-listen if a private network or a proxy protects it"
-            )),
-            _ => Ok(files),
+
+        if !self.insecure_listen {
+            refuse_exposed_plaintext(&files, addresses)?;
         }
+        Ok(files)
     }
 
     fn clients(&self, peer_listen: Option<SocketAddr>) -> Result<Option<PairFiles>, ConfigError> {
         let (Some(certificate), Some(key), Some(_)) = (&self.cert, &self.key, peer_listen) else {
             let given = [("--cert", self.cert.is_some()), ("--key", self.key.is_some())];
-            return incomplete("TLS for clients", &given, peer_listen).map(|()| None);
+            refuse_incomplete("TLS for clients", &given, peer_listen)?;
+            return Ok(None);
         };
         Ok(Some(PairFiles { certificate: certificate.clone(), key: key.clone() }))
     }
 
     fn nodes(&self, peer_listen: Option<SocketAddr>) -> Result<Option<NodeTlsFiles>, ConfigError> {
-        let given =
+        let settings =
             (&self.peer_cert, &self.peer_key, &self.peer_ca, &self.cluster_name, peer_listen);
-        let (Some(certificate), Some(key), Some(authorities), Some(cluster), Some(_)) = given
+        let (Some(certificate), Some(key), Some(authorities), Some(cluster), Some(_)) = settings
         else {
             let given = [
                 ("--peer-cert", self.peer_cert.is_some()),
@@ -148,11 +138,13 @@ impl TlsFlags {
                 ("--peer-ca", self.peer_ca.is_some()),
                 ("--cluster-name", self.cluster_name.is_some()),
             ];
-            if self.peer_tls.is_some() && given.iter().all(|(_, given)| !given) {
+            if self.peer_tls.is_some() && given.iter().all(|(_, is_given)| !is_given) {
                 return usage("--peer-tls has no effect without --peer-cert".to_owned());
             }
-            return incomplete("TLS between nodes", &given, peer_listen).map(|()| None);
+            refuse_incomplete("TLS between nodes", &given, peer_listen)?;
+            return Ok(None);
         };
+
         Ok(Some(NodeTlsFiles {
             pair: PairFiles { certificate: certificate.clone(), key: key.clone() },
             authorities: authorities.clone(),
@@ -162,17 +154,53 @@ impl TlsFlags {
     }
 }
 
-/// Nothing was given, or what is missing is named.
-fn incomplete(
+/// Refuses an unencrypted port that other machines can reach.
+fn refuse_exposed_plaintext(
+    files: &TlsFiles,
+    addresses: ListenAddresses,
+) -> Result<(), ConfigError> {
+    const CLIENT_FLAGS: &str = "--cert and --key";
+    const PEER_FLAGS: &str = "--peer-cert, --peer-key, --peer-ca and --cluster-name";
+
+    if files.clients.is_none() {
+        require_loopback("--listen", addresses.clients, CLIENT_FLAGS)?;
+        if let Some(address) = addresses.operators {
+            require_loopback("--admin-listen", address, CLIENT_FLAGS)?;
+        }
+    }
+    if files.nodes.is_none()
+        && let Some(address) = addresses.nodes
+    {
+        require_loopback("--peer-listen", address, PEER_FLAGS)?;
+    }
+    Ok(())
+}
+
+/// Fails unless an unencrypted port is on loopback. `tls_flags` are the flags that would encrypt
+/// it.
+fn require_loopback(flag: &str, address: SocketAddr, tls_flags: &str) -> Result<(), ConfigError> {
+    if address.ip().is_loopback() {
+        return Ok(());
+    }
+    usage(format!(
+        "{flag} {address} is reachable from other machines, and nothing there is encrypted: give {tls_flags}, or pass \
+         --insecure-listen if a private network or a proxy protects it"
+    ))
+}
+
+/// Succeeds if none of the flags for `what` is given, and otherwise names the missing ones. `given`
+/// has each flag, and whether it is given.
+fn refuse_incomplete(
     what: &str,
     given: &[(&str, bool)],
     peer_listen: Option<SocketAddr>,
 ) -> Result<(), ConfigError> {
-    if given.iter().all(|(_, given)| !given) {
+    if given.iter().all(|(_, is_given)| !is_given) {
         return Ok(());
     }
-    let door = ("--peer-listen", peer_listen.is_some());
-    let missing = given.iter().chain([&door]).filter(|(_, given)| !given);
+
+    let peer_port = ("--peer-listen", peer_listen.is_some());
+    let missing = given.iter().chain([&peer_port]).filter(|(_, is_given)| !is_given);
     let missing: Vec<&str> = missing.map(|(flag, _)| *flag).collect();
     usage(format!("{what} also needs {}", missing.join(" and ")))
 }
@@ -193,13 +221,13 @@ mod tests {
         tls: TlsFlags,
     }
 
-    /// What comes of flags where these addresses are listened at; the second is for nodes, the
-    /// third for operators.
+    /// Validates `flags` for a node whose ports are in `listen`, separated by spaces: for clients,
+    /// for nodes and for operators.
     fn checked(listen: &str, flags: &str) -> Result<TlsFiles, String> {
         let mut addresses = listen.split(' ').map(|at| at.parse().expect("an address"));
         let flags = std::iter::once("jamd").chain(flags.split_whitespace());
         let tls = Flags::try_parse_from(flags).expect("flags").tls;
-        let listens = Listens {
+        let listens = ListenAddresses {
             clients: addresses.next().expect("one at least"),
             nodes: addresses.next(),
             operators: addresses.next(),
@@ -208,30 +236,35 @@ mod tests {
     }
 
     #[test]
-    fn half_a_configuration_is_refused_with_what_is_missing() {
-        const NEAR: &str = "127.0.0.1:7701 127.0.0.1:7801";
-        for (listen, flags, said) in [
-            (NEAR, "--cert a", "TLS for clients also needs --key"),
-            (NEAR, "--key a", "TLS for clients also needs --cert"),
+    fn an_incomplete_configuration_is_refused_with_the_missing_flags() {
+        const LOOPBACK: &str = "127.0.0.1:7701 127.0.0.1:7801";
+        for (listen, flags, expected) in [
+            (LOOPBACK, "--cert a", "TLS for clients also needs --key"),
+            (LOOPBACK, "--key a", "TLS for clients also needs --cert"),
             ("127.0.0.1:7701", "--cert a --key b", "TLS for clients also needs --peer-listen"),
-            (NEAR, "--peer-cert a --peer-key b", "also needs --peer-ca and --cluster-name"),
-            (NEAR, "--cluster-name home", "also needs --peer-cert and --peer-key and --peer-ca"),
-            (NEAR, "--peer-tls required", "no effect without --peer-cert"),
+            (LOOPBACK, "--peer-cert a --peer-key b", "also needs --peer-ca and --cluster-name"),
             (
-                NEAR,
+                LOOPBACK,
+                "--cluster-name home",
+                "also needs --peer-cert and --peer-key and --peer-ca",
+            ),
+            (LOOPBACK, "--peer-tls required", "no effect without --peer-cert"),
+            (
+                LOOPBACK,
                 "--peer-cert a --peer-key b --peer-ca c --cluster-name d --peer-tls optional",
                 "--peer-token-file",
             ),
         ] {
             let refusal = checked(listen, flags).expect_err(flags);
-            assert!(refusal.contains(said), "{flags}: {refusal}");
+            assert!(refusal.contains(expected), "{flags}: {refusal}");
         }
-        let none = checked(NEAR, "").expect("loopback needs none");
+
+        let none = checked(LOOPBACK, "").expect("loopback needs none");
         assert!(none.clients.is_none() && none.nodes.is_none());
     }
 
     #[test]
-    fn what_others_can_reach_is_encrypted_or_said_to_be_protected() {
+    fn an_exposed_port_needs_tls_or_insecure_listen() {
         const CLIENTS: &str = "--cert a --key b";
         const NODES: &str = "--peer-cert a --peer-key b --peer-ca c --cluster-name home";
         for (listen, flags, refused) in [
@@ -251,9 +284,9 @@ mod tests {
         ] {
             match (checked(listen, flags), refused) {
                 (Ok(_), None) => {}
-                (Err(refusal), Some(door)) => {
+                (Err(refusal), Some(port)) => {
                     assert!(
-                        refusal.starts_with(door) && refusal.contains("--insecure-listen"),
+                        refusal.starts_with(port) && refusal.contains("--insecure-listen"),
                         "{refusal}"
                     );
                 }

@@ -310,9 +310,9 @@ async fn check_origin<F: Future<Output = Response>>(
     }
 
     if is_web {
-        origins::share(response.headers_mut(), allowed_origin);
+        origins::allow_origin(response.headers_mut(), allowed_origin);
     } else if is_app {
-        origins::share_with_all(response.headers_mut());
+        origins::allow_any_origin(response.headers_mut());
     }
     response
 }

@@ -125,7 +125,7 @@ async fn metrics(State(pages): State<Arc<Pages>>) -> Response {
     pages.segments.tell(&mut page);
     pages.people.tell(&mut page);
     pages.metrics.write(&mut page);
-    pages.certificates.tell(&mut page);
+    pages.certificates.write_metrics(&mut page);
     if let Some(lost) = &pages.lost_lines {
         let help = "Log lines that could not be written.";
         page.counter("jam_log_lines_lost_total", help, lost.count() as u64);

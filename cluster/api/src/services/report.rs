@@ -90,7 +90,7 @@ impl Reporter {
             songs_lost: songs_lost as u64,
             // Clocks, certificates and faults.
             clock_error_ns: self.clock_error_ns(epoch),
-            certificate_expires_secs: self.certificates.first_end_secs(),
+            certificate_expires_secs: self.certificates.secs_until_first_expiry(),
             certificates_are_fresh: self.certificates.are_fresh(),
             round_trip_ns: None,
             clock_error_max_ns: Some(continued_bound_ns_max(self.group.distance().round_trip())),

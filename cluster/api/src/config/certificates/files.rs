@@ -1,5 +1,5 @@
-//! The files of one door: what they held when they were last looked at, and until when what counts
-//! of them holds.
+//! The certificate files of one port: detects changes in them, and warns before a certificate
+//! expires.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -10,33 +10,38 @@ use jam_certs::{Contents, day};
 use jam_world::{Clock, World};
 use tokio::time::Instant;
 
-/// So long before its end the log begins to say that a certificate ends.
-const WARN_DAYS: i64 = 14;
-/// A short-lived certificate gets this part of its lifetime instead. ACME clients renew with a
-/// third left.
+/// The log warns this long before a certificate expires.
+const WARN_BEFORE_SECS: i64 = 14 * 24 * 3600;
+/// For a short-lived certificate, the warning period is this fraction of its lifetime instead. ACME
+/// clients renew with a third left.
 const WARN_LIFETIME_DIVISOR: i64 = 4;
 const WARN_EVERY: Duration = Duration::from_secs(12 * 3600);
 
-/// The certificates in use, by their kinds.
-pub(super) type Ends = Vec<(&'static str, Contents)>;
+/// A certificate that is in use.
+pub(super) struct LoadedCertificate {
+    /// Its label in the log and in the metrics.
+    pub kind: &'static str,
+    pub contents: Contents,
+}
 
 /// How long a certificate is valid.
 pub(super) struct Validity {
     pub kind: &'static str,
+    /// Negative once the certificate has expired.
     pub left_secs: i64,
     pub lifetime_secs: i64,
 }
 
 impl Validity {
-    pub(super) fn ends_soon(&self) -> bool {
-        self.left_secs <= (WARN_DAYS * 24 * 3600).min(self.lifetime_secs / WARN_LIFETIME_DIVISOR)
+    pub(super) fn expires_soon(&self) -> bool {
+        self.left_secs <= WARN_BEFORE_SECS.min(self.lifetime_secs / WARN_LIFETIME_DIVISOR)
     }
 }
 
-/// The files of one door.
+/// The certificate files of one port.
 pub(super) struct Files {
-    /// Who comes in there.
-    door: &'static str,
+    /// The port's name in the log.
+    port: &'static str,
     paths: Vec<PathBuf>,
     clock: Arc<dyn Clock>,
     state: Mutex<State>,
@@ -44,115 +49,134 @@ pub(super) struct Files {
 
 #[derive(Default)]
 struct State {
-    /// What the files held last, whether it could be used or not.
+    /// The contents of the files when they were last read, whether usable or not.
     texts: Vec<Vec<u8>>,
-    ends: Ends,
-    /// When the log said last that one ends soon, or (true) that it has ended.
-    warned: Option<(Instant, bool)>,
+    loaded: Vec<LoadedCertificate>,
+    last_warning: Option<ExpiryWarning>,
+}
+
+#[derive(Clone, Copy)]
+struct ExpiryWarning {
+    logged_at: Instant,
+    /// Whether the certificate had expired already, and not only was about to.
+    has_expired: bool,
 }
 
 impl Files {
-    /// Reads them.
+    /// Reads the files for the first time.
     pub(super) fn open<const N: usize>(
         world: &World,
-        door: &'static str,
+        port: &'static str,
         paths: [&PathBuf; N],
     ) -> anyhow::Result<Self> {
         let paths: Vec<PathBuf> = paths.into_iter().cloned().collect();
         let state = State { texts: read(world, &paths)?, ..State::default() };
-        Ok(Self { door, paths, clock: world.clock.clone(), state: Mutex::new(state) })
+        Ok(Self { port, paths, clock: world.clock.clone(), state: Mutex::new(state) })
     }
 
-    /// What they held last.
+    /// The contents of the files when they were last read, in the order of their paths.
     pub(super) fn texts(&self) -> Vec<Vec<u8>> {
         self.state().texts.clone()
     }
 
-    /// What was made of them, or which files are wrong.
-    pub(super) fn used<T>(&self, made: anyhow::Result<T>) -> anyhow::Result<T> {
-        made.with_context(|| format!("can't use {}", self.names()))
+    /// Adds the names of the files to an error from parsing them.
+    pub(super) fn name_in_error<T>(&self, parsed: anyhow::Result<T>) -> anyhow::Result<T> {
+        parsed.with_context(|| format!("can't use {}", self.names()))
     }
 
-    /// These certificates count from now on.
-    pub(super) fn count(&self, ends: Ends) {
-        let until = ends.iter().map(|(_, it)| it.expires_unix).min().map_or_else(String::new, day);
-        tracing::info!(door = self.door, until, "loaded a certificate");
+    /// Records the certificates that are in use from now on.
+    pub(super) fn set_loaded(&self, loaded: Vec<LoadedCertificate>) {
+        let first_expiry = loaded.iter().map(|certificate| certificate.contents.expires_unix).min();
+        let until = first_expiry.map_or_else(String::new, day);
+        tracing::info!(door = self.port, until, "loaded a certificate");
+
         let state = &mut *self.state();
-        (state.ends, state.warned) = (ends, None);
+        state.loaded = loaded;
+        state.last_warning = None;
     }
 
-    /// Has `take` use what they hold if that has changed. Says what can't be used, and what ends
-    /// soon.
-    pub(super) fn look(
+    /// Reads the files, and passes their contents to `install` if they have changed. Logs files
+    /// that can't be used, and certificates that expire soon.
+    pub(super) fn reload(
         &self,
         world: &World,
-        take: impl FnOnce(&[Vec<u8>]) -> anyhow::Result<Ends>,
+        install: impl FnOnce(&[Vec<u8>]) -> anyhow::Result<Vec<LoadedCertificate>>,
     ) {
         match read(world, &self.paths) {
             Ok(texts) if texts != self.state().texts => {
-                let taken = self.used(take(&texts));
+                let installed = self.name_in_error(install(&texts));
                 self.state().texts = texts;
-                match taken {
-                    Ok(ends) => self.count(ends),
-                    Err(error) => self.keep(&error),
+                match installed {
+                    Ok(loaded) => self.set_loaded(loaded),
+                    Err(error) => self.log_unusable(&error),
                 }
             }
             Ok(_) => {}
             Err(error) => {
-                // Forgotten, so that this is said once, and what can be read again counts as new.
-                if !std::mem::take(&mut self.state().texts).is_empty() {
-                    self.keep(&error);
+                // Clear the contents, so that the error is logged only once, and the files count as
+                // changed when they can be read again.
+                let previous_texts = std::mem::take(&mut self.state().texts);
+                if !previous_texts.is_empty() {
+                    self.log_unusable(&error);
                 }
             }
         }
-        self.warn();
+
+        self.warn_of_expiry();
     }
 
-    fn keep(&self, error: &anyhow::Error) {
+    fn log_unusable(&self, error: &anyhow::Error) {
         let reason = format!("{error:#}");
         tracing::error!(
-            door = self.door,
+            door = self.port,
             reason,
             "a new certificate can't be used; keeping the previous one"
         );
     }
 
-    fn warn(&self) {
-        let first =
-            self.left().into_iter().filter(Validity::ends_soon).min_by_key(|it| it.left_secs);
-        let Some(Validity { kind, left_secs: left, .. }) = first else { return };
+    /// Logs the certificate that expires first if it does so soon. The warning is repeated every
+    /// [`WARN_EVERY`], and at once when the certificate has expired.
+    fn warn_of_expiry(&self) {
+        let expiring = self.validities().into_iter().filter(Validity::expires_soon);
+        let first = expiring.min_by_key(|validity| validity.left_secs);
+        let Some(Validity { kind, left_secs, .. }) = first else { return };
+
         let state = &mut *self.state();
-        let has_ended = left <= 0;
-        let is_said =
-            state.warned.is_some_and(|(at, ended)| ended == has_ended && at.elapsed() < WARN_EVERY);
-        if is_said {
+        let has_expired = left_secs <= 0;
+        if let Some(last) = state.last_warning
+            && last.has_expired == has_expired
+            && last.logged_at.elapsed() < WARN_EVERY
+        {
             return;
         }
-        state.warned = Some((Instant::now(), has_ended));
-        let (door, until) = (self.door, day(self.now_unix() + left));
-        match has_ended {
-            false => tracing::warn!(door, kind, until, "a certificate expires soon; renew it"),
-            true => tracing::error!(
-                door,
+        state.last_warning = Some(ExpiryWarning { logged_at: Instant::now(), has_expired });
+
+        let until = day(self.now_unix() + left_secs);
+        if has_expired {
+            tracing::error!(
+                door = self.port,
                 kind,
                 until,
                 "a certificate has expired, and others refuse it; renew it"
-            ),
+            );
+        } else {
+            tracing::warn!(door = self.port, kind, until, "a certificate expires soon; renew it");
         }
     }
 
-    /// How many seconds each certificate still holds.
-    pub(super) fn left(&self) -> Vec<Validity> {
+    /// How long each certificate in use is valid.
+    pub(super) fn validities(&self) -> Vec<Validity> {
         let now = self.now_unix();
-        let validity = |(kind, it): &(&'static str, Contents)| Validity {
-            kind,
-            left_secs: it.expires_unix - now,
-            lifetime_secs: it.expires_unix - it.begins_unix,
+        let validity = |certificate: &LoadedCertificate| Validity {
+            kind: certificate.kind,
+            left_secs: certificate.contents.expires_unix - now,
+            lifetime_secs: certificate.contents.expires_unix - certificate.contents.begins_unix,
         };
-        self.state().ends.iter().map(validity).collect()
+        self.state().loaded.iter().map(validity).collect()
     }
 
     fn now_unix(&self) -> i64 {
+        // A clock that is set before 1970 counts as 1970.
         let since = self.clock.wall().duration_since(UNIX_EPOCH).unwrap_or_default();
         i64::try_from(since.as_secs()).unwrap_or(i64::MAX)
     }

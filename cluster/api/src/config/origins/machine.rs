@@ -8,15 +8,15 @@ use jam_world::{Disk, system};
 /// Domains that mDNS and routers append, and that nobody can register on the internet.
 const PRIVATE_DOMAINS: [&str; 6] = ["local", "lan", "home", "home.arpa", "internal", "localdomain"];
 
-/// The host name alone, in the private domains, and in the machine's DNS search domains.
+/// Returns the machine's host name: alone, in the private domains, and in its DNS search domains.
 pub(in crate::config) fn names(disk: &dyn Disk) -> Vec<String> {
     let resolv_conf = if cfg!(unix) { read(disk, "/etc/resolv.conf") } else { None };
     let scutil = cfg!(target_os = "macos").then(|| Command::new("/usr/sbin/scutil"));
     all_names(host_name(disk), scutil, &resolv_conf.unwrap_or_default())
 }
 
-/// On Linux it comes from the disk, so that a simulated node does not get the name of the real
-/// machine.
+/// Returns the machine's host name. On Linux it is read from `disk`, so that a simulated node does
+/// not get the name of the real machine.
 pub(in crate::config) fn host_name(disk: &dyn Disk) -> Option<String> {
     if cfg!(target_os = "linux") {
         return read(disk, "/proc/sys/kernel/hostname");
@@ -24,6 +24,7 @@ pub(in crate::config) fn host_name(disk: &dyn Disk) -> Option<String> {
     system::host_name()
 }
 
+/// Reads a system file as text. A file that can't be read contributes no names.
 fn read(disk: &dyn Disk, path: &str) -> Option<String> {
     Some(String::from_utf8_lossy(&disk.read(Path::new(path)).ok()?).into_owned())
 }
@@ -37,17 +38,24 @@ fn all_names(host: Option<String>, scutil: Option<Command>, resolv_conf: &str) -
 /// DNS supplies that.
 fn bonjour_name(mut scutil: Command) -> Option<String> {
     let output = scutil.args(["--get", "LocalHostName"]).output().ok()?;
-    String::from_utf8(output.stdout).ok().filter(|_| output.status.success())
+    if !output.status.success() {
+        return None;
+    }
+    String::from_utf8(output.stdout).ok()
 }
 
+/// Returns `host`, its first label, and that label in each search domain and private domain.
 fn names_of(host: &str, resolv_conf: &str) -> Vec<String> {
     let Some(label) = host.split('.').next().filter(|label| !label.is_empty()) else {
         return Vec::new();
     };
-    let lines = resolv_conf.lines().filter_map(|line| line.split(['#', ';']).next());
-    let lists = lines.filter_map(|it| it.strip_prefix("search").or(it.strip_prefix("domain")));
+
+    let uncommented = resolv_conf.lines().filter_map(|line| line.split(['#', ';']).next());
+    let lists =
+        uncommented.filter_map(|line| line.strip_prefix("search").or(line.strip_prefix("domain")));
     let searched = lists.flat_map(str::split_whitespace).map(|domain| domain.trim_matches('.'));
     let domains = searched.filter(|domain| !domain.is_empty()).chain(PRIVATE_DOMAINS);
+
     let qualified = domains.map(|domain| format!("{label}.{domain}"));
     [host, label].map(str::to_owned).into_iter().chain(qualified).collect()
 }
@@ -72,10 +80,12 @@ mod tests {
             scutil.args(["-c", script, "scutil"]);
             all_names(Some("dhcp-12.example.net".to_owned()), Some(scutil), "")
         };
+
         let all = names_with(r#"[ "$*" = "--get LocalHostName" ] && echo Anns-MacBook"#);
         for name in ["dhcp-12.example.net", "Anns-MacBook.local"] {
             assert!(all.contains(&name.to_owned()), "{all:?}");
         }
+
         let unset = names_with("echo 'LocalHostName: not set'; exit 1");
         assert_eq!(unset, names_of("dhcp-12.example.net", ""));
     }

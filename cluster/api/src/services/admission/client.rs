@@ -19,7 +19,7 @@ use jam_proto::speakers::Speakers;
 
 use super::token::{bearer, presented};
 use crate::calls::Call;
-use crate::config::origins::share_with_all;
+use crate::config::origins::allow_any_origin;
 use crate::server::{ShareOwner, Tasks};
 use crate::services::http::parse_track;
 
@@ -231,7 +231,7 @@ fn allow_shared_caching(mut response: Response, secs: i64) -> Response {
         && let Ok(public) = HeaderValue::try_from(format!("public, max-age={secs}, immutable"))
     {
         *rule = public;
-        share_with_all(response.headers_mut());
+        allow_any_origin(response.headers_mut());
     }
     response
 }
