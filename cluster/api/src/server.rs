@@ -6,7 +6,7 @@
 //! connection, header size, frames, requests, and the time that it may take to authenticate.
 //!
 //! Some released names call an unauthenticated connection a *stranger*, and the state of a
-//! connection a *visit*.
+//! connection a *visit*. Variables of the type `Visit` keep that name.
 
 mod answer;
 mod connection;
@@ -112,6 +112,7 @@ pub async fn serve_up_to(
     let shares = Arc::new(Shares::new(clock));
     let server =
         Arc::new(Server { handler, budgets, rules, shares, refusals: LogLimit::default() });
+
     let mut connections = JoinSet::new();
     loop {
         let (connection, visit) = tokio::select! {
@@ -122,6 +123,7 @@ pub async fn serve_up_to(
         };
         connections.spawn(server.clone().serve_connection(connection, visit, stop.clone()));
     }
+
     drop(listener);
     while connections.join_next().await.is_some() {}
 }
@@ -154,13 +156,16 @@ impl Server {
             };
             connection = proxied;
         }
-        let tasks = match is_proxy(&connection) {
-            true => self.shares.tasks_of_proxy(visit.clone()),
-            false => self.shares.tasks(connection.from, visit.clone()),
+
+        let tasks = if is_proxy(&connection) {
+            self.shares.tasks_of_proxy(visit.clone())
+        } else {
+            self.shares.tasks(connection.from, visit.clone())
         };
+
         let server = self.clone();
-        let serving = tasks.clone();
-        let watched = visit.clone();
+        let connection_tasks = tasks.clone();
+        let outer_visit = visit.clone();
         let work = async move {
             if let Some(tls) = &server.rules.tls {
                 let from = connection.from;
@@ -171,14 +176,15 @@ impl Server {
                 };
                 connection = secured;
             }
-            server.serve_until_closed(serving, connection, visit, stop).await;
+            server.serve_until_closed(connection_tasks, connection, visit, stop).await;
         };
+
         // Closing waits for the address's CPU share too. A flood that exceeds it would pile up
         // descriptors that hold no slot.
         tokio::select! {
             biased;
             () = tasks.task(work) => {}
-            () = watched.eviction_timeout() => watched.abort(),
+            () = outer_visit.eviction_timeout() => outer_visit.abort(),
         }
     }
 
@@ -193,9 +199,11 @@ impl Server {
     ) -> Option<Connection> {
         let result = tokio::select! {
             result = step => result,
+            // The connection ends whatever the reason, and also if the node is gone.
             _ = visit.close_requested() => return None,
             _ = stop.wait_for(|stop| *stop) => return None,
         };
+
         let log_refusal = |reason: &io::Error| {
             if reason.kind() == io::ErrorKind::InvalidData && self.refusals.allows(Instant::now()) {
                 tracing::warn!(%from, %reason, "refused a connection");
@@ -215,11 +223,13 @@ impl Server {
         let budget = self.budgets.open(connection.from);
         // Boxed, so that an upgraded connection does not keep the memory for HTTP's state.
         Box::pin(self.serve_http(tasks, connection, &visit, &budget, stop)).await;
+
         // The connection is closed by now unless it was upgraded. The task that owns an upgraded
         // connection learns of a shutdown in the same way as a response stream does.
         visit.upgrade();
         let closing = budget.closing();
         tokio::select! {
+            // An upgraded connection gets no grace period, so the reason does not matter.
             _ = visit.close_requested() => {}
             () = closing.notified() => {}
         }
@@ -244,6 +254,7 @@ impl Server {
         let protocols = protocols(driver.executor(), pings);
         let serving = protocols.serve_connection_with_upgrades(TokioIo::new(connection), service);
         tokio::pin!(serving);
+
         let shutdown = async {
             tokio::select! {
                 reason = visit.close_requested() => match reason {
@@ -251,9 +262,11 @@ impl Server {
                     reason => Shutdown::WithinGrace(reason),
                 },
                 () = closing.notified() => Shutdown::Abort,
+                // An error means that the node is gone, which also stops the server.
                 _ = stop.wait_for(|stop| *stop) => Shutdown::Graceful,
             }
         };
+
         let Some(shutdown) = driver.drive_until(serving.as_mut(), shutdown).await else { return };
         match shutdown {
             Shutdown::Graceful => {
@@ -263,6 +276,7 @@ impl Server {
             Shutdown::WithinGrace(reason) => {
                 tracing::debug!(end = ?reason, "evicting a connection");
                 serving.as_mut().graceful_shutdown();
+                // The connection is aborted whether or not its requests finish in time.
                 let _ = timeout(reason.grace(), driver.drive(serving)).await;
                 visit.abort();
             }
@@ -284,14 +298,19 @@ impl Server {
         let handler = self.handler.clone();
         let proxies = self.rules.proxies.clone();
         let is_proxy = proxies.trusts(caller.from.ip());
+
         service_fn(move |request: Request<Incoming>| {
             pings.note_request(request.headers());
+
+            // A proxy's connection carries the requests of many clients, so each request is charged
+            // to its own sender.
             let client = is_proxy.then(|| caller.of_request(&proxies, request.headers()));
             let tasks = client.as_ref().map(|client| client.tasks.clone());
             // Hyper drops the body of a HEAD response only for HTTP/1.
             let is_head = request.method() == Method::HEAD;
             let response =
                 handler(request.map(Body::new), client.unwrap_or_else(|| caller.clone()));
+
             async move {
                 let response = match tasks {
                     Some(tasks) => tasks.part(response).await.map(|body| tasks.body(body)),
@@ -329,6 +348,7 @@ fn protocols(executor: Executor, pings: PingTimer) -> Builder<Executor> {
     protocols
 }
 
+/// Waits for the next connection that gets a slot.
 async fn accept(listener: &dyn Listener, limiter: &Arc<Limiter>) -> (Connection, Arc<Visit>) {
     loop {
         limiter.wait_for_capacity().await;

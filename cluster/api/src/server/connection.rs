@@ -82,6 +82,7 @@ impl Connection {
         let stream = mem::replace(&mut self.stream, Box::new(empty()));
         let (stream, client) = proxy_header::read(stream).await?;
         self.stream = stream;
+
         if let Some(client) = client {
             let full = |Full| io::Error::from(io::ErrorKind::QuotaExceeded);
             self.visit.set_client_address(client).map_err(full)?;
@@ -95,6 +96,7 @@ impl Connection {
         Caller { from: self.from, tasks, visit: self.visit.clone(), node: self.node.clone() }
     }
 
+    /// Runs a write operation unless the connection has been aborted, and counts its bytes.
     fn write(
         &mut self,
         context: &mut Context<'_>,
@@ -103,9 +105,9 @@ impl Connection {
         if !self.visit.may_write(context) {
             return Poll::Ready(Err(aborted()));
         }
-        let wrote = ready!(write(Pin::new(&mut self.stream), context))?;
-        self.visit.record_write(wrote);
-        Poll::Ready(Ok(wrote))
+        let written = ready!(write(Pin::new(&mut self.stream), context))?;
+        self.visit.record_write(written);
+        Poll::Ready(Ok(written))
     }
 }
 
@@ -128,8 +130,10 @@ impl AsyncRead for Connection {
         if !ready!(self.visit.poll_open(context)) {
             return Poll::Ready(Err(aborted()));
         }
+
         let filled = buffer.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(context, buffer))?;
+
         let bytes = &buffer.filled()[filled..];
         let cost = self.frames.cost(bytes);
         self.visit.record_read(bytes.len(), cost);
@@ -151,10 +155,12 @@ impl AsyncWrite for Connection {
         context: &mut Context<'_>,
         buffers: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        if buffers.iter().map(|buffer| buffer.len()).sum::<usize>() > GATHERED_BYTES_MAX {
+        let total_bytes: usize = buffers.iter().map(|buffer| buffer.len()).sum();
+        if total_bytes > GATHERED_BYTES_MAX {
             return self
                 .write(context, |stream, context| stream.poll_write_vectored(context, buffers));
         }
+
         let mut gathered = [0; GATHERED_BYTES_MAX];
         let length = gathered.as_mut_slice().write_vectored(buffers)?;
         self.poll_write(context, &gathered[..length])

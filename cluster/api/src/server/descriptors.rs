@@ -4,9 +4,10 @@ use jam_world::system::{open_files_limit, raise_open_files_limit, reserve_open_f
 
 use super::slots::{NODES_MAX, STRANGERS_MAX};
 
-/// The descriptors needed besides those of clients: for other incoming connections, plus 1,024 for
-/// outgoing ones and files.
-const OVERHEAD: u64 = (STRANGERS_MAX + NODES_MAX + 1024) as u64;
+/// An allowance for outgoing connections and files.
+const OUTGOING_AND_FILES: usize = 1024;
+/// The descriptors that are needed besides those of clients.
+const OVERHEAD: u64 = (STRANGERS_MAX + NODES_MAX + OUTGOING_AND_FILES) as u64;
 /// About twice the number of a port's connection slots. The kernel uses 8 bytes for each.
 const RESERVED: u64 = 16_384;
 
@@ -55,10 +56,12 @@ mod tests {
     #[test]
     fn the_table_is_enlarged_before_any_connection() {
         reserve_descriptors();
+
         let status = World::real().disk.read(Path::new("/proc/self/status")).expect("Linux");
         let status = String::from_utf8_lossy(&status);
         let size =
             status.lines().find_map(|line| line.strip_prefix("FDSize:")?.trim().parse().ok());
+
         let allowed = open_files_limit().unwrap_or(RESERVED);
         assert!(size >= Some(allowed.min(RESERVED)), "{status}");
     }

@@ -5,9 +5,10 @@
 //! a link can deliver a million per second. Each frame therefore has a cost. Frames that carry data
 //! are free or cheap. All others are expensive, since no client needs many of them.
 
-/// What every HTTP/2 connection begins with (RFC 9113, 3.4).
+/// The bytes that every HTTP/2 connection begins with (RFC 9113, 3.4).
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 const HEADER_BYTES: usize = 9;
+/// The type code of a DATA frame.
 const DATA: u8 = 0;
 /// Data frames of at least this size are free, because the network takes longer to carry them than
 /// a node takes to read them.
@@ -49,6 +50,7 @@ impl FrameParser {
                         *self = Self::Other;
                         return cost;
                     }
+
                     *matched += used;
                     if *matched == PREFACE.len() {
                         *self = Self::Header([0; HEADER_BYTES], 0);
@@ -59,11 +61,12 @@ impl FrameParser {
                     let used = bytes.len().min(HEADER_BYTES - *filled);
                     header[*filled..*filled + used].copy_from_slice(&bytes[..used]);
                     *filled += used;
+
                     if *filled == HEADER_BYTES {
                         let [high, middle, low, kind, ..] = *header;
                         let length = u32::from_be_bytes([0, high, middle, low]);
                         cost += cost_of(kind, length);
-                        *self = Self::after(length);
+                        *self = Self::with_payload_left(length);
                     }
                     used
                 }
@@ -71,17 +74,19 @@ impl FrameParser {
                     let used = bytes.len().min(*left as usize);
                     // `used` is at most `left`, so it fits into 32 bits.
                     let left = *left - used as u32;
-                    *self = Self::after(left);
+                    *self = Self::with_payload_left(left);
                     used
                 }
                 Self::Other => return cost,
             };
+
             bytes = &bytes[used..];
         }
         cost
     }
 
-    fn after(left: u32) -> Self {
+    /// The position when `left` bytes of a frame's payload remain.
+    fn with_payload_left(left: u32) -> Self {
         if left == 0 { Self::Header([0; HEADER_BYTES], 0) } else { Self::Payload(left) }
     }
 }

@@ -46,10 +46,13 @@ impl Limiter {
     pub async fn wait_for_capacity(&self) {
         loop {
             let now = Instant::now();
-            let at = self.slots().capacity_at(now).max(now + self.accept_rate().wait(1, now));
+            let slot_free_at = self.slots().capacity_at(now);
+            let rate_allows_at = now + self.accept_rate().wait(1, now);
+            let at = slot_free_at.max(rate_allows_at);
             if at <= now {
                 return;
             }
+
             tokio::select! {
                 () = self.slot_freed.notified() => {}
                 () = sleep_until(at) => {}
@@ -65,6 +68,7 @@ impl Limiter {
         let now = Instant::now();
         self.accept_rate().reserve(1, now);
         self.evict_idle(from, now);
+
         let visit = Arc::new(Visit::new(self.clone(), now));
         let (slot, evicted) = self.slots().register(from, visit.clone(), now)?;
         visit.set_slot(slot);
@@ -82,9 +86,8 @@ impl Limiter {
         // any visit is called.
         let candidates = self.slots().eviction_candidates(from);
         let idle = candidates.iter().filter_map(|visit| Some((visit.idle_since(now)?, visit)));
-        if let Some((_, visit)) =
-            idle.min_by_key(|(since, visit)| (!visit.has_had_request(), *since))
-        {
+        let first = idle.min_by_key(|(since, visit)| (!visit.has_had_request(), *since));
+        if let Some((_, visit)) = first {
             visit.evict();
         }
     }
@@ -126,11 +129,13 @@ mod tests {
         let register = || limiter.register(([192, 0, 2, 1], 1).into());
         let [busy, idle] = [(); 2].map(|()| register().expect("within the limit"));
         assert!(register().is_err(), "both may be about to send a request");
+
         let _open = busy.enter(Who::Stranger, 1).expect("a request");
         drop(idle.enter(Who::Stranger, 1).expect("a request"));
         let silent = register().expect("in place of the idle one");
         assert_eq!(idle.close_requested().await, CloseReason::MakesRoom);
         assert!(register().is_err());
+
         tokio::time::advance(Duration::from_secs(1)).await;
         assert!(register().is_ok());
         assert_eq!(silent.close_requested().await, CloseReason::MakesRoom);

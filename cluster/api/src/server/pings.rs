@@ -24,24 +24,28 @@ const EXTENSION: Duration = Duration::from_secs(600);
 #[derive(Clone, Default)]
 pub(super) struct PingTimer(Arc<Requests>);
 
+/// The kinds of requests that a connection has made so far.
 #[derive(Default)]
 struct Requests {
     has_grpc: AtomicBool,
     has_other: AtomicBool,
 }
 
+/// A sleep that is extended while the connection has made only requests other than gRPC.
 struct PingSleep {
     sleep: Pin<Box<tokio::time::Sleep>>,
+    /// The deadline with the full [`EXTENSION`].
     latest: tokio::time::Instant,
     requests: Arc<Requests>,
 }
 
 impl PingTimer {
     pub fn note_request(&self, headers: &HeaderMap) {
-        let content = headers.get(header::CONTENT_TYPE);
-        match content.is_some_and(|it| it.as_bytes().starts_with(b"application/grpc")) {
-            true => self.0.has_grpc.store(true, Relaxed),
-            false => self.0.has_other.store(true, Relaxed),
+        let content_type = headers.get(header::CONTENT_TYPE);
+        if content_type.is_some_and(|value| value.as_bytes().starts_with(b"application/grpc")) {
+            self.0.has_grpc.store(true, Relaxed);
+        } else {
+            self.0.has_other.store(true, Relaxed);
         }
     }
 }
@@ -70,6 +74,7 @@ impl Future for PingSleep {
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<()> {
         loop {
             ready!(self.sleep.as_mut().poll(context));
+
             let Requests { has_grpc, has_other } = &*self.requests;
             // Extend the sleep in steps, because a gRPC call may still arrive.
             let next = self.sleep.deadline() + PING_EVERY;

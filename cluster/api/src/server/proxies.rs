@@ -26,7 +26,9 @@ impl Proxies {
     /// trusted proxy. Earlier hops are ignored, because an untrusted party reported them.
     pub fn client(&self, from: IpAddr, headers: &HeaderMap) -> IpAddr {
         let lines = headers.get_all(FORWARDED_FOR).iter().rev();
+        // A line that is not ASCII counts as one invalid hop.
         let mut hops = lines.flat_map(|line| line.to_str().unwrap_or_default().rsplit(','));
+
         let mut client = from;
         while self.trusts(client) {
             client = match hops.next().map(address) {
@@ -54,8 +56,8 @@ impl FromStr for Proxies {
     fn from_str(text: &str) -> Result<Self, String> {
         let items = text.split(',').map(str::trim).filter(|item| !item.is_empty());
         let network = |item: &str| {
-            let one = || item.parse::<IpAddr>().ok().map(IpNet::from);
-            item.parse().ok().or_else(one).ok_or_else(|| {
+            let single_address = || item.parse::<IpAddr>().ok().map(IpNet::from);
+            item.parse().ok().or_else(single_address).ok_or_else(|| {
                 format!(
                     "'{item}' must be an address such as 10.0.0.5, or a network such as 10.0.0.0/24"
                 )

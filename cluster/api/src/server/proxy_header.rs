@@ -16,6 +16,7 @@ const FIRST_BYTE: u8 = b'\r';
 const FIXED_BYTES: usize = 16;
 /// The offset of the byte whose low four bits hold the command.
 const COMMAND_AT: usize = 12;
+const COMMAND_MASK: u8 = 0x0f;
 /// The command for a connection that the proxy makes on its own behalf.
 const LOCAL: u8 = 0;
 
@@ -26,22 +27,30 @@ const LOCAL: u8 = 0;
 pub async fn read(mut stream: Stream) -> io::Result<(Stream, Option<SocketAddr>)> {
     let first = stream.read_u8().await?;
     if first != FIRST_BYTE {
-        let (rest, out) = split(stream);
-        return Ok((Box::new(join(Cursor::new([first]).chain(rest), out)), None));
+        // There is no header, so the byte is put back in front of the stream.
+        let (reader, writer) = split(stream);
+        return Ok((Box::new(join(Cursor::new([first]).chain(reader), writer)), None));
     }
+
     let mut bytes = vec![first; FIXED_BYTES];
     stream.read_exact(&mut bytes[1..]).await?;
-    let rest = u16::from_be_bytes([bytes[FIXED_BYTES - 2], bytes[FIXED_BYTES - 1]]);
-    bytes.resize(FIXED_BYTES + usize::from(rest), 0);
+    let rest_bytes = u16::from_be_bytes([bytes[FIXED_BYTES - 2], bytes[FIXED_BYTES - 1]]);
+    bytes.resize(FIXED_BYTES + usize::from(rest_bytes), 0);
     stream.read_exact(&mut bytes[FIXED_BYTES..]).await?;
+
     let config = ParseConfig { include_tlvs: false, allow_v1: false, allow_v2: true };
     let (header, _) = ProxyHeader::parse(&bytes, config).map_err(|why| {
         let why = format!("a proxy sent an invalid PROXY protocol header: {why}");
         io::Error::new(io::ErrorKind::InvalidData, why)
     })?;
-    let named = header.proxied_address().map(|address| address.source);
-    let is_local = bytes[COMMAND_AT] & 0x0f == LOCAL;
-    Ok((stream, named.or((!is_local).then_some(SocketAddr::new(UNKNOWN, 0)))))
+
+    let is_local = bytes[COMMAND_AT] & COMMAND_MASK == LOCAL;
+    let client = match header.proxied_address() {
+        Some(address) => Some(address.source),
+        None if is_local => None,
+        None => Some(SocketAddr::new(UNKNOWN, 0)),
+    };
+    Ok((stream, client))
 }
 
 #[cfg(test)]
@@ -56,6 +65,7 @@ mod tests {
         let (mut there, here) = tokio::io::duplex(bytes.len());
         there.write_all(bytes).await?;
         drop(there);
+
         let (mut stream, client) = read(Box::new(here)).await?;
         let mut rest = Vec::new();
         stream.read_to_end(&mut rest).await?;
@@ -79,9 +89,11 @@ mod tests {
             let (named, rest) = parse(&all).await.expect("a header");
             assert_eq!((named, &rest[..]), (Some(client), &b"GET / HTTP/1.1"[..]));
         }
+
         // The proxy's own connection, such as a health check.
         let (client, rest) = parse(b"\r\n\r\n\0\r\nQUIT\n\x20\0\0\0x").await.expect("a header");
         assert_eq!((client, &rest[..]), (None, &b"x"[..]));
+
         // For a client that has no IP address.
         let (client, _) = parse(b"\r\n\r\n\0\r\nQUIT\n\x21\0\0\0x").await.expect("a header");
         assert_eq!(client, Some(address("0.0.0.0:0")));
@@ -94,6 +106,7 @@ mod tests {
             let (client, rest) = parse(bytes.as_bytes()).await.expect("a connection");
             assert_eq!((client, &rest[..]), (None, bytes.as_bytes()));
         }
+
         let wrong = parse(b"\r\n\r\n\0\r\nQUIT!\x21\x11\0\0").await.expect_err("another signature");
         assert_eq!(wrong.kind(), io::ErrorKind::InvalidData);
         assert!(parse(b"\r\n\r\n").await.is_err(), "a truncated header");

@@ -104,9 +104,7 @@ impl<V> Slots<V> {
     /// Returns when one more unauthenticated connection can be accepted, whose address is not known
     /// yet.
     pub fn capacity_at(&self, now: Instant) -> Instant {
-        self.eviction_order()
-            .next()
-            .map_or(now, |(_, oldest)| oldest.accepted_at + EVICTION_AGE_MIN)
+        self.next_to_evict().map_or(now, |(_, oldest)| oldest.accepted_at + EVICTION_AGE_MIN)
     }
 
     /// Registers an unauthenticated connection. Returns its slot, and the connection that was
@@ -121,12 +119,14 @@ impl<V> Slots<V> {
         now: Instant,
     ) -> Result<(Slot, Option<V>), Full> {
         let prefix = self.count_address(from)?;
+
         let mut evicted = None;
-        let number = self.eviction_order().next().map(|(number, _)| *number);
+        let number = self.next_to_evict().map(|(number, _)| *number);
         if let Some(oldest) = number.and_then(|number| self.unauthenticated.remove(&number)) {
             self.uncount_address(oldest.prefix);
             evicted = Some(oldest.visit);
         }
+
         let number = self.next_number;
         self.next_number += 1;
         self.unauthenticated.insert(number, Unauthenticated { prefix, accepted_at: now, visit });
@@ -141,6 +141,7 @@ impl<V> Slots<V> {
         if !self.unauthenticated.contains_key(&slot.number) {
             return Ok(());
         }
+
         let prefix = self.count_address(from)?;
         if let Some(entry) = self.unauthenticated.get_mut(&slot.number) {
             let proxy = mem::replace(&mut entry.prefix, prefix);
@@ -162,6 +163,7 @@ impl<V> Slots<V> {
             (_, Who::Client) => self.clients += 1,
             (_, Who::Node) => self.nodes += 1,
         }
+
         self.remove_from_pool(slot);
         slot.who = who;
         Ok(())
@@ -191,32 +193,44 @@ impl<V> Slots<V> {
     where
         V: Clone,
     {
-        if !self.is_at_limit(from) {
-            let oldest = self.eviction_order().take(CANDIDATES_MAX);
-            return oldest.map(|(_, it)| it.visit.clone()).collect();
+        if self.is_at_limit(from) {
+            let prefix = Prefix::of(from.ip());
+            let own = self.unauthenticated.values().filter(|entry| entry.prefix == prefix);
+            return own.map(|entry| entry.visit.clone()).collect();
         }
-        let prefix = Prefix::of(from.ip());
-        self.unauthenticated
-            .values()
-            .filter(|it| it.prefix == prefix)
-            .map(|it| it.visit.clone())
-            .collect()
+        if !self.is_full() {
+            return Vec::new();
+        }
+
+        let oldest = self.eviction_order().take(CANDIDATES_MAX);
+        oldest.map(|(_, entry)| entry.visit.clone()).collect()
     }
 
-    /// While all slots are taken, yields the unauthenticated connections of the address that is
-    /// furthest above its share, or all of them if no address is. The oldest come first.
+    /// Whether all slots for unauthenticated connections are taken.
+    fn is_full(&self) -> bool {
+        self.unauthenticated.len() >= STRANGERS_MAX
+    }
+
+    /// Returns the connection that a new one would evict, or `None` if a slot is free.
+    fn next_to_evict(&self) -> Option<(&u64, &Unauthenticated<V>)> {
+        if !self.is_full() {
+            return None;
+        }
+        self.eviction_order().next()
+    }
+
+    /// Yields the unauthenticated connections of the address that is furthest above its share, or
+    /// all of them if no address is. The oldest come first.
     fn eviction_order(&self) -> impl Iterator<Item = (&u64, &Unauthenticated<V>)> {
-        let is_full = self.unauthenticated.len() >= STRANGERS_MAX;
-        let candidates = is_full.then(|| {
-            let above = self.prefixes.iter().filter(|(_, count)| **count > STRANGERS_PER_ADDRESS);
-            let crowded = above.max_by_key(|(_, count)| **count).map(|(prefix, _)| *prefix);
-            self.unauthenticated
-                .iter()
-                .filter(move |(_, it)| crowded.is_none_or(|of| of == it.prefix))
-        });
-        candidates.into_iter().flatten()
+        let above_share = self.prefixes.iter().filter(|(_, count)| **count > STRANGERS_PER_ADDRESS);
+        let crowded = above_share.max_by_key(|(_, count)| **count).map(|(prefix, _)| *prefix);
+        self.unauthenticated
+            .iter()
+            .filter(move |(_, entry)| crowded.is_none_or(|prefix| prefix == entry.prefix))
     }
 
+    /// Counts one more unauthenticated connection of `from`, and returns the prefix that it is
+    /// counted under.
     fn count_address(&mut self, from: SocketAddr) -> Result<Prefix, Full> {
         if self.is_at_limit(from) {
             return Err(Full);
@@ -227,9 +241,13 @@ impl<V> Slots<V> {
     }
 
     fn is_at_limit(&self, from: SocketAddr) -> bool {
-        let limit = self.per_address.filter(|_| !self.proxies.trusts(from.ip()));
+        let Some(limit) = self.per_address else { return false };
+        if self.proxies.trusts(from.ip()) {
+            return false;
+        }
+
         let count = self.prefixes.get(&Prefix::of(from.ip())).copied().unwrap_or(0);
-        limit.is_some_and(|limit| count >= limit)
+        count >= limit
     }
 
     fn uncount_address(&mut self, prefix: Prefix) {
@@ -270,11 +288,13 @@ mod tests {
                 .collect();
             assert_eq!(slots.register(address(same), (), now), Err(Full), "{same}");
             assert!(slots.register(address(other), (), now).is_ok(), "{other}");
+
             slots.admit(&mut held[0], Who::Client).expect("a slot");
             assert!(
                 slots.register(address(same), (), now).is_ok(),
                 "a client does not count as unauthenticated"
             );
+
             slots.release(&held[1]);
             assert!(slots.register(address(same), (), now).is_ok(), "a slot was released");
         }
@@ -286,15 +306,20 @@ mod tests {
         let mut slots = Slots::new(Some(3), "10.0.0.1".parse().expect("a proxy"));
         let mut connect = || slots.register(address("10.0.0.1"), (), now).expect("a slot").0;
         let held: Vec<Slot> = (0..10).map(|_| connect()).collect();
+
         let client = address("192.0.2.1");
         for slot in &held[..3] {
             assert_eq!(slots.set_client_address(slot, client), Ok(()));
         }
         assert_eq!(slots.set_client_address(&held[3], client), Err(Full));
         assert_eq!(slots.register(client, (), now), Err(Full), "nor without the proxy");
+
         slots.release(&held[0]);
         assert_eq!(slots.set_client_address(&held[3], client), Ok(()));
-        held[1..].iter().for_each(|slot| slots.release(slot));
+
+        for slot in &held[1..] {
+            slots.release(slot);
+        }
         assert!(slots.prefixes.is_empty());
     }
 
@@ -320,6 +345,7 @@ mod tests {
         for number in 1..STRANGERS_MAX {
             assert_eq!(slots.register(crowded, number, now).expect("a slot").1, None);
         }
+
         assert!(!slots.eviction_candidates(ip(2)).contains(&0));
         let mut evicted = |from| slots.register(from, 0, now).expect("a slot").1;
         assert_eq!([crowded, ip(2), crowded].map(&mut evicted), [1, 2, 3].map(Some));
@@ -334,14 +360,17 @@ mod tests {
         let held: Vec<Slot> = (1..=STRANGERS_MAX)
             .map(|number| slots.register(ip(number), number, now).expect("a slot").0)
             .collect();
+
         let later = now + EVICTION_AGE_MIN / 2;
         assert_eq!(
             slots.capacity_at(later),
             now + EVICTION_AGE_MIN,
             "a new connection is not evicted"
         );
+
         let (_, evicted) = slots.register(ip(2000), 2000, now + EVICTION_AGE_MIN).expect("a slot");
         assert_eq!(evicted, Some(1));
+
         // The evicted connection closes later.
         slots.release(&held[0]);
         assert_eq!(slots.unauthenticated.len(), STRANGERS_MAX);
@@ -361,12 +390,14 @@ mod tests {
             }
             admitted.map(|()| slot)
         };
+
         let clients: Vec<Slot> =
             (0..CLIENTS_MAX).map(|_| enter(Who::Client).expect("a slot")).collect();
         assert_eq!(enter(Who::Client), Err(Full));
         let mut nodes: Vec<Slot> =
             (0..NODES_MAX).map(|_| enter(Who::Node).expect("a slot")).collect();
         assert_eq!(enter(Who::Node), Err(Full));
+
         slots.admit(&mut nodes[0], Who::Client).expect("it stays a node");
         slots.release(&clients[0]);
         slots.release(&nodes[0]);

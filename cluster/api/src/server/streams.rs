@@ -43,6 +43,8 @@ impl Executor {
         self.slot.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Takes the stream that has not been polled yet, if there is one, and marks the slot as
+    /// running.
     fn take_new(&self) -> Option<BoxFuture<'static, ()>> {
         let slot = &mut *self.slot();
         match std::mem::replace(slot, Slot::Running) {
@@ -105,22 +107,30 @@ impl Driver {
         let for_end = Signal::new();
         for_end.waker.wake_by_ref();
         self.for_connection.waker.wake_by_ref();
+
         poll_fn(|context| {
             if self.poll(connection.as_mut(), context).is_ready() {
                 return Poll::Ready(None);
             }
-            let polled = for_end.take().map(|mut context| end.as_mut().poll(&mut context));
+
+            let polled = match for_end.take() {
+                Some(mut context) => end.as_mut().poll(&mut context),
+                None => Poll::Pending,
+            };
             for_end.attach(context.waker());
-            polled.unwrap_or(Poll::Pending).map(Some)
+            polled.map(Some)
         })
         .await
     }
 
+    /// Polls the connection and its stream, each only if it has been woken. Ready when the
+    /// connection has ended.
     fn poll(&mut self, mut connection: Pin<&mut impl Future>, context: &Context<'_>) -> Poll<()> {
         // The connection and the stream wake each other for every message, which need not
         // reschedule the task.
         self.for_connection.detach();
         self.for_stream.detach();
+
         for _ in 0..ROUNDS {
             if let Some(mut context) = self.for_connection.take() {
                 let polled = connection.as_mut().poll(&mut context);
@@ -134,6 +144,7 @@ impl Driver {
                     return Poll::Ready(());
                 }
             }
+
             if let Some(mut context) = self.for_stream.take()
                 && let Some(stream) = &mut self.stream
                 && stream.poll_unpin(&mut context).is_ready()
@@ -142,6 +153,7 @@ impl Driver {
                 *self.executor.slot() = Slot::Free;
             }
         }
+
         self.for_connection.attach(context.waker());
         self.for_stream.attach(context.waker());
         Poll::Pending
@@ -179,7 +191,8 @@ impl Signal {
 
     /// Returns the context to poll the future with, if it has been woken since the last call.
     fn take(&self) -> Option<Context<'_>> {
-        self.woken.is_set.swap(false, Ordering::AcqRel).then(|| Context::from_waker(&self.waker))
+        let was_woken = self.woken.is_set.swap(false, Ordering::AcqRel);
+        was_woken.then(|| Context::from_waker(&self.waker))
     }
 
     /// Stops passing wake-ups on to the task.
@@ -228,11 +241,13 @@ mod tests {
                 executor.execute(async move {
                     sender.send(task::id()).expect("the connection listens");
                     if let Some(until) = until {
+                        // The sender is dropped to end the stream.
                         let _ = until.await;
                     }
                 });
                 task_ids.recv().await == Some(task::id())
             };
+
             let (end_first, until) = oneshot::channel();
             assert!(shares_task(Some(until)).await);
             assert!(!shares_task(None).await, "the first one has the slot");
@@ -240,6 +255,7 @@ mod tests {
             task::yield_now().await;
             assert!(shares_task(None).await, "it is free again");
         };
+
         tokio::spawn(async move { driver.drive(pin!(connection)).await })
             .await
             .expect("the assertions hold");
@@ -258,6 +274,7 @@ mod tests {
             }));
             tokio::spawn(async {}).await.expect("another task has its turn");
         };
+
         driver.drive(pin!(connection)).await;
         drop(driver);
         assert!(dropped.await.is_err(), "it ends with the connection");
@@ -271,6 +288,7 @@ mod tests {
             context.waker().wake_by_ref();
             Poll::<()>::Pending
         });
+
         tokio::spawn(async move { end.send(7) });
         assert_eq!(driver.drive_until(pin!(busy), end_signal).await, Some(Ok(7)));
         assert_eq!(driver.drive_until(pin!(async {}), pending::<()>()).await, None);

@@ -39,8 +39,8 @@ impl Shares {
     }
 }
 
-/// Runs the tasks of one connection, and so do its clones. An upgrade request has one in its
-/// extensions, to run the protocol that follows.
+/// Runs the tasks of one connection. Its clones share the same CPU account. An upgrade request has
+/// one in its extensions, to run the protocol that follows.
 #[derive(Clone)]
 pub struct Tasks(Arc<Account>);
 

@@ -35,6 +35,7 @@ const GOAWAY: u8 = 7;
 
 type Accepted = (Stream, SocketAddr);
 
+/// A network on which every dial leads to the test server.
 #[derive(Debug)]
 struct MemoryNet(mpsc::UnboundedSender<DuplexStream>);
 
@@ -55,6 +56,7 @@ impl Net for MemoryNet {
     }
 }
 
+/// The listener that accepts the connections of a [`MemoryNet`].
 #[derive(Debug)]
 struct Incoming {
     streams: Mutex<mpsc::UnboundedReceiver<DuplexStream>>,
@@ -98,6 +100,7 @@ impl TestServer {
             .route("/echo", get(upgraded::respond))
             .route("/pour", get(upgraded::respond));
         let router = guarded(router, &access);
+
         let (dial, incoming) = mpsc::unbounded_channel();
         let (stop, stopped) = watch::channel(false);
         tokio::spawn(serve(
@@ -138,6 +141,7 @@ impl TestServer {
                 head.extend(text.as_bytes());
             }
         }
+
         let mut bytes = [PREFACE, &frame(SETTINGS, 0, 0, &[])].concat();
         // A HEADERS frame with END_HEADERS and END_STREAM.
         bytes.extend(frame(1, 5, 1, &head));
@@ -145,6 +149,7 @@ impl TestServer {
     }
 }
 
+/// Encodes an HTTP/2 frame.
 fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
     let mut frame = (payload.len() as u32).to_be_bytes()[1..].to_vec();
     frame.extend([kind, flags]);
@@ -164,6 +169,7 @@ async fn idle_until_closed(stream: &mut Stream) -> Vec<u8> {
         if stream.read_exact(&mut payload).await.is_err() {
             break;
         }
+
         kinds.push(kind);
         if kind == PING
             && flags == 0
@@ -210,6 +216,7 @@ async fn a_connection_that_does_not_authenticate_is_closed() {
     let received = idle_until_closed(&mut server.raw(&opening).await).await;
     assert!(received.contains(&GOAWAY), "no GOAWAY among {received:?}");
     assert!(began.elapsed() < Duration::from_secs(11), "{:?}", began.elapsed());
+
     for held in [
         "",
         "PRI * HTTP/2.0\r\n",
@@ -229,10 +236,12 @@ async fn unauthenticated_connections_do_not_lock_out_clients() {
     let server = TestServer::new();
     let client = server.client();
     assert!(is_served(&client).await);
+
     let mut unauthenticated = Vec::new();
     for _ in 0..STRANGERS_MAX {
         unauthenticated.push(server.raw(PREFACE).await);
     }
+
     let began = Instant::now();
     for _ in 0..10 {
         unauthenticated.push(server.raw(PREFACE).await);
@@ -249,10 +258,12 @@ async fn an_idle_client_gets_a_goaway() {
     let waiting = tokio::spawn(async move { idle_until_closed(&mut waiting).await });
     let client = server.client();
     assert!(is_served(&client).await);
+
     // The connection is closed as idle, so the next request opens another one.
     tokio::time::sleep(Duration::from_secs(3600)).await;
     assert!(is_served(&client).await);
     assert!(!waiting.is_finished(), "a connection with a request in progress stays open");
+
     let began = Instant::now();
     let received = idle_until_closed(&mut server.raw_client("/readyz").await).await;
     assert!(received.contains(&GOAWAY), "no GOAWAY among {received:?}");
@@ -260,7 +271,7 @@ async fn an_idle_client_gets_a_goaway() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn unanswered_pings_end_grpc_soon_and_a_download_late() {
+async fn unanswered_pings_close_a_grpc_connection_sooner_than_a_download() {
     let server = TestServer::new();
     let grpc = [&[0x83, 0x86, 0x84, 0, 12][..], b"content-type", &[16], b"application/grpc"];
     for (more, secs) in [(frame(1, 5, 3, &grpc.concat()), 10), (Vec::new(), 1210)] {
@@ -282,15 +293,18 @@ async fn a_flood_of_cheap_frames_ends_its_connection() {
         let (mut read, mut write) = tokio::io::split(server.raw_client("/never").await);
         let reading = tokio::spawn(async move {
             let mut received = Vec::new();
+            // An error also means that the connection is closed.
             let _ = read.read_to_end(&mut received).await;
             received
         });
+
         let one = frame(kind, 0, stream, payload);
         let mut sent = 0;
         // The client may send its burst, plus what is refilled in the meantime.
         while sent < 100_000 && write.write_all(&one).await.is_ok() {
             sent += 1;
         }
+
         let received = reading.await.expect("read");
         assert!((8_000..20_000).contains(&sent), "{sent} frames of kind {kind}");
         let goaway = frame(GOAWAY, 0, 0, &[0; 8]);
@@ -303,12 +317,13 @@ async fn a_flood_of_cheap_frames_ends_its_connection() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_busy_client_never_meets_the_limits() {
+async fn a_busy_client_stays_within_the_limits() {
     let server = TestServer::new();
     let client = server.client();
     let upload = |bytes: usize| {
         send_request(&client, Request::post("http://localhost/bytes"), vec![7; bytes].into())
     };
+
     // Upload songs while sending a thousand small requests at a time, all over one connection.
     let songs = join_all((0..8).map(|_| upload(8 << 20)));
     let small = async {
@@ -318,6 +333,7 @@ async fn a_busy_client_never_meets_the_limits() {
             }
         }
     };
+
     let (songs, ()) = tokio::join!(songs, small);
     for song in songs {
         assert_eq!(song, (StatusCode::OK, format!("{} bytes", 8 << 20)));
@@ -329,10 +345,12 @@ async fn the_request_rate_of_a_connection_is_limited() {
     let server = TestServer::new();
     let client = server.client();
     assert!(is_served(&client).await);
+
     let began = Instant::now();
     for _ in 0..60 {
         assert!(join_all((0..400).map(|_| is_served(&client))).await.into_iter().all(|ok| ok));
     }
+
     // The burst covers 4,000 of the 24,000 requests.
     let took = began.elapsed();
     assert!((9..=11).contains(&took.as_secs()), "{took:?}");

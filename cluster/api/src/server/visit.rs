@@ -1,5 +1,5 @@
 //! The state of one connection: what it has authenticated as, its rate limits, and when it has to
-//! close.
+//! close. Its type is called [`Visit`], a name that is part of the released interface.
 
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -56,6 +56,13 @@ const RESPONSE_BYTES_PER_REQUEST: usize = 16 << 10;
 const UNAUTHENTICATED_REQUEST_EVERY: Duration = Duration::from_millis(50);
 const UNAUTHENTICATED_REQUESTS_BURST: u32 = 32;
 
+/// How long requests in progress may take to finish when a connection is closed as idle, or for
+/// lack of a slot.
+const IDLE_GRACE: Duration = Duration::from_secs(5);
+const FULL_GRACE: Duration = Duration::from_secs(1);
+/// The same for all other reasons. It is enough to send a GOAWAY.
+const GOAWAY_GRACE: Duration = Duration::from_millis(100);
+
 /// Why a connection is closed. The names of the variants appear in the debug log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CloseReason {
@@ -79,10 +86,9 @@ impl CloseReason {
     /// How long requests in progress may take to finish.
     pub fn grace(self) -> Duration {
         match self {
-            Self::Idle => Duration::from_secs(5),
-            Self::Full => Duration::from_secs(1),
-            // This is enough to send a GOAWAY.
-            _ => Duration::from_millis(100),
+            Self::Idle => IDLE_GRACE,
+            Self::Full => FULL_GRACE,
+            _ => GOAWAY_GRACE,
         }
     }
 
@@ -99,6 +105,7 @@ pub struct Visit {
     pub last_token: LastToken,
     limiter: Arc<Limiter>,
     state: Mutex<State>,
+    /// Wakes [`Self::close_requested`] when the timeouts or the close reason change.
     changed: Notify,
     evicted: Notify,
     /// Wakes the task that reads from the connection.
@@ -145,6 +152,7 @@ impl Visit {
             ),
             close_reason: None,
         };
+
         Self {
             last_token: LastToken::default(),
             limiter,
@@ -183,23 +191,8 @@ impl Visit {
     pub fn enter(self: &Arc<Self>, who: Who, cost: u32) -> Result<(Open, Duration), Full> {
         let now = Instant::now();
         let state = &mut *self.state();
-        if state.who != who
-            && let Some(slot) = &mut state.slot
-        {
-            let was = state.who;
-            state.who = match self.limiter.admit(slot, who) {
-                Ok(who) => who,
-                Err(Full) => {
-                    self.set_close_reason(state, CloseReason::Full);
-                    return Err(Full);
-                }
-            };
-            if was == Who::Stranger && state.who != was {
-                state.frames = Bucket::new(FRAMES_BURST, FRAME_EVERY, now);
-                state.requests = Bucket::new(REQUESTS_BURST, REQUEST_EVERY, now);
-                self.changed.notify_one();
-            }
-        }
+        self.authenticate(state, who, now)?;
+
         let wait = match state.who {
             Who::Node => Duration::ZERO,
             Who::Stranger => state.requests.reserve(cost, now),
@@ -208,9 +201,33 @@ impl Visit {
                 state.requests.reserve(cost, now)
             }
         };
+
         state.open_requests += 1;
         state.has_had_request = true;
         Ok((Open(self.clone()), wait))
+    }
+
+    /// Moves the connection to the pool for `who`. Its first authentication also gives it the
+    /// higher rate limits.
+    fn authenticate(&self, state: &mut State, who: Who, now: Instant) -> Result<(), Full> {
+        if state.who == who {
+            return Ok(());
+        }
+        let Some(slot) = &mut state.slot else { return Ok(()) };
+
+        let Ok(admitted_as) = self.limiter.admit(slot, who) else {
+            self.set_close_reason(state, CloseReason::Full);
+            return Err(Full);
+        };
+        let was_unauthenticated = state.who == Who::Stranger;
+        state.who = admitted_as;
+
+        if was_unauthenticated && admitted_as != Who::Stranger {
+            state.frames = Bucket::new(FRAMES_BURST, FRAME_EVERY, now);
+            state.requests = Bucket::new(REQUESTS_BURST, REQUEST_EVERY, now);
+            self.changed.notify_one();
+        }
+        Ok(())
     }
 
     /// Returns since when the connection has been idle, if it may be evicted. A new one gets a
@@ -248,20 +265,25 @@ impl Visit {
         if state.who == Who::Node {
             return;
         }
+
         if state.who == Who::Stranger {
             state.unauthenticated_bytes += bytes;
             if state.unauthenticated_bytes > UNAUTHENTICATED_BYTES_MAX {
                 self.set_close_reason(state, CloseReason::Bytes);
             }
         }
-        let cost = match state.is_upgraded {
+
+        let cost = if state.is_upgraded {
             // No read is large enough for the quotient to overflow a `u32`.
-            true => bytes.div_ceil(UPGRADED_BYTES_PER_FRAME) as u32,
-            false => cost,
+            bytes.div_ceil(UPGRADED_BYTES_PER_FRAME) as u32
+        } else {
+            cost
         };
+
         if cost == 0 {
             return;
         }
+
         let now = Instant::now();
         if state.is_upgraded {
             state.last_active = now;
@@ -283,13 +305,15 @@ impl Visit {
     pub(super) fn record_write(&self, bytes: usize) {
         // No write is large enough for the quotient to overflow a `u32`.
         let earned = (bytes / RESPONSE_BYTES_PER_FRAME) as u32;
-        if earned > 0 {
-            let state = &mut *self.state();
-            if state.who == Who::Client {
-                let now = Instant::now();
-                state.frames.refill(earned, now);
-                state.requests.refill((bytes / RESPONSE_BYTES_PER_REQUEST) as u32, now);
-            }
+        if earned == 0 {
+            return;
+        }
+
+        let state = &mut *self.state();
+        if state.who == Who::Client {
+            let now = Instant::now();
+            state.frames.refill(earned, now);
+            state.requests.refill((bytes / RESPONSE_BYTES_PER_REQUEST) as u32, now);
         }
     }
 
@@ -304,6 +328,7 @@ impl Visit {
                     Err(reason) => return *state.close_reason.insert(reason),
                 }
             };
+
             tokio::select! {
                 () = self.changed.notified() => {}
                 () = sleep_until(check_at) => {}
@@ -383,6 +408,7 @@ impl State {
         if let Some(reason) = self.close_reason {
             return Err(reason);
         }
+
         let (at, reason) = match self.who {
             Who::Stranger => (self.accepted_at + AUTHENTICATION_TIMEOUT, CloseReason::Late),
             Who::Client if self.open_requests == 0 => {

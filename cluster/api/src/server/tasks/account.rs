@@ -1,4 +1,4 @@
-//! Which shares a connection's work is charged to, and when it has to wait.
+//! Decides which shares a connection's work is charged to, and when that work has to wait.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
@@ -20,6 +20,9 @@ use crate::server::visit::Visit;
 const PROBE_STEPS: u32 = 16;
 /// A generous allowance for serving the page's files to one phone, TLS handshakes included.
 const PAGE_LOAD_US: u32 = 25_000;
+/// The estimate of a step's CPU time is a moving average in which each step has a weight of one in
+/// this number. That covers about the last dozen steps.
+const STEP_AVERAGE_DIVISOR: u32 = 16;
 
 /// The shares that a connection's CPU time is charged to.
 pub(super) struct Account {
@@ -27,6 +30,7 @@ pub(super) struct Account {
     pub visit: Arc<Visit>,
     /// The share of an address, or those of a device and its group. A proxy has none.
     pub own: ArcSwap<Vec<Arc<Share>>>,
+    /// How many of the next steps run without a delay, because a clock probe is expected.
     undelayed_steps: AtomicU32,
     has_probed: AtomicBool,
 }
@@ -34,6 +38,7 @@ pub(super) struct Account {
 /// CPU time that is reserved for a step, in the shares that the connection had at that moment.
 pub(super) struct Reservation {
     own: Arc<Vec<Arc<Share>>>,
+    /// How many of the shares in `own`, from the first, the time was taken from.
     contested: usize,
     step_us: u32,
     /// How long the step must wait.
@@ -51,21 +56,28 @@ impl Account {
         })
     }
 
+    /// Switches to the shares of `device` and its group. It has no effect on a proxy's account,
+    /// which has no shares, or if the account already has that device's.
     pub fn log_in(&self, device: ShareOwner, group: impl FnOnce() -> ShareOwner) {
-        if self.own.load().first().is_some_and(|share| share.holder != device) {
-            self.own.store(Arc::new([device, group()].map(|it| self.shares.share(it)).into()));
+        let has_other_owner = self.own.load().first().is_some_and(|share| share.owner != device);
+        if has_other_owner {
+            let shares = [device, group()].map(|owner| self.shares.share(owner));
+            self.own.store(Arc::new(shares.into()));
         }
     }
 
     /// Reserves time for the next step. Returns `None` if the step is not charged.
     pub fn reserve(&self) -> Option<Reservation> {
         let mut reserved = self.reserve_in_turn()?;
-        if self.undelayed_steps.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok() {
+        let decremented =
+            self.undelayed_steps.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1));
+        if decremented.is_ok() {
             reserved.wait = Duration::ZERO;
         }
         Some(reserved)
     }
 
+    /// Like [`Self::reserve`], but never skips the wait.
     fn reserve_in_turn(&self) -> Option<Reservation> {
         let own = self.own.load_full();
         let now = Instant::now();
@@ -83,7 +95,12 @@ impl Account {
 
 /// Takes time from each share, and returns how long it takes until all of them have that much.
 fn take(shares: &[Arc<Share>], micros: u32, now: Instant) -> Duration {
-    shares.iter().map(|share| share.usage().bucket.reserve(micros, now)).max().unwrap_or_default()
+    let mut longest_wait = Duration::ZERO;
+    for share in shares {
+        let wait = share.usage().bucket.reserve(micros, now);
+        longest_wait = longest_wait.max(wait);
+    }
+    longest_wait
 }
 
 impl Reservation {
@@ -95,8 +112,8 @@ impl Reservation {
             usage.bucket.refill(self.step_us, now);
             if let Some(took_us) = took_us {
                 usage.bucket.reserve(took_us, now);
-                // A moving average over about the last dozen steps.
-                usage.step_us = usage.step_us - usage.step_us / 16 + took_us / 16;
+                usage.step_us = usage.step_us - usage.step_us / STEP_AVERAGE_DIVISOR
+                    + took_us / STEP_AVERAGE_DIVISOR;
             }
         }
     }
@@ -115,6 +132,7 @@ impl CpuAccount for Account {
     }
 
     fn admit_guest(&self, device: DeviceId, invite: InviteId) {
+        // Refund the page load, which was charged to the address before the guest had a login.
         if let [address] = &self.own.load()[..] {
             address.usage().bucket.refill(PAGE_LOAD_US, Instant::now());
         }
@@ -129,6 +147,7 @@ impl CpuAccount for Account {
             reserved.settle(None);
             return None;
         }
+
         Some(Box::pin(async move {
             sleep(reserved.wait).await;
             reserved.settle(None);
@@ -136,7 +155,8 @@ impl CpuAccount for Account {
     }
 
     fn expect_probe(&self, has_waited: bool) {
-        if !self.has_probed.swap(true, Relaxed) || has_waited {
+        let had_probed = self.has_probed.swap(true, Relaxed);
+        if !had_probed || has_waited {
             self.undelayed_steps.store(PROBE_STEPS, Relaxed);
         }
     }

@@ -67,10 +67,10 @@ struct Inner {
     groups: RecentClients<ShareOwner>,
 }
 
-/// The CPU share of one holder.
+/// The CPU share of one owner.
 #[derive(Debug)]
 pub(super) struct Share {
-    pub holder: ShareOwner,
+    pub owner: ShareOwner,
     usage: Mutex<Usage>,
 }
 
@@ -87,20 +87,23 @@ impl Shares {
         Self { clock, inner: Mutex::default() }
     }
 
-    pub(super) fn share(&self, holder: ShareOwner) -> Arc<Share> {
+    /// Returns the share of `owner`, and creates it if there is none.
+    pub(super) fn share(&self, owner: ShareOwner) -> Arc<Share> {
         let mut inner = lock(&self.inner);
-        if let Some(known) = inner.shares.get(&holder) {
+        if let Some(known) = inner.shares.get(&owner) {
             return known.clone();
         }
+
         let now = Instant::now();
         if inner.shares.len() >= inner.sweep_at {
             inner.shares.retain(|_, share| Arc::strong_count(share) > 1 || !share.is_unused(now));
             inner.sweep_at = 2 * inner.shares.len();
         }
-        let (burst_us, every) = holder.allowance();
+
+        let (burst_us, every) = owner.allowance();
         let usage = Usage { bucket: Bucket::new(burst_us, every, now), step_us: 0 };
-        let share = Arc::new(Share { holder, usage: Mutex::new(usage) });
-        inner.shares.insert(holder, share.clone());
+        let share = Arc::new(Share { owner, usage: Mutex::new(usage) });
+        inner.shares.insert(owner, share.clone());
         share
     }
 
@@ -108,13 +111,18 @@ impl Shares {
     /// that have competition.
     pub(super) fn contested<'a>(&self, own: &'a [Arc<Share>], now: Instant) -> &'a [Arc<Share>] {
         let (Some(client), Some(group)) = (own.first(), own.last()) else { return &[] };
+
         let mut inner = lock(&self.inner);
-        inner.clients.record(client.holder, now);
-        inner.groups.record(group.holder, now);
-        if inner.groups.has_others(&group.holder, now) {
-            return own;
+        inner.clients.record(client.owner, now);
+        inner.groups.record(group.owner, now);
+
+        if inner.groups.has_others(&group.owner, now) {
+            own
+        } else if inner.clients.has_others(&client.owner, now) {
+            &own[..1]
+        } else {
+            &[]
         }
-        &own[..usize::from(inner.clients.has_others(&client.holder, now))]
     }
 }
 
@@ -125,7 +133,7 @@ impl Share {
 
     /// Whether the bucket is full, so that a new share would be equivalent.
     fn is_unused(&self, now: Instant) -> bool {
-        let (burst_us, _) = self.holder.allowance();
+        let (burst_us, _) = self.owner.allowance();
         self.usage().bucket.wait(burst_us, now).is_zero()
     }
 }

@@ -35,13 +35,17 @@ impl Throttle {
     ) -> Poll<T> {
         if self.reserved.is_none() {
             self.reserved = self.account.reserve();
-            let wait = self.reserved.as_ref().map(|it| it.wait).filter(|wait| !wait.is_zero());
-            self.delay = wait.map(|wait| Box::pin(sleep(wait)));
+            self.delay = match &self.reserved {
+                Some(reserved) if !reserved.wait.is_zero() => Some(Box::pin(sleep(reserved.wait))),
+                _ => None,
+            };
         }
+
         if let Some(delay) = &mut self.delay {
             ready!(delay.as_mut().poll(context));
             self.delay = None;
         }
+
         let Some(reserved) = self.reserved.take() else { return step(context) };
         let (polled, took_us) = timed(self.account.shares.clock.as_ref(), || step(context));
         reserved.settle(Some(took_us));

@@ -71,11 +71,14 @@ async fn a_client_over_its_share_is_delayed_while_others_are_active() {
     };
     let (busy, visit) = connect(1);
     let (other, _other) = connect(2);
+
     assert_eq!(delay_of_steps(&busy, &clock).await, Duration::ZERO, "no other client is active");
+
     other.task(async {}).await;
     let delay = delay_of_steps(&busy, &clock).await;
     // 10 of the 100 steps are free, and each further one takes eight times its length to refill.
     assert!((STEP * 700..STEP * 740).contains(&delay), "{delay:?}");
+
     other.task(async {}).await;
     let _open = visit.enter(Who::Node, 1).expect("a slot");
     assert_eq!(delay_of_steps(&busy, &clock).await, Duration::ZERO, "nodes have no share");
@@ -102,6 +105,7 @@ async fn clients_behind_one_proxy_have_a_share_each() {
         proxy.task(work).await;
         began.elapsed()
     };
+
     assert_eq!(request(1, 1).await, Duration::ZERO);
     assert_eq!(request(2, 9).await, Duration::ZERO, "that is free");
     assert!(request(2, 1).await > Duration::ZERO, "it is remembered from request to request");
@@ -117,11 +121,13 @@ async fn a_response_body_is_charged_to_its_client() {
     let proxy = shares.tasks_of_proxy(visit);
     let client = |last| proxy.charged_to(([192, 0, 2, last], 1).into());
     client(1).part(async {}).await;
+
     let piece = move |_| {
         clock.0.fetch_add(STEP.as_nanos() as i64, Ordering::Relaxed);
         Ok::<_, Infallible>("a piece")
     };
     let response = client(2).body(Body::from_stream(stream::iter(0..100).map(piece)));
+
     let began = Instant::now();
     let send = async { drop(to_bytes(response, usize::MAX).await.expect("a response")) };
     proxy.task(send).await;
@@ -141,12 +147,14 @@ async fn work_in_other_tasks_is_charged_to_the_connection() {
     let busy = connect(1);
     let other = connect(2);
     other.task(async {}).await;
+
     let began = Instant::now();
     let handler = async move {
         let work = async move { clock.0.fetch_add(2 * BURST_NS, Ordering::Relaxed) };
         tokio::spawn(cpu_share::delegated(work)).await.expect("it worked");
     };
     busy.task(handler).await;
+
     // The burst covered half of the work.
     let delay = began.elapsed();
     assert!((STEP * 80..STEP * 88).contains(&delay), "{delay:?}");
@@ -162,7 +170,9 @@ async fn the_reservation_of_a_cancelled_task_is_refunded() {
     let full = Duration::from_micros(BURST_US.into()) * 8;
     tasks.0.own.load()[0].usage().step_us = BURST_US;
     tasks.charged_to(([192, 0, 2, 2], 1).into()).task(async {}).await;
+
     assert!(tasks.0.reserve().expect("the step is charged").wait.is_zero());
+
     let mut waiting = tasks.task(async {});
     assert!((&mut waiting).now_or_never().is_none(), "it has used up its share");
     drop(waiting);
@@ -234,6 +244,7 @@ async fn a_client_over_its_share_waits_only_between_the_stamps_of_a_probe() {
     let probes = party.guest(1, 1);
     let busy = party.guest(1, 1);
     probes.task(async { cpu_share::expect_first_probe() }).await;
+
     for _ in 0..20 {
         party.wait_of(&party.anonymous, 0).await;
         party.wait_of(&busy, 50).await;
@@ -246,6 +257,7 @@ async fn a_client_over_its_share_waits_only_between_the_stamps_of_a_probe() {
         let (received, replied) = probes.part(stamps).await;
         assert!(received.is_zero() && replied >= STEP * 320, "{received:?} {replied:?}");
     }
+
     // A client is limited only while another one was active within the last second.
     party.wait_of(&party.anonymous, 0).await;
     assert!(
@@ -278,11 +290,13 @@ async fn signed_requests_are_charged_to_their_track_and_not_to_the_cache() {
         tasks
     };
     let wait = |tasks: &Tasks| tasks.0.reserve().expect("the step is charged").wait;
+
     party.anonymous.task(async {}).await;
     let busy = signed(1);
     for tasks in [&busy, &party.anonymous] {
         cpu_share::CpuAccount::charge(tasks.0.as_ref(), 2 * BURST_US);
         assert!(!wait(tasks).is_zero());
     }
+
     assert!(wait(&signed(2)).is_zero());
 }

@@ -1,4 +1,4 @@
-//! A party behind one address loads the page.
+//! Many guests behind one address load the page at once.
 
 use super::*;
 
@@ -20,8 +20,8 @@ async fn fetch(stream: &mut Stream) -> bool {
     is_open
 }
 
-/// As in a browser, a request is repeated if a reused connection turns out to be closed, but not if
-/// a new one does.
+/// Fetches the page's files over one connection at a time. As in a browser, a request is repeated
+/// if a reused connection turns out to be closed, but not if a new one does.
 async fn load(server: &TestServer) -> bool {
     let mut open: Option<Stream> = None;
     for _ in 0..FILES_EACH {
@@ -41,5 +41,6 @@ async fn load(server: &TestServer) -> bool {
 async fn two_hundred_phones_at_one_address_load_the_page_at_once() {
     let server = TestServer::for_address([192, 0, 2, 1]);
     let loaded = join_all((0..PHONES * CONNECTIONS).map(|_| load(&server))).await;
-    assert_eq!(loaded.chunks(CONNECTIONS).filter(|phone| !phone.contains(&false)).count(), PHONES);
+    let complete = loaded.chunks(CONNECTIONS).filter(|phone| !phone.contains(&false));
+    assert_eq!(complete.count(), PHONES);
 }

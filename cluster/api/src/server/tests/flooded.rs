@@ -42,10 +42,12 @@ async fn evicted_connections_do_not_pile_up() {
         shares: Arc::new(Shares::new(Arc::<SlowClock>::default())),
         refusals: LogLimit::default(),
     });
+
     let flood = ([192, 0, 2, 66], 1).into();
     let other = ([192, 0, 2, 1], 1).into();
     let bystander = server.shares.tasks(other, limiter.register(other).expect("a slot"));
     let (_stop, stopped) = watch::channel(false);
+
     let mut held = Vec::new();
     let mut open = JoinSet::new();
     let mut most = 0;
@@ -54,16 +56,19 @@ async fn evicted_connections_do_not_pile_up() {
         if number % 100 == 0 {
             bystander.task(async {}).await;
         }
+
         limiter.wait_for_capacity().await;
-        let (mut here, there) = duplex(1024);
-        here.write_all(PREFACE).await.expect("sent");
-        held.push(here);
+        let (mut client_end, server_end) = duplex(1024);
+        client_end.write_all(PREFACE).await.expect("sent");
+        held.push(client_end);
         let visit = limiter.register(flood).expect("a slot");
-        let connection = Connection::new(Box::new(there), flood, visit.clone());
+        let connection = Connection::new(Box::new(server_end), flood, visit.clone());
         open.spawn(server.clone().serve_connection(connection, visit, stopped.clone()));
+
         while open.try_join_next().is_some() {}
         most = most.max(open.len());
     }
+
     // One connection is accepted per millisecond, after a small burst.
     let bound = STRANGERS_MAX + EVICTION_TIMEOUT.as_millis() as usize;
     assert!(most <= bound + 64, "{most} were open");

@@ -15,6 +15,7 @@ async fn client_address(at: SocketAddr, opening: &[u8], forwarded_for: &str) -> 
          Connection: close\r\n\r\n"
     );
     client.write_all(&[opening, request.as_bytes()].concat()).await.expect("sent");
+
     let mut response = String::new();
     // A connection that is refused may end with an error.
     let _ = client.read_to_string(&mut response).await;
@@ -22,7 +23,8 @@ async fn client_address(at: SocketAddr, opening: &[u8], forwarded_for: &str) -> 
     text.rsplit_once(':').map(|(host, _)| host.to_owned()).unwrap_or_default()
 }
 
-fn for_client(client: &str) -> Vec<u8> {
+/// Encodes a PROXY protocol header that names `client`.
+fn proxy_header_for(client: &str) -> Vec<u8> {
     let address = |text: &str| text.parse().expect("an address");
     let address = ProxiedAddress::stream(address(client), address("192.0.2.1:443"));
     let mut bytes = vec![0; 100];
@@ -37,13 +39,15 @@ async fn a_client_behind_a_trusted_proxy_gets_its_own_address() {
     let proxies = "127.0.0.1".parse().expect("a proxy");
     let (at, _, _stop) = start_server(Rules { proxies, ..Rules::default() }).await;
     assert_eq!(client_address(at, b"", "1.2.3.4, 198.51.100.7").await, "Some(198.51.100.7");
-    let proxied = for_client("198.51.100.8:4711");
+
+    let proxied = proxy_header_for("198.51.100.8:4711");
     assert_eq!(
         client_address(at, &proxied, "1.2.3.4").await,
         "Some(198.51.100.8",
         "that client is not a proxy"
     );
-    let proxied = for_client("127.0.0.1:4711");
+
+    let proxied = proxy_header_for("127.0.0.1:4711");
     assert_eq!(
         client_address(at, &proxied, "198.51.100.9").await,
         "Some(198.51.100.9",
@@ -56,7 +60,7 @@ async fn an_untrusted_peer_cannot_name_a_client() {
     let (at, _, _stop) = start_server(Rules::default()).await;
     assert_eq!(client_address(at, b"", "198.51.100.7").await, "Some(127.0.0.1");
     assert_eq!(
-        client_address(at, &for_client("198.51.100.8:4711"), "").await,
+        client_address(at, &proxy_header_for("198.51.100.8:4711"), "").await,
         "",
         "the header is not valid HTTP"
     );

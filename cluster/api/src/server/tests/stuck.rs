@@ -19,6 +19,7 @@ async fn respond(budgets: Arc<Lines>, request: Request) -> Response {
     if request.uri().path() == "/who" {
         return format!("{peer:?}").into_response();
     }
+
     let message = || Ok(Message::ready(Bytes::from(vec![0; 16 << 10])));
     let attached = attach((), budgets.of(peer), stream::repeat_with(message));
     let mut response = Response::default();
@@ -33,6 +34,7 @@ pub async fn start_server(rules: Rules) -> (SocketAddr, Arc<Lines>, watch::Sende
     let free = std::net::TcpListener::bind("127.0.0.1:0");
     let at = free.and_then(|free| free.local_addr()).expect("a port");
     let listener = world.net.listen(at).await.expect("listens");
+
     let shared = budgets.clone();
     let router = Router::new().fallback(move |request| respond(shared.clone(), request));
     let router = guarded(router, &Access::default());
@@ -54,6 +56,7 @@ async fn a_connection_that_does_not_read_is_closed() {
     let (at, budgets, _stop) = start_server(Rules::default()).await;
     let mut client = TcpStream::connect(at).await.expect("connects");
     client.write_all(b"GET / HTTP/1.1\r\nHost: localhost\r\n\r\n").await.expect("sent");
+
     let stuck = async {
         end_stuck(&budgets).await;
         // The bytes sent earlier can still be read, and then the stream ends.
@@ -63,12 +66,13 @@ async fn a_connection_that_does_not_read_is_closed() {
 }
 
 #[tokio::test]
-async fn a_stream_that_is_stuck_ends_alone() {
+async fn a_stuck_stream_is_ended_without_closing_its_connection() {
     let (at, budgets, _stop) = start_server(Rules::default()).await;
     let uri = format!("http://{at}");
     let address = Address::parse(&uri).expect("an address");
     let client = channel(&World::real(), &address, Options::default());
     let who = || send_request(&client, http::Request::get(format!("{uri}/who")), Body::empty());
+
     let stuck = async {
         let address_before = who().await;
         let endless = http::Request::get(&uri).body(tonic::body::Body::empty()).expect("a request");

@@ -17,6 +17,7 @@ pub async fn respond(mut request: Request) -> Response {
     let tasks = request.extensions().get::<Tasks>().expect("an upgrade request has tasks").clone();
     let upgrading = upgrade::on(&mut request);
     let echoes = request.uri().path() == "/echo";
+
     tokio::spawn(tasks.task(async move {
         let stream = TokioIo::new(upgrading.await.expect("another protocol"));
         let (mut read, mut write) = split(stream);
@@ -26,6 +27,7 @@ pub async fn respond(mut request: Request) -> Response {
         }
         while write.write_all(&[7; 4096]).await.is_ok() {}
     }));
+
     let response = Response::builder().status(StatusCode::SWITCHING_PROTOCOLS);
     let response = response.header("connection", "upgrade").header("upgrade", "test");
     response.body(Body::empty()).expect("a response")
@@ -38,6 +40,7 @@ async fn upgraded(server: &TestServer, path: &str) -> Stream {
          Connection: upgrade\r\nUpgrade: test\r\n\r\n"
     );
     let mut stream = server.raw(request.as_bytes()).await;
+
     let mut head = Vec::new();
     while !head.ends_with(b"\r\n\r\n") {
         head.push(stream.read_u8().await.expect("a response"));
@@ -54,12 +57,13 @@ async fn echoes(stream: &mut Stream) -> bool {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_port_has_grpc_and_upgrades() {
+async fn one_port_serves_grpc_and_upgraded_connections() {
     let server = TestServer::new();
     let client = server.client();
     assert!(is_served(&client).await);
     let mut stream = upgraded(&server, "/echo").await;
     assert!(echoes(&mut stream).await && is_served(&client).await && echoes(&mut stream).await);
+
     // A browser that was offered extended CONNECT would open its WebSockets over HTTP/2.
     let mut stream = server.raw(&[PREFACE, &frame(SETTINGS, 0, 0, &[])].concat()).await;
     let mut head = [0; 9];
@@ -78,6 +82,7 @@ async fn an_upgraded_connection_has_a_budget_of_bytes() {
     let mut modest = upgraded(&server, "/echo").await;
     let (mut read, mut write) = split(upgraded(&server, "/echo").await);
     let reading = tokio::spawn(async move { read.read_to_end(&mut Vec::new()).await });
+
     let mut sent = 0;
     while sent < 100 << 20 && write.write_all(&[7; 1024]).await.is_ok() {
         sent += 1024;
@@ -85,6 +90,7 @@ async fn an_upgraded_connection_has_a_budget_of_bytes() {
     assert!((1 << 20..2 << 20).contains(&sent), "{sent} bytes");
     // An error also means that the connection is closed.
     let _ = reading.await.expect("read");
+
     // A connection that stays at 100 KB per second is not affected.
     for _ in 0..100 {
         assert!(modest.write_all(&[7; 10_000]).await.is_ok());
@@ -98,11 +104,14 @@ async fn an_idle_upgraded_connection_is_closed() {
     let server = TestServer::new();
     let mut active = upgraded(&server, "/echo").await;
     let mut silent = upgraded(&server, "/echo").await;
+
     let began = Instant::now();
     let silent = tokio::spawn(async move {
+        // An error also means that the connection is closed.
         let _ = silent.read_to_end(&mut Vec::new()).await;
         began.elapsed().as_secs()
     });
+
     // The server does not read from this connection, and the client does not read what the server
     // writes.
     let mut stuck = upgraded(&server, "/pour").await;
@@ -110,6 +119,7 @@ async fn an_idle_upgraded_connection_is_closed() {
         sleep(Duration::from_secs(300)).await;
         assert!(echoes(&mut active).await);
     }
+
     assert_eq!(silent.await.expect("read"), 600);
     assert!(stuck.write_all(b"is anybody there?").await.is_err(), "it is closed");
 }
