@@ -82,13 +82,13 @@ pub struct Shard {
     succession: Succession,
     sessions: Sessions,
     answers: Answers,
-    /// For each place (the `--id` of a node), the Raft id that has it now, or [`VACANT`].
+    /// For each node id (the `--id` of a node), the Raft id that holds it now, or [`VACANT`].
     replacements: BTreeMap<u64, u64>,
     /// A Raft id above all that were given to replacements, or 0 if none was given.
     next_node: u64,
-    /// The record of each machine, by place.
+    /// The record of each machine, by node id.
     machines: OrdMap<u64, log::Machine>,
-    /// `None`: no recovery or restore founded this cluster.
+    /// The cluster's ancestry, or `None` unless a recovery or a restore founded it.
     lineage: Option<log::Lineage>,
 }
 
@@ -97,7 +97,7 @@ pub struct Shard {
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Core {
-    /// The rules in force.
+    /// The feature level in force.
     level: FeatureLevel,
     settings: Settings,
     last_stamp: SharedTime,
@@ -113,7 +113,7 @@ pub struct Core {
     /// The tags of each committed track, which its queue entries share.
     songs: OrdMap<TrackId, Arc<Song>>,
     /// The weight of all rooms, in bytes: see [`weight`].
-    held: u64,
+    rooms_weight: u64,
     derived: derived::Blobs,
     uses: Uses,
     /// Committed tracks whose bytes no member has any more.
@@ -158,11 +158,11 @@ pub enum Outcome {
     Lost,
     /// The clock epoch is in force.
     Epoch,
-    /// The Raft id that has the place (the `--id` of a node), or [`VACANT`].
+    /// The Raft id that holds the node id (the `--id` of a node), or [`VACANT`].
     Node(u64),
     /// The feature level in force. It also confirms the change of a setting.
     Level(FeatureLevel),
-    /// A change of people was made, or why not.
+    /// The result of a change to accounts, guests, devices or invites.
     People(Result<(), Denial>),
     /// The entry had no effect to report, or was malformed.
     Nothing,
@@ -178,13 +178,39 @@ impl Shard {
     pub fn apply(&mut self, term: u64, entry: &log::LogEntry) -> Applied {
         let times = self.stamp(term, entry);
         self.features.playlists.expire_trash(&mut CoreEditor(&mut self.core), times.aged);
-        let sources =
+        let sources_before =
             matches!(entry.op, Some(Op::Library(_))).then(|| self.core.library.sources.clone());
+
+        let mut applied = match self.apply_op(term, entry, times) {
+            Ok(applied) => applied,
+            // Every node ignores a malformed entry in the same way.
+            Err(_) => Applied::only(Outcome::Nothing),
+        };
+        if let Some(Op::RemoveNode(remove)) = &entry.op {
+            self.end_rights_of_node(remove.place, times, &mut applied);
+        }
+
+        let has_source_changed =
+            sources_before.is_some_and(|before| before != self.core.library.sources);
+        self.settle_features(has_source_changed, times, &mut applied);
+        applied
+    }
+
+    /// Checks the feature level of an entry, and dispatches its operation.
+    fn apply_op(
+        &mut self,
+        term: u64,
+        entry: &log::LogEntry,
+        times: Times,
+    ) -> Result<Applied, Malformed> {
         let stated = FeatureLevel(entry.level);
-        let applied = match &entry.op {
+        match &entry.op {
+            // An entry must state at least the level that it needs. Only one that raises the level
+            // may state more than the level in force.
             Some(op) if levels::needed(op) > stated => Err(Malformed::Contradiction("its level")),
             Some(Op::RaiseLevel(raise)) => Ok(self.raise_level(raise, times)),
             Some(_) if stated > self.core.level => Err(Malformed::Contradiction("its level")),
+
             Some(Op::HoldLevel(hold)) => {
                 self.is_level_held = hold.is_held;
                 Ok(Applied::only(Outcome::Level(self.core.level)))
@@ -192,6 +218,7 @@ impl Shard {
             Some(Op::SetSetting(setting)) => {
                 self.set_setting(setting).map(|()| Applied::only(Outcome::Level(self.core.level)))
             }
+
             Some(Op::OpenSession(open)) => self.open_session(open, times.aged),
             Some(Op::Command(command)) => self.command(command, times),
             Some(Op::RegisterTrack(register)) => {
@@ -200,6 +227,7 @@ impl Shard {
             }
             Some(Op::ForgetTrack(forget)) => self.forget_track(forget),
             Some(Op::SetDerived(set)) => self.set_derived(set),
+
             Some(Op::ClockEpoch(epoch)) => self.begin_epoch(epoch, term, times),
             Some(Op::EndOutage(end)) => Ok(self.end_outage(end, times)),
             Some(Op::PauseUnheard(pause)) => self.pause_unheard(pause, times),
@@ -208,6 +236,7 @@ impl Shard {
             Some(Op::RemoveNode(remove)) => Ok(Applied::only(self.remove_node(remove))),
             Some(Op::SetMachine(machine)) => self.set_machine(machine).map(Applied::only),
             Some(Op::MarkLost(mark)) => self.mark_lost(mark, times),
+
             Some(Op::People(change)) => self.change_people(change, times),
             Some(Op::Library(change)) => Ok(self.change_library(change, times)),
             Some(Op::Playlists(change)) => Ok(self.change_playlists(change, times)),
@@ -217,25 +246,21 @@ impl Shard {
             Some(Op::ExpireRoom(expire)) => self.expire(expire, times),
             Some(Op::TimeMark(log::TimeMark {})) => Ok(Applied::only(Outcome::Nothing)),
             None => Err(Malformed::Missing("the operation")),
-        };
-        let mut applied = applied.unwrap_or_else(|_| Applied::only(Outcome::Nothing));
-        if let Some(Op::RemoveNode(remove)) = &entry.op {
-            self.end_rights_of_node(remove.place, times, &mut applied);
         }
-
-        let has_source_changed = sources.is_some_and(|it| it != self.core.library.sources);
-        self.settle_features(has_source_changed, times, &mut applied);
-        applied
     }
 
+    /// Raises the feature level unless it is held, and migrates the state for each level that this
+    /// reaches.
     fn raise_level(&mut self, raise: &log::RaiseLevel, times: Times) -> Applied {
         let had_rules = self.core.has_rules();
         let had_household_rules = self.core.has_household_rules();
         let had_mastered_rules = self.core.level >= FeatureLevel::MASTERED;
+
         if !self.is_level_held {
             self.core.level = self.core.level.max(FeatureLevel(raise.level));
         }
         let mut applied = Applied::only(Outcome::Level(self.core.level));
+
         if self.core.has_rules() && !had_rules {
             for code in self.core.rooms.keys() {
                 self.core.lifetimes.mark_used(code, times.aged);
@@ -251,6 +276,8 @@ impl Shard {
         applied
     }
 
+    /// Applies the entry with which a leader opens its term. If that begins a new clock epoch, the
+    /// playing rooms resume, unless they wait for the end of an outage.
     fn begin_epoch(
         &mut self,
         epoch: &log::ClockEpoch,
@@ -260,16 +287,18 @@ impl Shard {
         if !self.accepts_epoch(epoch, term) {
             return Err(Malformed::Contradiction("a clock epoch that does not follow"));
         }
-        let bumped = epoch.epoch > self.epoch.epoch;
+
+        let is_new_epoch = epoch.epoch > self.epoch.epoch;
         self.succession = self.succession.followed_by(epoch);
         self.epoch = log::ClockEpoch {
             epoch: epoch.epoch.max(self.epoch.epoch),
-            // An outage that the last leader did not end goes on.
+            // An outage that the last leader did not end continues.
             stopped_at: self.epoch.stopped_at.or(epoch.stopped_at),
             ..*epoch
         };
+
         let mut applied = Applied::only(Outcome::Epoch);
-        if bumped && self.outage().is_none() {
+        if is_new_epoch && self.outage().is_none() {
             // The floor may have been capped when the entry was stamped.
             let floor = within_range(epoch.floor).min(times.stamp);
             applied.events = self.resume_rooms(|_| Some(floor), times);
@@ -277,6 +306,7 @@ impl Shard {
         Ok(applied)
     }
 
+    /// Pauses a room that has no listeners, unless it has changed since the leader proposed this.
     fn pause_unheard(
         &mut self,
         pause: &log::PauseUnheard,
@@ -289,6 +319,7 @@ impl Shard {
         if room.revision().0 != pause.revision || !self.needs_listeners(room) {
             return Ok(Applied::only(Outcome::Nothing));
         }
+
         let effective_at = times.effective_in(room);
         let kind = room.idle_pause(effective_at);
         let event = self.append(&code, kind, &Author::default(), times);
@@ -336,13 +367,14 @@ impl Shard {
         &self.succession
     }
 
-    /// The last stamp given.
+    /// The stamp of the last applied entry.
     pub fn last_stamp(&self) -> SharedTime {
         self.core.last_stamp
     }
 }
 
 impl Applied {
+    /// A result that has an outcome, and no events or other effects.
     fn only(outcome: Outcome) -> Self {
         Self { outcome, events: Vec::new(), gone: Vec::new(), evicted: None }
     }

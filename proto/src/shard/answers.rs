@@ -39,25 +39,26 @@ pub struct Edited {
     pub first_entry: u32,
 }
 
-/// What a change may answer with: a value of [`crate::answer`], with or without a revision.
+/// A result that a change may return: a value of [`crate::answer`], with or without a revision.
 pub(super) trait IntoAnswer {
     fn into_answer(self) -> Answer;
 }
 
-/// Who asks for a change.
+/// The person or node that requests a change.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Sender {
     /// The default for a node, and for somebody without a login who gave no name.
     pub author: Author,
     /// The kind of their account, or `None` without a login.
     pub kind: Option<Kind>,
+    /// Whether they may operate the cluster.
     pub operates: bool,
 }
 
-/// Who has proposed a change, when it takes effect, and where its events go.
+/// The context of a change: its sender, its times, and the result that collects its events.
 pub(super) struct Proposal<'a> {
     pub sender: &'a Sender,
-    /// `None`: a node has proposed it on its own.
+    /// The caller, or `None` if a node has proposed the change on its own.
     pub caller: Option<&'a log::Caller>,
     pub times: Times,
     pub applied: &'a mut Applied,
@@ -81,21 +82,25 @@ impl Answer {
     /// other operation.
     pub fn from_outcome(outcome: &Outcome) -> Option<Result<Self, Rejection>> {
         let Outcome::Command(reply) = outcome else { return None };
-        let answer =
-            Self { revision: reply.revision.0, value: reply.entry.map_or(0, |entry| entry.0) };
-        Some(reply.rejection.clone().map_or(Ok(answer), Err))
+        if let Some(rejection) = &reply.rejection {
+            return Some(Err(rejection.clone()));
+        }
+
+        let value = reply.entry.map_or(0, |entry| entry.0);
+        Some(Ok(Self { revision: reply.revision.0, value }))
     }
 }
 
 impl Edited {
     /// Decodes the answer to any change but `create`.
     pub fn from_answer(answer: Answer) -> Self {
-        Self { count: answer.value as u32, first_entry: (answer.value >> 32) as u32 }
+        Self { count: answer.value as u32, first_entry: (answer.value >> u32::BITS) as u32 }
     }
 
-    /// The inverse of [`Self::from_answer`].
+    /// The inverse of [`Self::from_answer`]. An answer has only one value, so `first_entry` takes
+    /// its upper half and `count` its lower half.
     pub(super) fn encode(self) -> u64 {
-        (u64::from(self.first_entry) << 32) | u64::from(self.count)
+        (u64::from(self.first_entry) << u32::BITS) | u64::from(self.count)
     }
 }
 
@@ -132,17 +137,19 @@ impl Sender {
     }
 }
 
-/// The id without the name, or the name of somebody without a login.
+/// Returns a key for an author: their id without the name, or their name if they have no login.
 pub(super) fn key_of(author: &Author) -> Author {
     author.id().map_or_else(|| author.clone(), |id| Author::new(Some(id), ""))
 }
 
 impl Answers {
     fn insert(&mut self, request: &[u8], answer: Answer) {
+        // A change without a valid request id, such as a node's own, can't be recognized again.
         let Ok(request) = request.try_into() else { return };
         if self.by_request.insert(request, answer).is_none() {
             self.oldest_first.push_back(request);
         }
+
         if self.oldest_first.len() > ANSWERS_MAX
             && let Some(oldest) = self.oldest_first.pop_front()
         {
@@ -160,8 +167,8 @@ impl Answers {
 
     pub fn from_wire(stored: &[log::StoredAnswer]) -> Self {
         let mut answers = Self::default();
-        for it in stored {
-            answers.insert(&it.request, Answer { revision: it.revision, value: it.value });
+        for wire in stored {
+            answers.insert(&wire.request, Answer { revision: wire.revision, value: wire.value });
         }
         answers
     }
@@ -174,6 +181,7 @@ impl Shard {
         if crate::planted::Bug::NoDeduplication.is_planted() {
             return None;
         }
+
         let request: [u8; 16] = caller.request.as_slice().try_into().ok()?;
         self.answers.by_request.get(&request).copied()
     }
@@ -186,19 +194,21 @@ impl Shard {
         times: Times,
         change: &dyn Fn(&mut Self, Proposal<'_>) -> Result<Answer, Rejection>,
     ) -> Applied {
-        let nobody = log::Caller::default();
-        let known = caller.unwrap_or(&nobody);
+        let anonymous = log::Caller::default();
+        let requester = caller.unwrap_or(&anonymous);
         let mut applied = Applied::only(Outcome::Nothing);
-        let result = match self.answer_to(known) {
-            Some(first) => Ok(first),
-            None => self.sender(known).and_then(|sender| {
+
+        let result = match self.answer_to(requester) {
+            Some(original) => Ok(original),
+            None => self.sender(requester).and_then(|sender| {
                 change(self, Proposal { sender: &sender, caller, times, applied: &mut applied })
             }),
         };
         if let Ok(answer) = result {
-            self.answers.insert(&known.request, answer);
+            self.answers.insert(&requester.request, answer);
         }
 
+        // The reply to a rejected change carries zeros and the rejection.
         let Answer { revision, value } = result.clone().unwrap_or_default();
         applied.outcome = Outcome::Command(Reply {
             revision: Revision(revision),
@@ -209,6 +219,8 @@ impl Shard {
         applied
     }
 
+    /// Identifies a caller by their device, or else by the name that they give. A borrowed device
+    /// acts as its borrower.
     fn sender(&self, caller: &log::Caller) -> Result<Sender, Rejection> {
         if let Some(device) = DeviceId::optional(&caller.device).map_err(Malformed::from)? {
             let person = self.core.people.of_device(device).ok_or(Denial::LoggedOut)?;
@@ -219,6 +231,7 @@ impl Shard {
             let operates = person.kind == Kind::Operator;
             return Ok(Sender { author: person.author.clone(), kind: Some(person.kind), operates });
         }
+
         if !caller.user.is_empty() {
             check_user_name(&caller.user).map_err(Malformed::from)?;
         }

@@ -1,6 +1,6 @@
-//! A ban ends the invite that the person came by, because they could otherwise return under another
-//! name. From level 16 it also ends every guest link of the room, since they may have seen any of
-//! them.
+//! A ban ends the invite by which the person joined, because they could otherwise return under
+//! another name. From level 16 on, it also ends every guest link of the room, since they may have
+//! seen any of them.
 
 use super::{Core, Shard, Times};
 use crate::author::Author;
@@ -12,17 +12,20 @@ use crate::rules::{MemberChange, Role};
 use crate::wire::v1::ClosedLink;
 
 impl Core {
+    /// Ends the invites by which a person who is being banned could return to the room.
     pub(super) fn end_invite_of_banned(&mut self, person: &Author, code: &RoomCode, times: Times) {
         let mut ended = Vec::from_iter(self.invite_ended_by_ban(person, code));
         if self.level >= FeatureLevel::CONTROLS {
             let for_guests = Purpose::Room(code.clone(), Role::Guest);
-            ended.extend(self.people.invites_to(code).into_iter().filter(|id| {
+            let is_guest_link = |id: &InviteId| {
                 self.people.invite(*id).is_some_and(|invite| invite.purpose == for_guests)
-            }));
+            };
+            ended.extend(self.people.invites_to(code).into_iter().filter(is_guest_link));
             for invite in &ended {
                 self.people.note_ban(*invite, times.aged);
             }
         }
+
         for invite in ended {
             self.people.end_invite(invite, times.aged);
         }
@@ -31,23 +34,25 @@ impl Core {
     /// The invite that a ban of this person ends. They could use it to come back as a new guest.
     pub(super) fn invite_ended_by_ban(&self, person: &Author, code: &RoomCode) -> Option<InviteId> {
         let person = self.people.get(person.id()?)?;
-        let is_ended = person.kind == Kind::Guest || self.level >= FeatureLevel::GUESTS;
-        person.rooms.get(code).filter(|_| is_ended).map(|came| came.invite)
+        if person.kind != Kind::Guest && self.level < FeatureLevel::GUESTS {
+            return None;
+        }
+        person.rooms.get(code).map(|membership| membership.invite)
     }
 }
 
 impl Shard {
-    /// The open invite that an applied command has ended, if it was a ban. A retry of the command
-    /// gets the same answer. Guest links come first, and count as one with the most uses and the
-    /// latest end among them.
+    /// Returns the open invite that an applied command has ended, if the command was a ban. A retry
+    /// of the command gets the same answer. Guest links take precedence over the person's own
+    /// invite, and are reported as one link with the most uses and the latest expiry among them.
     #[doc(hidden)]
     pub fn link_closed_by(&self, sent: &RoomCommand) -> Option<ClosedLink> {
         let Command::Member { person, change: MemberChange::Ban } = &sent.command else {
             return None;
         };
         let stamp = self.sessions.settled_at(sent)?;
-        // An invite keeps the stamp of the log entry that ended it, and no two entries have the
-        // same.
+
+        // An invite keeps the stamp of the log entry that ended it, and stamps are unique.
         let role_if_ended = |id: InviteId| {
             let invite = self.core.people.invite(id).filter(|invite| invite.expires == stamp)?;
             let Purpose::Room(_, role) = &invite.purpose else { return None };
@@ -60,11 +65,10 @@ impl Shard {
             ended.push(self.invite_ended_by_ban(person, &sent.room)?);
         }
 
-        let ends = ended.iter().filter_map(|id| self.core.people.invite_expires_unix(*id));
-        Some(ClosedLink {
-            role: role_if_ended(*ended.first()?)?.as_str().to_owned(),
-            uses: ended.iter().map(|id| self.core.people.invite_uses_at_ban(*id)).max()?,
-            expires_unix: ends.max().unwrap_or(0),
-        })
+        let role = role_if_ended(*ended.first()?)?;
+        let uses = ended.iter().map(|id| self.core.people.invite_uses_at_ban(*id)).max()?;
+        let expiries = ended.iter().filter_map(|id| self.core.people.invite_expires_unix(*id));
+        let expires_unix = expiries.max().unwrap_or(0);
+        Some(ClosedLink { role: role.as_str().to_owned(), uses, expires_unix })
     }
 }

@@ -20,6 +20,7 @@ use crate::wire::v1::command::Kind;
 const PRIVATE: [Setting; 2] = [Setting::Access(Access::Private), Setting::Visitors(Role::Guest)];
 
 impl Shard {
+    /// Applies a room command once. A retry gets the reply that its session has stored.
     pub(super) fn command(
         &mut self,
         logged: &log::RoomCommand,
@@ -27,6 +28,7 @@ impl Shard {
     ) -> Result<Applied, Malformed> {
         let request = RoomCommand::from_wire(logged)?;
         let device = DeviceId::optional(&logged.device)?;
+
         self.sessions.expire(times.aged, Some(request.session));
         let (admission, sender) = self.admit(&request, device);
         let user = match admission {
@@ -45,8 +47,9 @@ impl Shard {
         let (reply, events) = match (allowed, command) {
             (Err(denial), _) => (self.unchanged(code, Some(denial.into()), times), Vec::new()),
             (Ok(()), Command::Create { name }) => {
-                let settings =
-                    if logged.private && user.id().is_some() { &PRIVATE[..] } else { &[] };
+                // A private room requires a login.
+                let is_private = logged.private && user.id().is_some();
+                let settings = if is_private { &PRIVATE[..] } else { &[] };
                 let created = self.room_editor().create(code, name, settings, &user, times);
                 let (reply, events) = self.reply(code, created, times);
                 (Reply { effective_at: times.audible, ..reply }, events)
@@ -65,6 +68,7 @@ impl Shard {
                 schedules.move_alarms(cx, alarms, &request, times.without_lead(), &mut applied);
             });
         }
+
         self.sessions.settle(request, reply, times.aged);
         Ok(applied)
     }
@@ -81,14 +85,18 @@ impl Shard {
         let info = CommandInfo::of_message(logged.command.as_ref());
         let has_lead = info.is_some_and(|info| info.is_audible) || self.room(code).is_none();
         let times = if has_lead { times } else { times.without_lead() };
+
         let edited =
             self.room_editor().edit_at_gain(code, command, album_gain(logged), user, times);
-        for event in edited.iter().flatten() {
-            self.follow_closing(code, event);
+        if let Ok(events) = &edited {
+            for event in events {
+                self.follow_closing(code, event);
+            }
         }
 
         let (mut reply, events) = self.reply(code, edited, times);
-        // An order may queue other songs along the way.
+        // An order may also queue other songs, so the last event need not be about this command's
+        // entry.
         if self.features.orders.stored_order(code).is_some() && !events.is_empty() {
             let is_enqueue = matches!(command, Command::Enqueue { .. });
             reply.entry = if is_enqueue { self.features.orders.newest_entry(code) } else { None };
@@ -96,25 +104,35 @@ impl Shard {
         (reply, events)
     }
 
+    /// Builds the reply to a command from its last event, and returns it with all of its events.
     fn reply(
         &self,
         code: &RoomCode,
-        done: Result<Vec<Event>, Rejection>,
+        result: Result<Vec<Event>, Rejection>,
         times: Times,
     ) -> (Reply, Vec<Event>) {
-        let Ok([.., Event { revision, effective_at, kind, .. }]) = done.as_deref() else {
-            return (self.unchanged(code, done.err(), times), Vec::new());
+        let events = match result {
+            Ok(events) => events,
+            Err(rejection) => return (self.unchanged(code, Some(rejection), times), Vec::new()),
         };
-        let entry = match kind {
+        let Some(last) = events.last() else {
+            return (self.unchanged(code, None, times), Vec::new());
+        };
+
+        let entry = match &last.kind {
             EventKind::Enqueued { entry, .. } => Some(entry.id),
             _ => None,
         };
-        (
-            Reply { revision: *revision, effective_at: *effective_at, entry, rejection: None },
-            done.unwrap_or_default(),
-        )
+        let reply = Reply {
+            revision: last.revision,
+            effective_at: last.effective_at,
+            entry,
+            rejection: None,
+        };
+        (reply, events)
     }
 
+    /// Builds the reply to a command that was rejected or had nothing to change.
     fn unchanged(&self, code: &RoomCode, rejection: Option<Rejection>, times: Times) -> Reply {
         let room = self.room(code);
         Reply {
@@ -126,7 +144,8 @@ impl Shard {
     }
 }
 
-/// The released [`Command`] has no field for it.
+/// Returns the album gain that an `Enqueue` states. It is read from the message, because the
+/// released [`Command`] has no field for it.
 fn album_gain(logged: &log::RoomCommand) -> Option<Gain> {
     let Kind::Enqueue(enqueue) = logged.command.as_ref()?.kind.as_ref()? else { return None };
     enqueue.album_gain.map(Gain)

@@ -42,6 +42,8 @@ pub(super) struct Controllers<'a> {
     pub stations: &'a StationLists,
 }
 
+/// Borrows the state as two disjoint parts, so that a controller can change itself and rooms at
+/// once.
 pub(super) fn split<'a>(
     core: &'a mut Core,
     features: &'a mut Features,
@@ -55,9 +57,11 @@ pub(super) fn split<'a>(
 
 impl Shard {
     pub(super) fn room_editor(&mut self) -> RoomEditor<'_> {
-        split(&mut self.core, &mut self.features).0
+        let (rooms, _controllers) = split(&mut self.core, &mut self.features);
+        rooms
     }
 
+    /// Calls `run` with both parts of [`split`].
     pub(super) fn with_controllers<T>(
         &mut self,
         run: impl FnOnce(Controllers<'_>, &mut RoomEditor<'_>) -> T,

@@ -19,7 +19,7 @@ pub(crate) struct Blobs {
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Blob {
     bytes: u64,
-    /// How many tracks have it.
+    /// The number of tracks that refer to the blob.
     tracks: u64,
 }
 
@@ -34,8 +34,10 @@ impl Blobs {
         if track.estimated {
             self.estimated.insert(id);
         }
-        for (id, bytes) in track.derived.iter().filter_map(read) {
-            self.blobs.entry(id).or_insert(Blob { bytes, tracks: 0 }).tracks += 1;
+
+        for (hash, bytes) in track.derived.iter().filter_map(hash_and_length) {
+            let blob = self.blobs.entry(hash).or_insert(Blob { bytes, tracks: 0 });
+            blob.tracks += 1;
         }
     }
 
@@ -49,12 +51,12 @@ impl Blobs {
     /// Drops one reference to each of these blobs. Returns those that no track has any more.
     pub fn release(&mut self, derived: &[Derived]) -> Vec<ContentHash> {
         let mut gone = Vec::new();
-        for (id, _) in derived.iter().filter_map(read) {
-            let Some(Blob { tracks, .. }) = self.blobs.get_mut(&id) else { continue };
+        for (hash, _) in derived.iter().filter_map(hash_and_length) {
+            let Some(Blob { tracks, .. }) = self.blobs.get_mut(&hash) else { continue };
             *tracks -= 1;
             if *tracks == 0 {
-                self.blobs.remove(&id);
-                gone.push(id);
+                self.blobs.remove(&hash);
+                gone.push(hash);
             }
         }
         gone
@@ -77,6 +79,6 @@ impl Blobs {
 }
 
 /// The hash and length of a blob. The hash was validated when it entered the state.
-pub(super) fn read(derived: &Derived) -> Option<(ContentHash, u64)> {
+pub(super) fn hash_and_length(derived: &Derived) -> Option<(ContentHash, u64)> {
     Some((ContentHash::from_wire(&derived.id).ok()?, derived.bytes))
 }

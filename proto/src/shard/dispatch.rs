@@ -1,4 +1,5 @@
-//! Hands each change without a session to the library or to its feature, with that one's context.
+//! Dispatches each change that needs no session to the library or to its feature, along with the
+//! context that it needs.
 //!
 //! One match gives a `LibraryChange` both its level and its effect, so a new kind does not compile
 //! until it has both.
@@ -25,7 +26,8 @@ type Apply<'a> = dyn FnOnce(&mut Shard, Option<&log::Caller>, Times) -> Applied 
 
 impl Shard {
     pub(super) fn change_library(&mut self, change: &log::LibraryChange, times: Times) -> Applied {
-        (route(change).apply)(self, change.caller.as_ref(), times)
+        let routed = route(change);
+        (routed.apply)(self, change.caller.as_ref(), times)
     }
 
     pub(super) fn change_playlists(
@@ -35,7 +37,9 @@ impl Shard {
     ) -> Applied {
         self.answer_once(change.caller.as_ref(), times, &|shard, proposal| {
             let Self { core, features, .. } = shard;
-            let answer = with_playlists(core, features, |it, cx| it.apply(cx, change, proposal))?;
+            let answer = with_playlists(core, features, |playlists, cx| {
+                playlists.apply(cx, change, proposal)
+            })?;
             Ok(answer.into_answer())
         })
     }
@@ -46,7 +50,9 @@ impl Shard {
         times: Times,
     ) -> Applied {
         self.answer_once(change.caller.as_ref(), times.without_lead(), &|shard, proposal| {
-            shard.with_controllers(|all, rooms| all.speakers.apply(rooms, change, proposal))?;
+            shard.with_controllers(|controllers, rooms| {
+                controllers.speakers.apply(rooms, change, proposal)
+            })?;
             Ok(Answer::default())
         })
     }
@@ -54,7 +60,7 @@ impl Shard {
     pub(super) fn change_plays(&mut self, change: &log::PlaysChange, times: Times) -> Applied {
         self.answer_once(change.caller.as_ref(), times, &|shard, proposal| {
             let Self { core, features, .. } = shard;
-            let answer = with_plays(core, features, |it, cx| it.apply(cx, change, proposal))?;
+            let answer = with_plays(core, features, |plays, cx| plays.apply(cx, change, proposal))?;
             Ok(answer.into_answer())
         })
     }
@@ -65,7 +71,8 @@ pub(super) fn level(change: &log::LibraryChange) -> FeatureLevel {
     route(change).level
 }
 
-/// This is one long table, so that the compiler checks that it is complete.
+/// Binds a change to its level and its handler. This is one long table, so that the compiler checks
+/// that it is complete.
 fn route(change: &log::LibraryChange) -> Routed<'_> {
     use library::Change;
     use log::library_change::Kind;
@@ -73,101 +80,123 @@ fn route(change: &log::LibraryChange) -> Routed<'_> {
 
     let Some(kind) = &change.kind else { return to_library(Change::Missing) };
     match kind {
-        Kind::SetSource(it) => to_library(Change::SetSource(it)),
-        Kind::Folder(it) => to_library(Change::Folder(it)),
-        Kind::IndexFiles(it) => to_library(Change::IndexFiles(it)),
-        Kind::Configure(it) => to_library(Change::Configure(it)),
-        Kind::RegroupItems(it) => to_library(Change::RegroupItems(it)),
-        Kind::SetCopy(it) => to_library(Change::SetCopy(it)),
-        Kind::EvictCopies(it) => to_library(Change::EvictCopies(it)),
-        Kind::KeepUpload(it) => to_library(Change::KeepUpload(it)),
-        Kind::RemoveItems(it) => to_library(Change::RemoveItems(it)),
+        Kind::SetSource(message) => to_library(Change::SetSource(message)),
+        Kind::Folder(message) => to_library(Change::Folder(message)),
+        Kind::IndexFiles(message) => to_library(Change::IndexFiles(message)),
+        Kind::Configure(message) => to_library(Change::Configure(message)),
+        Kind::RegroupItems(message) => to_library(Change::RegroupItems(message)),
+        Kind::SetCopy(message) => to_library(Change::SetCopy(message)),
+        Kind::EvictCopies(message) => to_library(Change::EvictCopies(message)),
+        Kind::KeepUpload(message) => to_library(Change::KeepUpload(message)),
+        Kind::RemoveItems(message) => to_library(Change::RemoveItems(message)),
 
-        Kind::CreateAppPassword(it) => answered(LIBRARY, move |shard, proposal| {
-            app_passwords::create(&mut shard.core.people, it, proposal.sender)
+        Kind::CreateAppPassword(message) => answered(LIBRARY, move |shard, proposal| {
+            app_passwords::create(&mut shard.core.people, message, proposal.sender)
         }),
         Kind::RevokeAppPassword(id) => answered(LIBRARY, move |shard, proposal| {
             app_passwords::revoke(&mut shard.core.people, *id, proposal.sender)
         }),
-        Kind::ChangeScrobbling(it) => answered(scrobbling::level(it), move |shard, proposal| {
-            shard.features.scrobbling.apply(it, proposal.sender)
-        }),
-        Kind::ChangeStations(it) => answered(stations::level(it), move |shard, proposal| {
-            shard.features.stations.apply(it, proposal.sender)
-        }),
-        Kind::ChangeSchedule(it) => answered(schedules::level(it), move |shard, proposal| {
-            let Shard { core, features, .. } = shard;
-            with_schedules(core, features, |schedules, cx| schedules.apply(cx, it, proposal))
-        }),
-        Kind::ChangeLive(it) => answered(live::level(it), move |shard, proposal| {
-            shard.with_controllers(|all, rooms| all.live.apply(rooms, it, proposal))
-        }),
-        Kind::StoreMixes(it) => answered(LIBRARY, move |shard, proposal| {
-            shard.core.library.radio.store_mixes(it, proposal.sender)
-        }),
-        Kind::ChangeParty(it) => route_party(it),
+        Kind::ChangeScrobbling(message) => {
+            answered(scrobbling::level(message), move |shard, proposal| {
+                shard.features.scrobbling.apply(message, proposal.sender)
+            })
+        }
+        Kind::ChangeStations(message) => {
+            answered(stations::level(message), move |shard, proposal| {
+                shard.features.stations.apply(message, proposal.sender)
+            })
+        }
 
-        Kind::QueueItem(it) => {
-            in_rooms(LIBRARY, move |rooms, proposal| cursors::queue_item(rooms, it, proposal))
+        Kind::ChangeSchedule(message) => {
+            answered(schedules::level(message), move |shard, proposal| {
+                let Shard { core, features, .. } = shard;
+                with_schedules(core, features, |schedules, cx| {
+                    schedules.apply(cx, message, proposal)
+                })
+            })
         }
-        Kind::Refill(it) => {
-            in_rooms(LIBRARY, move |rooms, proposal| cursors::refill(rooms, it, proposal))
-        }
-        Kind::ChangeRoom(it) => in_rooms(LIBRARY, move |rooms, proposal| {
-            radio::change_room_and_radio(rooms, it, proposal)
+        Kind::ChangeLive(message) => answered(live::level(message), move |shard, proposal| {
+            shard.with_controllers(|controllers, rooms| {
+                controllers.live.apply(rooms, message, proposal)
+            })
         }),
-        Kind::PickSong(it) => {
-            in_rooms(LIBRARY, move |rooms, proposal| radio::pick_song(rooms, it, proposal))
-        }
-        Kind::SetFeatures(it) => {
-            in_rooms(LIBRARY, move |rooms, _| radio::set_audio_features(rooms, it))
-        }
-        Kind::KeepEpisode(it) => in_rooms(LIBRARY, move |rooms, proposal| {
-            episodes::keep_episode(rooms, it, proposal.sender)
+        Kind::StoreMixes(message) => answered(LIBRARY, move |shard, proposal| {
+            shard.core.library.radio.store_mixes(message, proposal.sender)
         }),
-        Kind::RemoveEpisodes(it) => in_rooms(LIBRARY, move |rooms, proposal| {
-            Ok(episodes::remove_episodes(rooms, it, proposal.sender))
+        Kind::ChangeParty(message) => route_party(message),
+
+        Kind::QueueItem(message) => {
+            in_rooms(LIBRARY, move |rooms, proposal| cursors::queue_item(rooms, message, proposal))
+        }
+        Kind::Refill(message) => {
+            in_rooms(LIBRARY, move |rooms, proposal| cursors::refill(rooms, message, proposal))
+        }
+        Kind::ChangeRoom(message) => in_rooms(LIBRARY, move |rooms, proposal| {
+            radio::change_room_and_radio(rooms, message, proposal)
         }),
-        Kind::SetPosition(it) => {
-            in_rooms(LIBRARY, move |rooms, proposal| positions::set_position(rooms, it, proposal))
+        Kind::PickSong(message) => {
+            in_rooms(LIBRARY, move |rooms, proposal| radio::pick_song(rooms, message, proposal))
         }
-        Kind::ResumeEntry(it) => {
-            in_rooms(LIBRARY, move |rooms, proposal| positions::resume_entry(rooms, it, proposal))
+        Kind::SetFeatures(message) => {
+            in_rooms(LIBRARY, move |rooms, _| radio::set_audio_features(rooms, message))
         }
-        Kind::SetRegions(it) => {
-            in_rooms(LIBRARY, move |rooms, proposal| regions::set_regions(rooms, it, proposal))
-        }
-        Kind::ChangeOrder(it) => in_rooms(orders::level(it), move |rooms, proposal| {
-            rooms.with_orders(|orders, cx| orders.change_order(cx, it, proposal))
+
+        Kind::KeepEpisode(message) => in_rooms(LIBRARY, move |rooms, proposal| {
+            episodes::keep_episode(rooms, message, proposal.sender)
         }),
-        Kind::OpenSources(it) => in_rooms(FeatureLevel::HOUSEHOLD, move |rooms, proposal| {
-            rooms.with_guest_access(|access, cx| access.open_sources(cx, it, proposal))
+        Kind::RemoveEpisodes(message) => in_rooms(LIBRARY, move |rooms, proposal| {
+            Ok(episodes::remove_episodes(rooms, message, proposal.sender))
+        }),
+        Kind::SetPosition(message) => in_rooms(LIBRARY, move |rooms, proposal| {
+            positions::set_position(rooms, message, proposal)
+        }),
+        Kind::ResumeEntry(message) => in_rooms(LIBRARY, move |rooms, proposal| {
+            positions::resume_entry(rooms, message, proposal)
         }),
 
-        Kind::SetDeferred(it) => unanswered(FeatureLevel::HOUSEHOLD, move |shard, times| {
+        Kind::SetRegions(message) => {
+            in_rooms(LIBRARY, move |rooms, proposal| regions::set_regions(rooms, message, proposal))
+        }
+        Kind::ChangeOrder(message) => in_rooms(orders::level(message), move |rooms, proposal| {
+            rooms.with_orders(|orders, cx| orders.change_order(cx, message, proposal))
+        }),
+        Kind::OpenSources(message) => in_rooms(FeatureLevel::HOUSEHOLD, move |rooms, proposal| {
+            rooms.with_guest_access(|access, cx| access.open_sources(cx, message, proposal))
+        }),
+
+        // These changes have no caller to report an error to. A malformed one is ignored, like any
+        // other malformed entry.
+        Kind::SetDeferred(message) => unanswered(FeatureLevel::HOUSEHOLD, move |shard, times| {
             let cx = &mut CoreEditor(&mut shard.core);
-            shard.features.deferred.apply(cx, it, times).ok().map(Applied::only)
+            shard.features.deferred.apply(cx, message, times).ok().map(Applied::only)
         }),
-        Kind::SetLoudness(it) => unanswered(FeatureLevel::MASTERED, move |shard, _| {
-            let track = loudness::set_loudness(shard.track_table(), it)?;
+        Kind::SetLoudness(message) => unanswered(FeatureLevel::MASTERED, move |shard, _| {
+            let track = loudness::set_loudness(shard.track_table(), message)?;
             Some(Applied::only(Outcome::Track(track)))
         }),
-        Kind::SetLyrics(it) => {
-            unanswered(LIBRARY, move |shard, _| lyrics::set_lyrics(shard.track_table(), it).ok())
-        }
+        Kind::SetLyrics(message) => unanswered(LIBRARY, move |shard, _| {
+            lyrics::set_lyrics(shard.track_table(), message).ok()
+        }),
     }
 }
 
-/// Two features share this message.
+/// Routes a `ChangeParty`, which the wishes and the evenings share.
 fn route_party(party: &log::ChangeParty) -> Routed<'_> {
     use log::change_party::Kind;
     match &party.kind {
         Some(Kind::Wish(text)) => answered(FeatureLevel::DAILY, move |shard, proposal| {
             shard.features.wishes.wish(&shard.core, party, text, proposal.sender)
         }),
-        Some(Kind::RemoveWishes(it)) => answered(FeatureLevel::DAILY, move |shard, proposal| {
-            shard.features.wishes.remove_wishes(&shard.core, party, &it.ids, proposal.sender)
-        }),
+        Some(Kind::RemoveWishes(message)) => {
+            answered(FeatureLevel::DAILY, move |shard, proposal| {
+                shard.features.wishes.remove_wishes(
+                    &shard.core,
+                    party,
+                    &message.ids,
+                    proposal.sender,
+                )
+            })
+        }
         Some(Kind::LastSong(_)) | None => in_rooms(FeatureLevel::DAILY, move |rooms, proposal| {
             rooms.with_evenings(|evenings, cx| evenings.apply(cx, party, proposal))
         }),
@@ -180,8 +209,8 @@ fn to_library(change: library::Change<'_>) -> Routed<'_> {
     })
 }
 
-/// A change whose answer is kept for retries. The rules for automatic songs are then restored in
-/// the rooms that it has edited.
+/// Routes a change whose answer is kept for retries. Afterwards, the rules for automatic songs are
+/// restored in the rooms that it has edited.
 fn answered<'a, A: IntoAnswer>(
     level: FeatureLevel,
     change: impl Fn(&mut Shard, Proposal<'_>) -> Result<A, Rejection> + 'a,
@@ -196,7 +225,7 @@ fn answered<'a, A: IntoAnswer>(
     Routed { level, apply: Box::new(apply) }
 }
 
-/// As [`answered`], for a change whose context is built from a [`RoomEditor`].
+/// Like [`answered`], for a change whose context is built from a [`RoomEditor`].
 fn in_rooms<'a, A: IntoAnswer>(
     level: FeatureLevel,
     change: impl Fn(&mut RoomEditor<'_>, Proposal<'_>) -> Result<A, Rejection> + 'a,
@@ -204,7 +233,8 @@ fn in_rooms<'a, A: IntoAnswer>(
     answered(level, move |shard, proposal| change(&mut shard.room_editor(), proposal))
 }
 
-/// A change that only nodes propose, and that may be repeated. `None`: it has no outcome.
+/// Routes a change that only nodes propose, and that is safe to repeat. It returns `None` if it has
+/// no outcome to report.
 fn unanswered<'a>(
     level: FeatureLevel,
     change: impl FnOnce(&mut Shard, Times) -> Option<Applied> + 'a,

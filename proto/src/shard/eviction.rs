@@ -4,6 +4,7 @@
 //! evicts the first that is still there. Owners are never evicted. Banned guests are never
 //! forgotten, because their bans would go with them.
 
+use super::people::EXPIRY_UNKNOWN;
 use super::{Shard, Times};
 use crate::author::Author;
 use crate::denial::Denial;
@@ -15,44 +16,52 @@ use crate::room::Room;
 use crate::rules::{MemberChange, Role};
 use crate::settings::Cap;
 
-/// Entries that are proposed together see the same state, so each names enough candidates for the
-/// others too.
-const CANDIDATES: usize = 64;
-/// Guests without a room are preferred among this many of the longest idle. It bounds the leader's
-/// work.
-const CONSIDERED: usize = 512;
+/// The most candidates that an entry names for each cap. Entries that are proposed together see the
+/// same state, so each names enough candidates for the others too.
+const CANDIDATES_MAX: usize = 64;
+/// The leader looks at this many of the longest idle guests, and prefers those without a room. The
+/// limit bounds its work.
+const CONSIDERED_MAX: usize = 512;
 
 type Events = Vec<(RoomCode, Vec<Event>)>;
 
 impl Shard {
-    /// The guests who may be evicted for a request, in order. Empty unless it joins a nearly full
-    /// room or cluster.
+    /// Returns the guests who may be evicted for a request, in order. The list is empty unless the
+    /// request joins a nearly full room or cluster.
     pub fn eviction_candidates(
         &self,
         request: &Request,
         is_idle: impl Fn(&Person) -> bool,
     ) -> Vec<PersonId> {
-        let Some(room) =
-            self.joined_by(request).filter(|_| self.core.level >= FeatureLevel::GUESTS)
-        else {
+        if self.core.level < FeatureLevel::GUESTS {
             return Vec::new();
-        };
-        let is_idle_guest = |person: &&Person| person.kind == Kind::Guest && is_idle(person);
-        let mut in_room = Vec::new();
-        let mut anywhere = Vec::new();
-        if room.member_count() + CANDIDATES >= self.core.settings.cap(Cap::Members) {
-            let members =
-                room.members().into_iter().filter_map(|(it, _)| self.core.people.get(it.id()?));
-            in_room.extend(members.filter(is_idle_guest));
-            in_room.sort_by_cached_key(|guest| guest.devices.values().map(|it| it.seen).max());
         }
-        if self.core.people.guest_count() + CANDIDATES >= self.core.settings.cap(Cap::Guests) {
+        let Some(room) = self.room_joined_by(request) else { return Vec::new() };
+        let is_idle_guest = |person: &&Person| person.kind == Kind::Guest && is_idle(person);
+
+        let mut in_room = Vec::new();
+        if room.member_count() + CANDIDATES_MAX >= self.core.settings.cap(Cap::Members) {
+            let members = room
+                .members()
+                .into_iter()
+                .filter_map(|(member, _)| self.core.people.get(member.id()?));
+            in_room.extend(members.filter(is_idle_guest));
+            // The guest who was seen longest ago comes first.
+            in_room
+                .sort_by_cached_key(|guest| guest.devices.values().map(|device| device.seen).max());
+        }
+
+        let mut anywhere = Vec::new();
+        if self.core.people.guest_count() + CANDIDATES_MAX >= self.core.settings.cap(Cap::Guests) {
             let idle = self.core.people.least_recently_seen().filter(is_idle_guest);
-            anywhere.extend(idle.filter(|guest| self.may_forget(guest)).take(CONSIDERED));
+            anywhere.extend(idle.filter(|guest| self.may_forget(guest)).take(CONSIDERED_MAX));
+            // Guests who may not enter any room come first.
             anywhere.sort_by_cached_key(|guest| self.roles_of(guest).any(|role| role.is_ok()));
         }
-        let lists = [anywhere, in_room].into_iter();
-        lists.flat_map(|guests| guests.into_iter().take(CANDIDATES)).map(|guest| guest.id).collect()
+
+        anywhere.truncate(CANDIDATES_MAX);
+        in_room.truncate(CANDIDATES_MAX);
+        anywhere.into_iter().chain(in_room).map(|guest| guest.id).collect()
     }
 
     /// Evicts as few of the candidates as the request needs, and none if it would fail anyway.
@@ -62,10 +71,13 @@ impl Shard {
         candidates: &[PersonId],
         times: Times,
     ) -> Events {
-        let Some(room) = self.joined_by(request).filter(|_| !candidates.is_empty()) else {
+        if candidates.is_empty() {
             return Events::new();
-        };
+        }
+        let Some(room) = self.room_joined_by(request) else { return Events::new() };
         let code = room.code().clone();
+
+        // The evictions are made in a copy, which is kept only if the request then succeeds.
         let mut trial = self.clone();
         let mut events = Events::new();
         while let Err(denial) = trial.try_out(request.clone()) {
@@ -73,12 +85,13 @@ impl Shard {
             let Some(evicted) = evicted else { return Events::new() };
             events.extend(evicted);
         }
+
         *self = trial;
         events
     }
 
-    /// Evicts one guest, if that helps against `denial`. A full room never costs a guest their
-    /// other rooms.
+    /// Evicts one guest, or returns `None` if that would not resolve `denial`. A full room never
+    /// costs a guest their other rooms.
     fn evict(
         &mut self,
         id: PersonId,
@@ -93,22 +106,31 @@ impl Shard {
         if self.core.level >= FeatureLevel::LIBRARY && used > self.core.settings.cap(cap) {
             return None;
         }
-        if cap == Cap::Members {
-            self.room(code)?.member_role(&guest.author).filter(|role| *role != Role::Owner)?;
-            if self.roles_of(guest).count() > 1 {
-                let person = guest.author.clone();
-                let cluster = Author::default();
-                let kick = EventKind::MemberChanged { person, change: MemberChange::Kick };
-                let event = self.append(code, kick, &cluster, times.without_lead());
-                return Some(vec![(code.clone(), vec![event])]);
+
+        match cap {
+            Cap::Members => {
+                let role = self.room(code)?.member_role(&guest.author)?;
+                if role == Role::Owner {
+                    return None;
+                }
+                // A guest who has other rooms is only removed from this one.
+                if self.roles_of(guest).count() > 1 {
+                    let person = guest.author.clone();
+                    let cluster = Author::default();
+                    let kick = EventKind::MemberChanged { person, change: MemberChange::Kick };
+                    let event = self.append(code, kick, &cluster, times.without_lead());
+                    return Some(vec![(code.clone(), vec![event])]);
+                }
             }
-        } else if cap != Cap::Guests || !self.may_forget(guest) {
-            return None;
+            Cap::Guests if self.may_forget(guest) => {}
+            _ => return None,
         }
+
         let forget = Request { actor: Actor::Admin, change: Change::Forget(id) };
-        Some(self.apply_request(forget, 0, times).events)
+        Some(self.apply_request(forget, EXPIRY_UNKNOWN, times).events)
     }
 
+    /// Whether a guest neither owns a room nor is banned from one.
     fn may_forget(&self, guest: &Person) -> bool {
         !self.roles_of(guest).any(|role| matches!(role, Ok(Role::Owner) | Err(Denial::Banned)))
     }
@@ -118,8 +140,10 @@ impl Shard {
         guest.rooms.keys().filter_map(|code| Some(guest.role_in(self.room(code)?)))
     }
 
-    fn joined_by(&self, request: &Request) -> Option<&Room> {
-        match &self.core.people.invite(request.change.used_invite()?)?.purpose {
+    /// The room of the invite that a request uses, if there is one.
+    fn room_joined_by(&self, request: &Request) -> Option<&Room> {
+        let invite = self.core.people.invite(request.change.used_invite()?)?;
+        match &invite.purpose {
             Purpose::Room(code, _) => self.room(code).map(AsRef::as_ref),
             _ => None,
         }

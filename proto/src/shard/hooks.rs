@@ -1,4 +1,5 @@
-//! Calls every feature when the shard is stored or restored, or when a person or a room goes.
+//! Calls every feature when the shard is stored or restored, when a person is renamed or forgotten,
+//! and when a room is closed.
 
 use super::contexts::CoreEditor;
 use super::features::export::Field;
@@ -71,18 +72,21 @@ impl Shard {
         }
     }
 
-    /// The part of erasing a person that changes items or rooms. Returns the events of those rooms.
+    /// Erases a person from the library, the speakers and the playlists. Returns the events of the
+    /// rooms that this changes.
     pub(super) fn forget_in_library_and_rooms(
         &mut self,
         person: &Author,
         times: Times,
     ) -> Vec<(RoomCode, Vec<Event>)> {
-        // Before the library, because episodes are found by their uploader.
+        // This must precede the library's part, because episodes are found by their uploader.
         episodes::forget(&mut self.room_editor(), person);
         self.core.forget_in_library(person);
 
         let events = match person.id() {
-            Some(id) => self.with_controllers(|it, rooms| it.speakers.forget(rooms, id, times)),
+            Some(id) => self.with_controllers(|controllers, rooms| {
+                controllers.speakers.forget(rooms, id, times)
+            }),
             None => Vec::new(),
         };
         self.features.playlists.forget(&mut CoreEditor(&mut self.core), person);
@@ -102,11 +106,12 @@ impl Shard {
         event
     }
 
-    /// If this event has closed its room, has every feature drop what it holds for that.
+    /// If this event has closed its room, makes every feature drop its state for that room.
     pub(super) fn follow_closing(&mut self, code: &RoomCode, event: &Event) {
         if event.kind != EventKind::Closed {
             return;
         }
+
         let (features, mut upkeep) = self.all_features_mut();
         for feature in features {
             feature.remove_room(code, &mut upkeep);

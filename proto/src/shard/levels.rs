@@ -14,12 +14,14 @@ use log::log_entry::Op;
 pub fn needed(op: &Op) -> FeatureLevel {
     match op {
         Op::RaiseLevel(raise) => FeatureLevel(raise.level),
-        Op::Command(command) => needed_by(command),
+        Op::Command(command) => needed_for_command(command),
         Op::People(change) => needed_for_people(change),
         Op::Library(change) => dispatch::level(change),
         Op::Playlists(change) => playlists::level(change),
         Op::Speakers(change) => speakers::level(change),
         Op::Plays(change) => plays::level(change),
+
+        // For each operation, the arms are in descending order of their levels.
         Op::EndOutage(_) => FeatureLevel::RESUME,
         Op::ClockEpoch(epoch) if epoch.stopped_at.is_some() => FeatureLevel::RESUME,
         Op::SetMachine(_) => FeatureLevel::HOUSEHOLD,
@@ -34,6 +36,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
         Op::OpenSession(open) if !open.origin.is_empty() => FeatureLevel::GUARDED,
         Op::RegisterTrack(register) if !register.holders.is_empty() => FeatureLevel::GUARDED,
         Op::TimeMark(_) | Op::MarkLost(_) => FeatureLevel::GUARDED,
+
         Op::OpenSession(_)
         | Op::RegisterTrack(_)
         | Op::ForgetTrack(_)
@@ -44,7 +47,7 @@ pub fn needed(op: &Op) -> FeatureLevel {
     }
 }
 
-fn needed_by(command: &log::RoomCommand) -> FeatureLevel {
+fn needed_for_command(command: &log::RoomCommand) -> FeatureLevel {
     // Every field is named, so that a new one does not compile until it has a level.
     let log::RoomCommand { session: _, number: _, room: _, command, device, private } = command;
     let levels = [
@@ -66,7 +69,7 @@ fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
         now_unix,
         hosting,
     } = change;
-    let is_after_reset = matches!(kind, Some(Kind::LogIn(admit)) if admit.password.is_empty());
+
     let by_kind = match kind {
         None
         | Some(
@@ -89,11 +92,17 @@ fn needed_for_people(change: &log::PeopleChange) -> FeatureLevel {
         ) => FeatureLevel::PEOPLE,
         Some(Kind::IdentityLogIn(_) | Kind::Link(_) | Kind::Unlink(_)) => FeatureLevel::DAILY,
     };
-    if *now_unix != 0 || hosting.is_some() || is_after_reset {
-        return by_kind.max(FeatureLevel::HOUSEHOLD);
-    }
-    let has_fields = *expires_unix != 0 || !idle_guests.is_empty();
-    if has_fields { by_kind.max(FeatureLevel::GUESTS) } else { by_kind }
+
+    let is_login_after_reset =
+        matches!(kind, Some(Kind::LogIn(admit)) if admit.password.is_empty());
+    let by_fields = if *now_unix != 0 || hosting.is_some() || is_login_after_reset {
+        FeatureLevel::HOUSEHOLD
+    } else if *expires_unix != 0 || !idle_guests.is_empty() {
+        FeatureLevel::GUESTS
+    } else {
+        FeatureLevel::FIRST
+    };
+    by_kind.max(by_fields)
 }
 
 fn is_estimated(register: &log::RegisterTrack) -> bool {

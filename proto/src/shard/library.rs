@@ -27,7 +27,7 @@ use crate::plays::Plays;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
-/// The catalog while it changes, with the features that refer to its items and sources.
+/// Mutable access to the catalog, and to the features that refer to its items and sources.
 pub(super) struct Catalog<'a> {
     core: &'a mut Core,
     orders: &'a mut RoomOrders,
@@ -55,6 +55,7 @@ pub(super) enum Change<'a> {
 }
 
 impl Change<'_> {
+    /// The feature level that the change needs.
     pub fn level(self) -> FeatureLevel {
         use log::folder_change::Kind;
         match self {
@@ -67,6 +68,7 @@ impl Change<'_> {
             | Self::RemoveItems(_)
             | Self::Missing => FeatureLevel::LIBRARY,
             Self::RegroupItems(_) => FeatureLevel::HOUSEHOLD,
+
             Self::Folder(folder) => match folder.kind {
                 None
                 | Some(
@@ -97,26 +99,33 @@ impl<'a> Catalog<'a> {
         proposal: Proposal<'_>,
     ) -> Result<Answer, Rejection> {
         let Proposal { sender, times, applied, .. } = proposal;
-        Ok(match change {
+        let answer = match change {
             Change::SetSource(set) => self.set_source(set)?.into_answer(),
             Change::Folder(change) => self.change_folder(change, sender, times, applied)?,
-            Change::IndexFiles(batch) => {
-                let items = batch.files.iter().map(|file| ItemId(file.item));
-                self.with_retags(items, times, applied, |it| it.index_files(batch))?.into_answer()
-            }
             Change::Configure(configure) => {
                 self.configure_library(configure, sender)?.into_answer()
             }
+
+            Change::IndexFiles(batch) => {
+                let items = batch.files.iter().map(|file| ItemId(file.item));
+                let indexed =
+                    self.with_retags(items, times, applied, |catalog| catalog.index_files(batch))?;
+                indexed.into_answer()
+            }
             Change::RegroupItems(batch) => {
                 let items = batch.items.iter().map(|new| ItemId(new.item));
-                self.with_retags(items, times, applied, |it| it.regroup_items(batch))?.into_answer()
+                let outdated = self
+                    .with_retags(items, times, applied, |catalog| catalog.regroup_items(batch))?;
+                outdated.into_answer()
             }
+
             Change::SetCopy(copy) => self.set_copy(copy, times)?.into_answer(),
             Change::EvictCopies(evict) => self.evict_copies(evict, times, applied).into_answer(),
             Change::KeepUpload(keep) => self.keep_upload(keep, sender)?.into_answer(),
             Change::RemoveItems(remove) => self.remove_items(remove, sender)?.into_answer(),
             Change::Missing => return Err(Malformed::Missing("the change").into()),
-        })
+        };
+        Ok(answer)
     }
 
     fn view(&self) -> View<'_> {
@@ -135,6 +144,7 @@ impl<'a> Catalog<'a> {
 }
 
 impl Core {
+    /// Restores the library from a snapshot, and pins the tracks that its items need.
     pub(super) fn read_library(&mut self, wire: &log::LibrarySnapshot) -> Result<(), Malformed> {
         self.library = Library::from_wire(wire)?;
         for (track, item) in self.library.copies() {
@@ -148,23 +158,29 @@ impl Core {
         Ok(())
     }
 
-    /// What a forgotten person has shared stays in the library, without their name.
+    /// Removes a forgotten person from the library. The songs that they shared stay, without their
+    /// name.
     pub(super) fn forget_in_library(&mut self, person: &Author) {
         for id in self.library.uploads_of(&key_of(person)) {
             self.edit_item(id, |item| item.uploader = None);
         }
+
+        let Some(person_id) = person.id() else { return };
         for (id, mut source) in self.library.sources.clone() {
-            if source.accounts.as_mut().zip(person.id()).is_some_and(|(all, id)| all.remove(&id)) {
+            let Some(accounts) = &mut source.accounts else { continue };
+            if accounts.remove(&person_id) {
                 self.library.sources.insert(id, source);
             }
         }
     }
 
+    /// Checks that the library has space and unused ids for this many new items.
     pub(super) fn expect_space_for(&self, items: usize) -> Result<(), Rejection> {
         let has_ids = u32::try_from(self.library.last_item as usize + items).is_ok();
         if has_ids && self.library.item_count() + items <= ITEMS_MAX {
             return Ok(());
         }
+
         let message =
             format!("the library is at its limit of {ITEMS_MAX} songs; index a smaller folder");
         Err(Rejection::other(ErrorCode::Limit, message))
@@ -201,6 +217,8 @@ impl Core {
     fn keeping_pins(&mut self, id: ItemId, change: impl FnOnce(&mut Library)) {
         let before = self.library.pinned_by(id);
         change(&mut self.library);
+
+        // Pinning comes first, so that a track that stays pinned is never marked as unused.
         if let Some(track) = self.library.pinned_by(id) {
             self.uses.pin(track);
         }

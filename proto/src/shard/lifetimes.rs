@@ -1,4 +1,5 @@
-//! The end of rooms: when each was last used, its expiry, and what remains after it is closed.
+//! The lifetime of rooms: when each was last used, how it expires, and what remains after it is
+//! closed.
 
 use imbl::{OrdMap, OrdSet, Vector};
 
@@ -14,7 +15,8 @@ use crate::rules::Switch;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
-/// Empty below [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES).
+/// The use and the closing of rooms. It is empty below
+/// [`FeatureLevel::RULES`](crate::level::FeatureLevel::RULES).
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Lifetimes {
     /// When each room was last edited or marked as heard, by [`Shard::aged`].
@@ -22,6 +24,7 @@ pub(super) struct Lifetimes {
     /// The codes of closed rooms, oldest first. Clients that ask for one learn that it is closed,
     /// and no new room gets its code.
     pub closed: Vector<RoomCode>,
+    /// The same codes as in `closed`, for lookups.
     closed_index: OrdSet<RoomCode>,
 }
 
@@ -30,13 +33,15 @@ impl Lifetimes {
         if snapshot.rooms_used.len() != snapshot.rooms.len() {
             return Err(Malformed::Missing("when a room was last used"));
         }
+
         let mut lifetimes = Self::default();
         for code in &snapshot.closed {
             lifetimes.close(&RoomCode::parse(code)?);
         }
         for (room, used) in snapshot.rooms.iter().zip(&snapshot.rooms_used) {
-            lifetimes
-                .mark_used(&RoomCode::parse(&room.code)?, instant("a room's last use", *used)?);
+            let code = RoomCode::parse(&room.code)?;
+            let used = instant("a room's last use", *used)?;
+            lifetimes.mark_used(&code, used);
         }
         Ok(lifetimes)
     }
@@ -49,6 +54,7 @@ impl Lifetimes {
         self.used.remove(code);
         self.closed.push_back(code.clone());
         self.closed_index.insert(code.clone());
+
         if self.closed.len() > CLOSED_ROOMS_MAX
             && let Some(oldest) = self.closed.pop_front()
         {
@@ -71,7 +77,8 @@ impl Shard {
         mark: &log::MarkHeard,
         times: Times,
     ) -> Result<Applied, Malformed> {
-        self.core.mark_used(&RoomCode::parse(&mark.room)?, times);
+        let code = RoomCode::parse(&mark.room)?;
+        self.core.mark_used(&code, times);
         Ok(Applied::only(Outcome::Nothing))
     }
 
@@ -82,17 +89,18 @@ impl Shard {
         times: Times,
     ) -> Result<Applied, Malformed> {
         let code = RoomCode::parse(&expire.room)?;
+        let is_unchanged = self.last_used(&code) == Some(SharedTime(expire.used))
+            && self.room(&code).is_some_and(|room| room.revision().0 == expire.revision);
+
         let mut applied = Applied::only(Outcome::Nothing);
-        if self.last_used(&code) == Some(SharedTime(expire.used))
-            && self.room(&code).is_some_and(|room| room.revision().0 == expire.revision)
-        {
+        if is_unchanged {
             let event = self.append(&code, EventKind::Closed, &Author::default(), times);
             applied.events.push((code, vec![event]));
         }
         Ok(applied)
     }
 
-    /// Runs when the level reaches
+    /// Migrates the rooms when the level reaches
     /// [`FeatureLevel::HOUSEHOLD`](crate::level::FeatureLevel::HOUSEHOLD).
     pub(super) fn begin_household_rules(&mut self, times: Times, applied: &mut Applied) {
         for (code, room) in self.core.rooms.clone() {
@@ -104,7 +112,9 @@ impl Shard {
         }
 
         self.room_editor().with_guest_access(|guest_access, cx| {
-            guest_access.settle_guest_access(cx, true, times, applied);
+            // Recheck every room, as after a change of the sources.
+            let has_source_changed = true;
+            guest_access.settle_guest_access(cx, has_source_changed, times, applied);
         });
     }
 }
@@ -122,6 +132,7 @@ impl Core {
         })
     }
 
+    /// Records that a room is in use, which postpones its expiry.
     pub(super) fn mark_used(&mut self, code: &RoomCode, times: Times) {
         if self.has_rules() && self.rooms.contains_key(code) {
             self.lifetimes.mark_used(code, times.aged);
@@ -132,12 +143,10 @@ impl Core {
     /// [`Shard::follow_closing`].
     pub(super) fn remove_room(&mut self, code: &RoomCode, aged: SharedTime) {
         let Some(room) = self.rooms.remove(code) else { return };
-        self.held -= weight::of(&room);
-        self.count_turnover(
-            code,
-            &Turnover { came: Vec::new(), gone: room.usages().collect() },
-            aged,
-        );
+
+        self.rooms_weight -= weight::of(&room);
+        let turnover = Turnover { added: Vec::new(), dropped: room.usages().collect() };
+        self.count_turnover(code, &turnover, aged);
         self.holdings.remove_room(&room);
 
         self.lifetimes.close(code);
@@ -147,9 +156,10 @@ impl Core {
     }
 }
 
+/// Whether a room mentions an operator who is not banned from it.
 fn is_used_by_operator(people: &People, room: &Room) -> bool {
     let mut operators = people.iter().filter(|person| person.kind == Kind::Operator);
     operators.any(|operator| {
-        room.mentions(&operator.author) && room.banned().all(|it| *it != operator.author)
+        room.mentions(&operator.author) && room.banned().all(|banned| *banned != operator.author)
     })
 }

@@ -1,5 +1,5 @@
-//! Which cluster a recovered or restored one descends from. It is part of the state, so it outlasts
-//! further backups.
+//! Records which cluster a recovered or restored one descends from. The record is part of the
+//! state, so it survives further backups.
 
 use super::Shard;
 use crate::wire::log::v1::Lineage;
@@ -18,7 +18,7 @@ impl Shard {
     #[doc(hidden)]
     pub fn descend_from(&mut self, parent_id: &[u8], now_unix: i64) {
         let parent = self.lineage(parent_id);
-        // A wrong date must not make it seem older than its parent.
+        // A wrong date must not make the new cluster seem older than its parent.
         let founded_unix = now_unix.max(parent.founded_unix.saturating_add(1));
         self.lineage = Some(Lineage { founded_unix, ..parent });
     }
@@ -32,9 +32,11 @@ mod tests {
     fn each_recovery_keeps_the_origin_and_is_later_than_its_parent() {
         let mut first = Shard::default();
         assert_eq!(first.lineage(b"a"), Lineage { origin: b"a".to_vec(), founded_unix: 0 });
+
         first.descend_from(b"a", 500);
         let mut second = first.refounded().expect("a state");
         assert_eq!(second.lineage(b"b"), Lineage { origin: b"a".to_vec(), founded_unix: 500 });
+
         second.descend_from(b"b", 100);
         let third = second.refounded().expect("a state");
         assert_eq!(third.lineage(b"c"), Lineage { origin: b"a".to_vec(), founded_unix: 501 });

@@ -11,8 +11,8 @@ use crate::ids::{ContentHash, TrackId};
 use crate::wire::log::v1 as log;
 
 impl Shard {
-    /// Marks a track, and takes its upcoming entries out of all rooms. The song that is current
-    /// stays: listeners play it from their caches.
+    /// Marks a track as lost, and removes its upcoming entries from all rooms. A current entry
+    /// stays, because listeners play it from their caches.
     pub(super) fn mark_lost(
         &mut self,
         mark: &log::MarkLost,
@@ -22,15 +22,17 @@ impl Shard {
         if !self.core.tracks.contains_key(&id) || self.core.lost.insert(id).is_some() {
             return Ok(Applied::only(Outcome::Nothing));
         }
+
         let mut applied = Applied::only(Outcome::Lost);
         // This operation keeps the rule of its level: a track that it frees counts as unused from
         // the stamp, not from the aged stamp.
         let times = Times { aged: times.stamp, ..times };
         for (code, room) in &self.core.rooms.clone() {
-            let remove =
-                |entry| self.append(code, EventKind::Removed { entry }, &Author::default(), times);
-            let events: Vec<_> =
-                room.upcoming_of(&id, times.effective_in(room)).into_iter().map(remove).collect();
+            let mut events = Vec::new();
+            for entry in room.upcoming_of(&id, times.effective_in(room)) {
+                let kind = EventKind::Removed { entry };
+                events.push(self.append(code, kind, &Author::default(), times));
+            }
             if !events.is_empty() {
                 applied.events.push((code.clone(), events));
             }
@@ -48,8 +50,8 @@ impl Shard {
     pub fn needed(&self) -> impl Iterator<Item = ContentHash> {
         let kept = self.core.tracks.iter().filter(|(id, _)| !self.is_lost(id));
         kept.flat_map(|(id, track)| {
-            let made = track.derived.iter().filter_map(derived::read).map(|(hash, _)| hash);
-            std::iter::once((*id).into()).chain(made)
+            let blobs = track.derived.iter().filter_map(derived::hash_and_length);
+            std::iter::once((*id).into()).chain(blobs.map(|(hash, _)| hash))
         })
     }
 }
@@ -79,8 +81,8 @@ mod tests {
             .outcome
     }
 
-    fn register(shard: &mut Shard, number: u8, made: u8) {
-        let derived = Derived { name: "cover".to_owned(), id: id(made).to_wire(), bytes: 5 };
+    fn register(shard: &mut Shard, number: u8, cover: u8) {
+        let derived = Derived { name: "cover".to_owned(), id: id(cover).to_wire(), bytes: 5 };
         let track = Track {
             id: id(number).to_wire(),
             frames: 48_000,
@@ -106,11 +108,12 @@ mod tests {
     }
 
     #[test]
-    fn a_new_node_needs_all_but_what_is_lost() {
+    fn a_new_node_needs_every_blob_except_those_of_lost_tracks() {
         let mut shard = Shard::default();
         register(&mut shard, 1, 50);
         register(&mut shard, 2, 50);
         register(&mut shard, 3, 51);
+
         assert_eq!(mark(&mut shard, 1), Outcome::Nothing, "the level is not in force yet");
         assert_eq!(needed(&shard), [1, 2, 3, 50, 51].map(|number| id(number).into()));
 
@@ -124,8 +127,8 @@ mod tests {
         mark(&mut shard, 3);
         assert_eq!(needed(&shard), [2, 50].map(|number| id(number).into()));
         assert_eq!(shard.lost().collect::<Vec<_>>(), [1, 3].map(id));
-        let again = Shard::from_wire(&shard.to_wire()).expect("its own snapshot");
-        assert_eq!(again, shard);
+        let restored = Shard::from_wire(&shard.to_wire()).expect("its own snapshot");
+        assert_eq!(restored, shard);
 
         register(&mut shard, 1, 50);
         let unused_before = shard.last_stamp().0;

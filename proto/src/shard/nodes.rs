@@ -1,4 +1,5 @@
-//! Maps each *place*, the `--id` that an operator gives a node, to the Raft id that holds it now.
+//! Maps each node id, the `--id` that an operator gives a node, to the Raft id that holds it now.
+//! Messages and released names call a node id a *place*.
 
 use super::{Outcome, Shard};
 use crate::convert::Malformed;
@@ -6,82 +7,88 @@ use crate::level::FeatureLevel;
 use crate::wire::log::v1 as log;
 use crate::{limits, place};
 
-/// Stands for the holder of a place whose node was removed. No node has this id.
+/// Stands for the holder of a node id whose node was removed. No node has this Raft id.
 pub const VACANT: u64 = 0;
 
 impl Shard {
-    /// Gives a place a Raft id that was never used, if the request names its current holder.
+    /// Gives a node id a Raft id that was never used, if the request names its current holder.
     /// Otherwise that holder was already replaced, and the answer is the current one, so a retry
     /// changes nothing.
     pub(super) fn replace_node(
         &mut self,
         replace: &log::ReplaceNode,
     ) -> Result<Outcome, Malformed> {
-        let place = replace.node;
-        if place == 0 {
+        let node_id = replace.node;
+        if node_id == 0 {
             return Err(Malformed::Missing("the place"));
         }
-        let holder = if replace.holder == 0 { place } else { replace.holder };
-        let current = self.replacements.get(&place).copied().unwrap_or(place);
+
+        // The first holder of a node id has that same number as its Raft id.
+        let holder = if replace.holder == 0 { node_id } else { replace.holder };
+        let current = self.replacement(node_id).unwrap_or(node_id);
         if current != holder {
             return Ok(Outcome::Node(current));
         }
-        Ok(self.assign_node_id(place, holder, place::is_edge(holder)))
+        Ok(self.assign_raft_id(node_id, holder, place::is_edge(holder)))
     }
 
-    /// Gives a place a new Raft id, unless it has one. The leader has checked that no founding
-    /// member has the place.
+    /// Gives a node id a new Raft id, unless it has one. The leader has checked that no founding
+    /// member has the node id.
     pub(super) fn add_node(&mut self, add: &log::AddNode) -> Result<Outcome, Malformed> {
         if !(1..=limits::PLACE_MAX).contains(&add.place) {
             return Err(Malformed::Missing("the place"));
         }
-        Ok(match self.replacement(add.place) {
-            None | Some(VACANT) => self.assign_node_id(add.place, VACANT, add.is_edge),
-            Some(waiting) => Outcome::Node(waiting),
-        })
+
+        match self.replacement(add.place) {
+            None | Some(VACANT) => Ok(self.assign_raft_id(add.place, VACANT, add.is_edge)),
+            Some(assigned) => Ok(Outcome::Node(assigned)),
+        }
     }
 
-    /// Vacates a place. If two removals each rely on the node that the other removes, only the
+    /// Vacates a node id. If two removals each rely on the node that the other removes, only the
     /// first succeeds.
     pub(super) fn remove_node(&mut self, remove: &log::RemoveNode) -> Outcome {
         let current = self.replacement(remove.place).unwrap_or(remove.place);
         if current != remove.holder || remove.staying.iter().any(|node| self.is_superseded(*node)) {
             return Outcome::Node(current);
         }
+
         self.replacements.insert(remove.place, VACANT);
         Outcome::Node(VACANT)
     }
 
-    fn assign_node_id(&mut self, place: u64, holder: u64, is_edge: bool) -> Outcome {
-        let known = [limits::PLACE_MAX, place, holder];
-        let least =
-            known.into_iter().fold(self.next_node, |next, id| next.max(id.saturating_add(1)));
-        let node = if self.core.level >= FeatureLevel::LIBRARY {
-            place::id_for_role(place, least, is_edge)
+    /// Gives a node id a Raft id above all earlier ones, in place of `holder`.
+    fn assign_raft_id(&mut self, node_id: u64, holder: u64, is_edge: bool) -> Outcome {
+        let highest_taken = limits::PLACE_MAX.max(node_id).max(holder);
+        let lowest = self.next_node.max(highest_taken.saturating_add(1));
+        let raft_id = if self.core.level >= FeatureLevel::LIBRARY {
+            place::id_for_role(node_id, lowest, is_edge)
         } else if self.core.level >= FeatureLevel::PLACED {
-            place::id_for(place, least)
+            place::id_for(node_id, lowest)
         } else {
-            least
+            lowest
         };
-        self.next_node = node.saturating_add(1);
-        self.replacements.insert(place, node);
-        Outcome::Node(node)
+
+        self.next_node = raft_id.saturating_add(1);
+        self.replacements.insert(node_id, raft_id);
+        Outcome::Node(raft_id)
     }
 
-    /// The places that were given to a later node or vacated, each with its holder.
+    /// The node ids that were given to a later node or vacated, each with the Raft id that holds
+    /// it.
     pub fn replacements(&self) -> impl Iterator<Item = (u64, u64)> {
-        self.replacements.iter().map(|(place, node)| (*place, *node))
+        self.replacements.iter().map(|(node_id, raft_id)| (*node_id, *raft_id))
     }
 
-    /// Which node holds a place (the `--id` of its jamd), if it is not the node of that number. It
-    /// may be [`VACANT`].
-    pub fn replacement(&self, place: u64) -> Option<u64> {
-        self.replacements.get(&place).copied()
+    /// Returns the Raft id that holds a node id (the `--id` of a jamd), or `None` if that is still
+    /// the Raft id with the same number. It may be [`VACANT`].
+    pub fn replacement(&self, node_id: u64) -> Option<u64> {
+        self.replacements.get(&node_id).copied()
     }
 
-    /// Whether the log has given this node's place to a later node, or vacated it. A superseded
-    /// node that is not in the membership has left the cluster for good, because Raft ids are never
-    /// reused.
+    /// Whether the log has given the node id of this Raft id to a later node, or vacated it. A
+    /// superseded node that is not in the membership has left the cluster permanently, because Raft
+    /// ids are never reused.
     pub fn is_superseded(&self, node: u64) -> bool {
         if node <= limits::PLACE_MAX {
             return self.replacements.contains_key(&node);
@@ -98,7 +105,7 @@ mod tests {
     use log::log_entry::Op;
 
     #[test]
-    fn places_are_added_and_vacated_once_and_never_all_of_them() {
+    fn node_changes_are_idempotent_and_concurrent_removals_leave_a_node() {
         let mut shard = Shard::default();
         let level = crate::level::FeatureLevel::MEMBERS.0;
         let mut apply = |op| {
@@ -108,27 +115,29 @@ mod tests {
         let remove = |place, holder, stays| {
             Op::RemoveNode(log::RemoveNode { place, holder, staying: vec![stays] })
         };
+
         assert_eq!(apply(add(2)), Outcome::Nothing, "not below its level");
         apply(Op::RaiseLevel(log::RaiseLevel { level }));
         for (op, holder) in [
             (add(2), 100),
             (add(2), 100),
             (remove(2, 100, 1), VACANT),
-            // Another operator, at the same time.
+            // Another operator removes the other node at the same time.
             (remove(1, 1, 100), 1),
             (add(2), 101),
-            // The first request again.
+            // The first request arrives again.
             (remove(2, 100, 1), 101),
             (remove(1, 1, 101), VACANT),
         ] {
             assert_eq!(apply(op.clone()), Outcome::Node(holder), "{op:?}");
         }
+
         assert_eq!([1, 100, 101].map(|node| shard.is_superseded(node)), [true, true, false]);
         assert_eq!(Shard::from_wire(&shard.to_wire()).expect("its own snapshot"), shard);
     }
 
     #[test]
-    fn ids_rise_and_tell_their_places_from_their_level_on() {
+    fn raft_ids_increase_and_contain_the_node_id_from_their_level_on() {
         let mut shard = Shard::default();
         let mut add = |level: FeatureLevel, place| {
             let entry = |op| log::LogEntry { op: Some(op), level: level.0, ..Default::default() };
@@ -143,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_tells_the_role_which_a_replacement_keeps() {
+    fn a_raft_id_encodes_the_role_and_a_replacement_keeps_it() {
         let mut shard = Shard::default();
         let level = FeatureLevel::LIBRARY.0;
         let mut apply = |op| {
@@ -151,9 +160,11 @@ mod tests {
         };
         let add = |place, is_edge| Op::AddNode(log::AddNode { place, is_edge });
         let replace = |node, holder| Op::ReplaceNode(log::ReplaceNode { node, holder });
+
         apply(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::GUESTS.0 }));
         assert_eq!(apply(add(4, true)), Outcome::Nothing, "not below its level");
         apply(Op::RaiseLevel(log::RaiseLevel { level }));
+
         for (op, id, is_edge) in [
             (add(2, false), 10_002, false),
             (add(3, false), 10_103, false),
@@ -169,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_latest_node_of_a_place_is_not_superseded() {
+    fn only_the_latest_holder_of_a_node_id_is_not_superseded() {
         let mut shard = Shard::default();
         let mut replace = |holder| {
             let op = Some(Op::ReplaceNode(log::ReplaceNode { node: 3, holder }));

@@ -1,4 +1,4 @@
-//! Opening sessions, and what an outcome says of earlier attempts at the same operation.
+//! Opens sessions, and decides what an outcome implies for earlier attempts at the same operation.
 
 use super::sessions::Opening;
 use super::{Applied, Outcome, Shard};
@@ -17,19 +17,22 @@ impl Shard {
         let id = SessionId::from_wire(&open.session)?;
         let user = session_user(&open.person, &open.user)?;
         let origin = Origin::optional(&open.origin)?;
+
         self.sessions.expire(aged, Some(id));
         if self.core.level < FeatureLevel::GUARDED {
             self.sessions.open_unguarded(id, &open.user, aged);
             return Ok(Applied::only(Outcome::SessionOpened { existed: None }));
         }
-        Ok(match self.sessions.open(id, user, origin, aged) {
+
+        let applied = match self.sessions.open(id, user, origin, aged) {
             Opening::Existed => Applied::only(Outcome::SessionOpened { existed: Some(true) }),
             Opening::New { evicted } => Applied {
                 evicted,
                 ..Applied::only(Outcome::SessionOpened { existed: Some(false) })
             },
             Opening::Full { limit } => Applied::only(Outcome::SessionsFull(limit)),
-        })
+        };
+        Ok(applied)
     }
 }
 

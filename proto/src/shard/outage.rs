@@ -27,11 +27,17 @@ impl Shard {
         self.rooms().map(|(_, room)| room).filter(move |room| plays_at(room, time))
     }
 
+    /// Resumes the rooms whose codes are in the entry's range. The entry with an open range is the
+    /// last one, and ends the outage.
     pub(super) fn end_outage(&mut self, end: &log::EndOutage, times: Times) -> Applied {
         let Some(stopped_at) = self.outage() else { return Applied::only(Outcome::Nothing) };
-        let heard: BTreeMap<&str, SharedTime> =
-            end.heard.iter().map(|it| (it.room.as_str(), within_range(it.until))).collect();
+        let heard: BTreeMap<&str, SharedTime> = end
+            .heard
+            .iter()
+            .map(|heard| (heard.room.as_str(), within_range(heard.until)))
+            .collect();
         let is_last = end.until.is_empty();
+
         let floor_of = |code: &RoomCode| {
             let code = code.as_str();
             let is_covered = end.from.as_str() <= code && (is_last || code < end.until.as_str());
@@ -40,13 +46,15 @@ impl Shard {
             (is_covered && floor < times.stamp).then_some(floor)
         };
         let events = self.resume_rooms(floor_of, times);
+
         if is_last {
             self.epoch.stopped_at = None;
         }
         Applied { events, ..Applied::only(Outcome::Nothing) }
     }
 
-    /// Resumes each room that has a floor from the position that it had at that instant.
+    /// Resumes each playing room for which `floor_of` returns an instant, from the position that
+    /// the room had then.
     pub(super) fn resume_rooms(
         &mut self,
         floor_of: impl Fn(&RoomCode) -> Option<SharedTime>,
@@ -56,8 +64,10 @@ impl Shard {
             let floor = floor_of(code).filter(|floor| plays_at(room, *floor))?;
             Some((code.clone(), floor))
         });
+        let stopped: Vec<_> = stopped.collect();
+
         let mut events = Vec::new();
-        for (code, floor) in stopped.collect::<Vec<_>>() {
+        for (code, floor) in stopped {
             let kind = EventKind::EpochBumped { epoch: self.epoch.epoch, floor };
             let event = self.append(&code, kind, &Author::default(), times);
             events.push((code, vec![event]));

@@ -17,40 +17,39 @@ use crate::settings::Cap;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
+/// The `expires_unix` of a request that makes no invite, or whose invite has no known wall-clock
+/// end.
+pub(super) const EXPIRY_UNKNOWN: i64 = 0;
+
 impl Shard {
     /// Accounts, guests, devices and invites.
     pub fn people(&self) -> &People {
         &self.core.people
     }
 
-    /// The key that a node signs tokens with. A node that was replaced has none: its disk may be in
-    /// other hands.
+    /// The key that a node signs tokens with. A node that was replaced has none, because somebody
+    /// else may have its disk now.
     pub fn key_of(&self, node: u64) -> Option<PublicKey> {
-        self.core.people.key(node).filter(|_| !self.is_superseded(node))
+        if self.is_superseded(node) { None } else { self.core.people.key(node) }
     }
 
     /// Checks whether a request would succeed if it were applied now. Changes nothing.
     pub fn try_out(&self, request: Request) -> Result<(), Denial> {
         self.check_references(&request)?;
-        let now = self.aged(self.core.last_stamp);
-        let level = self.core.level;
-        self.core
-            .people
-            .clone()
-            .apply(
-                request,
-                Context {
-                    now,
-                    level,
-                    rooms: &self.core.rooms,
-                    settings: &self.core.settings,
-                    expires_unix: 0,
-                },
-            )
-            .0
+
+        let context = Context {
+            now: self.aged(self.core.last_stamp),
+            level: self.core.level,
+            rooms: &self.core.rooms,
+            settings: &self.core.settings,
+            expires_unix: EXPIRY_UNKNOWN,
+        };
+        let mut trial = self.core.people.clone();
+        let (outcome, _effects) = trial.apply(request, context);
+        outcome
     }
 
-    /// Whether a node whose wall clock reads `now_unix` should propose a request.
+    /// Checks whether a node whose wall clock reads `now_unix` should propose a request.
     ///
     /// Unlike `apply`, this refuses an invite after its wall-clock end, and a guest who was away
     /// for too long. It accepts a guest for whom the leader may make space.
@@ -59,6 +58,7 @@ impl Shard {
             // After `LoggedOut`, a client would delete its login and its downloads.
             return Err(Denial::InviteVoid);
         }
+
         if let Some(invite) = request.change.used_invite()
             && !self.is_invite_open(invite, self.core.last_stamp, now_unix)
         {
@@ -66,11 +66,12 @@ impl Shard {
             // came in time still succeeds.
             self.core.people.end_invite(invite, self.aged(self.core.last_stamp));
         }
+
         match self.try_out(request) {
             Err(full) if full.is_for_lack_of_space() && self.core.level >= FeatureLevel::GUESTS => {
                 Ok(())
             }
-            tried => tried,
+            outcome => outcome,
         }
     }
 
@@ -96,15 +97,17 @@ impl Shard {
     ) -> (Admission, Option<&Person>) {
         let sender = device.and_then(|device| self.core.people.of_device(device));
         let owner = self.sessions.user(&request.session).and_then(Author::id);
-        if owner != sender.map(|sender| sender.id) || device.is_some() && sender.is_none() {
+        let is_logged_out = device.is_some() && sender.is_none();
+        if owner != sender.map(|sender| sender.id) || is_logged_out {
             return (Admission::Refused(Rejection::SessionExpired), None);
         }
-        match (self.sessions.admit(request), sender) {
-            (Admission::New(_), Some(sender)) => {
-                (Admission::New(sender.author.clone()), Some(sender))
-            }
-            admitted => admitted,
-        }
+
+        // A session stores a person's id without the name, so the current name is filled in here.
+        let admission = match (self.sessions.admit(request), sender) {
+            (Admission::New(_), Some(sender)) => Admission::New(sender.author.clone()),
+            (admission, _) => admission,
+        };
+        (admission, sender)
     }
 
     pub(super) fn change_people(
@@ -115,27 +118,31 @@ impl Shard {
         if let Some(request) = IdentityRequest::from_wire(change)? {
             return Ok(self.change_identity(request, times));
         }
+
         let request = Request::from_wire(change)?;
-        let hosting = change.hosting.as_ref().filter(|_| change.admin);
-        if hosting.is_some_and(|it| self.replacement(it.node) == Some(VACANT)) {
+        // An invite counts as a joined machine's only if it is made with the admin token.
+        let hosting = if change.admin { change.hosting.as_ref() } else { None };
+        if hosting.is_some_and(|hosting| self.replacement(hosting.node) == Some(VACANT)) {
             return Ok(Applied::only(Outcome::People(Err(Denial::NeedsOperator))));
         }
-        let idle = change.idle_guests.iter().map(|id| PersonId::from_wire(id));
-        let mut events = self.evict_for(&request, &idle.collect::<Result<Vec<_>, _>>()?, times);
+
+        let idle_guests = change.idle_guests.iter().map(|id| PersonId::from_wire(id));
+        let idle_guests = idle_guests.collect::<Result<Vec<_>, _>>()?;
+        let mut events = self.evict_for(&request, &idle_guests, times);
         let mut applied = self.apply_request(request.clone(), change.expires_unix, times);
+
         if applied.outcome == Outcome::People(Ok(())) {
             if let (Some(hosting), Change::Invite { id, .. }) = (hosting, &request.change) {
-                self.core.people.record_invite_of(
-                    hosting.node,
-                    *id,
-                    PersonId::from_wire(&hosting.host).ok(),
-                );
+                // Without a valid id of a host, only the machine is recorded.
+                let host = PersonId::from_wire(&hosting.host).ok();
+                self.core.people.record_invite_of(hosting.node, *id, host);
             }
             self.core.people.record_registration(&request.change);
             if change.now_unix != 0 {
                 self.core.people.record_date(&request.change, times.aged, change.now_unix);
             }
         }
+
         events.append(&mut applied.events);
         Ok(Applied { events, ..applied })
     }
@@ -148,13 +155,17 @@ impl Shard {
     /// another account has, and `WrongPassword` for a locked account, or for unlinking an account
     /// that has no password.
     pub fn check_identity(&self, request: &IdentityRequest) -> Result<(), Denial> {
-        self.core.people.plan_identity(request)?.map_or(Ok(()), |login| self.try_out(login))
+        match self.core.people.plan_identity(request)? {
+            Some(login) => self.try_out(login),
+            None => Ok(()),
+        }
     }
 
     fn change_identity(&mut self, request: IdentityRequest, times: Times) -> Applied {
         let applied = match self.core.people.plan_identity(&request) {
-            Ok(Some(login)) => self.apply_request(login, 0, times),
-            checked => Applied::only(Outcome::People(checked.map(drop))),
+            Ok(Some(login)) => self.apply_request(login, EXPIRY_UNKNOWN, times),
+            Ok(None) => Applied::only(Outcome::People(Ok(()))),
+            Err(denial) => Applied::only(Outcome::People(Err(denial))),
         };
         if applied.outcome == Outcome::People(Ok(())) {
             self.core.people.record_identity(request);
@@ -162,6 +173,7 @@ impl Shard {
         applied
     }
 
+    /// Applies a request to the people, and then its effects to rooms and features.
     pub(super) fn apply_request(
         &mut self,
         request: Request,
@@ -171,6 +183,8 @@ impl Shard {
         if let Err(denial) = self.check_references(&request) {
             return Applied::only(Outcome::People(Err(denial)));
         }
+
+        let registration = self.first_registration(&request);
         let context = Context {
             now: times.aged,
             level: self.core.level,
@@ -178,40 +192,56 @@ impl Shard {
             settings: &self.core.settings,
             expires_unix,
         };
-        // The repeat of a registration must not undo a withdrawal.
-        let is_new =
-            |device| self.core.people.of_device(device).is_none_or(|it| it.kind == Kind::Guest);
-        let invited = match &request.change {
-            Change::Register { invite: Some(invite), device, .. } if is_new(device.id) => {
-                Some((*invite, device.id))
-            }
-            _ => None,
-        };
-        let (changed, effects) = self.core.people.apply(request, context);
-        if let Some((invite, device)) = invited.filter(|_| changed.is_ok()) {
+        let (outcome, effects) = self.core.people.apply(request, context);
+
+        if let Some((invite, device)) = registration
+            && outcome.is_ok()
+        {
             self.features.speakers.share_with_invited(&self.core, invite, device);
         }
         if let Some(person) = effects.reset {
             self.features.playlists.end_invitations_of(&self.core, person);
         }
+
         let times = times.without_lead();
-        let mut events: Vec<_> =
-            effects.names.into_iter().flat_map(|name| self.change_name(name, times)).collect();
-        if let Some(NewMember { code, person, role }) = effects.joined {
-            if self.core.level >= FeatureLevel::GUESTS {
-                self.core.mark_used(&code, times);
-            }
-            // The same request may have found the owner idle, and made this person the heir.
-            if self.room(&code).is_some_and(|room| room.owner() != Some(&person)) {
-                events.push((
-                    code.clone(),
-                    vec![self.room_editor().give_role(&code, &person, role, &person, times)],
-                ));
-            }
+        let mut events = Vec::new();
+        for name_change in effects.names {
+            events.extend(self.change_name(name_change, times));
         }
-        Applied { events, ..Applied::only(Outcome::People(changed)) }
+        if let Some(member) = effects.joined {
+            events.extend(self.add_member(member, times));
+        }
+        Applied { events, ..Applied::only(Outcome::People(outcome)) }
     }
 
+    /// Returns the invite and the device of a request that registers a new account by an invite. A
+    /// repeated registration does not count, because it must not share a speaker again that was
+    /// withdrawn since.
+    fn first_registration(&self, request: &Request) -> Option<(InviteId, DeviceId)> {
+        let Change::Register { invite: Some(invite), device, .. } = &request.change else {
+            return None;
+        };
+        let owner = self.core.people.of_device(device.id);
+        let is_new = owner.is_none_or(|person| person.kind == Kind::Guest);
+        is_new.then_some((*invite, device.id))
+    }
+
+    /// Gives a person who has accepted an invite their role in its room.
+    fn add_member(&mut self, member: NewMember, times: Times) -> Option<(RoomCode, Vec<Event>)> {
+        let NewMember { code, person, role } = member;
+        if self.core.level >= FeatureLevel::GUESTS {
+            self.core.mark_used(&code, times);
+        }
+        // The same request may have found the owner idle, and made this person the new owner.
+        if self.room(&code)?.owner() == Some(&person) {
+            return None;
+        }
+
+        let event = self.room_editor().give_role(&code, &person, role, &person, times);
+        Some((code, vec![event]))
+    }
+
+    /// Checks the parts of a request that depend on rooms, tracks or the size of the state.
     fn check_references(&self, request: &Request) -> Result<(), Denial> {
         match &request.change {
             Change::Invite { purpose: Purpose::Room(code, _), .. } if self.room(code).is_none() => {
@@ -225,49 +255,34 @@ impl Shard {
             }
             Change::Uploaded(id) => {
                 let bytes = self.track(id).ok_or(Denial::TrackGone)?.bytes;
-                let sender = self
-                    .core
-                    .people
-                    .person_of(request.actor)
-                    .filter(|sender| !sender.uploads.contains(id));
-                sender.map_or(Ok(()), |sender| self.core.expect_upload_within_quota(sender, bytes))
+                match self.core.people.person_of(request.actor) {
+                    Some(sender) if !sender.uploads.contains(id) => {
+                        self.core.expect_upload_within_quota(sender, bytes)
+                    }
+                    _ => Ok(()),
+                }
             }
             _ => Ok(()),
         }
     }
 
-    /// Gives each room that names the person an event, and an heir if it has lost its owner.
+    /// Renames or forgets a person everywhere, and returns the events of the rooms that mention
+    /// them.
     fn change_name(&mut self, change: NameChange, times: Times) -> Vec<(RoomCode, Vec<Event>)> {
         let NameChange { was, now, rooms } = change;
         let mut codes = rooms.unwrap_or_else(|| self.rooms_mentioning(&was));
         codes.retain(|code| self.room(code).is_some_and(|room| room.mentions(&was)));
+
         let mut by_room = Vec::new();
-        let cluster = Author::default();
         for code in codes {
-            // Listening to a personal room is not recorded, so its idle time starts when it can
-            // expire.
-            if self.core.level >= FeatureLevel::GUESTS && self.core.is_personal(&code) {
-                self.core.mark_used(&code, times);
-            }
-            let owned =
-                self.room(&code).filter(|room| now.is_forgotten() && room.owner() == Some(&was));
-            let was_owner = owned.is_some();
-            let heir = owned.and_then(|room| room.successor().cloned());
-            let kind = EventKind::AuthorChanged { was: was.clone(), now: now.clone() };
-            let mut events = vec![self.append(&code, kind, &cluster, times)];
-            events.extend(heir.map(|heir| {
-                self.room_editor().give_role(&code, &heir, Role::Owner, &cluster, times)
-            }));
-            by_room.push((code.clone(), events));
-            if was_owner && self.core.has_household_rules() {
-                by_room.extend(self.close_if_abandoned(&code, times));
-            }
+            by_room.extend(self.change_name_in_room(&code, &was, &now, times));
         }
 
         self.rename_or_forget_in_features(&was, &now);
         if now.is_forgotten() {
             by_room.extend(self.forget_in_library_and_rooms(&was, times));
         }
+
         match was.id() {
             None => self.sessions.close_all_of(&was),
             Some(id) if now.is_forgotten() => self.core.holdings.forget(id),
@@ -276,7 +291,43 @@ impl Shard {
         by_room
     }
 
-    /// A private room without an owner would otherwise open to the operators.
+    /// Renames or forgets a person in one room. If that leaves the room without its owner, a member
+    /// succeeds them.
+    fn change_name_in_room(
+        &mut self,
+        code: &RoomCode,
+        was: &Author,
+        now: &Author,
+        times: Times,
+    ) -> Vec<(RoomCode, Vec<Event>)> {
+        // Listening to a personal room is not recorded, so its idle time starts when it can expire.
+        if self.core.level >= FeatureLevel::GUESTS && self.core.is_personal(code) {
+            self.core.mark_used(code, times);
+        }
+
+        let orphaned =
+            self.room(code).filter(|room| now.is_forgotten() && room.owner() == Some(was));
+        let loses_owner = orphaned.is_some();
+        let successor = orphaned.and_then(|room| room.successor().cloned());
+
+        let cluster = Author::default();
+        let kind = EventKind::AuthorChanged { was: was.clone(), now: now.clone() };
+        let mut events = vec![self.append(code, kind, &cluster, times)];
+        if let Some(successor) = successor {
+            let event =
+                self.room_editor().give_role(code, &successor, Role::Owner, &cluster, times);
+            events.push(event);
+        }
+
+        let mut by_room = vec![(code.clone(), events)];
+        if loses_owner && self.core.has_household_rules() {
+            by_room.extend(self.close_if_abandoned(code, times));
+        }
+        by_room
+    }
+
+    /// Closes a private room that has neither an owner nor a successor. It would otherwise open to
+    /// the operators.
     pub(super) fn close_if_abandoned(
         &mut self,
         code: &RoomCode,
@@ -284,9 +335,12 @@ impl Shard {
     ) -> Option<(RoomCode, Vec<Event>)> {
         let room = self.room(code).filter(|room| room.settings().access == Access::Private)?;
         let is_abandoned = room.owner().is_none() && room.successor().is_none();
-        is_abandoned.then(|| {
-            (code.clone(), vec![self.append(code, EventKind::Closed, &Author::default(), times)])
-        })
+        if !is_abandoned {
+            return None;
+        }
+
+        let event = self.append(code, EventKind::Closed, &Author::default(), times);
+        Some((code.clone(), vec![event]))
     }
 
     /// If this node was removed, ends what `jam host --join` gave it, including its host's role as
@@ -295,6 +349,7 @@ impl Shard {
         if !self.core.has_household_rules() || node == 0 || self.replacement(node) != Some(VACANT) {
             return;
         }
+
         let locked = self.core.people.end_rights_of(node, times.aged);
         self.end_roles_of(&locked, times, applied);
     }
@@ -312,9 +367,12 @@ impl Shard {
             let Some(Person { author, rooms, .. }) = self.core.people.get(id).cloned() else {
                 continue;
             };
-            for (code, _) in rooms.into_iter().filter(|(_, came)| came.role == Role::Dj) {
-                if self.room(&code).is_some_and(|room| room.member_role(&author) == Some(Role::Dj))
-                {
+            for (code, _) in rooms.into_iter().filter(|(_, membership)| membership.role == Role::Dj)
+            {
+                let is_still_dj = self
+                    .room(&code)
+                    .is_some_and(|room| room.member_role(&author) == Some(Role::Dj));
+                if is_still_dj {
                     let kick = EventKind::MemberChanged {
                         person: author.clone(),
                         change: MemberChange::Kick,
@@ -324,6 +382,7 @@ impl Shard {
                 }
             }
         }
+
         self.room_editor().settle_picks(applied, times);
     }
 
@@ -338,26 +397,22 @@ impl Shard {
                 return named.into_iter().map(|(code, _)| code.clone()).collect();
             }
         }
-        self.rooms()
-            .filter(|(_, room)| room.mentions(person))
-            .map(|(code, _)| code.clone())
-            .collect()
+
+        let mentioning = self.rooms().filter(|(_, room)| room.mentions(person));
+        mentioning.map(|(code, _)| code.clone()).collect()
     }
 
     /// When the level reaches [`FeatureLevel::RULES`], each room's guests become members with the
     /// roles of their invites.
     pub(super) fn make_guests_members(&mut self, times: Times) -> Vec<(RoomCode, Vec<Event>)> {
+        let times = times.without_lead();
         let mut by_room = Vec::new();
         for guest in self.core.people.clone().iter() {
-            for (code, came) in &guest.rooms {
+            let author = &guest.author;
+            for (code, membership) in &guest.rooms {
                 if self.room(code).is_some() {
-                    let event = self.room_editor().give_role(
-                        code,
-                        &guest.author,
-                        came.role,
-                        &guest.author,
-                        times.without_lead(),
-                    );
+                    let event =
+                        self.room_editor().give_role(code, author, membership.role, author, times);
                     by_room.push((code.clone(), vec![event]));
                 }
             }

@@ -1,4 +1,4 @@
-//! The way to the features' queries, and the queries of the core that `Shard` passes on.
+//! The getters of the features, and the queries that `Shard` forwards to its core.
 
 use std::sync::Arc;
 
@@ -30,13 +30,13 @@ use crate::wire::log::v1 as log;
 use crate::wire::v1::Track;
 
 impl Shard {
-    /// What most queries of features take as their first argument.
+    /// The core state, which most queries of features take as their first argument.
     #[doc(hidden)]
     pub fn core(&self) -> &Core {
         &self.core
     }
 
-    /// What a query of a feature takes if it depends on who may see or play which songs.
+    /// The view that a query of a feature takes if it depends on who may see or play which songs.
     #[doc(hidden)]
     pub fn view(&self) -> View<'_> {
         let Features { guest_access, playlists, deferred, .. } = &self.features;
@@ -58,7 +58,7 @@ impl Shard {
         &self.features.speakers
     }
 
-    /// What people have heard.
+    /// The history of what people have heard.
     pub fn plays(&self) -> &Plays {
         &self.features.plays
     }
@@ -75,7 +75,7 @@ impl Shard {
         &self.features.evenings
     }
 
-    /// What rooms keep from their guests.
+    /// The limits on what the guests of each room may see.
     #[doc(hidden)]
     pub fn guest_access(&self) -> &GuestAccess {
         &self.features.guest_access
@@ -87,7 +87,7 @@ impl Shard {
         &self.features.live
     }
 
-    /// What rooms are going to play.
+    /// The requests and lists that rooms are going to play.
     #[doc(hidden)]
     pub fn orders(&self) -> &RoomOrders {
         &self.features.orders
@@ -117,13 +117,15 @@ impl Shard {
         &self.features.wishes
     }
 
-    /// What the leader has to do for a room: whether a fill would change its queue, and which song
-    /// to copy next.
+    /// Returns the leader's pending work for a room: whether a fill would change its queue, and
+    /// which song to copy next.
     pub fn order_needs(&self, code: &RoomCode, now: SharedTime) -> (bool, Option<ItemId>) {
-        self.clone().room_editor().with_orders(|orders, cx| orders.try_fill(cx, code, now))
+        let mut trial = self.clone();
+        trial.room_editor().with_orders(|orders, cx| orders.try_fill(cx, code, now))
     }
 
-    /// Whether logging what the leader sees would change a room's open start, or the room.
+    /// Whether committing the leader's observation `seen` would change a room's open start, or the
+    /// room itself.
     #[doc(hidden)]
     pub fn changes_open_start(
         &self,
@@ -131,7 +133,8 @@ impl Shard {
         seen: &log::FollowStart,
         now_unix: i64,
     ) -> bool {
-        let Self { core, features, .. } = &mut self.clone();
+        let mut trial = self.clone();
+        let Self { core, features, .. } = &mut trial;
         with_schedules(core, features, |schedules, cx| {
             schedules.try_follow_start(cx, code, seen, now_unix)
         })
@@ -155,8 +158,8 @@ impl Shard {
         self.core.role(user, room)
     }
 
-    /// Whether a person may see and hear a room. Whoever may enter by a code may also learn that no
-    /// room has it.
+    /// Checks whether a person may see and hear a room. Anybody who may enter rooms by their codes
+    /// may also learn that no room has this one.
     pub fn may_enter(&self, person: Option<PersonId>, code: &RoomCode) -> Result<(), Denial> {
         self.core.may_enter(person, code)
     }
@@ -198,7 +201,7 @@ impl Shard {
         self.core.may_upload(person, bytes)
     }
 
-    /// What a person is called now.
+    /// A person's current name.
     pub fn name_of<'a>(&'a self, user: &'a User) -> &'a str {
         self.core.name_of(user)
     }
@@ -235,8 +238,8 @@ impl Shard {
         self.core.is_queued(track)
     }
 
-    /// What a caller may see. `person` is `None` without a login; then `operates` says whether they
-    /// may operate the cluster.
+    /// Returns what a caller may see. `person` is `None` without a login, and `operates` then says
+    /// whether they may operate the cluster.
     ///
     /// If the owner of `room` allows it, a guest sees the owner's sources, except those that are
     /// dropped, or restricted and not opened to the room. Without a room, each of the guest's rooms
@@ -256,8 +259,9 @@ impl Shard {
         self.view().may_use(viewer, item)
     }
 
-    /// An item that a viewer may use. The refusal names a region or a room's rule, but without
-    /// access to the item it does not tell whether that exists.
+    /// Returns an item that a viewer may use. A rejection names the region or the room's rule that
+    /// excludes the item. It does not reveal whether an item exists that the viewer has no access
+    /// to.
     pub fn item_for(&self, viewer: &Viewer, id: ItemId) -> Result<&Arc<Item>, Rejection> {
         self.view().item_for(viewer, id)
     }
@@ -273,14 +277,14 @@ impl Shard {
         self.view().members(viewer, selection, is_ordered)
     }
 
-    /// The spoken item that a track is for a person: their own episode, else a shared one, else
-    /// anybody's.
+    /// Returns the spoken item of a track for a person: their own episode, or else a shared item,
+    /// or else anybody's.
     pub fn spoken_item_of(&self, person: &Author, track: TrackId) -> Option<&Arc<Item>> {
         self.core.spoken_item_of(person, track)
     }
 
-    /// What a cursor queues of a selection. Spoken items play only in order, and never as part of
-    /// the whole library.
+    /// Returns the songs of a selection that a cursor queues. Spoken items play only in order, and
+    /// never as part of the whole library.
     pub fn members_to_play(
         &self,
         viewer: &Viewer,
@@ -300,18 +304,19 @@ impl Shard {
         self.view().state_of(item)
     }
 
-    /// What a track takes on each node, with its renditions.
+    /// The bytes that a track takes on each node, including its derived blobs.
     pub fn stored_bytes(&self, track: &TrackId) -> u64 {
         self.core.stored_bytes(track)
     }
 
-    /// What counts towards the budget: the copies of songs from sources. Looks at all of them.
+    /// The bytes that count towards the budget, which are those of the copies of songs from
+    /// sources. This visits all copies.
     pub fn copied_bytes(&self) -> u64 {
         self.core.copied_bytes()
     }
 
-    /// The songs of the library whose sound only their source has, and which a backup therefore
-    /// lacks.
+    /// Counts the songs of the library whose audio only their source has, and which a backup
+    /// therefore lacks.
     pub fn uncopied_count(&self) -> usize {
         self.view().uncopied_count()
     }
@@ -331,12 +336,13 @@ impl Shard {
         self.view().keep_best_encodings(items)
     }
 
-    /// False if the viewer sees a better encoding of the same song. Decodes nothing.
+    /// Whether the viewer sees no better encoding of the same song. This decodes no details.
     pub fn is_best_encoding(&self, viewer: &Viewer, item: &Item) -> bool {
         self.view().is_best_encoding(viewer, item)
     }
 
-    /// Whether copies may be deferred. A song store that is the home of songs has them all.
+    /// Whether copies may be deferred. They may not if a song store is the primary storage, because
+    /// that must have all songs.
     pub fn defers_copies(&self) -> bool {
         self.core.defers_copies()
     }
@@ -361,8 +367,8 @@ impl Shard {
         self.core.personal_room(person)
     }
 
-    /// As [`Shard::viewer`], for searching and browsing. A room's rules hide nothing there, so that
-    /// adding a song can name the reason.
+    /// Like [`Shard::viewer`], for searching and browsing. A room's rules hide nothing there, so
+    /// that an attempt to add a song can name the reason for its rejection.
     pub fn browsing_viewer(
         &self,
         person: Option<PersonId>,
@@ -372,8 +378,8 @@ impl Shard {
         self.view().browsing_viewer(person, operates, room)
     }
 
-    /// Why a viewer may not use the first song of a selection that regions or a room's rules keep
-    /// from them.
+    /// Returns the rejection for the first song of a selection that regions or a room's rules keep
+    /// from a viewer.
     pub fn restriction_in(&self, viewer: &Viewer, selection: Selection) -> Option<Rejection> {
         self.view().restriction_in(viewer, selection)
     }

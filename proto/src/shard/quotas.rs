@@ -17,6 +17,8 @@ use crate::people::Person;
 use crate::room::{Room, Turnover};
 use crate::rules::{Setting, Switch};
 
+const GIB_BYTES: u64 = 1 << 30;
+
 /// The rooms and queue entries of each person. People who have none are left out.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Holdings {
@@ -42,11 +44,12 @@ impl Holdings {
         }
     }
 
-    pub fn turn_over(&mut self, turnover: &Turnover) {
-        for person in turnover.came.iter().filter_map(|usage| usage.person) {
+    /// Counts the entries that a room has gained and lost.
+    pub fn count_turnover(&mut self, turnover: &Turnover) {
+        for person in turnover.added.iter().filter_map(|usage| usage.person) {
             *self.entries.entry(person).or_default() += 1;
         }
-        for person in turnover.gone.iter().filter_map(|usage| usage.person) {
+        for person in turnover.dropped.iter().filter_map(|usage| usage.person) {
             count_down(&mut self.entries, &person);
         }
     }
@@ -74,25 +77,27 @@ impl Core {
         user: &Author,
     ) -> Result<(), Denial> {
         // Most events count for no quota, and need not look it up.
-        let quota = || user.id().and_then(|id| Some((id, self.quota_of(self.people.get(id)?)?)));
-        let made = || self.holdings.rooms_of(user);
+        let quota = || self.quota_of(self.people.get(user.id()?)?);
+        let own_rooms = || self.holdings.rooms_of(user);
+        let own_entries = || self.holdings.entries.get(&user.id()?).copied();
+
         match kind {
             EventKind::Created { .. } => match quota() {
-                Some((_, quota)) if made().count() >= quota.rooms => {
+                Some(quota) if own_rooms().count() >= quota.rooms => {
                     Err(Denial::OverQuota("rooms", quota.rooms))
                 }
                 _ => Ok(()),
             },
             EventKind::Enqueued { .. } => match quota() {
-                Some((id, quota)) if self.holdings.entries.get(&id) >= Some(&quota.entries) => {
+                Some(quota) if own_entries().is_some_and(|count| count >= quota.entries) => {
                     Err(Denial::OverQuota("entries in all rooms", quota.entries))
                 }
                 _ => Ok(()),
             },
             EventKind::Configured(Setting::Switch(Switch::Personal, true)) => {
-                let is_first =
-                    made().any(|own| own == code) && !made().any(|own| self.is_personal(own));
-                if is_first { Ok(()) } else { Err(Denial::OnePersonalRoom) }
+                let is_first_personal = own_rooms().any(|own| own == code)
+                    && !own_rooms().any(|own| self.is_personal(own));
+                if is_first_personal { Ok(()) } else { Err(Denial::OnePersonalRoom) }
             }
             _ => Ok(()),
         }
@@ -108,16 +113,16 @@ impl Core {
         if person.uploads.len() >= quota.uploads {
             return Err(Denial::OverQuota("uploaded songs", quota.uploads));
         }
+
         let tracks = person.uploads.iter().filter_map(|id| self.track(id));
-        if tracks.fold(bytes, |sum, track| sum.saturating_add(track.bytes))
-            > (quota.upload_gib as u64) << 30
-        {
+        let total_bytes = tracks.fold(bytes, |sum, track| sum.saturating_add(track.bytes));
+        if total_bytes > quota.upload_gib as u64 * GIB_BYTES {
             return Err(Denial::OverQuota("GiB of uploaded songs", quota.upload_gib));
         }
         Ok(())
     }
 
     fn quota_of(&self, person: &Person) -> Option<Quota> {
-        person.kind.quota().filter(|_| self.has_rules())
+        if self.has_rules() { person.kind.quota() } else { None }
     }
 }

@@ -9,9 +9,10 @@ use crate::wire::log::v1 as log;
 use log::log_entry::Op;
 
 impl Shard {
-    /// Keeps rooms, tracks and accounts, and drops what only the old cluster could vouch for:
-    /// logins, invites, signing keys, sessions, live sound, votes to skip, and who held which
-    /// place. A login or an invite may have been withdrawn since the backup.
+    /// Returns the state with which a new cluster starts. It keeps rooms, tracks and accounts, and
+    /// drops what only the old cluster could vouch for: logins, invites, signing keys, sessions,
+    /// live sound, votes to skip, and the Raft ids of nodes. A login or an invite may have been
+    /// withdrawn since the backup.
     ///
     /// The new cluster has had no leader, and no node has its shared time, so its first leader
     /// begins a new clock epoch.
@@ -22,8 +23,8 @@ impl Shard {
         self.refound(false)
     }
 
-    /// As [`Self::refounded`], but guests, logins, invites and app passwords stay, also those whose
-    /// revocation this state lacks.
+    /// Like [`Self::refounded`], but keeps guests, logins, invites and app passwords, even those
+    /// that were revoked after this state was saved.
     #[doc(hidden)]
     pub fn refounded_with_logins(self) -> Result<Self, Malformed> {
         self.refound(true)
@@ -32,48 +33,57 @@ impl Shard {
     fn refound(mut self, keeps_logins: bool) -> Result<Self, Malformed> {
         // The backup may be from the moment in which a leader waited for listeners.
         if self.outage().is_some() {
-            self.apply_own(Op::EndOutage(log::EndOutage::default()));
+            self.apply_directly(Op::EndOutage(log::EndOutage::default()));
         }
         self.end_all_live();
         if !keeps_logins {
             self.forget_guests();
         }
-
         self.lock_machine_accounts();
+
         let mut wire = self.to_wire();
-        (wire.sessions, wire.replacements, wire.next_node, wire.machines) = Default::default();
+        wire.sessions.clear();
+        wire.replacements.clear();
+        wire.next_node = 0;
+        wire.machines.clear();
+
         // Raft terms restart, and a leader would mistake an old epoch with its term number for its
         // own.
         let epoch = self.epoch.epoch;
         wire.epoch = Some(log::ClockEpoch { epoch, ..Default::default() });
         wire.succession = Some(log::Succession { epoch, ..Default::default() });
-        for rules in wire.rooms.iter_mut().filter_map(|room| room.rules.as_mut()) {
-            (rules.voters, rules.votes_needed) = Default::default();
-        }
 
+        for rules in wire.rooms.iter_mut().filter_map(|room| room.rules.as_mut()) {
+            rules.voters.clear();
+            rules.votes_needed = 0;
+        }
         for source in wire.library.iter_mut().flat_map(|library| &mut library.sources) {
             source.online = false;
             source.restored = true;
         }
-        wire.speakers.iter_mut().for_each(|speakers| speakers.accounts.clear());
+        if let Some(speakers) = &mut wire.speakers {
+            speakers.accounts.clear();
+        }
         if let Some(people) = &mut wire.people {
             people.keys.clear();
         }
         if !keeps_logins {
             end_logins(&mut wire);
         }
+
         Self::from_wire(&wire)
     }
 
     /// Guests can log in only with their device, and devices are dropped, so they are forgotten.
     fn forget_guests(&mut self) {
-        // Below this level, their requests would go with them.
+        // Below this level, their requests would be removed with them.
         if self.has_requests_of_guests() {
-            self.apply_own(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::RESUME.0 }));
+            self.apply_directly(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::RESUME.0 }));
         }
+
         for guest in self.core.people.clone().iter().filter(|person| person.kind == Kind::Guest) {
             let forget = Actor::Admin.asks(log::people_change::Kind::Forget(guest.id.to_wire()));
-            self.apply_own(Op::People(Box::new(forget)));
+            self.apply_directly(Op::People(Box::new(forget)));
         }
     }
 
@@ -83,36 +93,39 @@ impl Shard {
         requests.any(|row| row.by.id().is_some_and(|id| self.core.is_guest(id)))
     }
 
-    fn apply_own(&mut self, op: Op) {
+    /// Applies an operation directly, without a log.
+    fn apply_directly(&mut self, op: Op) {
         let level = levels::needed(&op).0;
         self.apply(self.epoch.term, &log::LogEntry { op: Some(op), level, ..Default::default() });
     }
 
-    /// Names who recovers or restores this state, so that [`Self::refounded`] leaves them their
-    /// rights. Otherwise that is whoever did so the last time. Returns whether the state has
-    /// changed.
+    /// Names the people who recover or restore this state, so that [`Self::refounded`] leaves them
+    /// their rights. Without this call, the founders of the last recovery or restore count. Returns
+    /// whether the state has changed.
     #[doc(hidden)]
     pub fn set_founders(&mut self, founders: &[PersonId]) -> bool {
         self.core.people.set_founders(founders)
     }
 
-    /// The new cluster has none of the old machines.
-    ///
-    /// Does what the removal of every machine but the founder would do: it locks their accounts,
-    /// with all devices and app passwords, and ends their links, invitations and DJ roles.
+    /// Does what the removal of every machine but the founder would do, because the new cluster has
+    /// none of the old machines. It locks their accounts, with all devices and app passwords, and
+    /// ends their links, invitations and DJ roles.
     fn lock_machine_accounts(&mut self) {
         let locked = self.core.people.end_rights_of_joined(self.aged(self.core.last_stamp));
         if locked.is_empty() {
             return;
         }
-        // Below this level, their requests and lists would go with their roles.
+
+        // Below this level, their requests and lists would be removed with their roles.
         if self.has_songs_of(&locked) {
-            self.apply_own(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::RESUME.0 }));
+            self.apply_directly(Op::RaiseLevel(log::RaiseLevel { level: FeatureLevel::RESUME.0 }));
         }
+
         let times = self.stamp(self.epoch.term, &log::LogEntry::default());
         self.end_roles_of(&locked, times, &mut Applied::only(Outcome::Nothing));
     }
 
+    /// Whether any order has a request or a list of one of these people.
     fn has_songs_of(&self, people: &[PersonId]) -> bool {
         self.features.orders.current_and_cleared().any(|order| {
             let requests = order.requests.iter().map(|row| &row.by);
@@ -121,8 +134,8 @@ impl Shard {
         })
     }
 
-    /// This state for a backup, which holds no live sound and so no address of a station that
-    /// plays.
+    /// Returns this state for a backup. It has no live sound, and so no address of a station that
+    /// is playing.
     #[doc(hidden)]
     #[must_use]
     pub fn without_live_sound(mut self) -> Self {
@@ -136,20 +149,25 @@ impl Shard {
             let kind = Some(log::change_live::Kind::SenderGone(true));
             let change = log::ChangeLive { room: code.to_string(), stream: 0, kind };
             let kind = Some(log::library_change::Kind::ChangeLive(change));
-            self.apply_own(Op::Library(Box::new(log::LibraryChange { caller: None, kind })));
+            self.apply_directly(Op::Library(Box::new(log::LibraryChange { caller: None, kind })));
             self.features.live.forget_failure(&self.core, &code);
         }
     }
 }
 
+/// Removes all devices, invites, app passwords and scrobbling secrets from a snapshot.
 fn end_logins(wire: &mut log::ShardSnapshot) {
-    wire.scrobbling.iter_mut().for_each(crate::plays::scrobbling::drop_secrets);
+    if let Some(scrobbling) = &mut wire.scrobbling {
+        crate::plays::scrobbling::drop_secrets(scrobbling);
+    }
     for inbox in wire.playlists.iter_mut().flat_map(|lists| &mut lists.inboxes) {
         inbox.invitations.clear();
     }
     if let Some(people) = &mut wire.people {
         people.invites.clear();
         people.app_passwords.clear();
-        people.people.iter_mut().for_each(|person| person.devices.clear());
+        for person in &mut people.people {
+            person.devices.clear();
+        }
     }
 }

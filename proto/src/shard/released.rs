@@ -32,8 +32,8 @@ impl Shard {
         self.core.library.positions.position_in(&self.core, person, item)
     }
 
-    /// For each entry that was to start at a position and is about to start or no longer waiting at
-    /// `now`, the change that settles it.
+    /// Returns the change that settles each entry that was to start at a saved position, and that
+    /// is about to start or no longer waiting at `now`.
     pub fn due_resumes(&self, now: SharedTime) -> Vec<log::ResumeEntry> {
         self.core.library.positions.due_resumes(&self.core, now)
     }
@@ -43,7 +43,7 @@ impl Shard {
         self.features.wishes.wish_list(host)
     }
 
-    /// What a person has wished for. Looks at all lists.
+    /// A person's wishes. This visits all lists.
     pub fn wishes_by(&self, user: &User) -> Vec<&log::StoredWish> {
         self.features.wishes.wishes_by(user)
     }
@@ -90,8 +90,8 @@ impl Shard {
         self.features.deferred.may_defer(&self.core, track, now)
     }
 
-    /// What a room plays from `time` on, or from its last event if that is later. A room without an
-    /// order has its queue as requests.
+    /// The order that a room plays from `time` on, or from its last event if that is later. For a
+    /// room without an order, the queue's entries are the requests.
     pub fn order_at(&self, code: &RoomCode, time: SharedTime) -> Option<Order> {
         self.features.orders.order_at(self.view(), code, time)
     }
@@ -116,14 +116,14 @@ impl Shard {
         self.features.orders.has_dropped_songs(self.view(), code, time)
     }
 
-    /// What a list's songs are chosen from.
+    /// The viewer from whose songs a list is chosen.
     pub fn list_viewer(&self, code: &RoomCode, list: &List) -> Viewer {
         self.features.orders.list_viewer(self.view(), code, list)
     }
 
     /// All songs of a list. With `is_ordered` they are in the order of their selection, which takes
-    /// longer. A plan's `sort` needs Unicode tables, so it is left to the node. So is an
-    /// `arrangement`, of which this knows only the excerpt.
+    /// longer. The node has to apply a plan's `sort`, which needs Unicode tables, and its
+    /// `arrangement`, of which the state has only an excerpt.
     pub fn list_members(&self, viewer: &Viewer, list: &List, is_ordered: bool) -> Vec<Slot> {
         self.features.orders.list_members(self.view(), viewer, list, is_ordered)
     }
@@ -145,15 +145,17 @@ impl Shard {
         self.features.orders.removed_requests(code)
     }
 
-    /// When the last song of a room's recap was called, in Unix seconds. `None`: it has no recap.
+    /// When the last song of a room's recap was called, in Unix seconds, or `None` if the room has
+    /// no recap.
     pub fn recap_unix(&self, code: &RoomCode) -> Option<i64> {
         self.features.evenings.recap_unix(code)
     }
 
-    /// A room's recap, and the songs of it that a person may see. `None`: it has none for them.
+    /// A room's recap, and the songs of it that a person may see, or `None` if it has no recap for
+    /// them.
     ///
     /// # Errors
-    /// They may not enter the room, or were no member when it was closed.
+    /// Fails if they may not enter the room, or were not a member when it was closed.
     pub fn recap_seen_by(
         &self,
         user: &User,
@@ -168,7 +170,8 @@ impl Shard {
         self.features.evenings.evenings_of(user)
     }
 
-    /// A person's ratings and import, by current ids. It looks at each album and artist among them.
+    /// A person's ratings and imported counts, by current ids. This visits each album and artist
+    /// among them.
     pub fn ratings_of(&self, user: &User) -> Ratings {
         self.features.playlists.ratings_of(&self.core, user)
     }
@@ -201,8 +204,13 @@ impl Shard {
     }
 
     /// Whether its recipient can still accept an invitation.
-    pub fn is_invitation_open(&self, to: &User, it: &StoredInvitation, now_unix: i64) -> bool {
-        self.features.playlists.is_invitation_open(self.view(), to, it, now_unix)
+    pub fn is_invitation_open(
+        &self,
+        to: &User,
+        invitation: &StoredInvitation,
+        now_unix: i64,
+    ) -> bool {
+        self.features.playlists.is_invitation_open(self.view(), to, invitation, now_unix)
     }
 
     /// Whether an entry of a room had ended when this person arrived as a guest.
@@ -215,8 +223,8 @@ impl Shard {
         self.features.guest_access.is_before_arrival(&self.core, person, code, entry)
     }
 
-    /// A guest is sent only the events after this revision. `None`: the person is not a guest of
-    /// the room.
+    /// The revision at which a guest arrived, or `None` if the person is not a guest of the room. A
+    /// guest is sent only the later events.
     pub fn arrival_revision(&self, person: Option<PersonId>, code: &RoomCode) -> Option<Revision> {
         self.features.guest_access.arrival_revision(&self.core, person, code)
     }
@@ -232,8 +240,8 @@ impl Shard {
         self.features.guest_access.plays_seen_by(&self.core, &self.features.plays, person, code)
     }
 
-    /// What songs are chosen from on a person's behalf: by a radio, autoplay, a mix or the list of
-    /// all songs.
+    /// The viewer from whose songs a radio, autoplay, a mix or the list of all songs chooses on a
+    /// person's behalf.
     pub fn automatic_viewer(&self, person: Option<PersonId>, code: &RoomCode) -> Viewer {
         self.features.guest_access.automatic_viewer(self.view(), person, code)
     }
@@ -247,8 +255,8 @@ impl Shard {
         self.features.guest_access.restricted_sources(self.view(), person, code)
     }
 
-    /// What a room's automatic songs are chosen from: what the person who started its radio may
-    /// play there, or else its owner.
+    /// The viewer from whose songs a room's automatic songs are chosen: the person who started its
+    /// radio, or else its owner.
     pub fn radio_viewer(&self, code: &RoomCode) -> Option<Viewer> {
         self.core.library.radio.radio_viewer(self.view(), code)
     }

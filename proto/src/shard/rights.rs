@@ -45,15 +45,26 @@ impl View<'_> {
             }
             (_, _, None) => self.core.may_enter(user.id(), code),
             (_, _, Some(room)) => {
-                let role = person.map_or_else(|| room.role_of(user), |it| it.role_in(room))?;
-                let mut settings = *room.settings();
-                // With an order, the limit counts requests rather than queue entries.
-                settings.waiting.take_if(|_| orders.stored_order(code).is_some());
+                let role = match person {
+                    Some(person) => person.role_in(room)?,
+                    None => room.role_of(user)?,
+                };
                 let at = at.max(room.last_effective());
-                room::may(user, role, &settings, &*self.core.with_name(code, command)?, room, at)?;
-                if let (Command::Enqueue { .. }, Some(_)) = (command, orders.stored_order(code)) {
-                    let waiting =
-                        || orders.order_at(self, code, at).map_or(0, |it| it.waiting_of(user));
+
+                // With an order, the limit on waiting songs counts requests rather than queue
+                // entries, so it is checked separately below.
+                let has_order = orders.stored_order(code).is_some();
+                let mut settings = *room.settings();
+                if has_order {
+                    settings.waiting = None;
+                }
+                let named_command = self.core.with_name(code, command)?;
+                room::may(user, role, &settings, &named_command, room, at)?;
+
+                if has_order && matches!(command, Command::Enqueue { .. }) {
+                    let waiting = || {
+                        orders.order_at(self, code, at).map_or(0, |order| order.waiting_of(user))
+                    };
                     room.settings().may_add(role, waiting)?;
                 }
                 Ok(())
@@ -66,19 +77,24 @@ impl View<'_> {
     /// it in the library.
     pub(super) fn may_hear(self, person: PersonId, track: &TrackId) -> bool {
         let Some(person) = self.core.people.get(person) else { return false };
+        if person.uploads.contains(track) {
+            return true;
+        }
+
         let may_enter = |code| self.core.may_enter(Some(person.id), code).is_ok();
+        let invited_rooms = person.rooms.keys();
+        let mut showing_rooms = invited_rooms
+            .filter(|code| self.guest_access.shows_track(self.core, person.id, code, *track));
+        if showing_rooms.any(may_enter) {
+            return true;
+        }
+
         let is_in_library = || {
             let viewer = self.viewer(Some(person.id), false, None);
             self.core.library.items_of(*track).any(|item| self.may_use(&viewer, item))
         };
-        person.uploads.contains(track)
-            || person
-                .rooms
-                .keys()
-                .filter(|code| self.guest_access.shows_track(self.core, person.id, code, *track))
-                .any(may_enter)
-            || person.kind != Kind::Guest
-                && (self.core.uses.rooms_with(*track).any(may_enter) || is_in_library())
+        person.kind != Kind::Guest
+            && (self.core.uses.rooms_with(*track).any(may_enter) || is_in_library())
     }
 
     /// Whether a person may queue a track by its hash: they may hear it, or they could queue it in
@@ -88,7 +104,7 @@ impl View<'_> {
             let viewer = self.viewer(Some(person), false, Some(code));
             self.core.library.items_of(*track).any(|item| self.may_use(&viewer, item))
         };
-        self.may_hear(person, track) || self.core.level >= FeatureLevel::ALARMS && is_offered()
+        self.may_hear(person, track) || (self.core.level >= FeatureLevel::ALARMS && is_offered())
     }
 
     /// Checks a room's limit on waiting songs as if a user had `reserved` more of them. Returns
@@ -102,9 +118,11 @@ impl View<'_> {
         at: SharedTime,
     ) -> Result<bool, Denial> {
         let room = self.core.room(code).ok_or(Denial::RoomUnknown)?;
+        let role = self.core.role(user, room)?;
+
         let waiting =
-            || reserved + orders.order_at(self, code, at).map_or(0, |it| it.waiting_of(user));
-        let left = room.settings().may_add(self.core.role(user, room)?, waiting)?;
+            || reserved + orders.order_at(self, code, at).map_or(0, |order| order.waiting_of(user));
+        let left = room.settings().may_add(role, waiting)?;
         Ok(left != usize::MAX)
     }
 
@@ -115,7 +133,7 @@ impl View<'_> {
         next: bool,
         act: Act<'_>,
     ) -> Result<(), Denial> {
-        // No rule looks at the track.
+        // No rule depends on the track, so any id will do.
         let command = Command::Enqueue { track: TrackId([0; 32]), next, title: String::new() };
         let person = act.by.id().and_then(|id| self.core.people.get(id));
         self.may(orders, person, act.by, act.code, &command, act.times.audible)
@@ -134,8 +152,8 @@ impl Core {
         }
     }
 
-    /// Whether a person may see and hear a room. Whoever may enter by a code may also learn that no
-    /// room has it.
+    /// Checks whether a person may see and hear a room. Anybody who may enter rooms by their codes
+    /// may also learn that no room has this one.
     pub(super) fn may_enter(
         &self,
         person: Option<PersonId>,
@@ -165,28 +183,33 @@ impl Core {
             }
             None => !room.has_verified_owner(),
         };
+
         self.rooms().filter(move |(code, room)| {
-            (!self.has_rules() || room.settings().access == Access::Listed || is_own(room))
-                && self.may_enter(id, code).is_ok()
+            let is_shown =
+                !self.has_rules() || room.settings().access == Access::Listed || is_own(room);
+            is_shown && self.may_enter(id, code).is_ok()
         })
     }
 
     /// Whether a person may upload one more song of this size.
     pub(super) fn may_upload(&self, person: PersonId, bytes: u64) -> Result<(), Denial> {
         let person = self.people.get(person).ok_or(Denial::LoggedOut)?;
-        let adds = |room: &Room| match self.role(&person.author, room) {
+        let may_add_songs = |room: &Room| match self.role(&person.author, room) {
             Ok(Role::Guest) => room.settings().is_on(Switch::GuestsAdd),
             role => role.is_ok_and(|role| role > Role::Guest),
         };
-        if person.kind == Kind::Guest
-            && !person.rooms.keys().filter_map(|code| self.room(code)).any(|room| adds(room))
-        {
-            return Err(Denial::ListensOnly);
+
+        if person.kind == Kind::Guest {
+            let mut rooms = person.rooms.keys().filter_map(|code| self.room(code));
+            if !rooms.any(|room| may_add_songs(room)) {
+                return Err(Denial::ListensOnly);
+            }
         }
         self.expect_upload_within_quota(person, bytes)
     }
 
-    /// The command, with the present name of the person that it is about.
+    /// Returns the command with the current name of the person that it is about. Fails if that
+    /// person is unknown, or is a guest of other rooms only.
     pub(super) fn with_name<'a>(
         &self,
         code: &RoomCode,
@@ -203,10 +226,12 @@ impl Core {
         Ok(Cow::Owned(Command::Member { person: person.clone(), change: *change }))
     }
 
+    /// Looks up the person with an id, if there is an id. Fails if they no longer exist.
     fn person(&self, id: Option<PersonId>) -> Result<Option<&Person>, Denial> {
         id.map(|id| self.people.get(id).ok_or(Denial::LoggedOut)).transpose()
     }
 
+    /// Checks that a person may enter a room, and has at least the role `needed` there.
     pub(super) fn expect_role(
         &self,
         code: &RoomCode,
@@ -222,15 +247,17 @@ impl Core {
         self.people.get(id).is_some_and(|person| person.kind == Kind::Guest)
     }
 
-    /// What a person is called now.
+    /// A person's current name.
     pub(super) fn name_of<'a>(&'a self, user: &'a User) -> &'a str {
         match user {
             User::Unverified(name) => name,
-            User::Person(id) => self.people.get(*id).map_or(FORGOTTEN_NAME, |it| it.author.name()),
+            User::Person(id) => {
+                self.people.get(*id).map_or(FORGOTTEN_NAME, |person| person.author.name())
+            }
         }
     }
 
-    /// The code of a room that exists, and that a person may enter.
+    /// Parses a room code, and checks that the room exists and that a person may enter it.
     pub(super) fn entered_room(
         &self,
         person: Option<PersonId>,

@@ -25,7 +25,7 @@ use crate::rules::{MemberChange, Role, Setting};
 use crate::settings::Cap;
 use crate::time::SharedTime;
 
-/// The parts of the state that an event in a room can change, and those that this reads.
+/// The parts of the state that an event in a room can change, and those that applying it reads.
 pub(super) struct RoomEditor<'a> {
     pub core: &'a mut Core,
     pub orders: &'a mut RoomOrders,
@@ -64,6 +64,8 @@ impl Rooms for RoomEditor<'_> {
 
     fn append(&mut self, code: &RoomCode, mut kind: EventKind, by: &Author, times: Times) -> Event {
         self.core.join_playing_album(code, &mut kind, times);
+
+        // Evenings and orders see the room as it is before the event.
         let view = View {
             core: self.core,
             guest_access: self.guest_access,
@@ -98,6 +100,7 @@ impl Rooms for RoomEditor<'_> {
 }
 
 impl RoomEditor<'_> {
+    /// Creates a room with these settings, and returns its first events.
     pub(super) fn create(
         &mut self,
         code: &RoomCode,
@@ -127,9 +130,12 @@ impl RoomEditor<'_> {
         // The code may be that of a room that was closed long ago.
         self.evenings.remove(code);
         self.core.insert_room(Room::begin(&created).expect("a Created event begins a room"));
-        let configure =
-            |setting: &Setting| self.append(code, EventKind::Configured(*setting), user, times);
-        Ok([created].into_iter().chain(settings.iter().map(configure)).collect())
+
+        let mut events = vec![created];
+        for setting in settings {
+            events.push(self.append(code, EventKind::Configured(*setting), user, times));
+        }
+        Ok(events)
     }
 
     pub(super) fn give_role(
@@ -164,8 +170,9 @@ impl Core {
 
     /// An account's personal room, if it has one.
     pub(super) fn personal_room(&self, person: PersonId) -> Option<&Room> {
-        let mut own = self.holdings.rooms_of(&self.people.get(person)?.author);
-        self.room(own.find(|code| self.is_personal(code))?).map(AsRef::as_ref)
+        let author = &self.people.get(person)?.author;
+        let code = self.holdings.rooms_of(author).find(|code| self.is_personal(code))?;
+        self.room(code).map(AsRef::as_ref)
     }
 
     /// Appends an event, and updates the counts and indexes that depend on rooms.
@@ -176,30 +183,32 @@ impl Core {
         by: &Author,
         times: Times,
     ) -> Event {
-        // A weekly time takes the name of its owner off the controls, but not off entries and
-        // notes.
+        // When a weekly time fires, the schedule is the author of the playback changes. Its owner
+        // remains the author of entries and notes.
         let is_control = !matches!(kind, EventKind::Enqueued { .. } | EventKind::Noted { .. });
         let is_scheduled = times.is_scheduled && !by.is_upkeep() && !by.is_automatic();
         let schedule = (is_scheduled && is_control).then(Author::schedule);
         let by = schedule.as_ref().unwrap_or(by);
 
         let room = Arc::make_mut(self.rooms.get_mut(code).expect("the caller has found the room"));
-        let before = weight::of(room);
+        let weight_before = weight::of(room);
         let mut turnover = Turnover::default();
         let event = room.append(kind, by, times.stamp, times.effective_in(room), &mut turnover);
 
-        self.held = self.held - before + weight::of(room);
+        self.rooms_weight = self.rooms_weight - weight_before + weight::of(room);
         self.count_turnover(code, &turnover, times.aged);
         event
     }
 
     /// Inserts a room. The caller counts its entries.
     pub(super) fn insert_room(&mut self, room: Room) {
-        self.held += weight::of(&room);
+        self.rooms_weight += weight::of(&room);
         self.holdings.add_room(&room);
         self.rooms.insert(room.code().clone(), Arc::new(room));
     }
 
+    /// Checks that what an event adds fits into the user's quota and into the limit on the weight
+    /// of all rooms.
     pub(super) fn expect_within_limits(
         &self,
         code: &RoomCode,
@@ -207,16 +216,18 @@ impl Core {
         user: &Author,
     ) -> Result<(), Rejection> {
         self.expect_within_quota(code, kind, user)?;
-        weight::added_by(kind).and_then(|more| self.refusal_to_grow(more)).map_or(Ok(()), Err)
+        let refusal = weight::added_by(kind).and_then(|more| self.refusal_to_grow(more));
+        refusal.map_or(Ok(()), Err)
     }
 
+    /// Updates the reference counts of tracks, and each person's count of entries.
     pub(super) fn count_turnover(
         &mut self,
         code: &RoomCode,
         turnover: &Turnover,
         aged: SharedTime,
     ) {
-        self.uses.turn_over(code, turnover, aged);
-        self.holdings.turn_over(turnover);
+        self.uses.count_turnover(code, turnover, aged);
+        self.holdings.count_turnover(turnover);
     }
 }

@@ -4,11 +4,11 @@
 //! last command and reply are kept, so that a retry gets the same reply and is not applied again. A
 //! session that was not used for a week is closed, and its commands are then refused.
 //!
-//! At the limit, opening a session evicts another. Sessions that never had a command go first,
-//! oldest first, because they remember nothing. Next come those of the origin that has the most
-//! sessions, least recently used first, so that a client that opens many loses its own. A session
-//! that was used within [`limits::SESSION_PROTECTED_SECS`] may still be needed for a retry, so it
-//! is never evicted: the new session is refused instead.
+//! At the limit, opening a session evicts another. Sessions that never had a command are evicted
+//! first, oldest first, because they remember nothing. Next come those of the origin that has the
+//! most sessions, least recently used first, so that a client that opens many loses its own. A
+//! session that was used within [`limits::SESSION_PROTECTED_SECS`] may still be needed for a retry,
+//! so it is never evicted: the new session is refused instead.
 
 mod origins;
 #[cfg(test)]
@@ -51,7 +51,7 @@ pub(crate) struct Session {
     pub user: Author,
     /// Where its client came from, if that is known.
     pub origin: Option<Origin>,
-    /// Stamp of its last command, or of its opening.
+    /// The stamp of its last command, or of its opening.
     pub used: SharedTime,
     pub last: Option<Arc<Settled>>,
 }
@@ -110,7 +110,7 @@ impl Sessions {
         }
     }
 
-    /// Closes no session, even if more than `limit` are open.
+    /// Changes the limit. This closes no session, even if more than `limit` are open.
     pub fn set_limit(&mut self, limit: usize) {
         self.limit = limit;
     }
@@ -130,6 +130,7 @@ impl Sessions {
         if self.by_id.contains_key(&id) {
             return Opening::Existed;
         }
+
         let mut evicted = None;
         if self.by_id.len() >= self.limit {
             let Some((victim, kind)) = self.victim(origin, stamp) else {
@@ -138,6 +139,7 @@ impl Sessions {
             self.remove(victim);
             evicted = Some(kind);
         }
+
         self.insert(id, Session { user: user.into(), origin, used: stamp, last: None });
         Opening::New { evicted }
     }
@@ -159,23 +161,27 @@ impl Sessions {
         if let Some(&(_, id)) = self.never_used.get_min() {
             return Some((id, Evicted::NeverUsed));
         }
+
         let idle_until = stamp - Flicks::from_secs(limits::SESSION_PROTECTED_SECS);
-        let idle = |&(used, id): &(SharedTime, SessionId)| {
+        let if_idle = |&(used, id): &(SharedTime, SessionId)| {
             (used <= idle_until).then_some((id, Evicted::Idle))
         };
         let largest = self.by_origin.largest()?;
-        let of_largest = self.by_origin.oldest_of(largest);
-        of_largest.as_ref().and_then(idle).or_else(|| {
-            // All sessions of the largest origin were used recently. That origin may not evict
-            // those of others.
-            if origin == largest { None } else { self.by_use.get_min().and_then(idle) }
-        })
+        if let Some(victim) = self.by_origin.oldest_of(largest).as_ref().and_then(if_idle) {
+            return Some(victim);
+        }
+
+        // All sessions of the largest origin were used recently. That origin may not evict those of
+        // others.
+        if origin == largest { None } else { self.by_use.get_min().and_then(if_idle) }
     }
 
+    /// Decides from its number whether a command is new, a retry, or invalid.
     pub fn admit(&self, request: &RoomCommand) -> Admission {
         let Some(session) = self.by_id.get(&request.session) else {
             return Admission::Refused(Rejection::SessionExpired);
         };
+
         match &session.last {
             Some(last) if request.number < last.number => {
                 Admission::Refused(Rejection::Stale { number: request.number, last: last.number })
@@ -201,12 +207,13 @@ impl Sessions {
         let Some(session) = self.by_id.get_mut(&id) else { return };
         let used_before = session.used;
         let origin = session.origin;
+        let is_first_command = session.last.is_none();
         session.used = stamp;
-        let first = session.last.is_none();
         session.last = Some(Arc::new(Settled { number, room, command, reply }));
+
         self.by_use.remove(&(used_before, id));
         self.by_use.insert((stamp, id));
-        if first {
+        if is_first_command {
             self.never_used.remove(&(used_before, id));
             self.by_origin.add(origin, stamp, id);
         } else {
@@ -230,6 +237,7 @@ impl Sessions {
             }
             self.close_oldest();
         }
+
         if let Some(id) = asked
             && self.by_id.get(&id).is_some_and(|session| session.used < kept_from)
         {
@@ -247,11 +255,13 @@ impl Sessions {
         Some(&self.by_id.get(id)?.user)
     }
 
-    /// Closes the sessions of a user. Looks at all of them.
+    /// Closes the sessions of a user. This visits all sessions.
     pub fn close_all_of(&mut self, user: &Author) {
         let own = self.by_id.iter().filter(|(_, session)| session.user == *user);
         let own: Vec<SessionId> = own.map(|(id, _)| *id).collect();
-        own.into_iter().for_each(|id| self.remove(id));
+        for id in own {
+            self.remove(id);
+        }
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (&SessionId, &Session)> {
@@ -262,9 +272,10 @@ impl Sessions {
     pub fn insert(&mut self, id: SessionId, session: Session) {
         self.remove(id);
         self.by_use.insert((session.used, id));
-        match session.last {
-            Some(_) => self.by_origin.add(session.origin, session.used, id),
-            None => drop(self.never_used.insert((session.used, id))),
+        if session.last.is_some() {
+            self.by_origin.add(session.origin, session.used, id);
+        } else {
+            self.never_used.insert((session.used, id));
         }
         self.by_id.insert(id, session);
     }
@@ -272,9 +283,10 @@ impl Sessions {
     fn remove(&mut self, id: SessionId) {
         let Some(session) = self.by_id.remove(&id) else { return };
         self.by_use.remove(&(session.used, id));
-        match session.last {
-            Some(_) => self.by_origin.remove(session.origin, session.used, id),
-            None => drop(self.never_used.remove(&(session.used, id))),
+        if session.last.is_some() {
+            self.by_origin.remove(session.origin, session.used, id);
+        } else {
+            self.never_used.remove(&(session.used, id));
         }
     }
 

@@ -1,6 +1,7 @@
 //! The cluster's settings, and how much of each cap is in use.
 
 use super::Shard;
+use super::weight::MIB_BYTES;
 use crate::convert::Malformed;
 use crate::settings::{Cap, Settings};
 use crate::wire::log::v1 as log;
@@ -20,7 +21,7 @@ impl Shard {
             Cap::Rooms => Some(self.core.rooms.len()),
             Cap::Invites => Some(self.core.people.invite_count()),
             Cap::Sessions => Some(self.sessions.count()),
-            Cap::StateMib => Some(self.core.held.div_ceil(1 << 20) as usize),
+            Cap::StateMib => Some(self.core.rooms_weight.div_ceil(MIB_BYTES) as usize),
             Cap::Members | Cap::InviteUses => None,
         }
     }
@@ -35,6 +36,6 @@ impl Shard {
     /// The weight of all rooms, in bytes. It is at most [`Cap::StateMib`], except for what predates
     /// that limit and for the history of repeating queues.
     pub fn held(&self) -> u64 {
-        self.core.held
+        self.core.rooms_weight
     }
 }

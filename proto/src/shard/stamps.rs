@@ -18,16 +18,18 @@ pub(super) struct Times {
     pub audible: SharedTime,
     /// The stamp by which things expire: see [`Shard::aged`].
     pub aged: SharedTime,
-    /// A weekly time is firing.
+    /// Whether the change is made by a weekly time that is firing.
     pub is_scheduled: bool,
 }
 
 impl Times {
-    /// For a change that is not audible, so that listeners need no time to prepare.
+    /// Returns the times for a change that is not audible, so that listeners need no time to
+    /// prepare.
     pub fn without_lead(self) -> Self {
         Self { audible: self.stamp, ..self }
     }
 
+    /// When the change takes effect in a room, which is never before that room's last event.
     pub fn effective_in(self, room: &Room) -> SharedTime {
         self.audible.max(room.last_effective())
     }
@@ -41,20 +43,24 @@ impl Shard {
     pub(super) fn stamp(&mut self, term: u64, entry: &log::LogEntry) -> Times {
         let before = self.core.last_stamp;
         let mut proposed = within_range(entry.proposed_stamp);
-        let mut begins = false;
+        let mut begins_epoch = false;
+
+        // A leader's first entry may raise the stamp to the floor of its clock.
         if let Some(Op::ClockEpoch(epoch)) = &entry.op
             && self.accepts_epoch(epoch, term)
         {
+            let is_guarded = self.core.level >= FeatureLevel::GUARDED;
             let mut floor = within_range(epoch.floor);
-            begins = self.core.level >= FeatureLevel::GUARDED && epoch.epoch > self.epoch.epoch;
-            if self.core.level >= FeatureLevel::GUARDED {
+            if is_guarded {
                 floor = floor::cut(floor, before);
             }
-            if begins {
+            begins_epoch = is_guarded && epoch.epoch > self.epoch.epoch;
+            if begins_epoch {
                 proposed = floor::cut(proposed, before);
             }
             self.core.last_stamp = before.max(floor);
         }
+
         let next = SharedTime(self.core.last_stamp.0.saturating_add(1));
         let stamp = proposed.max(next);
         #[cfg(feature = "planted")]
@@ -62,17 +68,19 @@ impl Shard {
             true if entry.proposed_stamp % 64 == 0 => SharedTime(self.core.last_stamp.0 - 1),
             _ => stamp,
         };
-        if begins {
+
+        if begins_epoch {
             self.core.skipped += floor::skipped(before, stamp);
         }
         self.core.last_stamp = stamp;
+
         let audible = within_range(entry.proposed_effective).max(stamp);
         Times { stamp, audible, aged: self.aged(stamp), is_scheduled: false }
     }
 
     /// Whether a clock epoch is accepted. From level [`FeatureLevel::GUARDED`] on, it must continue
     /// or directly follow the one in force, and carry its leader's term. A forged epoch would
-    /// expire every session and break the clock for good.
+    /// expire every session and break the clock permanently.
     pub(super) fn accepts_epoch(&self, epoch: &log::ClockEpoch, term: u64) -> bool {
         let follows = self.epoch.epoch..=self.epoch.epoch.saturating_add(1);
         self.core.level < FeatureLevel::GUARDED
@@ -140,6 +148,7 @@ mod tests {
         }
     }
 
+    /// A shard in its first epoch, at the level [`FeatureLevel::GUARDED`].
     fn guarded() -> Shard {
         let mut shard = Shard::default();
         begin(&mut shard, 1, HOUR);
@@ -148,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn a_floor_is_cut_from_level_1_on_and_never_refused() {
+    fn from_level_1_on_a_distant_floor_is_capped_and_not_rejected() {
         let far = 40 * 24 * HOUR;
         let mut old = Shard::default();
         begin(&mut old, 1, HOUR);
@@ -160,6 +169,7 @@ mod tests {
         assert_eq!(begin(&mut shard, 2, far), Outcome::Epoch);
         assert_eq!(shard.epoch().epoch, 2);
         assert_eq!(shard.last_stamp(), before + floor::AHEAD_MAX + Flicks(1));
+
         // An entry that continues the epoch may be later than that, because its leader's clock kept
         // running.
         let term_2 = log::ClockEpoch { epoch: 2, term: 1, ..Default::default() };
@@ -180,10 +190,11 @@ mod tests {
     }
 
     #[test]
-    fn a_jump_expires_nothing_that_an_hour_would_not() {
+    fn a_jump_between_epochs_counts_as_at_most_an_hour_towards_expiry() {
         let mut shard = guarded();
         open(&mut shard, HOUR);
         let week = SESSION_IDLE_SECS_MAX;
+
         // 100 epochs, each two hours ahead of all that was stamped: more than a week, of which half
         // counts.
         let mut now = HOUR;
@@ -191,6 +202,7 @@ mod tests {
             now += 2 * HOUR;
             begin(&mut shard, epoch, now);
         }
+
         assert!(now > week && !is_expired(&shard, now));
         let left = week - 100 * HOUR;
         assert!(!is_expired(&shard, now + left - 60));
@@ -199,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_track_that_nobody_needs_keeps_its_grace_over_a_jump() {
+    fn an_unused_track_keeps_its_grace_period_over_a_jump() {
         let mut shard = guarded();
         let id = TrackId([1; 32]).to_wire();
         let frames = 48_000;
@@ -208,6 +220,7 @@ mod tests {
         let register = log::RegisterTrack { track: Some(track), ..Default::default() };
         apply(&mut shard, HOUR, Op::RegisterTrack(register));
         begin(&mut shard, 2, 3 * HOUR);
+
         let unused = |shard: &Shard, grace: i64, now: i64| {
             let before = shard.aged(at(now)) - Flicks::from_secs(grace);
             shard.unused_before(before).count()

@@ -17,6 +17,7 @@ use crate::wire::log::v1 as log;
 use crate::wire::v1::{Derived, Track};
 
 impl Core {
+    /// Commits a track, unless one with its id exists, and answers with the committed one.
     pub(super) fn register_track(
         &mut self,
         deferred: &mut DeferredTracks,
@@ -28,10 +29,11 @@ impl Core {
         if self.level >= FeatureLevel::BOUNDED {
             convert::check_tags(track)?;
         }
-        if !self.tracks.contains_key(&id) && self.tracks.len() >= limits::TRACKS_MAX {
-            return Ok(Outcome::TracksFull(limits::TRACKS_MAX));
-        }
+
         if !self.tracks.contains_key(&id) {
+            if self.tracks.len() >= limits::TRACKS_MAX {
+                return Ok(Outcome::TracksFull(limits::TRACKS_MAX));
+            }
             self.tracks.insert(id, Arc::new(track.clone()));
             self.songs.insert(id, Arc::new(Song::of(id, track)));
             self.derived.add(id, track);
@@ -45,6 +47,8 @@ impl Core {
         Ok(Outcome::Track(Track::clone(committed)))
     }
 
+    /// Forgets a track if it has been unused since `before` or earlier. The result lists the blobs
+    /// that are no longer needed.
     pub(super) fn forget_unused(
         &mut self,
         deferred: &mut DeferredTracks,
@@ -54,11 +58,13 @@ impl Core {
         if !self.uses.remove_if_unused(&id, before) {
             return Applied::only(Outcome::Nothing);
         }
+
         self.forget_copy(id);
         self.lost.remove(&id);
         deferred.remove(&id);
         self.songs.remove(&id);
         self.people.forget_track(id);
+
         let track = self.tracks.remove(&id);
         let mut gone = track.map_or(Vec::new(), |track| self.derived.remove_track(&id, &track));
         gone.push(id.into());
@@ -82,43 +88,46 @@ impl Shard {
     /// queue it finds it gone.
     pub(super) fn forget_track(&mut self, forget: &log::ForgetTrack) -> Result<Applied, Malformed> {
         let id = TrackId::from_wire(&forget.track)?;
-        Ok(self.core.forget_unused(
-            &mut self.features.deferred,
-            id,
-            SharedTime(forget.unused_before),
-        ))
+        let unused_before = SharedTime(forget.unused_before);
+        Ok(self.core.forget_unused(&mut self.features.deferred, id, unused_before))
     }
 
+    /// Replaces the derived blobs of a track, except for its lyrics, and marks it as rendered.
     pub(super) fn set_derived(&mut self, set: &log::SetDerived) -> Result<Applied, Malformed> {
         let id = TrackId::from_wire(&set.track)?;
         convert::check_derived(&set.derived)?;
         let Some(track) = self.core.tracks.get_mut(&id) else {
             return Ok(Applied::only(Outcome::Nothing));
         };
+
         let track = Arc::make_mut(track);
         let derived = keeping_lyrics(&track.derived, &set.derived);
         let before = std::mem::replace(&mut track.derived, derived);
         track.rendered = true;
+
         // Add before releasing, so that a blob in both lists is not reported as gone.
         self.core.derived.add(id, track);
         let gone = self.core.derived.release(&before);
         Ok(Applied { gone, ..Applied::only(Outcome::Track(track.clone())) })
     }
 
+    /// Drops the renditions of all MP3s, and returns the blobs that no track has any more.
+    ///
     /// Builds below [`FeatureLevel::MASTERED`] transcode an MP3 with iTunes' gapless comment 529
     /// frames early, and the state does not say which have one. Renditions are made again when a
-    /// song is played. Returns the blobs that no track has any more.
+    /// song is played.
     pub(super) fn drop_mp3_renditions(&mut self) -> Vec<ContentHash> {
-        let is_rendition = |one: &Derived| one.name.parse::<Quality>().is_ok();
-        let has_any =
+        let is_rendition = |blob: &Derived| blob.name.parse::<Quality>().is_ok();
+        let is_affected =
             |track: &Track| track.codec == "mp3" && track.derived.iter().any(is_rendition);
         let ids: Vec<TrackId> =
-            self.tracks().filter(|(_, track)| has_any(track)).map(|(id, _)| *id).collect();
+            self.tracks().filter(|(_, track)| is_affected(track)).map(|(id, _)| *id).collect();
+
         let mut gone = Vec::new();
         for id in ids {
             let Some(track) = self.core.tracks.get_mut(&id) else { continue };
             let derived = &mut Arc::make_mut(track).derived;
-            let dropped: Vec<Derived> = derived.extract_if(.., |one| is_rendition(one)).collect();
+            let dropped: Vec<Derived> = derived.extract_if(.., |blob| is_rendition(blob)).collect();
             gone.extend(self.core.derived.release(&dropped));
         }
         gone
@@ -136,11 +145,13 @@ impl Shard {
 
     /// A track from which this blob was derived. Looks at all tracks.
     pub fn made_of(&self, blob: &ContentHash) -> Option<TrackId> {
+        // The index answers quickly for a blob that no track has.
         self.core.derived.bytes(blob)?;
-        let has = |track: &Track| {
-            track.derived.iter().filter_map(derived::read).any(|(hash, _)| hash == *blob)
+
+        let has_blob = |track: &Track| {
+            track.derived.iter().filter_map(derived::hash_and_length).any(|(hash, _)| hash == *blob)
         };
-        self.tracks().find(|(_, track)| has(track)).map(|(id, _)| *id)
+        self.tracks().find(|(_, track)| has_blob(track)).map(|(id, _)| *id)
     }
 
     /// All blobs that nodes must keep, with their lengths.
@@ -174,8 +185,9 @@ impl View<'_> {
             return None;
         }
         let song = self.core.songs.get(track)?;
-        let is_other = !title.is_empty() && title != song.title;
-        Some(if is_other { Arc::new(song.with_title(title)) } else { Arc::clone(song) })
+
+        let has_own_title = !title.is_empty() && title != song.title;
+        Some(if has_own_title { Arc::new(song.with_title(title)) } else { Arc::clone(song) })
     }
 
     /// Whether a committed track is on a majority of the voters.
@@ -258,8 +270,8 @@ mod tests {
         assert_eq!(set(&mut shard, 1, &[cover.clone(), derived("opus-24", 61)]).gone, [hash(60)]);
         assert_eq!(set(&mut shard, 1, &[cover, derived("opus-24", 61)]).gone, []);
 
-        let again = Shard::from_wire(&shard.to_wire()).expect("its own snapshot");
-        assert_eq!(again, shard);
+        let restored = Shard::from_wire(&shard.to_wire()).expect("its own snapshot");
+        assert_eq!(restored, shard);
 
         assert_eq!(forget(&mut shard, 1).gone, [hash(61), hash(1)]);
         assert_eq!(kept(&shard), [2, 50].map(hash));
@@ -269,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn the_renditions_of_mp3s_are_dropped_once_with_their_level() {
+    fn the_renditions_of_mp3s_are_dropped_once_when_their_level_is_reached() {
         let mut shard = Shard::default();
         let track = Some(Track {
             id: id(1).to_wire(),
@@ -302,8 +314,9 @@ mod tests {
         let before = shard.track(&id(1)).cloned();
         let too_many = vec![derived("opus-24", 60); limits::DERIVED_MAX + 1];
         let too_long = derived(&"x".repeat(limits::DERIVED_NAME_BYTES_MAX + 1), 60);
-        let nameless = Derived { id: vec![1; 31], ..derived("cover", 60) };
-        for wrong in [too_many, vec![too_long], vec![nameless]] {
+        let short_hash = Derived { id: vec![1; 31], ..derived("cover", 60) };
+
+        for wrong in [too_many, vec![too_long], vec![short_hash]] {
             assert_eq!(set(&mut shard, 1, &wrong).outcome, Outcome::Nothing);
         }
         assert_eq!(shard.track(&id(1)).cloned(), before);

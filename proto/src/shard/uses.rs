@@ -14,7 +14,8 @@ use crate::time::SharedTime;
 /// The references to each committed track.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Uses {
-    /// How many entries of a room name a track. No key has `None`, which sorts before all rooms.
+    /// How many entries of a room name a track. No key has `None` as its room. That value sorts
+    /// before all rooms, so it is where a range over a track's rooms starts.
     entries: OrdMap<(TrackId, Option<RoomCode>), usize>,
     /// How many items of the library keep a track.
     pins: OrdMap<TrackId, usize>,
@@ -22,6 +23,7 @@ pub(crate) struct Uses {
     clips: OrdMap<TrackId, usize>,
     /// Committed tracks that no entry names and no item keeps, and since when.
     unused: OrdMap<TrackId, SharedTime>,
+    /// The same tracks as in `unused`, the longest unused first.
     by_age: OrdSet<(SharedTime, TrackId)>,
 }
 
@@ -45,7 +47,8 @@ impl Clips<'_> {
 }
 
 impl Uses {
-    /// A track that loses its last clip is unused from `aged` on.
+    /// Returns a handle to keep and release clips. A track that loses its last clip is unused from
+    /// `aged` on.
     pub(super) fn clips(&mut self, aged: SharedTime) -> Clips<'_> {
         Clips { uses: self, aged }
     }
@@ -58,7 +61,7 @@ impl Uses {
     /// Records that a track is unused from `since` on, unless an entry or an item refers to it.
     pub fn mark_unused(&mut self, id: TrackId, since: SharedTime) {
         if self.rooms_with(id).next().is_none() && !self.pins.contains_key(&id) {
-            self.take_unused(&id);
+            self.clear_unused(&id);
             self.unused.insert(id, since);
             self.by_age.insert((since, id));
         }
@@ -66,7 +69,7 @@ impl Uses {
 
     pub fn pin(&mut self, id: TrackId) {
         *self.pins.entry(id).or_default() += 1;
-        self.take_unused(&id);
+        self.clear_unused(&id);
     }
 
     pub fn unpin(&mut self, id: TrackId, stamp: SharedTime) {
@@ -77,9 +80,9 @@ impl Uses {
 
     /// The rooms in which an entry names a track.
     pub fn rooms_with(&self, id: TrackId) -> impl Iterator<Item = &RoomCode> {
-        self.entries
-            .range((id, None)..)
-            .map_while(move |((track, room), _)| room.as_ref().filter(|_| *track == id))
+        let from_track = self.entries.range((id, None)..);
+        from_track
+            .map_while(move |((track, room), _)| if *track == id { room.as_ref() } else { None })
     }
 
     pub fn entries_in(&self, id: TrackId, room: &RoomCode) -> usize {
@@ -87,12 +90,12 @@ impl Uses {
     }
 
     /// Counts the entries that a room has gained and lost.
-    pub fn turn_over(&mut self, room: &RoomCode, turnover: &Turnover, stamp: SharedTime) {
-        for &Usage { track, .. } in &turnover.came {
+    pub fn count_turnover(&mut self, room: &RoomCode, turnover: &Turnover, stamp: SharedTime) {
+        for &Usage { track, .. } in &turnover.added {
             *self.entries.entry((track, Some(room.clone()))).or_insert(0) += 1;
-            self.take_unused(&track);
+            self.clear_unused(&track);
         }
-        for &Usage { track, .. } in &turnover.gone {
+        for &Usage { track, .. } in &turnover.dropped {
             if count_down(&mut self.entries, &(track, Some(room.clone()))) {
                 self.mark_unused(track, stamp);
             }
@@ -103,7 +106,7 @@ impl Uses {
     pub fn remove_if_unused(&mut self, id: &TrackId, before: SharedTime) -> bool {
         let is_removed = self.since(id).is_some_and(|since| since <= before);
         if is_removed {
-            self.take_unused(id);
+            self.clear_unused(id);
         }
         is_removed
     }
@@ -113,7 +116,7 @@ impl Uses {
         self.unused.get(id).copied()
     }
 
-    /// Tracks that nobody has needed since `time` or longer, the oldest first.
+    /// The tracks that have been unused since `time` or earlier, the longest unused first.
     pub fn unused_before(&self, time: SharedTime) -> impl Iterator<Item = TrackId> {
         self.by_age.iter().take_while(move |(since, _)| *since <= time).map(|(_, id)| *id)
     }
@@ -123,18 +126,22 @@ impl Uses {
         self.unused.iter().map(|(id, since)| (id, *since))
     }
 
-    fn take_unused(&mut self, id: &TrackId) {
+    fn clear_unused(&mut self, id: &TrackId) {
         if let Some(since) = self.unused.remove(id) {
             self.by_age.remove(&(since, *id));
         }
     }
 }
 
-/// Takes one from a count, and drops the count at 0. Returns whether it was dropped.
+/// Decrements a count, and removes it when it reaches 0. Returns whether it was removed.
 pub(super) fn count_down<K: Ord + Clone>(counts: &mut OrdMap<K, usize>, key: &K) -> bool {
-    let Some(left) = counts.get_mut(key) else { return false };
-    *left -= 1;
-    *left == 0 && counts.remove(key).is_some()
+    let Some(count) = counts.get_mut(key) else { return false };
+    *count -= 1;
+    if *count > 0 {
+        return false;
+    }
+    counts.remove(key);
+    true
 }
 
 #[cfg(test)]

@@ -23,7 +23,10 @@ pub const ROOM_BYTES: u64 = 1024;
 /// title also weighs its tags.
 pub const ENTRY_BYTES: u64 = 256;
 
-/// What a room weighs.
+/// The unit of [`Cap::StateMib`].
+pub(super) const MIB_BYTES: u64 = 1 << 20;
+
+/// The weight of a room.
 pub(super) fn of(room: &Room) -> u64 {
     ROOM_BYTES + ENTRY_BYTES * room.entries_kept() as u64 + room.own_bytes()
 }
@@ -48,8 +51,8 @@ impl Core {
     /// The rejection to give if `more` bytes would take the rooms over their limit.
     pub(super) fn refusal_to_grow(&self, more: u64) -> Option<Rejection> {
         let is_bounded = self.level >= FeatureLevel::BOUNDED;
-        let limit = (self.settings.cap(Cap::StateMib) as u64) << 20;
-        (is_bounded && self.held + more > limit).then_some(Rejection::StateFull { limit })
+        let limit = self.settings.cap(Cap::StateMib) as u64 * MIB_BYTES;
+        (is_bounded && self.rooms_weight + more > limit).then_some(Rejection::StateFull { limit })
     }
 }
 
@@ -129,11 +132,11 @@ mod tests {
         }
 
         /// Pretends that other rooms use up the limit except for `left` bytes.
-        fn leave(&mut self, left: u64) {
-            self.shard.core.held = limits::ROOMS_BYTES_MAX - left;
+        fn fill_except(&mut self, left: u64) {
+            self.shard.core.rooms_weight = limits::ROOMS_BYTES_MAX - left;
         }
 
-        fn read_again(&self) -> Shard {
+        fn restored(&self) -> Shard {
             Shard::from_wire(&self.shard.to_wire()).expect("its own snapshot")
         }
     }
@@ -143,15 +146,16 @@ mod tests {
     }
 
     #[test]
-    fn when_the_rooms_are_full_only_what_adds_to_them_is_refused() {
+    fn when_the_rooms_are_full_only_additions_are_refused() {
         let mut cluster = Cluster::new(FeatureLevel::BOUNDED);
         let full = Some(Rejection::StateFull { limit: limits::ROOMS_BYTES_MAX });
-        cluster.leave(ROOM_BYTES - 1);
+        cluster.fill_except(ROOM_BYTES - 1);
         assert_eq!(cluster.send(2, create()).rejection, full);
-        cluster.leave(ENTRY_BYTES);
+        cluster.fill_except(ENTRY_BYTES);
         assert_eq!(cluster.send(1, ENQUEUE).rejection, None);
         assert_eq!(cluster.shard.held(), limits::ROOMS_BYTES_MAX);
         assert_eq!(cluster.send(1, ENQUEUE).rejection, full);
+
         let first = EntryId(1);
         let second = EntryId(2);
         for command in [
@@ -167,6 +171,7 @@ mod tests {
         }
         assert_eq!(cluster.shard.held(), limits::ROOMS_BYTES_MAX, "the timeline still has it");
         assert_eq!(cluster.send(1, ENQUEUE).rejection, full);
+
         cluster.now = SharedTime(Flicks::from_secs(60).0);
         assert_eq!(cluster.send(1, Command::Rename { name: "Hall".to_owned() }).rejection, None);
         assert_eq!(cluster.shard.held(), limits::ROOMS_BYTES_MAX - ENTRY_BYTES);
@@ -177,11 +182,12 @@ mod tests {
     }
 
     #[test]
-    fn below_the_level_the_old_rule_holds() {
+    fn below_its_feature_level_the_weight_is_not_limited() {
         let mut cluster = Cluster::new(FeatureLevel::GUARDED);
-        cluster.leave(0);
+        cluster.fill_except(0);
         assert_eq!(cluster.send(1, ENQUEUE).rejection, None);
         assert_eq!(cluster.send(2, create()).rejection, None);
+
         let level = FeatureLevel::BOUNDED.0;
         cluster.apply(Op::RaiseLevel(log::RaiseLevel { level }));
         let full = Some(Rejection::StateFull { limit: limits::ROOMS_BYTES_MAX });
@@ -192,18 +198,20 @@ mod tests {
     fn an_entry_with_a_title_of_its_own_weighs_its_tags() {
         let mut cluster = Cluster::new(FeatureLevel::NAMED);
         let empty = cluster.shard.held();
-        let called =
+        let enqueue_titled =
             |title: &str| Command::Enqueue { track: TRACK, next: false, title: title.to_owned() };
-        assert_eq!(cluster.send(1, called("song")).rejection, None);
+        assert_eq!(cluster.send(1, enqueue_titled("song")).rejection, None);
         assert_eq!(cluster.shard.held(), empty + ENTRY_BYTES, "that is its track's title");
+
         let own = 256 + ("other".len() + "Album".len()) as u64;
-        cluster.leave(ENTRY_BYTES + own - 1);
+        cluster.fill_except(ENTRY_BYTES + own - 1);
         let full = Some(Rejection::StateFull { limit: limits::ROOMS_BYTES_MAX });
-        assert_eq!(cluster.send(1, called("other")).rejection, full);
-        cluster.shard.core.held = empty + ENTRY_BYTES;
-        assert_eq!(cluster.send(1, called("other")).rejection, None);
+        assert_eq!(cluster.send(1, enqueue_titled("other")).rejection, full);
+
+        cluster.shard.core.rooms_weight = empty + ENTRY_BYTES;
+        assert_eq!(cluster.send(1, enqueue_titled("other")).rejection, None);
         assert_eq!(cluster.shard.held(), empty + 2 * ENTRY_BYTES + own);
-        assert_eq!(cluster.read_again(), cluster.shard);
+        assert_eq!(cluster.restored(), cluster.shard);
         assert_eq!(cluster.send(1, Command::Clear).rejection, None);
         assert_eq!(cluster.shard.held(), empty);
     }
@@ -223,13 +231,13 @@ mod tests {
         let full = cluster.shard.to_wire();
         let of = |snapshot: &log::ShardSnapshot| snapshot.rooms[0].current.clone().expect("a song");
         assert_eq!((of(&full).title.as_str(), of(&full).frames), ("song", 48_000));
-        assert_eq!(cluster.read_again(), cluster.shard);
+        assert_eq!(cluster.restored(), cluster.shard);
 
         let level = FeatureLevel::BOUNDED.0;
         cluster.apply(Op::RaiseLevel(log::RaiseLevel { level }));
         let short = cluster.shard.to_wire();
         assert_eq!((of(&short).title.as_str(), of(&short).frames), ("", 0));
-        let again = cluster.read_again();
+        let again = cluster.restored();
         assert_eq!(again, cluster.shard);
         let room = again.room(&RoomCode::from_random(1)).expect("it is there");
         let entry = room.entry(EntryId(1)).expect("it is queued");
@@ -238,8 +246,8 @@ mod tests {
             "it shares the tags"
         );
 
-        // An entry of a time when the track had other tags keeps its own, and below level 2 none
-        // may be without.
+        // An entry from a time when the track had other tags keeps its own tags. Below level 2,
+        // every entry must have its tags.
         let mut other = full.clone();
         other.level = level;
         let current = other.rooms[0].current.as_mut().expect("a song");

@@ -7,7 +7,7 @@ use prost::Message;
 
 use super::answers::Answers;
 use super::lifetimes::Lifetimes;
-use super::sessions::{Session, Sessions, Settled};
+use super::sessions::{Session, Settled};
 use super::{Core, Shard};
 use crate::author::Author;
 use crate::command::{Command, Reply};
@@ -25,44 +25,40 @@ use crate::wire::v1::{self as wire, SubmitReply};
 impl Shard {
     /// The whole state, for snapshots.
     pub fn to_wire(&self) -> log::ShardSnapshot {
+        let core = &self.core;
+        let rooms = core.rooms.values().map(|room| room.write(|entry| self.write_entry(entry)));
+        let replacements =
+            self.replacements().map(|(place, node)| log::Replacement { place, node });
+        let unused = core
+            .uses
+            .unused()
+            .map(|(id, since)| log::UnusedTrack { track: id.to_wire(), since: since.0 });
+
         let mut snapshot = log::ShardSnapshot {
-            level: self.core.level.0,
+            level: core.level.0,
             is_level_held: self.is_level_held,
-            settings: self.core.settings.to_wire(),
-            last_stamp: self.core.last_stamp.0,
-            skipped: self.core.skipped.0,
+            settings: core.settings.to_wire(),
+            last_stamp: core.last_stamp.0,
+            skipped: core.skipped.0,
             epoch: Some(self.epoch),
             succession: Some(self.succession.to_wire()),
-            rooms: self
-                .core
-                .rooms
-                .values()
-                .map(|room| room.write(|entry| self.write_entry(entry)))
-                .collect(),
-            sessions: self.sessions.iter().map(|(id, session)| session.to_wire(*id)).collect(),
-            tracks: self.core.tracks.values().map(|track| track.as_ref().clone()).collect(),
-            replacements: self
-                .replacements
-                .iter()
-                .map(|(&place, &node)| log::Replacement { place, node })
-                .collect(),
+
+            replacements: replacements.collect(),
             next_node: self.next_node,
             lineage: self.lineage.clone(),
             machines: self.machines.values().cloned().collect(),
-            unused: self
-                .core
-                .uses
-                .unused()
-                .map(|(id, since)| log::UnusedTrack { track: id.to_wire(), since: since.0 })
-                .collect(),
-            lost: self.lost().map(|id| id.to_wire()).collect(),
-            people: (self.core.level >= FeatureLevel::PEOPLE).then(|| self.core.people.to_wire()),
-            library: (self.core.level >= FeatureLevel::LIBRARY)
-                .then(|| self.core.library.to_wire()),
+
+            rooms: rooms.collect(),
+            rooms_used: core.lifetimes.used.values().map(|used| used.0).collect(),
+            closed: core.lifetimes.closed.iter().map(RoomCode::to_string).collect(),
+            sessions: self.sessions.iter().map(|(id, session)| session.to_wire(*id)).collect(),
             answers: self.answers.to_wire(),
 
-            rooms_used: self.core.lifetimes.used.values().map(|used| used.0).collect(),
-            closed: self.core.lifetimes.closed.iter().map(RoomCode::to_string).collect(),
+            tracks: core.tracks.values().map(|track| track.as_ref().clone()).collect(),
+            unused: unused.collect(),
+            lost: self.lost().map(|id| id.to_wire()).collect(),
+            people: (core.level >= FeatureLevel::PEOPLE).then(|| core.people.to_wire()),
+            library: (core.level >= FeatureLevel::LIBRARY).then(|| core.library.to_wire()),
             ..Default::default()
         };
         self.write_features(&mut snapshot);
@@ -87,36 +83,36 @@ impl Shard {
             lineage: snapshot.lineage.clone(),
             ..Self::default()
         };
-        if let Some(people) =
-            snapshot.people.as_ref().filter(|_| shard.core.level >= FeatureLevel::PEOPLE)
+
+        // Entries refer to people and tracks, so those are read before the rooms.
+        if let Some(people) = &snapshot.people
+            && shard.core.level >= FeatureLevel::PEOPLE
         {
             shard.core.people = People::from_wire(people)?;
         }
-        for track in &snapshot.tracks {
-            let id = convert::check_track(track)?;
-            shard.core.tracks.insert(id, Arc::new(track.clone()));
-            shard.core.songs.insert(id, Arc::new(Song::of(id, track)));
-            shard.core.derived.add(id, track);
-        }
+        shard.read_tracks(&snapshot.tracks)?;
         shard.read_rooms(snapshot)?;
         if shard.core.has_rules() {
             shard.core.lifetimes = Lifetimes::read(snapshot)?;
         }
-        shard.sessions =
-            snapshot.sessions.iter().try_fold(Sessions::default(), |mut sessions, wire| {
-                sessions.insert(SessionId::from_wire(&wire.session)?, Session::from_wire(wire)?);
-                Ok::<_, Malformed>(sessions)
-            })?;
+        shard.read_sessions(&snapshot.sessions)?;
         shard.read_unused(&snapshot.unused)?;
-        if shard.core.level >= FeatureLevel::LIBRARY {
-            snapshot.settings.iter().try_for_each(|setting| shard.set_setting(setting))?;
-            shard.answers = Answers::from_wire(&snapshot.answers);
 
-            snapshot.library.iter().try_for_each(|library| shard.core.read_library(library))?;
+        if shard.core.level >= FeatureLevel::LIBRARY {
+            for setting in &snapshot.settings {
+                shard.set_setting(setting)?;
+            }
+            shard.answers = Answers::from_wire(&snapshot.answers);
+            if let Some(library) = &snapshot.library {
+                shard.core.read_library(library)?;
+            }
         }
         if shard.core.level >= FeatureLevel::HOUSEHOLD {
-            snapshot.machines.iter().try_for_each(|it| shard.set_machine(it).map(drop))?;
+            for machine in &snapshot.machines {
+                shard.set_machine(machine)?;
+            }
         }
+
         shard.read_features(snapshot)?;
         for lost in &snapshot.lost {
             shard.core.lost.insert(TrackId::from_wire(lost)?);
@@ -126,6 +122,24 @@ impl Shard {
         Ok(shard)
     }
 
+    fn read_tracks(&mut self, tracks: &[wire::Track]) -> Result<(), Malformed> {
+        for track in tracks {
+            let id = convert::check_track(track)?;
+            self.core.tracks.insert(id, Arc::new(track.clone()));
+            self.core.songs.insert(id, Arc::new(Song::of(id, track)));
+            self.core.derived.add(id, track);
+        }
+        Ok(())
+    }
+
+    fn read_sessions(&mut self, sessions: &[log::Session]) -> Result<(), Malformed> {
+        for stored in sessions {
+            let id = SessionId::from_wire(&stored.session)?;
+            self.sessions.insert(id, Session::from_wire(stored)?);
+        }
+        Ok(())
+    }
+
     fn read_rooms(&mut self, snapshot: &log::ShardSnapshot) -> Result<(), Malformed> {
         let mut names = BTreeSet::new();
         for room in &snapshot.rooms {
@@ -133,15 +147,17 @@ impl Shard {
             if self.room(room.code()).is_some() {
                 return Err(Malformed::Contradiction("a room stands twice"));
             }
-            let turnover = Turnover { came: room.usages().collect(), gone: Vec::new() };
+
+            let turnover = Turnover { added: room.usages().collect(), dropped: Vec::new() };
             self.core.count_turnover(room.code(), &turnover, self.core.last_stamp);
             self.core.insert_room(room);
         }
         Ok(())
     }
 
-    /// From [`FeatureLevel::BOUNDED`] on, an entry whose song is that of its track is written
-    /// without it. An entry of somebody who has logged in is written without the name.
+    /// Encodes an entry. From [`FeatureLevel::BOUNDED`] on, an entry whose song is that of its
+    /// track is written without the song. An entry of somebody who has logged in is written without
+    /// their name.
     fn write_entry(&self, entry: &Entry) -> wire::Entry {
         let is_of_track =
             || self.core.songs.get(&entry.track).is_some_and(|song| *song == entry.song);
@@ -156,14 +172,16 @@ impl Shard {
         wire
     }
 
-    /// Entries of one track share its song, and entries of one person the name.
+    /// Decodes an entry. To save memory, the entries of one track share its song, and those of one
+    /// person share the name. `names` collects the names of people without a login.
     fn read_entry(
         &self,
         wire: &wire::Entry,
         names: &mut BTreeSet<Author>,
     ) -> Result<Entry, Malformed> {
         let known = self.core.songs.get(&TrackId::from_wire(&wire.track)?);
-        let mut entry = if self.core.level >= FeatureLevel::BOUNDED && wire.frames == 0 {
+        let is_without_song = self.core.level >= FeatureLevel::BOUNDED && wire.frames == 0;
+        let mut entry = if is_without_song {
             let song = known.ok_or(Malformed::Missing("the track of an entry"))?;
             Entry::from_wire_with(wire, Arc::clone(song))?
         } else {
@@ -172,6 +190,7 @@ impl Shard {
         if let Some(song) = known.filter(|song| **song == entry.song) {
             entry.song = Arc::clone(song);
         }
+
         if entry.added_by.is_announcement() {
             entry.added_by = Author::announcer();
         } else if let Some(id) = entry.added_by.id() {
@@ -197,6 +216,7 @@ impl Shard {
                 self.core.uses.mark_unused(id, since);
             }
         }
+
         for id in self.core.tracks.keys() {
             if self.core.uses.since(id).is_none() {
                 self.core.uses.mark_unused(*id, self.aged(self.core.last_stamp));
@@ -208,23 +228,26 @@ impl Shard {
 
 impl Session {
     fn to_wire(&self, id: SessionId) -> log::Session {
-        let (number, payload, reply) = match self.last.as_deref() {
-            Some(last) => {
-                let room = last.room.as_str().to_owned();
-                let payload = log::RoomCommand {
-                    room,
-                    command: Some(last.command.to_wire()),
-                    ..Default::default()
-                };
-                (last.number, payload.encode_to_vec(), last.reply.to_wire().encode_to_vec())
-            }
-            None => Default::default(),
+        let mut stored = log::Session {
+            session: id.to_wire(),
+            user: self.user.to_string(),
+            person: self.user.id_to_wire(),
+            origin: self.origin.map_or(Vec::new(), Origin::to_wire),
+            used: self.used.0,
+            ..Default::default()
         };
-        let session = id.to_wire();
-        let user = self.user.to_string();
-        let person = self.user.id_to_wire();
-        let origin = self.origin.map_or(Vec::new(), Origin::to_wire);
-        log::Session { session, user, number, payload, reply, used: self.used.0, origin, person }
+
+        if let Some(last) = self.last.as_deref() {
+            let payload = log::RoomCommand {
+                room: last.room.as_str().to_owned(),
+                command: Some(last.command.to_wire()),
+                ..Default::default()
+            };
+            stored.number = last.number;
+            stored.payload = payload.encode_to_vec();
+            stored.reply = last.reply.to_wire().encode_to_vec();
+        }
+        stored
     }
 
     fn from_wire(wire: &log::Session) -> Result<Self, Malformed> {
@@ -232,6 +255,7 @@ impl Session {
             user: convert::session_user(&wire.person, &wire.user)?,
             origin: Origin::optional(&wire.origin)?,
             used: convert::instant("a session's last use", wire.used)?,
+            // Commands are numbered from 1, so 0 means that there was none.
             last: if wire.number == 0 { None } else { Some(Arc::new(Settled::from_wire(wire)?)) },
         })
     }
@@ -244,12 +268,13 @@ impl Settled {
         })?;
         let reply = SubmitReply::decode(wire.reply.as_slice())
             .map_err(|source| Malformed::Undecodable { what: "a session's last reply", source })?;
+
+        let room = RoomCode::parse(&payload.room)?;
+        let command = payload.command.ok_or(Malformed::Missing("the command"))?;
         Ok(Self {
             number: wire.number,
-            room: RoomCode::parse(&payload.room)?,
-            command: Command::from_wire(
-                &payload.command.ok_or(Malformed::Missing("the command"))?,
-            )?,
+            room,
+            command: Command::from_wire(&command)?,
             reply: Reply::from_wire(&reply)?,
         })
     }

@@ -17,7 +17,7 @@ use crate::shard::features::{Act, Rooms as _, View};
 use crate::shard::rooms::RoomEditor;
 use crate::shard::{Core, Times};
 
-/// All of a [`RoomEditor`] but the evenings, which the feature has as `self`.
+/// The parts of a [`RoomEditor`] other than the evenings, which the feature has as `self`.
 struct EveningsContext<'a> {
     core: &'a mut Core,
     orders: &'a mut RoomOrders,
@@ -28,19 +28,20 @@ struct EveningsContext<'a> {
 }
 
 impl RoomEditor<'_> {
+    /// Calls `run` with the evenings and their context.
     pub(in crate::shard) fn with_evenings<T>(
         &mut self,
         run: impl FnOnce(&mut Evenings, &mut dyn evenings::Context) -> T,
     ) -> T {
         let Self { core, orders, evenings, guest_access, playlists, deferred, plays } = self;
-        run(
-            evenings,
-            &mut EveningsContext { core, orders, guest_access, playlists, deferred, plays },
-        )
+        let mut context =
+            EveningsContext { core, orders, guest_access, playlists, deferred, plays };
+        run(evenings, &mut context)
     }
 }
 
 impl EveningsContext<'_> {
+    /// Reassembles the room editor from this context and the feature's own state.
     fn rooms<'a>(&'a mut self, evenings: &'a mut Evenings) -> RoomEditor<'a> {
         let Self { core, orders, guest_access, playlists, deferred, plays } = self;
         RoomEditor { core, orders, evenings, guest_access, playlists, deferred, plays }

@@ -15,7 +15,7 @@ use crate::shard::features::{Rooms as _, View};
 use crate::shard::rooms::RoomEditor;
 use crate::shard::{Applied, Core, Times};
 
-/// All of a [`RoomEditor`] but the guest access, which the feature has as `self`.
+/// The parts of a [`RoomEditor`] other than the guest access, which the feature has as `self`.
 struct GuestAccessContext<'a> {
     core: &'a mut Core,
     orders: &'a mut RoomOrders,
@@ -26,19 +26,19 @@ struct GuestAccessContext<'a> {
 }
 
 impl RoomEditor<'_> {
+    /// Calls `run` with the guest access and its context.
     pub(in crate::shard) fn with_guest_access<T>(
         &mut self,
         run: impl FnOnce(&mut GuestAccess, &mut dyn guest_access::Context) -> T,
     ) -> T {
         let Self { core, orders, evenings, guest_access, playlists, deferred, plays } = self;
-        run(
-            guest_access,
-            &mut GuestAccessContext { core, orders, evenings, playlists, deferred, plays },
-        )
+        let mut context = GuestAccessContext { core, orders, evenings, playlists, deferred, plays };
+        run(guest_access, &mut context)
     }
 }
 
 impl GuestAccessContext<'_> {
+    /// Reassembles the room editor from this context and the feature's own state.
     fn rooms<'a>(&'a mut self, guest_access: &'a mut GuestAccess) -> RoomEditor<'a> {
         let Self { core, orders, evenings, playlists, deferred, plays } = self;
         RoomEditor { core, orders, evenings, guest_access, playlists, deferred, plays }

@@ -19,7 +19,7 @@ use crate::shard::rooms::RoomEditor;
 use crate::shard::{Core, Times};
 use crate::time::SharedTime;
 
-/// All of a [`RoomEditor`] but the orders, which the feature has as `self`.
+/// The parts of a [`RoomEditor`] other than the orders, which the feature has as `self`.
 struct OrdersContext<'a> {
     core: &'a mut Core,
     evenings: &'a mut Evenings,
@@ -30,6 +30,7 @@ struct OrdersContext<'a> {
 }
 
 impl RoomEditor<'_> {
+    /// Calls `run` with the orders and their context.
     pub(in crate::shard) fn with_orders<T>(
         &mut self,
         run: impl FnOnce(&mut RoomOrders, &mut dyn orders::Context) -> T,
@@ -40,6 +41,7 @@ impl RoomEditor<'_> {
 }
 
 impl OrdersContext<'_> {
+    /// Reassembles the room editor from this context and the feature's own state.
     fn rooms<'a>(&'a mut self, orders: &'a mut RoomOrders) -> RoomEditor<'a> {
         let Self { core, evenings, guest_access, playlists, deferred, plays } = self;
         RoomEditor { core, orders, evenings, guest_access, playlists, deferred, plays }

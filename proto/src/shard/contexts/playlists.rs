@@ -18,7 +18,7 @@ use crate::shard::features::{Features, View, playlists};
 use crate::shard::rooms::RoomEditor;
 use crate::shard::{Core, Times};
 
-/// All of a [`RoomEditor`] but the playlists, which the feature has as `self`.
+/// The parts of a [`RoomEditor`] other than the playlists, which the feature has as `self`.
 struct PlaylistsContext<'a> {
     core: &'a mut Core,
     orders: &'a mut RoomOrders,
@@ -28,6 +28,7 @@ struct PlaylistsContext<'a> {
     plays: &'a Plays,
 }
 
+/// Calls `run` with the playlists and their context.
 pub(in crate::shard) fn with_playlists<T>(
     core: &mut Core,
     features: &mut Features,
@@ -38,6 +39,7 @@ pub(in crate::shard) fn with_playlists<T>(
 }
 
 impl PlaylistsContext<'_> {
+    /// Reassembles the room editor from this context and the feature's own state.
     fn rooms<'a>(&'a mut self, playlists: &'a Playlists) -> RoomEditor<'a> {
         let Self { core, orders, evenings, guest_access, deferred, plays } = self;
         RoomEditor { core, orders, evenings, guest_access, playlists, deferred, plays }

@@ -18,6 +18,7 @@ use crate::shard::features::{Features, View, plays};
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
+/// The parts of the state that a change of plays reads or edits, other than the plays themselves.
 struct PlaysContext<'a> {
     core: &'a mut Core,
     evenings: &'a mut Evenings,
@@ -28,6 +29,7 @@ struct PlaysContext<'a> {
     schedules: &'a Schedules,
 }
 
+/// Calls `run` with the plays and their context.
 pub(in crate::shard) fn with_plays<T>(
     core: &mut Core,
     features: &mut Features,
@@ -36,18 +38,9 @@ pub(in crate::shard) fn with_plays<T>(
     let Features {
         plays, evenings, scrobbling, guest_access, playlists, deferred, schedules, ..
     } = features;
-    run(
-        plays,
-        &mut PlaysContext {
-            core,
-            evenings,
-            scrobbling,
-            guest_access,
-            playlists,
-            deferred,
-            schedules,
-        },
-    )
+    let mut context =
+        PlaysContext { core, evenings, scrobbling, guest_access, playlists, deferred, schedules };
+    run(plays, &mut context)
 }
 
 impl Deref for PlaysContext<'_> {

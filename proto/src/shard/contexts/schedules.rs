@@ -24,12 +24,13 @@ use crate::shard::{Applied, Core, Times};
 use crate::speakers::Speakers;
 use crate::wire::log::v1 as log;
 
+/// The parts of the state that a schedule reads or edits, other than the schedules themselves.
 struct SchedulesContext<'a> {
     rooms: RoomEditor<'a>,
     live: &'a mut LiveRooms,
     speakers: &'a mut Speakers,
     stations: &'a StationLists,
-    /// One for each call of `begin` that is still open.
+    /// The saved state for each call of `begin` that was neither committed nor rolled back.
     checkpoints: Vec<Checkpoint>,
 }
 
@@ -43,16 +44,15 @@ struct Checkpoint {
     speakers: Speakers,
 }
 
+/// Calls `run` with the schedules and their context.
 pub(in crate::shard) fn with_schedules<T>(
     core: &mut Core,
     features: &mut Features,
     run: impl FnOnce(&mut Schedules, &mut dyn schedules::Context) -> T,
 ) -> T {
     let (rooms, Controllers { live, speakers, schedules, stations }) = split(core, features);
-    run(
-        schedules,
-        &mut SchedulesContext { rooms, live, speakers, stations, checkpoints: Vec::new() },
-    )
+    let mut context = SchedulesContext { rooms, live, speakers, stations, checkpoints: Vec::new() };
+    run(schedules, &mut context)
 }
 
 impl Deref for SchedulesContext<'_> {
@@ -183,8 +183,9 @@ impl schedules::Context for SchedulesContext<'_> {
         sender: &Sender,
         act: Act<'_>,
     ) -> Result<Vec<Event>, Rejection> {
-        // No device sends a station.
-        self.live.change_live(&mut self.rooms, change, sender, Vec::new(), act)
+        // A schedule starts only stations, and those have no sending device.
+        let sending_device = Vec::new();
+        self.live.change_live(&mut self.rooms, change, sender, sending_device, act)
     }
 
     fn send_house_speaker(

@@ -1,4 +1,4 @@
-//! Who sees which items, and which songs an id stands for.
+//! Decides which items a person may see and use, and resolves selections to their songs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,8 +14,8 @@ use crate::shard::Core;
 use crate::shard::features::View;
 
 impl<'a> View<'a> {
-    /// What a caller may see. `person` is `None` without a login; then `operates` says whether they
-    /// may operate the cluster.
+    /// Returns what a caller may see. `person` is `None` without a login, and `operates` then says
+    /// whether they may operate the cluster.
     ///
     /// If the owner of `room` allows it, a guest sees the owner's sources, except those that are
     /// dropped, or restricted and not opened to the room. Without a room, each of the guest's rooms
@@ -27,32 +27,27 @@ impl<'a> View<'a> {
         room: Option<&RoomCode>,
     ) -> Viewer {
         let limits = self.core.limits(person, operates, room);
-        let guest =
-            person.and_then(|id| self.core.people.get(id)).filter(|it| it.kind == Kind::Guest);
+        let guest = person
+            .and_then(|id| self.core.people.get(id))
+            .filter(|person| person.kind == Kind::Guest);
         let Some(guest) = guest else {
-            return Viewer {
-                person,
-                scope: Scope { limits, ..self.core.own_scope(person, operates) },
-            };
+            let scope = Scope { limits, ..self.core.own_scope(person, operates) };
+            return Viewer { person, scope };
         };
 
-        let is_open = |code: &&RoomCode| {
+        let lets_guest_search = |code: &&RoomCode| {
             room.is_none_or(|room| room == *code)
                 && self.core.library.room(code).is_some_and(|room| room.guests_search)
                 && self.core.may_enter(person, code).is_ok()
         };
 
         let mut scope = Scope { limits, ..self.core.own_scope(person, false) };
-        for code in guest.rooms.keys().filter(is_open) {
-            if let Some(owner) = self.core.room(code).and_then(|room| room.owner()) {
-                let offered = self.guest_access.for_guests(
-                    self.core,
-                    self.core.own_scope(owner.id(), false),
-                    code,
-                );
-                scope.sources.extend(offered.sources);
-                scope.barred.retain(|id| offered.barred.contains(id));
-            }
+        for code in guest.rooms.keys().filter(lets_guest_search) {
+            let Some(owner) = self.core.room(code).and_then(|room| room.owner()) else { continue };
+            let owner_scope = self.core.own_scope(owner.id(), false);
+            let offered = self.guest_access.for_guests(self.core, owner_scope, code);
+            scope.sources.extend(offered.sources);
+            scope.barred.retain(|id| offered.barred.contains(id));
         }
         Viewer { person, scope }
     }
@@ -63,8 +58,13 @@ impl<'a> View<'a> {
         self.has_access(viewer, item) && viewer.scope.limits.on_item(item).is_none()
     }
 
+    /// Like [`Self::may_use`], but ignores regions and the rules of rooms.
     fn has_access(self, viewer: &Viewer, item: &Item) -> bool {
-        let uploaded = || {
+        if !item.is_hidden && viewer.scope.includes(item) {
+            return true;
+        }
+
+        let has_uploaded = || {
             let person = viewer.person.and_then(|id| self.core.people.get(id));
             person.zip(item.track).is_some_and(|(person, track)| person.uploads.contains(&track))
         };
@@ -73,12 +73,14 @@ impl<'a> View<'a> {
                 || item.is_episode_for(viewer.person)
         };
         let is_shared = || self.playlists.is_shared_by_playlist(self.core, viewer, item.id);
-        !item.is_hidden && viewer.scope.includes(item)
-            || item.source.is_none() && (holds() || uploaded() || is_shared())
+
+        let is_upload = item.source.is_none();
+        is_upload && (holds() || has_uploaded() || is_shared())
     }
 
-    /// An item that a viewer may use. The refusal names a region or a room's rule, but without
-    /// access to the item it does not tell whether that exists.
+    /// Returns an item that a viewer may use. A rejection names the region or the room's rule that
+    /// excludes the item. It does not reveal whether an item exists that the viewer has no access
+    /// to.
     pub(in crate::shard) fn item_for(
         self,
         viewer: &Viewer,
@@ -103,26 +105,26 @@ impl<'a> View<'a> {
         self.members_with(viewer, selection, is_ordered, false)
     }
 
-    /// Whether an item counts as one of a selection. With `waits`, so does a missing one whose file
-    /// is expected back.
-    pub(in crate::shard) fn is_member(self, item: &Item, waits: bool) -> bool {
+    /// Whether an item counts as a member of a selection, which a missing one does not. With
+    /// `includes_unreachable`, a missing item counts too if its file is expected back.
+    pub(in crate::shard) fn is_member(self, item: &Item, includes_unreachable: bool) -> bool {
         self.state_of(item) != ItemState::Missing
-            || waits && self.core.library.is_unreachable(item.id)
+            || (includes_unreachable && self.core.library.is_unreachable(item.id))
     }
 
-    /// `waits` is as for [`Self::is_member`].
+    /// Like [`Self::members`], with the choice that [`Self::is_member`] describes.
     pub(in crate::shard) fn members_with(
         self,
         viewer: &Viewer,
         selection: Selection,
         is_ordered: bool,
-        waits: bool,
+        includes_unreachable: bool,
     ) -> Vec<Member<'a>> {
         let is_seen = |item: &&Arc<Item>| viewer.sees(item);
         let mut items: Vec<_> = match selection {
             Selection::Mix(id) => return self.core.library.radio.mix_members(self, viewer, id),
             Selection::Playlist(id) => {
-                return self.playlists.playlist_members(self, viewer, id, waits);
+                return self.playlists.playlist_members(self, viewer, id, includes_unreachable);
             }
             Selection::Library => self.core.library.items().filter(is_seen).collect(),
             Selection::Group(group) => self.core.library.items_in(group).filter(is_seen).collect(),
@@ -132,17 +134,18 @@ impl<'a> View<'a> {
             }
         };
 
-        items.retain(|item| self.is_member(item, waits));
+        items.retain(|item| self.is_member(item, includes_unreachable));
         self.keep_best_encodings(&mut items);
         if is_ordered {
             sort_by_album(&mut items);
         }
+
         let key = |item: &Item| self.core.library.song_key(item.id).into();
         items.into_iter().map(|item| Member { key: key(item), item }).collect()
     }
 
-    /// What a cursor queues of a selection. Spoken items play only in order, and never as part of
-    /// the whole library.
+    /// Returns the songs of a selection that a cursor queues. Spoken items play only in order, and
+    /// never as part of the whole library.
     pub(in crate::shard) fn members_to_play(
         self,
         viewer: &Viewer,
@@ -152,23 +155,28 @@ impl<'a> View<'a> {
         self.members_to_play_with(viewer, selection, is_shuffled, false)
     }
 
-    /// `waits` is as for [`Self::is_member`].
+    /// Like [`Self::members_to_play`], with the choice that [`Self::is_member`] describes.
     pub(in crate::shard) fn members_to_play_with(
         self,
         viewer: &Viewer,
         selection: Selection,
         is_shuffled: bool,
-        waits: bool,
+        includes_unreachable: bool,
     ) -> Vec<Member<'a>> {
-        let mut members = self.members_with(viewer, selection, !is_shuffled, waits);
+        let mut members = self.members_with(viewer, selection, !is_shuffled, includes_unreachable);
         if selection == Selection::Library {
             members.retain(|member| !self.core.library.is_dropped(member.item));
         }
+
         if is_shuffled || selection == Selection::Library {
             members.retain(|member| !self.core.library.is_spoken(member.item.id));
         } else if let Selection::Group(show) = selection {
-            let own =
-                self.core.library.items_in(show).filter(|it| it.is_episode_for(viewer.person()));
+            // The viewer's own episodes of the show follow, by number and then by date.
+            let own = self
+                .core
+                .library
+                .items_in(show)
+                .filter(|item| item.is_episode_for(viewer.person()));
             let mut own: Vec<_> = own.filter(|item| self.may_use(viewer, item)).collect();
             own.sort_by_cached_key(|item| {
                 let details = item.details();
@@ -179,46 +187,47 @@ impl<'a> View<'a> {
         members
     }
 
+    /// Returns the song with which an item is queued. Fails if the viewer may not use the item, or
+    /// if it has no copy.
     pub(in crate::shard) fn item_song(
         self,
         viewer: &Viewer,
         id: ItemId,
     ) -> Result<Arc<Song>, Rejection> {
         let item = self.item_for(viewer, id)?;
-        let song = item.current_track().and_then(|track| self.song(&track, ""));
-        let not_copied = || {
-            Rejection::other(
-                ErrorCode::NotCopied,
-                "the song has no copy on the nodes; add it again",
-            )
+        let Some(song) = item.current_track().and_then(|track| self.song(&track, "")) else {
+            let message = "the song has no copy on the nodes; add it again";
+            return Err(Rejection::other(ErrorCode::NotCopied, message));
         };
-        Ok(item.retagged(song.ok_or_else(not_copied)?))
+        Ok(item.retagged(song))
     }
 }
 
 impl Core {
-    /// What a person has by their account, without limits. A guest has nothing.
+    /// Returns the sources that a person's account has access to, without the limits of regions and
+    /// rooms. A guest has access to none.
     pub(in crate::shard) fn own_scope(&self, person: Option<PersonId>, operates: bool) -> Scope {
         let kind = person.map(|id| self.people.get(id).map_or(Kind::Guest, |person| person.kind));
         let operates = kind.map_or(operates, |kind| kind == Kind::Operator);
-        let bars = |source: &Source| {
-            let is_listed = |all: &BTreeSet<PersonId>| person.is_some_and(|id| all.contains(&id));
+        let is_barred = |source: &Source| {
+            let is_listed =
+                |accounts: &BTreeSet<PersonId>| person.is_some_and(|id| accounts.contains(&id));
             !operates && !source.accounts.as_ref().is_none_or(is_listed)
         };
 
         let mut scope = Scope::default();
-        scope
-            .barred
-            .extend(self.library.all_sources().filter(|(_, it)| bars(it)).map(|(id, _)| id));
+        let barred = self.library.all_sources().filter(|(_, source)| is_barred(source));
+        scope.barred.extend(barred.map(|(id, _)| id));
         if kind != Some(Kind::Guest) {
-            let sources = self.library.sources().filter(|(_, source)| !bars(source));
-            scope.sources.extend(sources.map(|(id, _)| Some(id)).chain([None]));
+            let allowed = self.library.sources().filter(|(_, source)| !is_barred(source));
+            // `None` stands for the shared uploads.
+            scope.sources.extend(allowed.map(|(id, _)| Some(id)).chain([None]));
         }
         scope
     }
 
-    /// The spoken item that a track is for a person: their own episode, else a shared one, else
-    /// anybody's.
+    /// Returns the spoken item of a track for a person: their own episode, or else a shared item,
+    /// or else anybody's.
     pub(in crate::shard) fn spoken_item_of(
         &self,
         person: &Author,
@@ -228,32 +237,34 @@ impl Core {
         spoken.min_by_key(|item| (!item.is_episode_of(person), item.is_hidden, !item.is_episode()))
     }
 
-    /// Whether all visible items of a track are outside a scope. Identical files share a track, so
-    /// one item within the scope is enough.
+    /// Whether a track has visible items, and all of them are outside a scope. Identical files
+    /// share a track, so one item within the scope is enough.
     pub(in crate::shard) fn is_track_outside(&self, scope: &Scope, track: TrackId) -> bool {
-        let items = self.library.items_of(track).filter(|item| !item.is_hidden);
-        items.map(|item| scope.includes(item)).max() == Some(false)
+        let mut visible = self.library.items_of(track).filter(|item| !item.is_hidden).peekable();
+        visible.peek().is_some() && !visible.any(|item| scope.includes(item))
     }
 }
 
-/// Albums by their earliest date, and their songs by disc and number. Ids break ties: a scan
-/// assigns them in the order of the files.
+/// Sorts albums by their earliest date, and their songs by disc and number. Ids break ties, because
+/// a scan assigns them in the order of the files.
 fn sort_by_album(items: &mut [&Arc<Item>]) {
-    let mut albums = BTreeMap::new();
+    // An album has the lowest rank among its songs. Songs without a date rank last.
+    let mut album_ranks = BTreeMap::new();
     for item in items.iter() {
         let details = item.details();
         let rank = (details.date.is_empty(), details.date, item.id);
-        let first = albums.entry(details.album_key).or_insert_with(|| rank.clone());
-        *first = rank.min(first.clone());
+        let lowest = album_ranks.entry(details.album_key).or_insert_with(|| rank.clone());
+        *lowest = rank.min(lowest.clone());
     }
+
     items.sort_by_cached_key(|item| {
         let details = item.details();
-        (&albums[&details.album_key], details.disc.max(1), details.number, item.id)
+        (&album_ranks[&details.album_key], details.disc.max(1), details.number, item.id)
     });
 }
 
 impl Rejection {
-    /// The library has nothing of this id, or nothing that the caller may see.
+    /// The rejection for an id that the library does not have, or that the caller may not see.
     pub fn item_unknown(id: &dyn std::fmt::Display) -> Self {
         let message =
             format!("the library has no {id} that you may see; `jam search WORDS` finds songs");

@@ -1,4 +1,4 @@
-//! The copies of items: made on demand, and evicted when they exceed their budget.
+//! The copies of items, which are made on demand and evicted when they exceed their budget.
 
 use std::collections::BTreeSet;
 
@@ -24,29 +24,27 @@ impl View<'_> {
         if self.copy_of(item).is_some() {
             return ItemState::Copied;
         }
-        match self.core.state_of_file(item) {
-            // It can be copied from the node that has it.
-            ItemState::Missing
-                if item.track.is_some_and(|it| self.deferred.is_deferred(self.core, &it)) =>
-            {
-                ItemState::Indexed
-            }
-            state => state,
+
+        let state = self.core.state_of_file(item);
+        // A deferred track can be copied from the node that has it, even if the file is missing.
+        if state == ItemState::Missing
+            && item.track.is_some_and(|track| self.deferred.is_deferred(self.core, &track))
+        {
+            return ItemState::Indexed;
         }
+        state
     }
 
-    /// The songs of the library whose sound only their source has, and which a backup therefore
-    /// lacks.
+    /// Counts the songs of the library whose audio only their source has, and which a backup
+    /// therefore lacks.
     pub(in crate::shard) fn uncopied_count(self) -> usize {
-        self.core
-            .library
-            .items()
-            .filter(|item| !item.is_hidden && self.copy_of(item).is_none())
-            .count()
+        let items = self.core.library.items();
+        items.filter(|item| !item.is_hidden && self.copy_of(item).is_none()).count()
     }
 }
 
 impl Core {
+    /// The state that an item would have without a copy.
     fn state_of_file(&self, item: &Item) -> ItemState {
         if item.is_missing {
             return ItemState::Missing;
@@ -60,13 +58,15 @@ impl Core {
         }
     }
 
-    /// What a track takes on each node, with its renditions.
+    /// The bytes that a track takes on each node, including its derived blobs.
     pub(in crate::shard) fn stored_bytes(&self, track: &TrackId) -> u64 {
-        self.track(track)
-            .map_or(0, |it| it.bytes + it.derived.iter().map(|made| made.bytes).sum::<u64>())
+        let Some(track) = self.track(track) else { return 0 };
+        let derived_bytes: u64 = track.derived.iter().map(|derived| derived.bytes).sum();
+        track.bytes + derived_bytes
     }
 
-    /// What counts towards the budget: the copies of songs from sources. Looks at all of them.
+    /// The bytes that count towards the budget, which are those of the copies of songs from
+    /// sources. This visits all copies.
     pub(in crate::shard) fn copied_bytes(&self) -> u64 {
         let copies = self.library.copies().filter(|(_, item)| item.source.is_some());
         let tracks: BTreeSet<_> = copies.map(|(track, _)| track).collect();
@@ -83,7 +83,8 @@ impl Core {
     /// Clears a forgotten track from its items. Only items that do not pin it can still refer to
     /// it.
     pub(in crate::shard) fn forget_copy(&mut self, track: TrackId) {
-        for id in self.library.items_of(track).map(|item| item.id).collect::<Vec<_>>() {
+        let ids: Vec<ItemId> = self.library.items_of(track).map(|item| item.id).collect();
+        for id in ids {
             self.edit_item(id, |item| item.track = None);
         }
     }
@@ -97,6 +98,7 @@ impl Core {
             && !self.uses.is_clip(&track)
     }
 
+    /// Whether `track` is the current copy of an item whose file is still in its source.
     pub(in crate::shard) fn has_file(&self, item: &Item, track: TrackId) -> bool {
         let has_source = item.source.is_some_and(|id| self.library.source(id).is_some());
         has_source && !item.is_missing && !item.is_hidden && item.current_track() == Some(track)
@@ -109,22 +111,30 @@ impl Core {
 }
 
 impl Catalog<'_> {
+    /// Records a track as the copy of an item, unless the item's file has changed since it was
+    /// read.
     pub(super) fn set_copy(&mut self, copy: &log::SetCopy, times: Times) -> Result<(), Rejection> {
         let id = ItemId(copy.item);
         let track = TrackId::from_wire(&copy.track).map_err(Malformed::from)?;
         let item =
             self.core.library.item(id).filter(|item| item.source.is_some() && !item.is_hidden);
-        if item.ok_or_else(|| Rejection::item_unknown(&id))?.details().fingerprint()
-            != copy.fingerprint
-        {
+        let item = item.ok_or_else(|| Rejection::item_unknown(&id))?;
+        if item.details().fingerprint() != copy.fingerprint {
             return Err(file_changed());
         }
-        self.core.track(&track).ok_or(Rejection::TrackGone(track))?;
-        self.core.edit_item(id, |item| (item.track, item.used) = (Some(track), times.aged));
+        if self.core.track(&track).is_none() {
+            return Err(Rejection::TrackGone(track));
+        }
+
+        self.core.edit_item(id, |item| {
+            item.track = Some(track);
+            item.used = times.aged;
+        });
         Ok(())
     }
 
-    /// As [`Self::set_copy`], for a track that has the whole sound of one version of the file.
+    /// Like [`Self::set_copy`], for a track that has the whole audio of one version of the file.
+    /// The copy then counts as verified.
     pub(super) fn verify_copy(
         &mut self,
         verified: &log::VerifiedCopy,
@@ -139,26 +149,26 @@ impl Catalog<'_> {
         }
 
         self.set_copy(copy, times)?;
-        let is_same = self.core.library.item(id).is_some_and(|item| item.track == old.track);
-        if !is_same && old.copy_state == CopyState::Moved {
+        let is_same_track = self.core.library.item(id).is_some_and(|item| item.track == old.track);
+        if !is_same_track && old.copy_state == CopyState::Moved {
             self.set_aside(&old, &old);
         }
 
         self.core.edit_item(id, |item| {
             item.copy_state = CopyState::Verified;
-            if is_same {
+            if is_same_track {
                 item.used = old.used;
             } else if old.track.is_some() || old.copy_state.is_suspect() {
                 item.edition = verified.file_version;
             }
         });
-        if !is_same && old.track.is_some() {
+        if !is_same_track && old.track.is_some() {
             self.core.library.radio.features.remove(&old.id);
         }
         Ok(())
     }
 
-    /// Answers with the number of copies that went.
+    /// Evicts the copies that are still evictable, and answers with their number.
     pub(super) fn evict_copies(
         &mut self,
         evict: &log::EvictCopies,
@@ -171,9 +181,11 @@ impl Catalog<'_> {
             let Some(track) = item.and_then(|item| item.track) else { continue };
             self.core.edit_item(id, |item| item.track = None);
             evicted += 1;
-            // Somebody who uploaded the same bytes was promised the usual time.
+
+            // Somebody who uploaded the same bytes was promised the usual grace period.
             if !self.core.people.is_uploaded(track) {
-                applied.gone.extend(self.core.forget_unused(self.deferred, track, times.aged).gone);
+                let forgotten = self.core.forget_unused(self.deferred, track, times.aged);
+                applied.gone.extend(forgotten.gone);
             }
         }
         Count(evicted)

@@ -1,4 +1,4 @@
-//! How regions and the rule on explicit songs reach viewers and queues.
+//! Applies regions and the rule on explicit songs to viewers and queues.
 
 use crate::author::Author;
 use crate::command::Rejection;
@@ -9,8 +9,8 @@ use crate::shard::Core;
 use crate::shard::features::View;
 
 impl View<'_> {
-    /// As [`Shard::viewer`], for searching and browsing. A room's rules hide nothing there, so that
-    /// adding a song can name the reason.
+    /// Like [`Self::viewer`], for searching and browsing. A room's rules hide nothing there, so
+    /// that an attempt to add a song can name the reason for its rejection.
     pub(in crate::shard) fn browsing_viewer(
         self,
         person: Option<PersonId>,
@@ -21,6 +21,9 @@ impl View<'_> {
         let limits = &mut viewer.scope.limits;
         limits.excludes_explicit = false;
         limits.needs_region = !self.core.is_operator(person, operates);
+
+        // The room's region applies only to people who may enter it, have no region of their own,
+        // and are not operators.
         let is_outside = room.is_some_and(|code| self.core.may_enter(person, code).is_err());
         if is_outside || !limits.account.is_empty() || !limits.needs_region {
             limits.room = Regions::default();
@@ -28,8 +31,8 @@ impl View<'_> {
         viewer
     }
 
-    /// Why a viewer may not use the first song of a selection that regions or a room's rules keep
-    /// from them.
+    /// Returns the rejection for the first song of a selection that regions or a room's rules keep
+    /// from a viewer.
     pub(in crate::shard) fn restriction_in(
         self,
         viewer: &Viewer,
@@ -41,32 +44,38 @@ impl View<'_> {
 }
 
 impl Core {
-    /// A guest has the region of the room, or else that of its owner. Outside of rooms, an operator
-    /// needs none.
+    /// Returns the limits that apply to a person in a room. A guest has the region of the room, or
+    /// else that of its owner. Outside of rooms, an operator needs no region.
     pub(in crate::shard) fn limits(
         &self,
         person: Option<PersonId>,
         operates: bool,
         room: Option<&RoomCode>,
     ) -> Limits {
-        let guest = person.and_then(|id| self.people.get(id)).filter(|it| it.kind == Kind::Guest);
+        let guest =
+            person.and_then(|id| self.people.get(id)).filter(|person| person.kind == Kind::Guest);
+        // Without a room, a guest's first room counts.
         let room = room.or_else(|| guest?.rooms.keys().next());
+
         let mut limits = self.room_limits(room);
         if guest.is_some() && limits.room.is_empty() {
             let owner = room.and_then(|code| self.room(code)?.owner()?.id());
             limits.room = self.library.account_regions.of(owner);
         }
+
         limits.account = self.library.account_regions.of(person);
         limits.needs_region = room.is_some() || !self.is_operator(person, operates);
         limits
     }
 
-    /// What anybody's accepted request may have: all sources, within the room's own rules.
+    /// Returns the viewer for requests that a room has accepted. It has access to all sources, and
+    /// only the room's own rules limit it.
     pub(in crate::shard) fn request_viewer(&self, code: &RoomCode) -> Viewer {
         let limits = self.room_limits(Some(code));
         Viewer { person: None, scope: Scope { limits, ..self.own_scope(None, true) } }
     }
 
+    /// Returns the limits that the sources and a room impose on everybody.
     pub(in crate::shard) fn room_limits(&self, room: Option<&RoomCode>) -> Limits {
         let room = room.and_then(|code| self.library.room(code));
         let limited = self.library.all_sources().filter(|(_, source)| !source.regions.is_empty());
@@ -79,21 +88,26 @@ impl Core {
     }
 
     fn is_operator(&self, person: Option<PersonId>, operates: bool) -> bool {
-        person
-            .map_or(operates, |id| self.people.get(id).is_some_and(|it| it.kind == Kind::Operator))
+        match person {
+            Some(id) => self.people.get(id).is_some_and(|person| person.kind == Kind::Operator),
+            None => operates,
+        }
     }
 
-    /// For a song that is queued by its hash, as uploads are.
+    /// Checks that regions and a room's rules allow a song that is queued by its hash, as uploads
+    /// are.
     pub(in crate::shard) fn expect_available(
         &self,
         track: TrackId,
         by: &Author,
         room: &RoomCode,
     ) -> Result<(), Rejection> {
-        self.restriction_on(track, &self.limits(by.id(), false, Some(room))).map_or(Ok(()), Err)
+        let limits = self.limits(by.id(), false, Some(room));
+        self.restriction_on(track, &limits).map_or(Ok(()), Err)
     }
 
-    /// A track is available if one of its items is. Hidden items count only if it has no others.
+    /// Returns the rejection for a track that `limits` exclude. A track is available if one of its
+    /// items is. Hidden items count only if it has no others.
     pub(in crate::shard) fn restriction_on(
         &self,
         id: TrackId,
@@ -101,8 +115,8 @@ impl Core {
     ) -> Option<Rejection> {
         let track = self.track(&id)?;
         let items = self.library.items_of(id);
-        let restriction = match items.min_by_key(|it| (it.is_hidden, limits.on_item(it).is_some()))
-        {
+        let best_item = items.min_by_key(|item| (item.is_hidden, limits.on_item(item).is_some()));
+        let restriction = match best_item {
             Some(item) => limits.on_item(item),
             None => limits.on_explicit(track.explicit),
         };

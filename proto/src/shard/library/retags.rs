@@ -1,4 +1,4 @@
-//! Entries that are playing or waiting follow the tags of their songs in the catalog.
+//! Updates the tags of playing and waiting entries when those of their songs change in the catalog.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,6 +25,8 @@ impl Catalog<'_> {
         if self.core.level < FeatureLevel::CONTROLS {
             return change(self);
         }
+
+        // Remember the items as they were, and the rooms that have their tracks.
         let mut before = BTreeMap::<TrackId, Vec<Arc<Item>>>::new();
         let mut rooms = BTreeSet::<RoomCode>::new();
         for item in items.filter_map(|id| self.core.library.item(id)) {
@@ -33,7 +35,8 @@ impl Catalog<'_> {
             before.entry(track).or_default().push(Arc::clone(item));
         }
 
-        let changed = change(self);
+        let result = change(self);
+
         let times = times.without_lead();
         let by = Author::upkeep();
         for code in rooms {
@@ -44,22 +47,28 @@ impl Catalog<'_> {
                 before.get(&entry.track)?.iter().find_map(|old| self.retagged_entry(entry, old))
             };
             let entries: Vec<Entry> = queue.iter().filter_map(retagged).collect();
-            let append =
-                |entry| self.room_editor().append(&code, EventKind::Retagged { entry }, &by, times);
-            let events: Vec<_> = entries.into_iter().map(append).collect();
+
+            let mut events = Vec::new();
+            for entry in entries {
+                let kind = EventKind::Retagged { entry };
+                events.push(self.room_editor().append(&code, kind, &by, times));
+            }
             if !events.is_empty() {
                 applied.events.push((code, events));
             }
         }
-        changed
+        result
     }
 
-    /// `None` if the tags are the same, the file has other audio now, or the entry has a title that
-    /// `old` did not give it.
+    /// Returns the entry with the current tags of the item that was `old`. Returns `None` if the
+    /// tags are the same, the file has other audio now, or the entry has a title that `old` did not
+    /// give it.
     fn retagged_entry(&self, entry: &Entry, old: &Item) -> Option<Entry> {
         let new = self.core.library.item(old.id).filter(|new| new.track == old.track)?;
-        let was = old.retagged(Arc::clone(&entry.song));
-        let song = new.retagged(Arc::clone(&was));
-        (was.title == entry.title && song != was).then(|| Entry { song, ..entry.clone() })
+        let old_song = old.retagged(Arc::clone(&entry.song));
+        let song = new.retagged(Arc::clone(&old_song));
+
+        let has_item_title = old_song.title == entry.title;
+        (has_item_title && song != old_song).then(|| Entry { song, ..entry.clone() })
     }
 }

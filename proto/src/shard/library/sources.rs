@@ -18,13 +18,21 @@ use crate::shard::answers::Sender;
 use crate::shard::contexts::CoreEditor;
 use crate::wire::log::v1 as log;
 
+/// The item id of a scanned file that matches no existing item.
+const NEW_ITEM: u32 = 0;
+
 impl Catalog<'_> {
+    /// Records which node reads a source and whether it is online. Creates the source if its name
+    /// is new.
     pub(super) fn set_source(&mut self, set: &log::SetSource) -> Result<SourceId, Rejection> {
         check_text("the name of a source", SOURCE_NAME_BYTES_MAX, &set.name)
             .map_err(Malformed::from)?;
-        let reader = self.core.library.source_named(&set.name).map_or(0, |(_, source)| source.node);
-        if let Some(expected) = set.if_node.filter(|node| *node != reader) {
-            return Err(Rejection::Stale { number: expected, last: reader });
+        let current_node =
+            self.core.library.source_named(&set.name).map_or(0, |(_, source)| source.node);
+        if let Some(expected) = set.if_node
+            && expected != current_node
+        {
+            return Err(Rejection::Stale { number: expected, last: current_node });
         }
 
         let (id, source) = match self.core.library.source_named(&set.name) {
@@ -33,40 +41,47 @@ impl Catalog<'_> {
                 return Err(Denial::Full("sources", SOURCES_MAX).into());
             }
             Some((id, source)) => (id, Source { is_forgotten: false, ..source.clone() }),
-            None => {
-                // A folder that was not recognised as `NAME` becomes `NAME@2`, and may hold the
-                // same songs.
-                let namesake = set
-                    .name
-                    .split_once('@')
-                    .and_then(|(name, _)| self.core.library.source_named(name));
-                let accounts = namesake.and_then(|(_, source)| source.accounts.clone());
-                let regions = namesake.map(|(_, it)| it.regions.clone()).unwrap_or_default();
-                self.core.library.last_source += 1;
-                (
-                    SourceId(self.core.library.last_source),
-                    Source { name: set.name.clone(), accounts, regions, ..Source::default() },
-                )
-            }
+            None => self.new_source(&set.name),
         };
 
-        let is_dropped = source.is_dropped && !set.online;
-        let source = Source { is_dropped, is_restored: false, ..source };
-        self.core.put_source(id, Source { node: set.node, is_online: set.online, ..source });
+        let source = Source {
+            node: set.node,
+            is_online: set.online,
+            is_dropped: source.is_dropped && !set.online,
+            is_restored: false,
+            ..source
+        };
+        self.core.put_source(id, source);
         Ok(id)
     }
 
-    /// Answers with the source's new count of batches, and the id of the first new item. The others
-    /// follow it.
+    /// Allocates an id for a new source, and returns it with the source. The caller stores it.
+    fn new_source(&mut self, name: &str) -> (SourceId, Source) {
+        // A folder that was not recognised as `NAME` becomes `NAME@2`, and may hold the same songs.
+        // So it gets the same restrictions.
+        let namesake =
+            name.split_once('@').and_then(|(base, _)| self.core.library.source_named(base));
+        let accounts = namesake.and_then(|(_, source)| source.accounts.clone());
+        let regions = namesake.map(|(_, source)| source.regions.clone()).unwrap_or_default();
+
+        self.core.library.last_source += 1;
+        let id = SourceId(self.core.library.last_source);
+        (id, Source { name: name.to_owned(), accounts, regions, ..Source::default() })
+    }
+
+    /// Applies one batch of a scan. Answers with the source's new count of batches, and the id of
+    /// the first new item. The other new items have the following ids.
     pub(super) fn index_files(
         &mut self,
         batch: &log::IndexFiles,
     ) -> Result<Revised<Id>, Rejection> {
+        // The whole batch is validated first, because a rejected change must change nothing.
         let (id, source) = self.core.expect_source(batch.source)?;
         if source.batches != batch.batches {
             return Err(Rejection::Stale { number: batch.batches, last: source.batches });
         }
-        self.core.expect_space_for(batch.files.iter().filter(|file| file.item == 0).count())?;
+        let new_items = batch.files.iter().filter(|file| file.item == NEW_ITEM).count();
+        self.core.expect_space_for(new_items)?;
         let mut files = Vec::with_capacity(batch.files.len());
         for file in &batch.files {
             let details = file.details.as_ref().ok_or(Malformed::Missing("the details"))?;
@@ -85,13 +100,13 @@ impl Catalog<'_> {
         }
 
         let follows_folders = self.core.level >= FeatureLevel::HOUSEHOLD;
-        let copied = if follows_folders { self.arrivals_from_copied(batch) } else { 0 };
+        let arrivals = if follows_folders { self.arrivals_from_copied(batch) } else { 0 };
         for (item, details) in files {
             let mut found = Item { source: Some(id), ..Item::new(item, details, batch.now_unix) };
             if follows_folders {
                 found.restricted_by = batch.restricted_by.iter().copied().map(SourceId).collect();
             }
-            if item.0 == 0 {
+            if item == ItemId(NEW_ITEM) {
                 let id = self.core.next_item_id();
                 self.core.put_item(Item { id, ..found });
             } else if follows_folders {
@@ -101,26 +116,36 @@ impl Catalog<'_> {
             }
         }
 
-        for merge in &batch.merges {
-            match follows_folders {
-                true => self.merge_items(ItemId(merge.keep), ItemId(merge.drop), false),
-                false => self.merge(ItemId(merge.keep), ItemId(merge.drop)),
-            }
-        }
-        if follows_folders {
-            for merge in &batch.doubles {
-                self.merge_items(ItemId(merge.keep), ItemId(merge.drop), true);
-            }
-        }
-        self.keep_copying(id, copied);
+        self.apply_merges(batch);
+        self.keep_copying(id, arrivals);
         Ok(answer)
     }
 
-    /// Below [`FeatureLevel::HOUSEHOLD`], the item keeps its copy unless the fingerprint differs.
+    /// Merges the pairs of items that a scan has found to be the same song.
+    fn apply_merges(&mut self, batch: &log::IndexFiles) {
+        if self.core.level < FeatureLevel::HOUSEHOLD {
+            for merge in &batch.merges {
+                self.merge(ItemId(merge.keep), ItemId(merge.drop));
+            }
+            return;
+        }
+
+        for merge in &batch.merges {
+            self.merge_items(ItemId(merge.keep), ItemId(merge.drop), false);
+        }
+        // In these pairs, the copy of `keep` was compared with the file of `drop`.
+        for merge in &batch.doubles {
+            self.merge_items(ItemId(merge.keep), ItemId(merge.drop), true);
+        }
+    }
+
+    /// Updates an item with its file, by the rule below [`FeatureLevel::HOUSEHOLD`]: the item keeps
+    /// its copy unless the fingerprint differs.
     fn take_over_file(&mut self, id: ItemId, found: &Item) {
         if self.core.library.item(id).is_none_or(|item| item.source.is_none()) {
             return;
         }
+
         self.core.edit_item(id, |item| {
             let is_same_sound = item.details().sound() == found.details().sound();
             let copy = if is_same_sound { item.track } else { None };
@@ -135,11 +160,12 @@ impl Catalog<'_> {
         });
     }
 
+    /// Gives the missing item `keep` the file of `drop`, whose id becomes an alias. This is the
+    /// rule below [`FeatureLevel::HOUSEHOLD`].
     fn merge(&mut self, keep: ItemId, drop: ItemId) {
-        let [Some(keep), Some(drop)] = [keep, drop].map(|id| self.core.library.item(id).cloned())
-        else {
-            return;
-        };
+        let Some(keep) = self.core.library.item(keep).cloned() else { return };
+        let Some(drop) = self.core.library.item(drop).cloned() else { return };
+
         if keep.id != drop.id && keep.is_missing && drop.source.is_some() {
             self.take_over_file(keep.id, &drop);
             self.core.delete_item(drop.id);
@@ -156,11 +182,14 @@ impl Catalog<'_> {
         if !sender.operates {
             return Err(Denial::NeedsOperator.into());
         }
+
+        // Source 0 stands for none.
         if change.source != 0 {
             self.configure_source(change)?;
         }
-        self.core.library.copy_budget_bytes =
-            change.copy_budget_bytes.or(self.core.library.copy_budget_bytes);
+        if let Some(bytes) = change.copy_budget_bytes {
+            self.core.library.copy_budget_bytes = Some(bytes);
+        }
         self.core.library.revision += 1;
         Ok(())
     }
@@ -172,20 +201,25 @@ impl Catalog<'_> {
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
 
-        let limits = |item: &Item| item.source == Some(id) || item.restricted_by().contains(&id);
-        if source.is_forgotten && !change.forget && !self.core.library.items().any(|it| limits(it))
+        // A forgotten source can still be configured while it limits any item.
+        let is_limited_by_source =
+            |item: &Item| item.source == Some(id) || item.restricted_by().contains(&id);
+        if source.is_forgotten
+            && !change.forget
+            && !self.core.library.items().any(|item| is_limited_by_source(item))
         {
             let message =
                 "this source was renamed or forgotten; `jam library status` lists the sources";
             return Err(Rejection::other(ErrorCode::Invalid, message));
         }
+
         if let Some(is_restricted) = change.restricted {
             let accounts = change.accounts.iter().map(|id| PersonId::from_wire(id));
             let accounts = accounts.collect::<Result<_, _>>().map_err(Malformed::from)?;
             source.accounts = is_restricted.then_some(accounts);
         }
-
         source.copies_all = change.copy_all.unwrap_or(source.copies_all);
+
         if change.forget && self.core.level >= FeatureLevel::HOUSEHOLD {
             self.forget_source(id, source);
             return Ok(());
@@ -196,18 +230,21 @@ impl Catalog<'_> {
         let items = before.items().filter(|item| item.source == Some(id));
         if change.forget {
             self.playlists.drop_mirrors(&mut CoreEditor(self.core), id);
-            items.for_each(|item| self.core.delete_item(item.id));
+            for item in items {
+                self.core.delete_item(item.id);
+            }
             self.core.library.sources.remove(&id);
         } else if change.restore {
-            items
-                .filter(|item| item.is_hidden)
-                .for_each(|item| self.core.edit_item(item.id, |it| it.is_hidden = false));
+            for hidden in items.filter(|item| item.is_hidden) {
+                self.core.edit_item(hidden.id, |item| item.is_hidden = false);
+            }
         }
         Ok(())
     }
 }
 
 impl Core {
+    /// Returns the typed id and a copy of the source with this id, or a rejection if there is none.
     pub(in crate::shard) fn expect_source(&self, id: u32) -> Result<(SourceId, Source), Rejection> {
         let source = self.library.source(SourceId(id)).ok_or(Malformed::Missing("the source"))?;
         Ok((SourceId(id), source.clone()))

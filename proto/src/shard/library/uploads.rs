@@ -17,27 +17,27 @@ use crate::shard::uses::count_down;
 use crate::time::Flicks;
 use crate::wire::log::v1 as log;
 
+const NANOS_PER_MILLI: i64 = 1_000_000;
+
 impl Catalog<'_> {
+    /// Shares an upload in the library. Answers with its item, which may have existed before.
     pub(super) fn keep_upload(
         &mut self,
         keep: &log::KeepUpload,
         sender: &Sender,
     ) -> Result<ItemId, Rejection> {
         let track = TrackId::from_wire(&keep.track).map_err(Malformed::from)?;
-        let details =
-            keep.details.as_ref().ok_or(Malformed::Missing("the details"))?.to_stored()?;
+        let details = keep.details.as_ref().ok_or(Malformed::Missing("the details"))?;
+        let details = details.to_stored()?;
         if sender.kind == Some(Kind::Guest) {
             return Err(Denial::NeedsAccount.into());
         }
 
         // The item of somebody's episode stays theirs.
-        let is_free = |item: &Item| item.details().spoken.is_none_or(|spoken| spoken.key == 0);
-        let known = self
-            .core
-            .library
-            .items_of(track)
-            .find(|it| it.source.is_none() && is_free(it))
-            .cloned();
+        let is_reusable = |item: &Item| {
+            item.source.is_none() && item.details().spoken.is_none_or(|spoken| spoken.key == 0)
+        };
+        let known = self.core.library.items_of(track).find(|item| is_reusable(item)).cloned();
         if let Some(shared) = known.as_ref().filter(|item| !item.is_hidden) {
             return Ok(shared.id);
         }
@@ -46,10 +46,15 @@ impl Catalog<'_> {
         let regions = known.as_ref().map(|item| item.regions.clone()).unwrap_or_default();
         let id = match known {
             Some(item) => item.id,
-            None => self.core.expect_space_for(1).map(|()| self.core.next_item_id())?,
+            None => {
+                self.core.expect_space_for(1)?;
+                self.core.next_item_id()
+            }
         };
 
-        let uploader = Some(sender.key()).filter(|key| *key != Author::default());
+        // Somebody without a login who gave no name is not recorded.
+        let key = sender.key();
+        let uploader = (key != Author::default()).then_some(key);
         self.core.put_item(Item {
             track: Some(track),
             uploader,
@@ -69,9 +74,8 @@ impl Catalog<'_> {
         let viewer = self.view().viewer(sender.author.id(), sender.operates, None).unlimited();
         for id in remove.items.iter().copied().map(ItemId) {
             let item = self.core.library.item(id).filter(|item| viewer.sees(item));
-            if item.ok_or_else(|| Rejection::item_unknown(&id))?.uploader != Some(sender.key())
-                && !sender.operates
-            {
+            let item = item.ok_or_else(|| Rejection::item_unknown(&id))?;
+            if item.uploader != Some(sender.key()) && !sender.operates {
                 let message = format!(
                     "only its uploader or an operator may remove {id}; nothing was removed"
                 );
@@ -93,8 +97,8 @@ impl Catalog<'_> {
 }
 
 impl View<'_> {
-    /// Uploads without a login have no recorded uploader, so anybody without a login may share
-    /// those.
+    /// Checks that the sender has uploaded a track, and that it can be queued. Uploads without a
+    /// login have no recorded uploader, so anybody without a login may share those.
     pub(in crate::shard) fn expect_uploader(
         self,
         sender: &Sender,
@@ -112,14 +116,15 @@ impl View<'_> {
             let message = "only its uploader may share a song; if you have the file, run `jam library add FILE` with a login";
             return Err(Rejection::other(ErrorCode::Forbidden, message));
         }
+
         self.song(&track, "").map(drop).ok_or(Rejection::TrackGone(track))
     }
 }
 
 impl Core {
-    /// The item of a queue entry's track. An upload that is not in the catalog gets a hidden item,
-    /// which keeps its tags for good and its bytes only while it is held. The caller checks that
-    /// the person may hear the track.
+    /// Returns the item of a queue entry's track. An upload that is not in the catalog gets a
+    /// hidden item, which keeps its tags permanently and its bytes only while it is held. The
+    /// caller checks that the person may hear the track.
     pub(crate) fn item_for_track(
         &mut self,
         id: TrackId,
@@ -128,15 +133,16 @@ impl Core {
         if let Some(item) = self.library.items_of(id).min_by_key(|item| item.is_hidden) {
             return Ok(item.id);
         }
+
         let track = self.track(&id).ok_or(Rejection::TrackGone(id))?;
+        let length = Flicks::from_frames(track.frames, track.sample_rate);
         let details = log::ItemDetails {
             title: track.title.clone(),
             artist: track.artist.clone(),
             album: track.album.clone(),
             album_artist: track.album_artist.clone(),
-            length_ms: (Flicks::from_frames(track.frames, track.sample_rate).as_nanos() / 1_000_000)
-                as u32,
-            has_cover: track.derived.iter().any(|made| made.name == "cover"),
+            length_ms: (length.as_nanos() / NANOS_PER_MILLI) as u32,
+            has_cover: track.derived.iter().any(|derived| derived.name == "cover"),
             codec: track.codec.clone(),
             explicit: track.explicit,
             ..Default::default()
@@ -153,8 +159,8 @@ impl Core {
         Ok(item)
     }
 
-    /// A playlist or the likes of `holder` name an item once more. An upload is then kept, and a
-    /// file is copied while the budget lasts.
+    /// Counts one more reference to an item from a playlist or the likes of `holder`. A held upload
+    /// is kept, and a held file is copied while the budget lasts.
     pub(crate) fn hold_item(&mut self, id: ItemId, holder: Option<PersonId>) {
         self.keeping_pins(id, |library| *library.holds.entry((id, holder)).or_default() += 1);
     }

@@ -14,7 +14,8 @@ use crate::shard::features::{Act, Position, Rooms as _, live, positions, radio};
 use crate::shard::{Applied, Times};
 
 impl RoomEditor<'_> {
-    /// `album_gain` is for the song of an `Enqueue`.
+    /// Validates and applies a command in an existing room. If it is an `Enqueue`, the song gets
+    /// `album_gain`.
     pub(in crate::shard) fn edit_at_gain(
         &mut self,
         code: &RoomCode,
@@ -24,6 +25,8 @@ impl RoomEditor<'_> {
         times: Times,
     ) -> Result<Vec<Event>, Rejection> {
         let room = self.core.room(code).ok_or_else(|| Rejection::RoomUnknown(code.clone()))?;
+        // These commands would make the room play longer, which is not allowed after the last song
+        // was called.
         if let Command::Enqueue { .. }
         | Command::Back { .. }
         | Command::Repeat { repeat: Repeat::All | Repeat::One } = command
@@ -55,6 +58,7 @@ impl RoomEditor<'_> {
             command => room.judge(self.core.level, command, user, song, times.effective_in(room)),
         };
 
+        // Live sound has the first claim on a command, then an order, and then the plain queue.
         let act = Act { code, by: user, times };
         if room.is_about_live(&command) {
             return live::command_live(self, validated?, act);
@@ -81,10 +85,13 @@ impl RoomEditor<'_> {
         if let Some(kind) = &validated {
             self.deferred.expect_confirmed(self.core, room, kind)?;
         }
+
+        // A song that is added at the end still comes before the songs that play in the background.
         if let Some(EventKind::Enqueued { before: before @ None, .. }) = &mut validated {
             *before =
                 self.core.library.rooms.first_background_entry(room, times.effective_in(room));
         }
+
         if *command == Command::Clear {
             if self.core.has_lists() && validated.is_some() {
                 self.with_orders(|orders, cx| orders.remember_cleared(cx.view(), act));
@@ -103,6 +110,7 @@ impl RoomEditor<'_> {
         Ok(positions::append_command(self, code, kind, user, times))
     }
 
+    /// Queues a song at a position, and returns the id of its entry with the event.
     pub(in crate::shard) fn enqueue(
         &mut self,
         code: &RoomCode,
@@ -119,6 +127,7 @@ impl RoomEditor<'_> {
         let Some(EventKind::Enqueued { entry, before }) = validated else {
             unreachable!("an enqueue that is not refused makes an entry")
         };
+
         let before = if let Position::Before(chosen) = position { chosen } else { before };
         let id = entry.id;
         let kind = EventKind::Enqueued { entry, before };
@@ -126,7 +135,8 @@ impl RoomEditor<'_> {
         Ok((id, self.append(code, kind, by, times)))
     }
 
-    /// Removes the waiting entries that a room's own rules exclude. The current one plays on.
+    /// Removes the waiting entries that a room's own rules exclude. The current entry keeps
+    /// playing.
     pub(in crate::shard) fn remove_unavailable(
         &mut self,
         code: &RoomCode,
@@ -139,15 +149,19 @@ impl RoomEditor<'_> {
         let at = times.effective_in(room);
         let mut excluded = room.queue_at(at);
         excluded.retain(|entry| self.core.restriction_on(entry.track, &limits).is_some());
+
         let mut events = Vec::new();
         for entry in excluded {
-            if self.core.room(code).and_then(|room| room.position_at(entry.id, at)) > Some(0) {
+            let position = self.core.room(code).and_then(|room| room.position_at(entry.id, at));
+            let is_waiting = position.is_some_and(|position| position > 0);
+            if is_waiting {
                 let kind = EventKind::Removed { entry: entry.id };
                 let act = Act { code, by: &Author::default(), times };
                 self.with_orders(|orders, cx| orders.note_removed_entries(cx.view(), &kind, act));
                 events.push(self.append(code, kind, by, times));
             }
         }
+
         if !events.is_empty() {
             applied.events.push((code.clone(), events));
         }

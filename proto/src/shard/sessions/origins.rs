@@ -19,13 +19,13 @@ impl Origins {
     /// Adds a session that is not in the index yet.
     pub fn add(&mut self, origin: Option<Origin>, used: SharedTime, id: SessionId) {
         if self.by_use.insert((origin, used, id)).is_none() {
-            self.count(origin, |count| count + 1);
+            self.update_count(origin, |count| count + 1);
         }
     }
 
     pub fn remove(&mut self, origin: Option<Origin>, used: SharedTime, id: SessionId) {
         if self.by_use.remove(&(origin, used, id)).is_some() {
-            self.count(origin, |count| count.saturating_sub(1));
+            self.update_count(origin, |count| count.saturating_sub(1));
         }
     }
 
@@ -47,16 +47,17 @@ impl Origins {
         self.by_count.get_max().map(|&(_, origin)| origin)
     }
 
-    /// The least recently used session of an origin.
+    /// The least recently used session of an origin, with the time of its last use.
     pub fn oldest_of(&self, origin: Option<Origin>) -> Option<(SharedTime, SessionId)> {
         let first = (origin, SharedTime(i64::MIN), SessionId([0; 16]));
         let &(found, used, id) = self.by_use.range(first..).next()?;
         (found == origin).then_some((used, id))
     }
 
-    fn count(&mut self, origin: Option<Origin>, change: impl FnOnce(usize) -> usize) {
+    fn update_count(&mut self, origin: Option<Origin>, change: impl FnOnce(usize) -> usize) {
         let before = self.counts.get(&origin).copied().unwrap_or(0);
         let after = change(before);
+
         self.by_count.remove(&(before, origin));
         if after == 0 {
             self.counts.remove(&origin);

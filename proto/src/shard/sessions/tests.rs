@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::ids::{EntryId, Revision, TrackId};
 
-/// Small, so that opening one closes another one all the time.
+/// A small limit, so that sessions are evicted often.
 const LIMIT: usize = 5;
 
 fn secs(secs: i64) -> SharedTime {
@@ -36,12 +36,12 @@ fn id(number: u64) -> SessionId {
 }
 
 /// Opens a session and gives it a command.
-fn used(sessions: &mut Sessions, number: u64, from: u8, at: i64) {
+fn open_and_use(sessions: &mut Sessions, number: u64, from: u8, at: i64) {
     sessions.open(id(number), "ann", origin(from), secs(at));
     sessions.settle(enqueue(id(number), 1), reply(number), secs(at));
 }
 
-fn open(sessions: &Sessions) -> Vec<u64> {
+fn open_numbers(sessions: &Sessions) -> Vec<u64> {
     let numbers = sessions.iter().map(|(id, _)| u128::from_be_bytes(id.0) as u64);
     numbers.collect()
 }
@@ -49,52 +49,60 @@ fn open(sessions: &Sessions) -> Vec<u64> {
 #[test]
 fn sessions_without_a_command_are_evicted_first() {
     let mut sessions = Sessions::with_limit(3);
-    used(&mut sessions, 1, 1, 0);
+    open_and_use(&mut sessions, 1, 1, 0);
     sessions.open(id(2), "ann", origin(2), secs(5));
     sessions.open(id(3), "ann", origin(3), secs(4));
+
     let opening = sessions.open(id(4), "ann", origin(1), secs(100_000));
     assert_eq!(opening, Opening::New { evicted: Some(Evicted::NeverUsed) });
-    assert_eq!(open(&sessions), [1, 2, 4], "the oldest of those without a command went");
+    assert_eq!(open_numbers(&sessions), [1, 2, 4], "the oldest of those without a command went");
 }
 
 #[test]
-fn next_come_those_of_the_origin_with_the_most_sessions() {
+fn sessions_of_the_origin_with_the_most_sessions_are_evicted_next() {
     let mut sessions = Sessions::with_limit(4);
-    used(&mut sessions, 1, 1, 0);
-    used(&mut sessions, 2, 2, 1);
-    used(&mut sessions, 3, 2, 2);
-    used(&mut sessions, 4, 3, 3);
+    open_and_use(&mut sessions, 1, 1, 0);
+    open_and_use(&mut sessions, 2, 2, 1);
+    open_and_use(&mut sessions, 3, 2, 2);
+    open_and_use(&mut sessions, 4, 3, 3);
+
     let opening = sessions.open(id(5), "ann", origin(1), secs(10_000));
     assert_eq!(opening, Opening::New { evicted: Some(Evicted::Idle) });
-    assert_eq!(open(&sessions), [1, 3, 4, 5], "the least recently used one of origin 2 went");
+    assert_eq!(
+        open_numbers(&sessions),
+        [1, 3, 4, 5],
+        "the least recently used one of origin 2 went"
+    );
 }
 
 #[test]
 fn a_recently_used_session_is_never_evicted() {
     let mut sessions = Sessions::with_limit(3);
     let protected = limits::SESSION_PROTECTED_SECS;
-    used(&mut sessions, 1, 1, 0);
-    used(&mut sessions, 2, 2, 100);
-    used(&mut sessions, 3, 2, 100);
+    open_and_use(&mut sessions, 1, 1, 0);
+    open_and_use(&mut sessions, 2, 2, 100);
+    open_and_use(&mut sessions, 3, 2, 100);
+
     assert_eq!(
         sessions.open(id(4), "ann", origin(3), secs(protected - 1)),
         Opening::Full { limit: 3 }
     );
+
     // Session 1 may be evicted now, but not for the origin that has the most sessions.
     assert_eq!(sessions.open(id(4), "ann", origin(2), secs(protected)), Opening::Full { limit: 3 });
     let opening = sessions.open(id(4), "ann", origin(3), secs(protected));
     assert_eq!(opening, Opening::New { evicted: Some(Evicted::Idle) });
-    assert_eq!(open(&sessions), [2, 3, 4]);
+    assert_eq!(open_numbers(&sessions), [2, 3, 4]);
 }
 
 #[test]
-fn below_the_feature_level_the_least_recently_used_goes() {
+fn below_the_feature_level_the_least_recently_used_session_is_evicted() {
     let mut sessions = Sessions::with_limit(2);
     sessions.open_unguarded(id(1), "ann", secs(0));
     sessions.settle(enqueue(id(1), 1), reply(1), secs(1));
     sessions.open_unguarded(id(2), "ann", secs(2));
     sessions.open_unguarded(id(3), "ann", secs(3));
-    assert_eq!(open(&sessions), [2, 3], "although session 1 was used a moment ago");
+    assert_eq!(open_numbers(&sessions), [2, 3], "although session 1 was used a moment ago");
 }
 
 /// This is why a client opens a session only once, and why a session with a command in flight is
@@ -102,7 +110,7 @@ fn below_the_feature_level_the_least_recently_used_goes() {
 #[test]
 fn a_session_that_is_opened_again_remembers_nothing() {
     let mut sessions = Sessions::with_limit(1);
-    used(&mut sessions, 1, 1, 0);
+    open_and_use(&mut sessions, 1, 1, 0);
     assert!(matches!(sessions.admit(&enqueue(id(1), 1)), Admission::Repeated(_)));
     sessions.open(id(2), "ann", origin(2), secs(limits::SESSION_PROTECTED_SECS));
     assert!(matches!(sessions.admit(&enqueue(id(1), 1)), Admission::Refused(_)));
@@ -127,6 +135,7 @@ impl NaiveSessions {
         if self.0.iter().any(|row| row.id == id) {
             return Opening::Existed;
         }
+
         let mut evicted = None;
         if self.0.len() == LIMIT {
             let Some((victim, kind)) = self.victim(origin, stamp) else {
@@ -145,8 +154,9 @@ impl NaiveSessions {
         if let Some(row) = oldest(self.0.iter().filter(|row| row.number == 0).collect()) {
             return Some((row.id, Evicted::NeverUsed));
         }
-        let holds = |of| self.0.iter().filter(|row| row.origin == of).count();
-        let largest = self.0.iter().map(|row| (holds(row.origin), row.origin)).max()?.1;
+
+        let count_of = |of| self.0.iter().filter(|row| row.origin == of).count();
+        let (_, largest) = self.0.iter().map(|row| (count_of(row.origin), row.origin)).max()?;
         let of_largest = self.0.iter().filter(|row| row.origin == largest).collect();
         let all = if origin == largest { Vec::new() } else { self.0.iter().collect() };
         let idle =
@@ -171,7 +181,7 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-/// What the clients of a story do, and what the network does to them.
+/// An action of a client or of the network in a simulation.
 #[derive(Clone, Debug)]
 enum Action {
     /// A client with no command in flight sends a new one. Its answer may get lost.
@@ -201,7 +211,7 @@ enum Action {
     },
 }
 
-fn act() -> impl Strategy<Value = Action> {
+fn action() -> impl Strategy<Value = Action> {
     let flag = any::<bool>;
     let client = || 0..3usize;
     prop_oneof![
@@ -217,11 +227,12 @@ fn act() -> impl Strategy<Value = Action> {
 
 /// Clients that follow the rules, and how often each of their commands was applied.
 #[derive(Default)]
-struct Story {
+struct Simulation {
     sessions: Option<Sessions>,
     now: i64,
-    drawn: u64,
-    /// By client: its open session and the last number in it.
+    /// The number of stamps so far, which keeps stamps and session ids unique.
+    stamps: u64,
+    /// For each client, its open session and the last command number in it.
     open: [Option<(SessionId, u64)>; 3],
     in_flight: [Option<(SessionId, u64)>; 3],
     applied: std::collections::BTreeMap<(SessionId, u64), u32>,
@@ -237,19 +248,19 @@ enum Response {
     Refused,
 }
 
-impl Story {
+impl Simulation {
     fn table(&mut self) -> &mut Sessions {
         self.sessions.get_or_insert_with(|| Sessions::with_limit(LIMIT))
     }
 
     fn stamp(&mut self) -> SharedTime {
-        self.drawn += 1;
-        secs(self.now) + Flicks(self.drawn as i64)
+        self.stamps += 1;
+        secs(self.now) + Flicks(self.stamps as i64)
     }
 
     fn open(&mut self, from: u8) -> Option<SessionId> {
         let stamp = self.stamp();
-        let fresh = id(self.drawn);
+        let fresh = id(self.stamps);
         self.table().expire(stamp, Some(fresh));
         match self.table().open(fresh, "ann", origin(from), stamp) {
             Opening::Full { .. } => None,
@@ -284,6 +295,7 @@ impl Story {
                 (session, 0)
             }
         };
+
         self.open[client] = Some((session, last + 1));
         let answer = self.command(session, last + 1);
         if lost {
@@ -305,6 +317,7 @@ impl Story {
             self.lost.push((session, number));
             return;
         }
+
         self.in_flight[client] = None;
         match answer {
             Response::Done => assert_eq!(self.applied[&(session, number)], 1),
@@ -313,8 +326,8 @@ impl Story {
         }
     }
 
-    fn act(&mut self, act: &Action) {
-        match *act {
+    fn perform(&mut self, action: &Action) {
+        match *action {
             Action::Send { client, from, lost, opened_twice }
                 if self.in_flight[client].is_none() =>
             {
@@ -350,7 +363,7 @@ impl Story {
 
 proptest! {
     #[test]
-    fn the_indexes_agree_with_a_search(steps in prop::collection::vec(step(), 0..120)) {
+    fn the_session_table_agrees_with_the_naive_model(steps in prop::collection::vec(step(), 0..120)) {
         let mut sessions = Sessions::with_limit(LIMIT);
         let mut naive = NaiveSessions::default();
         let mut now = 0;
@@ -364,33 +377,35 @@ proptest! {
                 Step::Use { session } => {
                     let number = index as u64 + 1;
                     if let Some(row) = naive.0.iter_mut().find(|row| row.id == id(session)) {
-row.used = stamp;
-row.number = number;
+                        row.used = stamp;
+                        row.number = number;
                     }
                     sessions.settle(enqueue(id(session), number), reply(number), stamp);
                 }
                 Step::Wait { secs } => now += secs,
             }
+
             let mut rows = naive.0.clone();
             rows.sort_by_key(|row| row.id);
             let found: Vec<_> = sessions.iter().map(|(id, session)| (*id, session.origin, session.used)).collect();
             let wanted: Vec<_> = rows.iter().map(|row| (row.id, row.origin, row.used)).collect();
             prop_assert_eq!(found, wanted);
-            // From a snapshot the indexes come out the same.
-            let again = sessions.iter().fold(Sessions::with_limit(LIMIT), |mut again, (id, session)| {
-                again.insert(*id, session.clone());
-                again
-            });
-            prop_assert_eq!(&again, &sessions);
+
+            // Restoring the sessions, as from a snapshot, gives the same indexes.
+            let mut restored = Sessions::with_limit(LIMIT);
+            for (id, session) in sessions.iter() {
+                restored.insert(*id, session.clone());
+            }
+            prop_assert_eq!(&restored, &sessions);
         }
     }
 
     #[test]
-    fn nothing_is_applied_twice(acts in prop::collection::vec(act(), 0..200)) {
-        let mut story = Story::default();
-        for act in &acts {
-            story.act(act);
-            prop_assert!(story.applied.values().all(|times| *times == 1), "{:?}", story.applied);
+    fn nothing_is_applied_twice(actions in prop::collection::vec(action(), 0..200)) {
+        let mut simulation = Simulation::default();
+        for action in &actions {
+            simulation.perform(action);
+            prop_assert!(simulation.applied.values().all(|times| *times == 1), "{:?}", simulation.applied);
         }
     }
 }

@@ -1,6 +1,8 @@
-//! An item follows its file, and keeps its restrictions and any copy that can't be made again.
+//! Updates an item when its file changes or moves. The item keeps its restrictions, and any copy
+//! that can't be made again.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use crate::library::{Item, ItemId, Regions, SourceId};
 use crate::shard::contexts::CoreEditor;
@@ -10,29 +12,31 @@ use crate::wire::log::v1::CopyState;
 impl Catalog<'_> {
     /// Updates an item with the file that a scan has matched to it.
     pub(super) fn follow_file(&mut self, id: ItemId, found: &Item) {
-        let Some(old) = self.core.library.item(id).filter(|it| it.source.is_some()).cloned() else {
-            return;
-        };
-        let new = self.with_file(&old, found, old.source != found.source);
+        let Some(old) = self.item_with_source(id) else { return };
+        let has_moved = old.source != found.source;
+        let new = self.with_file(&old, found, has_moved);
         if new.track.is_none() && new.copy_state == CopyState::Moved {
             self.set_aside(&old, &new);
         }
+
         self.core.library.set_unreachable(new.id, false);
         self.core.put_item(new);
     }
 
-    /// Makes one item, with the older id, of one that has lost its file and the one that has it
-    /// now. `is_compared`: the file has the sound of the first one's copy.
+    /// Merges an item that has lost its file with the item that has that file now. The result has
+    /// the older id. `is_compared` says that the file is known to have the audio of the absent
+    /// item's copy.
     pub(super) fn merge_items(&mut self, absent: ItemId, present: ItemId, is_compared: bool) {
-        let item = |id| self.core.library.item(id).filter(|it| it.source.is_some()).cloned();
-        let (Some(absent), Some(present)) = (item(absent), item(present)) else { return };
-        let is_offline = self.core.library.source_of(&absent).is_some_and(|it| !it.is_online);
-        let may_merge = absent.id != present.id && (absent.is_missing || is_compared && is_offline);
+        let Some(absent) = self.item_with_source(absent) else { return };
+        let Some(present) = self.item_with_source(present) else { return };
+        let is_offline =
+            self.core.library.source_of(&absent).is_some_and(|source| !source.is_online);
+        let may_merge =
+            absent.id != present.id && (absent.is_missing || (is_compared && is_offline));
         if !may_merge {
             return;
         }
-
-        let Some(regions) = common(&absent.regions, &present.regions) else { return };
+        let Some(regions) = common_regions(&absent.regions, &present.regions) else { return };
 
         let mut new = Item { regions, ..self.with_file(&absent, &present, true) };
         if is_compared && new.track.is_some() && new.track != present.track {
@@ -48,6 +52,7 @@ impl Catalog<'_> {
 
         new.added_unix = absent.added_unix.min(present.added_unix);
         new.used = absent.used.max(present.used);
+
         let keep = absent.id.min(present.id);
         let drop = absent.id.max(present.id);
         // Both get the new details first, so that the id of the old album leads to the new one.
@@ -60,49 +65,67 @@ impl Catalog<'_> {
         self.playlists.merge_likes(&mut CoreEditor(self.core), keep, drop);
     }
 
+    /// Returns an item unless it is an upload.
+    fn item_with_source(&self, id: ItemId) -> Option<Arc<Item>> {
+        self.core.library.item(id).filter(|item| item.source.is_some()).cloned()
+    }
+
+    /// Returns `old` with the file of `found`. It keeps its copy only if the audio seems unchanged.
     fn with_file(&self, old: &Item, found: &Item, has_moved: bool) -> Item {
-        let was = old.details();
-        let is = found.details();
-        let copy_state = match old.copy_state {
-            state if (was.file_version(), was.sound()) == (is.file_version(), is.sound()) => state,
-            state if has_moved || state == CopyState::Moved => CopyState::Moved,
-            _ => CopyState::Changed,
+        let old_details = old.details();
+        let new_details = found.details();
+        let is_same_sound = old_details.sound() == new_details.sound();
+        let is_same_file =
+            is_same_sound && old_details.file_version() == new_details.file_version();
+        let copy_state = if is_same_file {
+            old.copy_state
+        } else if has_moved || old.copy_state == CopyState::Moved {
+            CopyState::Moved
+        } else {
+            CopyState::Changed
         };
 
-        let left = old.source.filter(|from| self.outlasts_move(*from, found.source));
-        let earlier = old.restricted_by().iter().chain(found.restricted_by()).chain(&left);
+        // The restrictions of earlier sources stay with the song.
+        let left_source =
+            old.source.filter(|from| self.restriction_outlasts_move(*from, found.source));
+        let earlier = old.restricted_by().iter().chain(found.restricted_by()).chain(&left_source);
         let earlier: BTreeSet<_> = earlier.filter(|id| Some(**id) != found.source).collect();
+
         Item {
             source: found.source,
             details: found.details.clone(),
             is_missing: found.is_missing,
             is_explicit: found.is_explicit,
-            track: if was.sound() == is.sound() { old.track } else { None },
+            track: if is_same_sound { old.track } else { None },
             copy_state,
             restricted_by: earlier.into_iter().copied().collect(),
             ..old.clone()
         }
     }
 
+    /// Whether a song that moves between these sources has to carry the restriction of the old one.
     /// A source that was renamed has passed its restriction on as a whole, so its songs need not
     /// carry it.
-    fn outlasts_move(&self, from: SourceId, to: Option<SourceId>) -> bool {
-        let Some(old) = self.core.library.source(from).filter(|it| it.is_limited()) else {
+    fn restriction_outlasts_move(&self, from: SourceId, to: Option<SourceId>) -> bool {
+        let Some(old) = self.core.library.source(from).filter(|source| source.is_limited()) else {
             return false;
         };
-        !to.and_then(|id| self.core.library.source(id)).is_some_and(|new| {
+
+        let is_passed_on = to.and_then(|id| self.core.library.source(id)).is_some_and(|new| {
             new.predecessor == Some(from)
-                && (&new.accounts, &new.regions) == (&old.accounts, &old.regions)
-        })
+                && new.accounts == old.accounts
+                && new.regions == old.regions
+        });
+        !is_passed_on
     }
 
     /// Keeps the copy of `old` as a removed song beside `new`, unless the catalog is full.
     pub(in crate::shard::library) fn set_aside(&mut self, old: &Item, new: &Item) {
-        if old.track.is_none_or(|it| self.core.is_lost(&it))
-            || self.core.expect_space_for(1).is_err()
-        {
+        let has_copy = old.track.is_some_and(|track| !self.core.is_lost(&track));
+        if !has_copy || self.core.expect_space_for(1).is_err() {
             return;
         }
+
         let id = self.core.next_item_id();
         self.core.put_item(Item {
             id,
@@ -115,11 +138,17 @@ impl Catalog<'_> {
     }
 }
 
-/// The regions in which both are available, or `None` if there are none.
-fn common(one: &Regions, other: &Regions) -> Option<Regions> {
-    if one.is_empty() || other.is_empty() {
-        return Some(one.max(other).clone());
+/// Returns the intersection of two sets of regions, or `None` if they have no region in common. An
+/// empty set limits nothing.
+fn common_regions(one: &Regions, other: &Regions) -> Option<Regions> {
+    if one.is_empty() {
+        return Some(other.clone());
     }
-    let both: Vec<_> = one.names().filter(|name| other.names().any(|it| it == *name)).collect();
+    if other.is_empty() {
+        return Some(one.clone());
+    }
+
+    let both: Vec<_> =
+        one.names().filter(|name| other.names().any(|other_name| other_name == *name)).collect();
     (!both.is_empty()).then(|| Regions::from_wire(&both.join(",")))
 }

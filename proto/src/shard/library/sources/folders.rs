@@ -42,25 +42,25 @@ impl Catalog<'_> {
                 }
                 Ok(Answer::default())
             }
+
             Kind::VerifyCopy(verified) => {
-                self.verify_copy(verified, times).map(|()| Answer::default())
+                self.verify_copy(verified, times)?;
+                Ok(Answer::default())
             }
-            Kind::MergeUpload(merge) => self.merge_upload(merge).map(|()| Answer::default()),
+            Kind::MergeUpload(merge) => {
+                self.merge_upload(merge)?;
+                Ok(Answer::default())
+            }
             Kind::DefaultBudget(bytes) => {
                 self.core.library.copy_budget_bytes.get_or_insert(*bytes);
                 Ok(Answer::default())
             }
             Kind::SetUnreachable(set) => {
-                let (source, _) = self.core.expect_source(set.source)?;
-                for id in set.items.iter().copied().map(ItemId) {
-                    let item =
-                        self.core.library.item(id).filter(|item| item.source == Some(source));
-                    if let Some(id) = item.map(|item| item.id) {
-                        self.core.library.set_unreachable(id, set.unreachable);
-                    }
-                }
+                self.set_unreachable(set)?;
                 Ok(Answer::default())
             }
+
+            // Only operators may make the remaining changes.
             _ if !sender.operates => Err(Denial::NeedsOperator.into()),
             Kind::UnrestrictMoved(source) => {
                 Ok(self.unrestrict_moved(SourceId(*source)).into_answer())
@@ -74,6 +74,19 @@ impl Catalog<'_> {
         }
     }
 
+    /// Marks items as unreachable or reachable. Items that are not in the given source are ignored.
+    fn set_unreachable(&mut self, set: &log::SetUnreachable) -> Result<(), Rejection> {
+        let (source, _) = self.core.expect_source(set.source)?;
+        for id in set.items.iter().copied().map(ItemId) {
+            let item = self.core.library.item(id).filter(|item| item.source == Some(source));
+            // The id in the change may be an alias, so the item's own id is used.
+            if let Some(own_id) = item.map(|item| item.id) {
+                self.core.library.set_unreachable(own_id, set.unreachable);
+            }
+        }
+        Ok(())
+    }
+
     fn set_and_read_source(
         &mut self,
         set: &log::SetSource,
@@ -82,11 +95,14 @@ impl Catalog<'_> {
         self.core.expect_source(id.0)
     }
 
+    /// Records that a node reads a folder. If the folder was another source or a part of it, it
+    /// takes over that source's settings.
     fn claim_source(&mut self, claim: &log::ClaimSource) -> Result<SourceId, Rejection> {
         let set = claim.set.as_ref().ok_or(Malformed::Missing("the source"))?;
         let (id, mut source) = self.set_and_read_source(set)?;
         source.location = claim.location;
         source.is_dropped = false;
+
         let predecessor = SourceId(claim.predecessor);
         if predecessor != id
             && let Some(old) = self.core.library.source(predecessor)
@@ -99,6 +115,7 @@ impl Catalog<'_> {
                 self.guest_access.open_like(id, predecessor);
             }
         }
+
         self.core.put_source(id, source);
         Ok(id)
     }
@@ -109,58 +126,75 @@ impl Catalog<'_> {
         let ids = batch.files.iter().map(|file| file.item).chain(merged);
         ids.filter_map(|id| self.core.library.item(ItemId(id)))
             .filter(|item| item.source != Some(SourceId(batch.source)))
-            .filter(|item| self.core.library.source_of(item).is_some_and(|it| it.copies_all))
+            .filter(|item| {
+                self.core.library.source_of(item).is_some_and(|source| source.copies_all)
+            })
             .count()
     }
 
-    /// A folder that was split off such a source is copied as a whole too. A few songs that move
-    /// into another change nothing.
+    /// Marks a source to be copied as a whole if its folder was split off a source that is.
+    /// `arrivals` is the result of [`Self::arrivals_from_copied`]. A few songs that move to another
+    /// source change nothing.
     pub(super) fn keep_copying(&mut self, id: SourceId, arrivals: usize) {
         if arrivals == 0 {
             return;
         }
         let Some(source) = self.core.library.source(id).cloned() else { return };
+
         let songs = self.core.library.items().filter(|item| item.source == Some(id)).count();
-        if arrivals >= SPLIT_SONGS || 2 * arrivals > songs {
+        let is_majority = 2 * arrivals > songs;
+        if arrivals >= SPLIT_SONGS || is_majority {
             self.core.put_source(id, Source { copies_all: true, ..source });
         }
     }
 
-    /// Answers with the number of songs.
+    /// Lifts the restrictions that the songs of a source carry from their earlier sources. Answers
+    /// with the number of those songs.
     fn unrestrict_moved(&mut self, source: SourceId) -> Count {
         let items = self.core.library.items().filter(|item| item.source == Some(source));
         let moved: Vec<_> =
-            items.filter(|it| !it.restricted_by().is_empty()).map(|it| it.id).collect();
-        moved
-            .iter()
-            .for_each(|id| self.core.edit_item(*id, |it| it.restricted_by = Box::default()));
+            items.filter(|item| !item.restricted_by().is_empty()).map(|item| item.id).collect();
+        for id in &moved {
+            self.core.edit_item(*id, |item| item.restricted_by = Box::default());
+        }
         Count::of(moved.len())
     }
 
-    /// Its restriction stays, and so do the entries of the songs that are limited or that somebody
-    /// refers to. Those are missing until a scan finds them again.
+    /// Forgets a source. Its restriction stays, and so do the items that are limited or that
+    /// somebody refers to. Those items count as missing until a scan finds them again.
     pub(super) fn forget_source(&mut self, id: SourceId, source: Source) {
         self.playlists.drop_mirrors(&mut CoreEditor(self.core), id);
+
         let before = self.core.library.clone();
         let referenced = self.referenced_items();
         for item in before.items().filter(|item| item.source == Some(id)) {
-            if referenced.contains(&item.id) || before.is_limited(item) || !item.regions.is_empty()
-            {
-                self.core.edit_item(item.id, |item| (item.is_missing, item.track) = (true, None));
+            let is_kept = referenced.contains(&item.id)
+                || before.is_limited(item)
+                || !item.regions.is_empty();
+            if is_kept {
+                self.core.edit_item(item.id, |item| {
+                    item.is_missing = true;
+                    item.track = None;
+                });
                 self.core.library.set_unreachable(item.id, false);
             } else {
                 self.core.delete_item(item.id);
             }
         }
-        self.core
-            .put_source(id, Source { is_forgotten: true, is_dropped: true, node: 0, ..source });
+
+        let forgotten = Source { is_forgotten: true, is_dropped: true, node: 0, ..source };
+        self.core.put_source(id, forgotten);
     }
 
+    /// The items that were played or rated, have a saved position, or are held by playlists or
+    /// likes.
     fn referenced_items(&self) -> BTreeSet<ItemId> {
         let histories = self.plays.rooms().flat_map(|(_, room)| room.histories());
         let played = histories.flat_map(|history| history.iter().map(|play| play.item));
         let rated = self.playlists.collections.values().flat_map(|own| own.ratings.subjects());
-        let rated = rated.filter_map(|it| if let Subject::Song(id) = it { Some(id) } else { None });
+        let rated = rated
+            .filter_map(|subject| if let Subject::Song(id) = subject { Some(id) } else { None });
+
         let ids = played.chain(rated).chain(self.core.library.positions.items());
         let items = ids.filter_map(|id| self.core.library.item(id)).chain(self.core.library.held());
         items.map(|item| item.id).collect()
