@@ -153,9 +153,9 @@ pub enum LeaderChange {
     Lost(u64),
     /// The time of another leader is used from now on.
     HandedOver {
-        /// Who led before.
+        /// The node that led before.
         from: u64,
-        /// Who leads now.
+        /// The node that leads now.
         to: u64,
         /// The time from the old leader's last reply to the new leader's first reply, ns.
         silent_ns: i64,
@@ -200,7 +200,8 @@ struct Leader {
     link: LinkId,
     /// The number of bursts since it became the leader.
     bursts: u32,
-    answers: bool,
+    /// Whether it is still replying as the leader.
+    is_replying: bool,
 }
 
 /// The leader's filter as of its last burst. It is kept when the leader is lost, whatever that
@@ -214,11 +215,14 @@ struct Reference {
 /// A listener's estimate of shared time. The module documentation explains the algorithm.
 #[derive(Clone, Debug, Default)]
 pub struct ClockFollower {
+    /// The clock of each node that was measured.
     nodes: BTreeMap<u64, MeasuredClock>,
     leader: Option<Leader>,
+    /// The highest term in which a leader has replied.
     term_max: u64,
     reference: Option<Reference>,
     bridge: Option<Bridge>,
+    /// The raw clock at the last exchange with a leader, ns.
     heard_raw_ns: i64,
     /// The pending handover from the previous leader, until the next leader's time is used.
     handover: Option<Handover>,
@@ -229,7 +233,7 @@ impl ClockFollower {
     /// Returns the current probing policy for all links.
     pub fn policy(&self) -> ProbePolicy {
         ProbePolicy {
-            leader: self.leader.filter(|leader| leader.answers).map(|leader| leader.link),
+            leader: self.leader.filter(|leader| leader.is_replying).map(|leader| leader.link),
             eager: self.reference.as_ref().is_some_and(|reference| reference.filter.scatters()),
             urgent: self.reference.is_some() && !self.publisher.has_begun(),
         }
@@ -241,16 +245,19 @@ impl ClockFollower {
         let last = &burst.last;
         let source = burst.source();
         let leads = last.leads && last.term >= self.term_max;
+
         if leads || last.error_bound_ns <= WARM_BOUND_NS_MAX {
             let map = MapId::of(last);
             let clock = self.nodes.entry(last.node).or_insert_with(|| MeasuredClock::new(map));
             clock.observe(burst, leads);
         }
+
         if leads {
             let changes = self.follow(link, source, burst.probes.len(), raw_now_ns);
             self.heard_raw_ns = raw_now_ns;
             return changes;
         }
+
         let known = self.leader.map(|leader| leader.source);
         // The known leader has stepped down, or a later term has begun.
         let is_over = known.is_some_and(|known| known.node == last.node || last.term > known.term);
@@ -259,8 +266,8 @@ impl ClockFollower {
 
     /// Reports that the node behind a link does not reply.
     pub fn miss(&mut self, link: LinkId) -> Option<LeaderChange> {
-        let led = self.leader.is_some_and(|leader| leader.link == link);
-        if led { self.lose_leader() } else { None }
+        let was_leader = self.leader.is_some_and(|leader| leader.link == link);
+        if was_leader { self.lose_leader() } else { None }
     }
 
     /// Discards all measurements after the machine has slept. They are invalid, because the raw
@@ -277,7 +284,7 @@ impl ClockFollower {
 
     /// Whether the leader is replying.
     pub fn hears_leader(&self) -> bool {
-        self.leader.is_some_and(|leader| leader.answers)
+        self.leader.is_some_and(|leader| leader.is_replying)
     }
 
     /// Returns the current time source and the estimate of its time.
@@ -291,15 +298,19 @@ impl ClockFollower {
     /// instead of stepping.
     pub fn publish(&mut self, raw_now_ns: i64, sounding: bool) -> Option<Published> {
         let (source, estimate) = self.estimate(raw_now_ns)?;
+
+        // The previous leader's estimate is used for as long as it is the better one.
         let bridged =
             self.bridge.as_ref().and_then(|bridge| bridge.estimate(&estimate, raw_now_ns));
         if bridged.is_none() {
             self.bridge = None;
         }
         let estimate = bridged.unwrap_or(estimate);
+
         let bursts = self.leader.map_or(0, |leader| leader.bursts);
         let steered =
             self.publisher.publish(raw_now_ns, &estimate, source.epoch, bursts, sounding)?;
+
         Some(Published {
             map: steered.map,
             bound_ns: estimate.bound_ns() + steered.left_ns.abs(),
@@ -320,35 +331,50 @@ impl ClockFollower {
         raw_now_ns: i64,
     ) -> Vec<LeaderChange> {
         let mut changes = Vec::new();
-        self.term_max = source.term;
-        let before = self.leader;
-        if let Some(before) = before.filter(|before| before.source.node != source.node) {
-            let gone = Handover::new(before.source.node, self.heard_raw_ns);
-            self.handover.get_or_insert(gone).note_new_leader(raw_now_ns);
-        }
-        let continued = before.filter(|before| {
-            (before.source.node, before.source.epoch) == (source.node, source.epoch)
-        });
-        let bursts = continued.map_or(0, |before| before.bursts) + 1;
-        let same = before.filter(|before| before.answers && before.source == source);
-        // A node may be reachable at two addresses. Keep one of them as the leader's link until it
-        // fails.
-        let link = same.map_or(link, |before| before.link);
-        self.leader = Some(Leader { source, link, bursts, answers: true });
-        if same.is_none() {
+        if self.record_leader(link, source, raw_now_ns) {
             changes.push(LeaderChange::Answers(source));
         }
-        let known = self.reference.as_ref();
-        let has_other_epoch = known.is_none_or(|known| known.source.epoch != source.epoch);
+
+        let is_trusted = self.leader.is_some_and(|leader| leader.bursts >= BURSTS_BEFORE_TRUST);
+        let reference = self.reference.as_ref();
+        let has_other_epoch =
+            reference.is_none_or(|reference| reference.source.epoch != source.epoch);
         // A new epoch causes a step, so do not rely on a single probe, which may have been delayed.
         let begins_epoch = has_other_epoch && probes > 1;
-        if bursts >= BURSTS_BEFORE_TRUST || known.is_none() || begins_epoch {
+        if is_trusted || reference.is_none() || begins_epoch {
             changes.extend(self.set_reference(source, has_other_epoch, raw_now_ns));
         }
         changes
     }
 
-    /// Makes this leader's clock the reference.
+    /// Makes `source` the known leader, and counts its burst. Returns whether it has only now
+    /// started to reply as the leader.
+    fn record_leader(&mut self, link: LinkId, source: TimeSource, raw_now_ns: i64) -> bool {
+        self.term_max = source.term;
+        let previous = self.leader;
+        if let Some(previous) = previous
+            && previous.source.node != source.node
+        {
+            let handover = Handover::new(previous.source.node, self.heard_raw_ns);
+            self.handover.get_or_insert(handover).note_new_leader(raw_now_ns);
+        }
+
+        let same_clock = previous.filter(|previous| {
+            previous.source.node == source.node && previous.source.epoch == source.epoch
+        });
+        let bursts = same_clock.map_or(0, |previous| previous.bursts) + 1;
+
+        // A node may be reachable at two addresses. Keep one of them as the leader's link until it
+        // fails.
+        let unchanged =
+            previous.filter(|previous| previous.is_replying && previous.source == source);
+        let link = unchanged.map_or(link, |previous| previous.link);
+
+        self.leader = Some(Leader { source, link, bursts, is_replying: true });
+        unchanged.is_none()
+    }
+
+    /// Makes this leader's clock the reference. Returns the handover that this completes, if any.
     fn set_reference(
         &mut self,
         source: TimeSource,
@@ -356,8 +382,10 @@ impl ClockFollower {
         raw_now_ns: i64,
     ) -> Option<LeaderChange> {
         let filter = self.nodes.get(&source.node)?.filter().clone();
-        let old = self.reference.replace(Reference { source, filter });
-        let old = old.filter(|_| !has_other_epoch);
+        let replaced = self.reference.replace(Reference { source, filter });
+
+        // The times of different epochs are unrelated, so they can be neither bridged nor compared.
+        let old = if has_other_epoch { None } else { replaced };
         match &old {
             Some(old) if old.source.node != source.node && self.bridge.is_none() => {
                 self.bridge = Some(Bridge { filter: old.filter.clone(), since_raw_ns: raw_now_ns });
@@ -365,15 +393,18 @@ impl ClockFollower {
             Some(_) => {}
             None => self.bridge = None,
         }
+
         let clocks = old.as_ref().zip(self.reference.as_ref());
         let clocks = clocks.map(|(old, new)| (&old.filter, &new.filter));
         self.handover.take()?.finish(source.node, raw_now_ns, clocks)
     }
 
+    /// Records that the leader is lost, and returns that change unless it was known already.
     fn lose_leader(&mut self) -> Option<LeaderChange> {
-        let leader = self.leader.as_mut().filter(|leader| leader.answers)?;
-        leader.answers = false;
+        let leader = self.leader.as_mut().filter(|leader| leader.is_replying)?;
+        leader.is_replying = false;
         leader.bursts = 0;
+
         let node = leader.source.node;
         self.handover.get_or_insert(Handover::new(node, self.heard_raw_ns));
         Some(LeaderChange::Lost(node))

@@ -18,7 +18,7 @@ use std::collections::VecDeque;
 use self::floors::Floors;
 use super::filter::Probe;
 use super::map::SharedMap;
-use crate::time::Flicks;
+use crate::time::{Flicks, SharedTime};
 
 /// The maximum age and number of the exchanges that are kept.
 const WINDOW_NS: i64 = 90_000_000_000;
@@ -52,27 +52,74 @@ const SAFETY_FACTOR: f64 = 2.0;
 /// A slope is as good as the best one if the separation of its envelopes is smaller by at most this
 /// many times the uncertainty of the floors.
 const SLACK: f64 = 2.0;
+/// The iterations of the bisection that finds each end of a range of slopes.
 const BISECTIONS: u32 = 20;
 
 /// The recent exchanges with one clock that runs at a constant rate.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Envelope {
     points: VecDeque<Point>,
+    /// The line from which the offsets of the points are measured.
     base: Option<SharedMap>,
     fit: Option<Fit>,
     /// The number of exchanges since the last fit.
     new: usize,
 }
 
-/// One exchange. Each direction has a time in seconds since the base, and an offset in nanoseconds
-/// from the base line.
+/// One exchange.
 #[derive(Clone, Copy, Debug)]
 struct Point {
+    /// The raw clock when the reply arrived, ns.
     raw_ns: i64,
-    out_s: f64,
-    out_ns: f64,
-    back_s: f64,
-    back_ns: f64,
+    /// The receipt of the probe.
+    out: Sample,
+    /// The reply.
+    back: Sample,
+}
+
+/// One timestamp of the other clock, plotted against our clock.
+#[derive(Clone, Copy, Debug)]
+struct Sample {
+    /// The time since the base, in seconds.
+    secs: f64,
+    /// The offset from the base line, ns.
+    ns: f64,
+}
+
+impl Sample {
+    /// The offset at the base of a line with this slope through the sample, ns.
+    fn intercept(self, slope: f64) -> f64 {
+        self.ns - slope * self.secs
+    }
+
+    /// Mirrors the sample at the base line, which turns an upper bound into a lower one.
+    fn negated(self) -> Self {
+        Self { secs: self.secs, ns: -self.ns }
+    }
+}
+
+/// The intercepts of two parallel lines, ns: one below the receipts, and one above the replies.
+#[derive(Clone, Copy, Debug, PartialEq)]
+struct Levels {
+    out: f64,
+    back: f64,
+}
+
+impl Levels {
+    fn separation(self) -> f64 {
+        self.out - self.back
+    }
+
+    fn middle(self) -> f64 {
+        (self.out + self.back) / 2.0
+    }
+}
+
+/// A range of slopes, ns/s.
+#[derive(Clone, Copy)]
+struct SlopeRange {
+    least: f64,
+    most: f64,
 }
 
 /// The result of fitting the envelopes.
@@ -113,15 +160,18 @@ impl Envelope {
         let Some(last) = probes.last() else { return };
         let first = SharedMap { raw_ns: last.sent_ns, shared: last.received, drift: 0.0 };
         let base = *self.base.get_or_insert(first);
-        let seconds = |raw_ns: i64| (raw_ns - base.raw_ns) as f64 * 1e-9;
+
+        let sample = |raw_ns: i64, shared: SharedTime| Sample {
+            secs: (raw_ns - base.raw_ns) as f64 * 1e-9,
+            ns: shared.since(base.at(raw_ns)).as_nanos() as f64,
+        };
         self.points.extend(probes.iter().map(|probe| Point {
             raw_ns: probe.back_ns,
-            out_s: seconds(probe.sent_ns),
-            out_ns: probe.received.since(base.at(probe.sent_ns)).as_nanos() as f64,
-            back_s: seconds(probe.back_ns),
-            back_ns: probe.replied.since(base.at(probe.back_ns)).as_nanos() as f64,
+            out: sample(probe.sent_ns, probe.received),
+            back: sample(probe.back_ns, probe.replied),
         }));
         self.new += probes.len();
+
         let from_ns = last.back_ns - WINDOW_NS;
         let surplus = self.points.len().saturating_sub(POINTS_MAX);
         let old = self.points.iter().take_while(|point| point.raw_ns < from_ns).count();
@@ -131,12 +181,14 @@ impl Envelope {
     /// Refits the line if enough exchanges are new.
     pub fn refit(&mut self) {
         if self.new >= self.points.len() / NEW_ONE_IN {
-            self.fit = self.line();
+            self.fit = self.fit_line();
             self.new = 0;
         }
     }
 
-    fn line(&self) -> Option<Fit> {
+    /// Fits the line between the envelopes. Returns `None` if the exchanges are too few or too
+    /// close in time.
+    fn fit_line(&self) -> Option<Fit> {
         let first = self.points.front()?;
         let last = self.points.back()?;
         let span_ns = last.raw_ns - first.raw_ns;
@@ -144,74 +196,84 @@ impl Envelope {
             return None;
         }
         let base = self.base?;
+
+        // Find the slope, starting from the one at which the envelopes are farthest apart.
         let hulls = Hulls::of(&self.points);
         let best = hulls.best_slope();
-        let (_, gap) = self.estimate_floors(hulls.levels(best), best);
-        let (least, most) = hulls.slopes_near(best, SLACK * gap);
+        let (_, gap_at_best) = self.estimate_floors(hulls.levels(best), best);
         let floors = Floors::of(
-            self.points.iter().map(|point| (point.out_s, point.out_ns)),
-            self.points.iter().map(|point| (point.back_s, point.back_ns)),
+            self.points.iter().map(|point| point.out),
+            self.points.iter().map(|point| point.back),
             best,
         );
-        let slope = likely_slope(&floors, hulls.slopes_near(best, WEIGHED_SLACK * gap), gap);
-        let ((out, back), gap) = self.estimate_floors(hulls.levels(slope), slope);
-        let (out_floor, back_floor) = floors.levels(slope);
-        let level_ns = (out_floor + back_floor) / 2.0;
+        let weighed = hulls.slopes_near(best, WEIGHED_SLACK * gap_at_best);
+        let slope = likely_slope(&floors, weighed, gap_at_best);
+
+        // Find the offset, midway between the floors.
+        let level_ns = floors.levels(slope).middle();
+        let last_s = (last.raw_ns - base.raw_ns) as f64 * 1e-9;
+        let offset_ns = level_ns + slope * last_s;
+
         // The true offset lies between the envelopes, so the bound must reach from this line to
         // both.
-        let gap = gap.hypot(level_ns - (out + back) / 2.0);
-        let span_s = span_ns as f64 * 1e-9;
+        let (envelopes, gap) = self.estimate_floors(hulls.levels(slope), slope);
+        let level_sigma_ns = gap.hypot(level_ns - envelopes.middle());
         // The prior may influence the slope, but its uncertainty comes from the data alone.
+        let SlopeRange { least, most } = hulls.slopes_near(best, SLACK * gap_at_best);
         let drift_sigma = ((most - least) / 2.0).hypot(slope - (least + most) / 2.0);
+        let span_s = span_ns as f64 * 1e-9;
         let walk = WALK_NS_PER_S * (span_s.powi(3) / 12.0).sqrt();
-        let at_s = (last.raw_ns - base.raw_ns) as f64 * 1e-9;
-        let offset_ns = level_ns + slope * at_s;
+
         Some(Fit {
             map: SharedMap {
                 raw_ns: last.raw_ns,
                 shared: base.at(last.raw_ns) + Flicks::from_nanos(offset_ns.round() as i64),
                 drift: slope * 1e-9,
             },
-            sigma_ns: gap.hypot(drift_sigma * span_s / 2.0).hypot(walk),
+            sigma_ns: level_sigma_ns.hypot(drift_sigma * span_s / 2.0).hypot(walk),
             drift_sigma: drift_sigma.hypot(WALK_NS_PER_S * span_s.sqrt()),
-            floor_ns: (out - back).max(0.0),
+            floor_ns: envelopes.separation().max(0.0),
         })
     }
 
     /// Estimates the floors of both directions and their uncertainty, ns, from the levels of the
     /// envelopes at this slope. The lowest point lies above its floor by about the spacing between
     /// the lowest points.
-    fn estimate_floors(&self, (out, back): (f64, f64), slope: f64) -> ((f64, f64), f64) {
+    fn estimate_floors(&self, levels: Levels, slope: f64) -> (Levels, f64) {
         let out_gap =
-            spacing(self.points.iter().map(|point| point.out_ns - slope * point.out_s - out));
+            spacing(self.points.iter().map(|point| point.out.intercept(slope) - levels.out));
         let back_gap =
-            spacing(self.points.iter().map(|point| back - (point.back_ns - slope * point.back_s)));
-        ((out - out_gap, back + back_gap), SAFETY_FACTOR * out_gap.hypot(back_gap) / 2.0 + STAMP_NS)
+            spacing(self.points.iter().map(|point| levels.back - point.back.intercept(slope)));
+
+        let floors = Levels { out: levels.out - out_gap, back: levels.back + back_gap };
+        let uncertainty_ns = SAFETY_FACTOR * out_gap.hypot(back_gap) / 2.0 + STAMP_NS;
+        (floors, uncertainty_ns)
     }
 }
 
 /// The convex hulls below the receipts and above the replies. A straight envelope can only touch
-/// these points, which are about a dozen out of thousands. Each point is seconds since the base and
-/// nanoseconds from the base line.
+/// these points, which are about a dozen out of thousands.
 struct Hulls {
-    out: Vec<(f64, f64)>,
-    back: Vec<(f64, f64)>,
+    out: Vec<Sample>,
+    back: Vec<Sample>,
 }
 
 impl Hulls {
     fn of(points: &VecDeque<Point>) -> Self {
-        let out = points.iter().map(|point| (point.out_s, point.out_ns));
-        let back = points.iter().map(|point| (point.back_s, -point.back_ns));
-        let mut back = lower_hull(back.collect());
-        back.iter_mut().for_each(|(_, ns)| *ns = -*ns);
-        Self { out: lower_hull(out.collect()), back }
+        let out = lower_hull(points.iter().map(|point| point.out).collect());
+
+        // An upper hull is the mirror image of the lower hull of the mirrored samples.
+        let mut back = lower_hull(points.iter().map(|point| point.back.negated()).collect());
+        for sample in &mut back {
+            *sample = sample.negated();
+        }
+        Self { out, back }
     }
 
     /// The separation of the envelopes at a slope. It is a concave function, and is larger the
     /// better the slope fits the points.
     fn separation(&self, slope: f64) -> f64 {
-        let (out, back) = self.levels(slope);
-        out - back
+        self.levels(slope).separation()
     }
 
     /// Finds the slope that maximizes the separation, by golden-section search.
@@ -223,13 +285,18 @@ impl Hulls {
         let mut right = low + golden * (high - low);
         let mut at_left = self.separation(left);
         let mut at_right = self.separation(right);
+
         for _ in 0..GOLDEN_SECTIONS {
             if at_left > at_right {
-                (high, right, at_right) = (right, left, at_left);
+                high = right;
+                right = left;
+                at_right = at_left;
                 left = high - golden * (high - low);
                 at_left = self.separation(left);
             } else {
-                (low, left, at_left) = (left, right, at_right);
+                low = left;
+                left = right;
+                at_left = at_right;
                 right = low + golden * (high - low);
                 at_right = self.separation(right);
             }
@@ -239,7 +306,7 @@ impl Hulls {
 
     /// Finds the range of slopes whose separation is within `less_by` of that at the best slope, by
     /// bisection.
-    fn slopes_near(&self, best: f64, less_by: f64) -> (f64, f64) {
+    fn slopes_near(&self, best: f64, less_by: f64) -> SlopeRange {
         let enough = self.separation(best) - less_by;
         let edge = |mut good: f64, mut bad: f64| {
             for _ in 0..BISECTIONS {
@@ -252,35 +319,39 @@ impl Hulls {
             }
             good
         };
-        (edge(best, -SLOPE_MAX), edge(best, SLOPE_MAX))
+
+        SlopeRange { least: edge(best, -SLOPE_MAX), most: edge(best, SLOPE_MAX) }
     }
 
     /// Returns the intercepts of the envelopes with this slope: one below all receipts, and one
     /// above all replies.
-    fn levels(&self, slope: f64) -> (f64, f64) {
-        let at_base = |(secs, ns): &(f64, f64)| ns - slope * secs;
-        let out = self.out.iter().map(at_base).fold(f64::INFINITY, f64::min);
-        let back = self.back.iter().map(at_base).fold(f64::NEG_INFINITY, f64::max);
-        (out, back)
+    fn levels(&self, slope: f64) -> Levels {
+        let intercept = |sample: &Sample| sample.intercept(slope);
+        let out = self.out.iter().map(intercept).fold(f64::INFINITY, f64::min);
+        let back = self.back.iter().map(intercept).fold(f64::NEG_INFINITY, f64::max);
+        Levels { out, back }
     }
 }
 
 /// Returns the posterior mean of the slope over a range. If points lie `gap` apart, a slope that
 /// leaves an empty strip of that width is e times less likely. In the first seconds all slopes fit,
 /// so the prior dominates.
-fn likely_slope(floors: &Floors, (least, most): (f64, f64), gap: f64) -> f64 {
-    let step = (most - least) / f64::from(SLOPES_WEIGHED);
-    let weighed = |number| {
-        let slope = least + f64::from(number) * step;
-        let (out, back) = floors.levels(slope);
-        (slope, (out - back) / gap - slope.abs() / SLOPE_PRIOR_SCALE)
+fn likely_slope(floors: &Floors, range: SlopeRange, gap: f64) -> f64 {
+    let step = (range.most - range.least) / f64::from(SLOPES_WEIGHED);
+    let with_log_weight = |number: u32| {
+        let slope = range.least + f64::from(number) * step;
+        let log_weight = floors.levels(slope).separation() / gap - slope.abs() / SLOPE_PRIOR_SCALE;
+        (slope, log_weight)
     };
-    let slopes: Vec<(f64, f64)> = (0..=SLOPES_WEIGHED).map(weighed).collect();
-    let highest = slopes.iter().map(|(_, log)| *log).fold(f64::NEG_INFINITY, f64::max);
+    let slopes: Vec<(f64, f64)> = (0..=SLOPES_WEIGHED).map(with_log_weight).collect();
+
+    // The weights are taken relative to the highest one, so that `exp` cannot overflow.
+    let highest =
+        slopes.iter().map(|(_, log_weight)| *log_weight).fold(f64::NEG_INFINITY, f64::max);
     let mut sum = 0.0;
     let mut weights = 0.0;
-    for (slope, log) in slopes {
-        let weight = (log - highest).exp();
+    for (slope, log_weight) in slopes {
+        let weight = (log_weight - highest).exp();
         sum += weight * slope;
         weights += weight;
     }
@@ -288,17 +359,21 @@ fn likely_slope(floors: &Floors, (least, most): (f64, f64), gap: f64) -> f64 {
 }
 
 /// The lower convex hull, from left to right (Andrew's monotone chain, 1979).
-fn lower_hull(mut points: Vec<(f64, f64)>) -> Vec<(f64, f64)> {
-    points.sort_unstable_by(|one, other| one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1)));
-    let mut hull: Vec<(f64, f64)> = Vec::new();
-    for point in points {
+fn lower_hull(mut samples: Vec<Sample>) -> Vec<Sample> {
+    samples.sort_unstable_by(|one, other| {
+        one.secs.total_cmp(&other.secs).then(one.ns.total_cmp(&other.ns))
+    });
+
+    let mut hull: Vec<Sample> = Vec::new();
+    for sample in samples {
+        // Drop the last sample while it is not below the line from its predecessor to the new one.
         while let [.., before, last] = hull[..]
-            && (last.0 - before.0) * (point.1 - before.1)
-                <= (last.1 - before.1) * (point.0 - before.0)
+            && (last.secs - before.secs) * (sample.ns - before.ns)
+                <= (last.ns - before.ns) * (sample.secs - before.secs)
         {
             hull.pop();
         }
-        hull.push(point);
+        hull.push(sample);
     }
     hull
 }

@@ -39,7 +39,9 @@ const DRIFT_WALK_NS_PER_S: f64 = 10.0;
 /// is not discarded.
 const OUTLIER_SIGMAS: f64 = 3.0;
 /// This many consecutive outliers mean that the other clock has really stepped.
-const WILD_MAX: u32 = 5;
+const OUTLIERS_IN_A_ROW_MAX: u32 = 5;
+/// An error bound covers this many standard deviations.
+const BOUND_SIGMAS: i64 = 3;
 /// The envelope fit is considered when the filter's standard deviation exceeds this, ns.
 const ENVELOPE_FROM_NS: i64 = 15_000;
 /// The most by which the envelope fit and the filter may disagree, in standard deviations of the
@@ -111,12 +113,12 @@ pub struct Estimate {
 impl Estimate {
     /// The bound on the offset's error, ns. It covers both noise and undetectable path asymmetry.
     pub fn bound_ns(&self) -> i64 {
-        3 * self.sigma_ns + self.skew_ns.max(self.rtt_min_ns / 2)
+        BOUND_SIGMAS * self.sigma_ns + self.skew_ns.max(self.rtt_min_ns / 2)
     }
 
     /// The bound on the drift's error, parts in 10^9.
     pub fn drift_bound_ppb(&self) -> i64 {
-        3 * self.drift_sigma_ppb + self.drift_skew_ppb
+        BOUND_SIGMAS * self.drift_sigma_ppb + self.drift_skew_ppb
     }
 }
 
@@ -124,6 +126,7 @@ impl Estimate {
 #[derive(Clone, Debug, Default)]
 pub struct ClockFilter {
     state: Option<State>,
+    /// The last round trips, oldest first.
     rtts_ns: VecDeque<i64>,
     envelope: Option<Envelope>,
 }
@@ -142,17 +145,23 @@ impl ClockFilter {
         let Some(best) = burst.iter().min_by_key(|probe| probe.rtt_ns()) else {
             return;
         };
+
         self.rtts_ns.extend(burst.iter().map(Probe::rtt_ns));
         let surplus = self.rtts_ns.len().saturating_sub(RTT_WINDOW);
         self.rtts_ns.drain(..surplus);
+
         let sigma_ns = self.sigma_ns(best.rtt_ns());
         match &mut self.state {
-            Some(state) if state.wild < WILD_MAX => state.update(best, sigma_ns),
+            Some(state) if state.outliers_in_a_row < OUTLIERS_IN_A_ROW_MAX => {
+                state.update(best, sigma_ns)
+            }
+            // This is the first measurement, or the other clock has stepped.
             state => {
                 *state = Some(State::start(best));
-                self.envelope.iter_mut().for_each(Envelope::clear);
+                self.clear_envelope();
             }
         }
+
         let scatters = self.scatters();
         if let Some(envelope) = &mut self.envelope {
             envelope.observe(burst);
@@ -176,7 +185,7 @@ impl ClockFilter {
             state.rate_change_ns_per_s = state.rate_change_ns_per_s.max(drift_ppb as f64);
         }
         if drift_ppb > 0 {
-            self.envelope.iter_mut().for_each(Envelope::clear);
+            self.clear_envelope();
         }
     }
 
@@ -185,7 +194,7 @@ impl ClockFilter {
         let state = self.state.as_ref()?;
         let age_secs = (raw_now_ns - state.map.raw_ns).max(0) as f64 * 1e-9;
         let covariance = state.covariance_after(age_secs);
-        let known = Estimate {
+        let filtered = Estimate {
             map: state.map.anchored(raw_now_ns),
             sigma_ns: covariance.offset.sqrt().ceil() as i64,
             drift_sigma_ppb: covariance.drift.sqrt().ceil() as i64,
@@ -193,28 +202,42 @@ impl ClockFilter {
             skew_ns: state.skew.after(age_secs).offset.abs().ceil() as i64,
             drift_skew_ppb: state.skew.drift.abs().ceil() as i64,
         };
-        let fit = self.envelope.as_ref().and_then(Envelope::fit);
-        let Some(fit) = fit.filter(|_| known.sigma_ns > ENVELOPE_FROM_NS) else {
-            return Some(known);
-        };
+
+        Some(self.better_envelope_estimate(&filtered, raw_now_ns).unwrap_or(filtered))
+    }
+
+    /// Returns the estimate of the envelope fit, if it is better than the Kalman filter's.
+    fn better_envelope_estimate(&self, filtered: &Estimate, raw_now_ns: i64) -> Option<Estimate> {
+        if filtered.sigma_ns <= ENVELOPE_FROM_NS {
+            return None;
+        }
+        let fit = self.envelope.as_ref()?.fit()?;
+
         let sigma_ns = fit.sigma_at(raw_now_ns).ceil() as i64;
-        let apart_ns = fit.map.at(raw_now_ns).since(known.map.at(raw_now_ns)).as_nanos().abs();
+        let apart_ns = fit.map.at(raw_now_ns).since(filtered.map.at(raw_now_ns)).as_nanos().abs();
         // If the two disagree, the other clock's rate has changed, and the filter is better because
         // it favours recent measurements.
-        if sigma_ns >= known.sigma_ns || apart_ns > DISAGREEMENT_SIGMAS * known.sigma_ns {
-            return Some(known);
+        if sigma_ns >= filtered.sigma_ns || apart_ns > DISAGREEMENT_SIGMAS * filtered.sigma_ns {
+            return None;
         }
+
         let floor_ns = fit.floor_ns.ceil() as i64;
         Some(Estimate {
             map: fit.map.anchored(raw_now_ns),
             sigma_ns,
             drift_sigma_ppb: fit.drift_sigma.ceil() as i64,
-            rtt_min_ns: floor_ns.max(known.rtt_min_ns),
+            rtt_min_ns: floor_ns.max(filtered.rtt_min_ns),
             // However the delay is split between the directions, the true offset lies between the
             // envelopes.
             skew_ns: floor_ns / 2,
-            drift_skew_ppb: known.drift_skew_ppb,
+            drift_skew_ppb: filtered.drift_skew_ppb,
         })
+    }
+
+    fn clear_envelope(&mut self) {
+        if let Some(envelope) = &mut self.envelope {
+            envelope.clear();
+        }
     }
 
     /// Returns one standard deviation of the offset measured by an exchange with this round trip.
@@ -222,15 +245,17 @@ impl ClockFilter {
         let mut sorted: Vec<i64> = self.rtts_ns.iter().copied().collect();
         sorted.sort_unstable();
         let min = sorted[0];
-        let tenth = sorted[sorted.len() / 10];
+        let tenth_percentile = sorted[sorted.len() / 10];
+
         let warm = (self.rtts_ns.len() as f64 / WARM_PROBES).min(1.0);
         NOISE_FLOOR_NS
             + EXCESS_SHARE * (rtt_ns - min) as f64
-            + SPREAD_SHARE * (tenth - min) as f64
+            + SPREAD_SHARE * (tenth_percentile - min) as f64
             + (1.0 - warm) * rtt_ns as f64 / 4.0
     }
 }
 
+/// The state of the Kalman filter, as of its last measurement.
 #[derive(Clone, Debug)]
 struct State {
     map: SharedMap,
@@ -238,7 +263,8 @@ struct State {
     skew: Skew,
     /// How much the other clock's rate may have changed since the last measurement.
     rate_change_ns_per_s: f64,
-    wild: u32,
+    /// The number of consecutive measurements that were outliers.
+    outliers_in_a_row: u32,
 }
 
 impl State {
@@ -254,28 +280,30 @@ impl State {
             covariance: Covariance::start(NOISE_FLOOR_NS + probe.rtt_ns() as f64 / 4.0),
             skew: Skew { offset: probe.rtt_ns() as f64 / 2.0, drift: 0.0 },
             rate_change_ns_per_s: 0.0,
-            wild: 0,
+            outliers_in_a_row: 0,
         }
     }
 
     /// Returns the prediction after `secs` without a measurement.
     fn covariance_after(&self, secs: f64) -> Covariance {
-        let known = self.covariance.after(secs);
+        let predicted = self.covariance.after(secs);
         if self.rate_change_ns_per_s == 0.0 {
-            return known;
+            return predicted;
         }
+
         // A slewing clock may run at its maximum rate all the time, so its error is systematic and
         // adds linearly to that of the samples. Doubling both variances covers the sum. The offset
         // that it has gained says nothing about its future rate.
-        let sigma = self.rate_change_ns_per_s / 3.0;
+        let sigma = self.rate_change_ns_per_s / BOUND_SIGMAS as f64;
         Covariance {
-            offset: 2.0 * (known.offset + (secs * sigma).powi(2)),
+            offset: 2.0 * (predicted.offset + (secs * sigma).powi(2)),
             cross: 0.0,
             // However often the rate changes, its uncertainty stays bounded by the prior.
-            drift: 2.0 * (known.drift.min(DRIFT_PRIOR_NS_PER_S.powi(2)) + sigma * sigma),
+            drift: 2.0 * (predicted.drift.min(DRIFT_PRIOR_NS_PER_S.powi(2)) + sigma * sigma),
         }
     }
 
+    /// Adds a measurement whose standard deviation is `sigma_ns`.
     fn update(&mut self, probe: &Probe, sigma_ns: f64) {
         let raw_ns = probe.raw_middle_ns();
         let secs = (raw_ns - self.map.raw_ns).max(0) as f64 * 1e-9;
@@ -289,10 +317,11 @@ impl State {
         if innovation_ns.powi(2) > OUTLIER_SIGMAS.powi(2) * expected {
             // Inflate the measurement noise until the innovation is just at the outlier threshold.
             noise += innovation_ns.powi(2) / OUTLIER_SIGMAS.powi(2) - expected;
-            self.wild += 1;
+            self.outliers_in_a_row += 1;
         } else {
-            self.wild = 0;
+            self.outliers_in_a_row = 0;
         }
+
         let total = predicted.offset + noise;
         let gain_offset = predicted.offset / total;
         let gain_drift = predicted.cross / total;
@@ -301,12 +330,15 @@ impl State {
             shared: map.shared + Flicks::from_nanos((gain_offset * innovation_ns).round() as i64),
             drift: map.drift + gain_drift * innovation_ns * 1e-9,
         };
+
+        // The half round trips are filtered like the offsets: see the module's documentation.
         let skew = self.skew.after(secs);
         let surplus = probe.rtt_ns() as f64 / 2.0 - skew.offset;
         self.skew = Skew {
             offset: skew.offset + gain_offset * surplus,
             drift: skew.drift + gain_drift * surplus,
         };
+
         self.covariance = Covariance {
             offset: (1.0 - gain_offset) * predicted.offset,
             cross: (1.0 - gain_offset) * predicted.cross,

@@ -38,7 +38,7 @@ mod tests {
     }
 
     #[test]
-    fn a_floor_is_cut_two_hours_ahead() {
+    fn a_floor_is_capped_at_two_hours_after_the_last_stamp() {
         assert_eq!(cut(at(100 + 7200), at(100)), at(100 + 7200));
         assert_eq!(cut(at(101 + 7200), at(100)), at(100 + 7200));
         assert_eq!(

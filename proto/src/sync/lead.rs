@@ -35,8 +35,12 @@ const READY_NS: i64 = 250 * MILLIS;
 const UNKNOWN_NS_MIN: i64 = 400 * MILLIS;
 /// The maximum lead time, and so the longest that somebody who presses a key has to wait.
 const LEAD_NS_MAX: i64 = 3000 * MILLIS;
-/// An origin is ignored if its round trip exceeds both this and three times the median.
+/// An origin is ignored if its round trip exceeds both `OUTLIER_NS_MIN` and `OUTLIER_MEDIANS` times
+/// the median.
 const OUTLIER_NS_MIN: i64 = 500 * MILLIS;
+const OUTLIER_MEDIANS: i64 = 3;
+/// The percentile of the origins' round trips that stands for the whole audience.
+const RTT_PERCENTILE: usize = 95;
 
 /// The properties of a listener's report stream that affect the lead time.
 #[derive(Clone, Copy, Debug)]
@@ -60,11 +64,19 @@ pub struct Audience {
     rtt_ns: i64,
     /// The median need, or `None` if no listener counts.
     median_need_ns: Option<i64>,
-    /// Each origin's need beyond its one-way delay, in ascending order, paired with the largest
-    /// total need up to that element.
-    needs: Vec<(i64, i64)>,
+    /// The needs of the origins, in ascending order of `beyond_one_way_ns`. Each `total_ns` is the
+    /// largest one up to that element.
+    needs: Vec<OriginNeed>,
     /// The longest one-way delay to an origin that reports no need.
     unreported_one_way_ns: Option<i64>,
+}
+
+/// The need of one origin.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct OriginNeed {
+    /// The part of the need that exceeds the origin's one-way delay.
+    beyond_one_way_ns: i64,
+    total_ns: i64,
 }
 
 /// The need of a listener that reports none. It sorts after every other need.
@@ -85,18 +97,21 @@ impl Party {
         let unknown = Need { ns: UNKNOWN_NS, is_unsteady: false };
         let mut people: BTreeMap<(Option<Origin>, &str), Party> = BTreeMap::new();
         for stream in streams.filter(|stream| stream.has_sound) {
-            let one = Party { rtt_ns: stream.rtt_ns, need: stream.need.unwrap_or(unknown) };
-            let person = people.entry((stream.origin, stream.user)).or_insert(one);
-            person.rtt_ns = person.rtt_ns.max(one.rtt_ns);
-            person.need = person.need.max(one.need);
+            let party = Party { rtt_ns: stream.rtt_ns, need: stream.need.unwrap_or(unknown) };
+            let person = people.entry((stream.origin, stream.user)).or_insert(party);
+            person.rtt_ns = person.rtt_ns.max(party.rtt_ns);
+            person.need = person.need.max(party.need);
         }
+
         let mut by_origin: BTreeMap<Option<Origin>, Vec<Party>> = BTreeMap::new();
         for ((origin, _), person) in people {
             by_origin.entry(origin).or_default().push(person);
         }
+
         let median_party = |people: Vec<Party>| {
             let rtt_ns = median(people.iter().map(|person| person.rtt_ns))?;
-            Some(Party { rtt_ns, need: median(people.iter().map(|person| person.need))? })
+            let need = median(people.iter().map(|person| person.need))?;
+            Some(Party { rtt_ns, need })
         };
         by_origin.into_values().filter_map(median_party).collect()
     }
@@ -106,8 +121,11 @@ impl Party {
         self.rtt_ns / 2
     }
 
-    fn beyond_and_need_ns(&self) -> (i64, i64) {
-        (self.need.ns.saturating_sub(self.one_way_ns()), self.need.ns)
+    fn origin_need(&self) -> OriginNeed {
+        OriginNeed {
+            beyond_one_way_ns: self.need.ns.saturating_sub(self.one_way_ns()),
+            total_ns: self.need.ns,
+        }
     }
 }
 
@@ -127,25 +145,34 @@ impl Audience {
         let Some(median_rtt_ns) = median(parties.iter().map(|party| party.rtt_ns)) else {
             return Self::default();
         };
+
         // The median is within the limit, so at least one origin remains.
-        let rtt_limit_ns = OUTLIER_NS_MIN.max(median_rtt_ns.saturating_mul(3));
+        let rtt_limit_ns = OUTLIER_NS_MIN.max(median_rtt_ns.saturating_mul(OUTLIER_MEDIANS));
         parties.truncate(parties.partition_point(|party| party.rtt_ns <= rtt_limit_ns));
         // This is the nearest-rank percentile.
-        let rtt_ns = parties[(parties.len() * 95).div_ceil(100) - 1].rtt_ns.max(0);
+        let rank = (parties.len() * RTT_PERCENTILE).div_ceil(100);
+        let rtt_ns = parties[rank - 1].rtt_ns.max(0);
+
         let unsteady = parties.iter().filter(|party| party.need.is_unsteady).count();
-        let all_count = unsteady * 2 >= parties.len();
-        parties.retain(|party| all_count || !party.need.is_unsteady);
+        let are_unsteady_a_minority = unsteady * 2 < parties.len();
+        if are_unsteady_a_minority {
+            parties.retain(|party| !party.need.is_unsteady);
+        }
         let median_need_ns = median(parties.iter().map(|party| party.need.ns));
+
         let (unreported, reported): (Vec<Party>, Vec<Party>) =
             parties.into_iter().partition(|party| party.need.ns == UNKNOWN_NS);
         let unreported_one_way_ns = unreported.iter().map(Party::one_way_ns).max();
-        let mut needs: Vec<(i64, i64)> = reported.iter().map(Party::beyond_and_need_ns).collect();
+
+        // With a running maximum, `lead` finds the largest need that it grants by a binary search.
+        let mut needs: Vec<OriginNeed> = reported.iter().map(Party::origin_need).collect();
         needs.sort_unstable();
         let mut longest_ns = 0;
-        for (_, need_ns) in &mut needs {
-            longest_ns = longest_ns.max(*need_ns);
-            *need_ns = longest_ns;
+        for need in &mut needs {
+            longest_ns = longest_ns.max(need.total_ns);
+            need.total_ns = longest_ns;
         }
+
         Self { rtt_ns, median_need_ns, needs, unreported_one_way_ns }
     }
 
@@ -154,16 +181,18 @@ impl Audience {
         let longest = self.lead_for_unknown(commit_ns);
         let Some(median_need_ns) = self.median_need_ns else { return longest };
         let commit_ns = commit_ns.max(0);
+
         let asked_ns_max = commit_ns.saturating_add(ASKED_NS_MAX);
         let is_granted =
-            |(beyond_ns, _): &(i64, i64)| beyond_ns.saturating_add(MARGIN_NS) <= asked_ns_max;
-        let granted = self.needs[..self.needs.partition_point(is_granted)].last();
-        let reported_ns = granted.map_or(0, |(_, longest_ns)| longest_ns.saturating_add(MARGIN_NS));
+            |need: &OriginNeed| need.beyond_one_way_ns.saturating_add(MARGIN_NS) <= asked_ns_max;
+        let granted = &self.needs[..self.needs.partition_point(is_granted)];
+        let reported_ns = granted.last().map_or(0, |need| need.total_ns.saturating_add(MARGIN_NS));
         // An origin that reports no need gets the most that an origin may ask for.
         let unreported_ns = self
             .unreported_one_way_ns
             .map_or(0, |one_way_ns| one_way_ns.saturating_add(asked_ns_max));
         let measured_ns = (self.rtt_ns / 2).saturating_add(commit_ns);
+
         let lead_ns = reported_ns
             .max(unreported_ns)
             .max(median_need_ns.saturating_add(MARGIN_NS))
@@ -248,6 +277,7 @@ mod tests {
             let all: Vec<_> = honest.iter().copied().chain(lying).collect();
             assert_eq!(lead_ms(&all, 0), lead_ms(&honest, 0));
         }
+
         let eight_streams = [stream(9, "eve", 10_000); 8];
         let at_home = ["ann", "bob", "cid"].map(|user| stream(9, user, 20));
         let all: Vec<_> = at_home.into_iter().chain(eight_streams).collect();

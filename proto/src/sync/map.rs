@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn maps_there_and_back() {
+    fn raw_at_is_the_inverse_of_at() {
         let map = SharedMap { raw_ns: 5_000_000_000, shared: SharedTime(77), drift: 80e-6 };
         for raw in [5_000_000_000, 5_000_000_001, 3_000_000_000, 90_000_000_000_000] {
             assert!((map.raw_at(map.at(raw)) - raw).abs() <= 2, "{raw}");

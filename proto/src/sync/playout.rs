@@ -32,10 +32,13 @@ pub enum Steering {
 pub struct Controller {
     rate_ppm: f64,
     integral_ppm: f64,
-    over_s: f64,
-    moving: bool,
+    /// How long the error has been above `JUMP_ERROR_NS` without a break, in seconds.
+    large_error_s: f64,
+    /// Whether a rate is in effect, from which the next one must slew.
+    has_rate: bool,
 }
 
+/// The proportional gain, which is the share of the error that is corrected per second.
 const PROPORTIONAL_PER_S: f64 = 0.5;
 /// The integral term only corrects the small residual of the estimated rate, so its gain is low
 /// enough to hardly overshoot.
@@ -46,17 +49,19 @@ const INTEGRAL_PPM_MAX: f64 = 100.0;
 const INTEGRAL_ERROR_NS: f64 = 200e3;
 /// The largest correction relative to the estimated rate.
 const STEER_PPM_MAX: f64 = 500.0;
+/// The fastest that the rate may change.
 const SLEW_PPM_PER_S: f64 = 500.0;
 /// An offset becomes audible at about 2 ms.
 const JUMP_ERROR_NS: f64 = 2e6;
+/// An audible error causes a jump once it has lasted this long.
 const JUMP_AFTER_S: f64 = 1.0;
 
 impl Controller {
     /// Reports that playback was aligned by other means (start, resume, underrun or jump), so the
     /// next rate applies without slewing.
     pub fn realigned(&mut self) {
-        self.moving = false;
-        self.over_s = 0.0;
+        self.has_rate = false;
+        self.large_error_s = 0.0;
     }
 
     /// Computes the next correction. `error_ns` is the error of the next frame, and is positive if
@@ -64,11 +69,13 @@ impl Controller {
     /// played, according to the estimates of the device clock and of shared time. `dt_s` is how
     /// long the previous rate was in effect.
     pub fn steer(&mut self, error_ns: f64, estimated_ppm: f64, dt_s: f64) -> Steering {
-        self.over_s = if error_ns.abs() > JUMP_ERROR_NS { self.over_s + dt_s } else { 0.0 };
-        if self.over_s >= JUMP_AFTER_S {
+        self.large_error_s =
+            if error_ns.abs() > JUMP_ERROR_NS { self.large_error_s + dt_s } else { 0.0 };
+        if self.large_error_s >= JUMP_AFTER_S {
             self.realigned();
             return Steering::Jump;
         }
+
         // 1 ns a second is 0.001 ppm.
         let proportional = PROPORTIONAL_PER_S * error_ns * 1e-3;
         let wanted = proportional + self.integral_ppm;
@@ -76,13 +83,14 @@ impl Controller {
             let integral = self.integral_ppm + INTEGRAL_PER_S2 * error_ns * 1e-3 * dt_s;
             self.integral_ppm = integral.clamp(-INTEGRAL_PPM_MAX, INTEGRAL_PPM_MAX);
         }
+
         let target = estimated_ppm + wanted.clamp(-STEER_PPM_MAX, STEER_PPM_MAX);
-        if self.moving {
+        if self.has_rate {
             let step = SLEW_PPM_PER_S * dt_s;
             self.rate_ppm += (target - self.rate_ppm).clamp(-step, step);
         } else {
             self.rate_ppm = target;
-            self.moving = true;
+            self.has_rate = true;
         }
         Steering::Rate(self.rate_ppm)
     }

@@ -97,17 +97,21 @@ pub fn judge(
     last_stamp: SharedTime,
     raw_ns: i64,
 ) -> Found {
-    let known = || readings.iter().filter(|reading| reading.epoch == committed.epoch);
-    let running = known().filter(|reading| reading.continued).map(|reading| {
+    let in_epoch = || readings.iter().filter(|reading| reading.epoch == committed.epoch);
+
+    let running = in_epoch().filter(|reading| reading.continued).map(|reading| {
         let now = reading.later(raw_ns);
-        (now, now.doubt.plus(committed.doubt_from(&now.reference, now.shared)))
+        // Add the error between the leader that the clock last followed and the epoch's last one.
+        let bound = now.doubt.plus(committed.doubt_from(&now.reference, now.shared));
+        (now, bound)
     });
-    let running = running.filter(|(now, doubt)| !is_behind(now.shared, *doubt, last_stamp));
-    if let Some((now, doubt)) = running.min_by_key(|(_, doubt)| doubt.bound_ns) {
-        return Found::Now(now, doubt);
+    let plausible = running.filter(|(now, bound)| !is_behind(now.shared, *bound, last_stamp));
+    if let Some((now, bound)) = plausible.min_by_key(|(_, bound)| bound.bound_ns) {
+        return Found::Now(now, bound);
     }
+
     let mut stopped: Vec<SharedTime> =
-        known().filter(|reading| !reading.continued).map(|reading| reading.shared).collect();
+        in_epoch().filter(|reading| !reading.continued).map(|reading| reading.shared).collect();
     stopped.sort_unstable();
     stopped.get(stopped.len() / 2).map_or(Found::Nothing, |shared| Found::AtLeast(*shared))
 }
@@ -159,25 +163,26 @@ mod tests {
     }
 
     #[test]
-    fn leaders_that_the_other_node_has_not_heard_of_count() {
+    fn the_bound_includes_leaders_that_the_other_node_has_not_followed() {
         let later = Succession { term: 8, doubt: Doubt::new(50_000, 0), ..committed() };
         let found = judge(&[running(500, 4_000)], &later, at(400), 0);
         assert_eq!(found, Found::Now(running(500, 4_000), Doubt::new(54_000, 1_000)));
     }
 
     #[test]
-    fn a_clock_behind_a_stamp_is_wrong() {
+    fn a_clock_behind_the_last_stamp_is_ignored() {
         let readings = [running(399, 1_000), running(401, 2_000)];
         let found = judge(&readings, &committed(), at(400), 0);
         assert_eq!(found, Found::Now(readings[1], Doubt::new(2_000, 1_000)));
         assert_eq!(judge(&readings[..1], &committed(), at(400), 0), Found::Nothing);
+
         // A clock that is behind by no more than its bound may be right.
-        let doubtful = running(399, 2 * SECOND_NS);
-        assert!(matches!(judge(&[doubtful], &committed(), at(400), 0), Found::Now(..)));
+        let imprecise = running(399, 2 * SECOND_NS);
+        assert!(matches!(judge(&[imprecise], &committed(), at(400), 0), Found::Now(..)));
     }
 
     #[test]
-    fn of_clocks_that_stopped_the_middle_one_counts() {
+    fn the_median_of_the_stopped_clocks_is_chosen() {
         let choose = |readings: &[Reading]| judge(readings, &committed(), at(0), SECOND_NS);
         assert_eq!(choose(&[stopped(500)]), at_least(500), "it doesn't run");
         assert_eq!(choose(&[stopped(480), stopped(500)]), at_least(500));
@@ -196,13 +201,14 @@ mod tests {
     }
 
     #[test]
-    fn an_exchange_counts_with_half_its_round_trip() {
+    fn an_exchange_adds_half_its_round_trip_to_the_bound() {
         let reply = running(500, 4_000).to_wire();
         let reading =
             Reading::answered(SECOND_NS, &reply, SECOND_NS + 600).expect("the reply is valid");
         assert_eq!((reading.raw_ns, reading.shared), (SECOND_NS + 300, at(500)));
         assert_eq!(reading.doubt, Doubt::new(4_301, 1_000 + CRYSTALS_APART_PPB));
         assert_eq!(reading.reference, committed());
+
         let out_of_range = ReadClockReply { shared: i64::MIN, ..reply };
         assert!(Reading::answered(0, &out_of_range, 1).is_err());
         let without_epoch = ReadClockReply { shared: 1, epoch: 0, ..reply };

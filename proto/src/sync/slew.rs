@@ -1,15 +1,23 @@
 //! Slewing corrects a clock by running it slightly faster or slower, so that it never jumps or runs
 //! backwards.
 //!
-//! There are two implementations, because nodes and listeners have different requirements:
+//! There are two implementations, because nodes and listeners have different requirements.
 //!
-//! | | [`SlewedMap`]: a node's clock | [`Holdover`]: a listener's clock |
-//! | --- | --- | --- |
-//! | readers | every stamp and every probe, on any thread, without a lock | the player, which looks slightly ahead |
-//! | steered by | each burst of probes, and nothing between or after them | a task, five times a second |
-//! | shape | two lines: one until the offset is gone, and one from then on | one line, whose slope is set at each update |
-//! | maximum slew | 300 ppm, since nobody hears a follower's clock | 200 ppm, since every listener hears it |
-//! | also reports | its final rate, the reference rate if this node leads next | the remaining offset, part of the bound |
+//! [`SlewedMap`] is a node's clock:
+//!
+//! - Every stamp and every probe reads it, on any thread and without a lock.
+//! - Each burst of probes steers it, and nothing does between or after the bursts.
+//! - It consists of two lines: one until the offset is gone, and one from then on.
+//! - It slews by at most 300 ppm, since nobody hears a follower's clock.
+//! - It also reports its final rate, which is the reference rate if this node leads next.
+//!
+//! [`Holdover`] is a listener's clock:
+//!
+//! - The player reads it, and looks slightly ahead.
+//! - A task steers it five times a second.
+//! - It is one line, whose slope is set at each update.
+//! - It slews by at most 200 ppm, since every listener hears it.
+//! - It also reports the remaining offset, which is part of the error bound.
 //!
 //! With a single line, a node's clock would overshoot whenever the next burst is late, and the
 //! leader may be gone by then. With two lines, a listener's clock would change its rate while the

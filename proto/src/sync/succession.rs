@@ -10,7 +10,8 @@ use crate::convert::within_range;
 use crate::time::SharedTime;
 use crate::wire::log::v1 as log;
 
-/// An error bound on a time, and the rate at which the bound grows.
+/// An error bound on a time, and the rate at which the bound grows. Released names call such a
+/// bound a *doubt*.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Doubt {
     /// The bound at one instant, ns. It is never negative, and `i64::MAX` means that the error is
@@ -69,26 +70,29 @@ impl Succession {
         if opened.epoch > self.epoch {
             return Self { epoch: opened.epoch, term, since, doubt: Doubt::default() };
         }
-        let doubt = Doubt::new(opened.error_bound_ns, opened.drift_bound_ppb);
-        Self { term, since, doubt: self.doubt_at(since).plus(doubt), ..*self }
+
+        let own_bound = Doubt::new(opened.error_bound_ns, opened.drift_bound_ppb);
+        Self { term, since, doubt: self.bound_at(since).plus(own_bound), ..*self }
     }
 
     /// Bounds the difference at `now` between the time of the last leader and the time that the
     /// last leader of `earlier` would have. The result is unknown if `earlier` is from another
     /// epoch, or if a leader in between had no bound.
     pub fn doubt_from(&self, earlier: &Self, now: SharedTime) -> Doubt {
-        let then = earlier.doubt_at(now);
-        let here = self.doubt_at(now);
-        if self.epoch != earlier.epoch || here.bound_ns == i64::MAX {
+        let earlier_bound = earlier.bound_at(now);
+        let own_bound = self.bound_at(now);
+        if self.epoch != earlier.epoch || own_bound.bound_ns == Doubt::UNKNOWN.bound_ns {
             return Doubt::UNKNOWN;
         }
+
         Doubt::new(
-            here.bound_ns.saturating_sub(then.bound_ns),
-            here.drift_ppb.saturating_sub(then.drift_ppb),
+            own_bound.bound_ns.saturating_sub(earlier_bound.bound_ns),
+            own_bound.drift_ppb.saturating_sub(earlier_bound.drift_ppb),
         )
     }
 
-    fn doubt_at(&self, now: SharedTime) -> Doubt {
+    /// The bound at `now` between the last leader's time and that of the epoch's first leader.
+    fn bound_at(&self, now: SharedTime) -> Doubt {
         self.doubt.after(now.since(self.since).as_nanos())
     }
 
@@ -134,21 +138,22 @@ mod tests {
 
     /// Three leaders that start at 10, 20 and 40 s. The second is off by 1 ms and 2 ppm, and the
     /// third by 3 µs and 5 ppm.
-    fn three() -> [Succession; 3] {
+    fn three_leaders() -> [Succession; 3] {
         let first = Succession::default().followed_by(&opened(1, 3, 10, 77, 77));
         let second = first.followed_by(&opened(1, 4, 20, 1_000_000, 2_000));
         [first, second, second.followed_by(&opened(1, 9, 40, 3_000, 5_000))]
     }
 
     #[test]
-    fn the_doubt_of_leaders_in_between_adds_up() {
-        let [first, second, third] = three();
+    fn the_bounds_of_successive_leaders_add_up() {
+        let [first, second, third] = three_leaders();
         assert_eq!(second.doubt_from(&first, at(20)), Doubt::new(1_000_000, 2_000));
         assert_eq!(second.doubt_from(&first, at(30)), Doubt::new(1_020_000, 2_000));
         assert_eq!(third.doubt_from(&second, at(40)), Doubt::new(3_000, 5_000));
         // 80 s at 2 ppm, and 60 s at 5 ppm.
         assert_eq!(third.doubt_from(&first, at(100)), Doubt::new(1_463_000, 7_000));
         assert_eq!(third.doubt_from(&third, at(100)), Doubt::default());
+
         // A bound relative to an older leader is never tighter than one relative to a newer leader.
         for now in [40, 50, 4_000] {
             let far = third.doubt_from(&first, at(now));
@@ -159,7 +164,7 @@ mod tests {
 
     #[test]
     fn a_new_epoch_resets_the_bound() {
-        let [_, _, third] = three();
+        let [_, _, third] = three_leaders();
         let bumped = third.followed_by(&opened(2, 10, 50, 0, 0));
         assert_eq!((bumped.epoch, bumped.term, bumped.doubt), (2, 10, Doubt::default()));
         assert_eq!(bumped.doubt_from(&third, at(60)), Doubt::UNKNOWN);

@@ -20,8 +20,8 @@ impl Burst {
     /// Adds an exchange. If the node has a new term or map, the earlier probes measured a different
     /// clock and are discarded.
     pub fn take(&mut self, probe: Probe, reply: TimeReply) {
-        let time_of = |reply: &TimeReply| (reply.term, MapId::of(reply));
-        if time_of(&reply) != time_of(&self.last) {
+        let clock_of = |reply: &TimeReply| (reply.term, MapId::of(reply));
+        if clock_of(&reply) != clock_of(&self.last) {
             self.probes.clear();
         }
         self.probes.push(probe);

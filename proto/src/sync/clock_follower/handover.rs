@@ -6,9 +6,11 @@ use crate::sync::ClockFilter;
 /// The record of a lost leader, which is kept until the next leader's time is used.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Handover {
+    /// The node that led before.
     from: u64,
-    /// The raw clock at the old leader's last reply, and at the first reply of another leader, ns.
+    /// The raw clock at the old leader's last reply, ns.
     heard_raw_ns: i64,
+    /// The raw clock at the first reply of another leader, ns.
     new_leader_raw_ns: Option<i64>,
 }
 
@@ -34,6 +36,7 @@ impl Handover {
         if to == self.from {
             return None;
         }
+
         let moved = clocks.and_then(|(old, new)| {
             let old = old.estimate(raw_now_ns)?;
             let new = new.estimate(raw_now_ns)?;
@@ -42,6 +45,7 @@ impl Handover {
                 bound_ns: old.bound_ns() + new.bound_ns(),
             })
         });
+
         let new_leader_raw_ns = self.new_leader_raw_ns.unwrap_or(raw_now_ns);
         let silent_ns = new_leader_raw_ns - self.heard_raw_ns;
         Some(LeaderChange::HandedOver { from: self.from, to, silent_ns, moved })

@@ -62,11 +62,13 @@ impl LeaderClock {
     /// Reports how often this machine has slept. If that has changed since the last call, it
     /// discards all measurements and returns true.
     pub fn slept(&mut self, sleeps: u64) -> bool {
-        let slept = sleeps != std::mem::replace(&mut self.sleeps, sleeps);
-        if slept {
-            self.forget();
+        if sleeps == self.sleeps {
+            return false;
         }
-        slept
+
+        self.sleeps = sleeps;
+        self.forget();
+        true
     }
 
     /// Returns the estimate at a raw reading, or `None` before the first burst.
@@ -89,7 +91,8 @@ impl LeaderClock {
 #[derive(Debug, Default)]
 pub struct LeaderBurst {
     burst: Burst,
-    made: usize,
+    /// The number of exchanges so far, including any that a new term or map has discarded.
+    exchanges: usize,
 }
 
 impl LeaderBurst {
@@ -99,13 +102,13 @@ impl LeaderBurst {
             return false;
         }
         self.burst.take(probe, reply);
-        self.made += 1;
-        self.made < PROBES
+        self.exchanges += 1;
+        self.exchanges < PROBES
     }
 
     /// Returns the burst, or `None` if the other node did not lead at any of its replies.
     pub fn measured(self) -> Option<Burst> {
-        (self.made > 0).then_some(self.burst)
+        (self.exchanges > 0).then_some(self.burst)
     }
 }
 
@@ -127,19 +130,20 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_that_flaps_ends_a_burst_and_spoils_none() {
+    fn a_reply_without_the_lease_ends_a_burst_and_keeps_its_earlier_probes() {
         let mut burst = LeaderBurst::default();
         assert!(burst.take(probe(1), reply(3, true)));
         assert!(burst.take(probe(2), reply(3, true)));
         assert!(!burst.take(probe(3), reply(3, false)));
         assert_eq!(measured(burst), Some((vec![probe(1), probe(2)], 3)));
+
         let mut burst = LeaderBurst::default();
         assert!(!burst.take(probe(1), reply(3, false)));
         assert_eq!(measured(burst), None);
     }
 
     #[test]
-    fn what_was_measured_in_another_term_is_dropped() {
+    fn probes_from_an_earlier_term_are_discarded() {
         let mut burst = LeaderBurst::default();
         burst.take(probe(1), reply(3, true));
         burst.take(probe(2), reply(5, true));
@@ -155,14 +159,16 @@ mod tests {
     }
 
     #[test]
-    fn another_term_and_a_sleep_begin_anew() {
+    fn a_new_term_and_a_sleep_reset_the_estimate() {
         let mut clock = LeaderClock::default();
         let burst = |term| Burst { probes: vec![probe(1)], last: reply(term, true) };
         clock.observe(&burst(3));
         clock.observe(&burst(3));
         assert_eq!((clock.bursts(), clock.pause()), (2, QUICK_PAUSE));
+
         clock.observe(&burst(4));
         assert_eq!((clock.bursts(), clock.source().term), (1, 4));
+
         assert!(clock.slept(1));
         assert_eq!((clock.bursts(), clock.pause()), (0, Duration::ZERO), "it is asked at once");
         assert!(clock.estimate(5).is_none());

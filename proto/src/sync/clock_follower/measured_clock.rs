@@ -9,6 +9,8 @@ const SLEWED_OVER_NS: i64 = 2_000_000_000;
 const SLEWED_PPB_MAX: i64 = 300_000;
 /// The tolerance by which a valid exchange may still disagree with a correct bound.
 const DISAGREE_NS: i64 = 1_000_000;
+/// Converts a ratio to parts in 10^9.
+const PPB_PER_UNIT: i64 = 1_000_000_000;
 
 /// One node's clock.
 #[derive(Clone, Debug)]
@@ -37,10 +39,12 @@ impl MeasuredClock {
     pub fn observe(&mut self, burst: &Burst, leads: bool) {
         let last = &burst.last;
         let map = MapId::of(&burst.last);
+
         self.filter.loosen(self.slewed_ppb(last.term, leads));
         if map != self.map || self.is_refuted_by(&burst.probes) {
             *self = Self::new(map);
         }
+
         self.filter.observe(&burst.probes);
         self.term = last.term;
         self.followed_within_ns = if leads { 0 } else { last.error_bound_ns };
@@ -51,15 +55,18 @@ impl MeasuredClock {
     fn slewed_ppb(&self, term: u64, leads: bool) -> i64 {
         // A term has one leader. If no other node can have led since the last reply, the node had
         // no more to slew than its bound.
-        let had_one_leader = term <= self.term.saturating_add(u64::from(leads));
+        let highest_term = if leads { self.term.saturating_add(1) } else { self.term };
+        let had_one_leader = term <= highest_term;
+
         match (had_one_leader, leads) {
             (false, _) => SLEWED_PPB_MAX,
             // It slews so little that its drift can still be learnt, which matters because it may
             // lead next.
             (true, false) => 0,
             (true, true) => {
-                let within_ns = self.followed_within_ns.saturating_mul(1_000_000_000);
-                (within_ns / SLEWED_OVER_NS).min(SLEWED_PPB_MAX)
+                let slewed_ppb =
+                    self.followed_within_ns.saturating_mul(PPB_PER_UNIT) / SLEWED_OVER_NS;
+                slewed_ppb.min(SLEWED_PPB_MAX)
             }
         }
     }
@@ -70,11 +77,10 @@ impl MeasuredClock {
     fn is_refuted_by(&self, probes: &[Probe]) -> bool {
         let Some(best) = probes.iter().min_by_key(|probe| probe.rtt_ns()) else { return false };
         let Some(estimate) = self.filter.estimate(best.back_ns) else { return false };
-        let from_ns = best.sent_ns;
-        let to_ns = best.back_ns;
-        let early_ns = best.received.since(estimate.map.at(from_ns)).as_nanos();
-        let late_ns = estimate.map.at(to_ns).since(best.replied).as_nanos();
-        // Each would be at least 0 if the estimate were exact.
-        early_ns.min(late_ns) < -(estimate.bound_ns() + DISAGREE_NS)
+
+        // Neither delay would be negative if the estimate were exact.
+        let outbound_ns = best.received.since(estimate.map.at(best.sent_ns)).as_nanos();
+        let return_ns = estimate.map.at(best.back_ns).since(best.replied).as_nanos();
+        outbound_ns.min(return_ns) < -(estimate.bound_ns() + DISAGREE_NS)
     }
 }

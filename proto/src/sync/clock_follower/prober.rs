@@ -52,8 +52,8 @@ const TRAIN_PAUSE: Duration = Duration::from_millis(500);
 const TRAINS_FOR: u32 = 120;
 /// The pause between bursts to a follower, which keep its estimate warm.
 const WARM_PAUSE: Duration = Duration::from_secs(10);
-/// After so many bursts to a follower its usual round trip is known, and on a quiet path the bursts
-/// become short.
+/// After this many bursts to a follower, its usual round trip is known, and on a quiet path the
+/// bursts become short.
 const WARM_AFTER: u32 = 8;
 /// While there is no leader, each node is asked this often whether it leads.
 const SEARCH_PAUSE: Duration = Duration::from_millis(100);
@@ -75,11 +75,13 @@ pub struct Prober {
     link: LinkId,
     /// The number of consecutive bursts during which this node was the leader.
     led_for: u32,
-    /// The same while another node was.
+    /// The number of consecutive bursts during which another node was the leader.
     followed_for: u32,
-    /// The planned and the completed number of exchanges in this burst.
-    wanted: usize,
-    made: usize,
+    /// The planned number of exchanges in this burst.
+    planned: usize,
+    /// The completed number of exchanges in this burst.
+    completed: usize,
+    /// The raw clock when this burst began, ns.
     began_ns: i64,
     reply_timeout: Duration,
     burst: Burst,
@@ -96,8 +98,8 @@ impl Prober {
             link,
             led_for: 0,
             followed_for: 0,
-            wanted: 0,
-            made: 0,
+            planned: 0,
+            completed: 0,
             began_ns: 0,
             reply_timeout: FIRST_REPLY_TIMEOUT,
             burst: Burst::default(),
@@ -120,12 +122,27 @@ impl Prober {
         let follows = policy.leader.is_some() && !leads;
         self.followed_for = if follows { self.followed_for.saturating_add(1) } else { 0 };
         self.has_train = self.is_poor && policy.eager && self.led_for > QUICK_BURSTS;
-        let (probes, pause) = match (policy.leader, self.led_for) {
+
+        let (probes, pause) = self.plan(policy);
+        self.planned = probes;
+        self.completed = 0;
+        self.began_ns = raw_now_ns;
+        self.burst = Burst::default();
+        pause
+    }
+
+    /// Returns the number of probes in the burst that begins, and the time until the next one.
+    fn plan(&self, policy: ProbePolicy) -> (usize, Duration) {
+        match (policy.leader, self.led_for) {
             (None, _) => (1, SEARCH_PAUSE),
+
+            // Another node leads.
             (Some(_), 0) if self.followed_for > WARM_AFTER && !policy.eager => {
                 (STEADY_PROBES, WARM_PAUSE)
             }
             (Some(_), 0) => (PROBES, WARM_PAUSE),
+
+            // This node leads, and playback is waiting or the path has high jitter.
             (Some(_), ..=QUICK_BURSTS) if policy.urgent => (PROBES, URGENT_PAUSE),
             (Some(_), ..=TRAINS_FOR) if self.has_train => {
                 (BEFORE_TRAIN + TRAIN.probes, TRAIN_PAUSE)
@@ -133,6 +150,8 @@ impl Prober {
             (Some(_), _) if self.has_train => (BEFORE_TRAIN + TRAIN.probes, LEADER_PAUSE),
             (Some(_), ..=EAGER_FOR) if policy.eager => (PROBES, EAGER_PAUSE),
             (Some(_), _) if policy.eager => (PROBES, EAGER_LATER_PAUSE),
+
+            // This node leads, and the path is quiet.
             (Some(_), ..=QUICK_BURSTS) => (PROBES, QUICK_PAUSE),
             (Some(_), led_for) if led_for > SETTLED_AFTER && led_for % 2 == 0 => (1, LEADER_PAUSE),
             (Some(_), led_for @ STEADY_AFTER..) if led_for % STEADY_BURST_EVERY != 1 => {
@@ -140,24 +159,19 @@ impl Prober {
             }
             (Some(_), STEADY_AFTER..) => (STEADY_PROBES, LEADER_PAUSE),
             (Some(_), _) => (PROBES, LEADER_PAUSE),
-        };
-        self.wanted = probes;
-        self.made = 0;
-        self.began_ns = raw_now_ns;
-        self.burst = Burst::default();
-        pause
+        }
     }
 
     /// Whether the next probe is sent as soon as the previous reply arrives. The first probe of a
     /// burst follows a pause, so the node cannot measure a round trip from it.
     pub fn is_immediate(&self) -> bool {
-        self.made > 0
+        self.completed > 0
     }
 
     /// Returns the rest of this burst as a train, if it is to be sent as one.
     pub fn train(&self) -> Option<Train> {
-        let probes = self.wanted.saturating_sub(self.made);
-        (self.has_train && self.made >= BEFORE_TRAIN).then_some(Train { probes, ..TRAIN })
+        let probes = self.planned.saturating_sub(self.completed);
+        (self.has_train && self.completed >= BEFORE_TRAIN).then_some(Train { probes, ..TRAIN })
     }
 
     /// The timeout for the next reply.
@@ -167,14 +181,18 @@ impl Prober {
 
     /// Adds an exchange, and returns the burst if it is complete.
     pub fn take(&mut self, probe: Probe, reply: TimeReply) -> Option<Burst> {
+        // A negative duration counts as 0.
         let took_ns = u64::try_from(probe.back_ns - probe.sent_ns).unwrap_or(0);
         self.reply_timeout = REPLY_TIMEOUT.max(2 * Duration::from_nanos(took_ns));
+
         let is_late = probe.back_ns - self.began_ns > BURST_NS_MAX && self.train().is_none();
-        self.made += 1;
+        self.completed += 1;
         self.burst.take(probe, reply);
-        if self.made < self.wanted && !(is_late && self.made > 1) {
+        let ends_early = is_late && self.completed > 1;
+        if self.completed < self.planned && !ends_early {
             return None;
         }
+
         let rtts_ns = || self.burst.probes.iter().map(Probe::rtt_ns);
         self.is_poor = rtts_ns().min().zip(rtts_ns().max()).is_some_and(|(least, most)| {
             least >= POOR_RTT_NS_MIN && most - least >= POOR_SCATTER_NS_MIN
@@ -186,6 +204,6 @@ impl Prober {
     /// probes are older than they appear.
     pub fn forget(&mut self) {
         self.burst = Burst::default();
-        self.made = 0;
+        self.completed = 0;
     }
 }

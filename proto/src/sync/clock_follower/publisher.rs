@@ -12,12 +12,16 @@ const FIRST_BURSTS_MAX: u32 = 4;
 /// small jump at the start is better than half a minute of echo.
 const SETTLING_NS: i64 = 5_000_000_000;
 const SETTLING_STEP_NS: i64 = 1_000_000;
+/// The published time counts as wrong only if it is off by more than this many standard deviations
+/// of the estimate.
+const WRONG_SIGMAS: i64 = 3;
 
 /// Publishes successive references as one continuous time.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Publisher {
     holdover: Holdover,
     epoch: u64,
+    /// The raw clock at the first publication, ns.
     first_ns: Option<i64>,
 }
 
@@ -37,13 +41,15 @@ impl Publisher {
         if self.first_ns.is_none() && is_coarse {
             return None;
         }
+
         let first_ns = *self.first_ns.get_or_insert(raw_now_ns);
         let is_settling = raw_now_ns - first_ns < SETTLING_NS;
         let off_ns = self.off_ns(raw_now_ns, &estimate.map);
         let was_coarse = is_settling && off_ns > SETTLING_STEP_NS.max(estimate.bound_ns());
         // An estimate from a few delayed probes may itself be that far off.
-        let is_wrong = off_ns > STEP_NS.max(estimate.sigma_ns.saturating_mul(3));
+        let is_wrong = off_ns > STEP_NS.max(estimate.sigma_ns.saturating_mul(WRONG_SIGMAS));
         let may_step = epoch != self.epoch || !sounding || was_coarse || is_wrong;
+
         self.epoch = epoch;
         Some(self.holdover.steer(raw_now_ns, &estimate.map, may_step))
     }

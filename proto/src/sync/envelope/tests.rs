@@ -1,5 +1,6 @@
+//! Tests of the envelope fit on simulated paths with high jitter.
+
 use super::*;
-use crate::time::SharedTime;
 
 /// Returns a pseudo-random number in 0..1.
 fn uniform(n: u64) -> f64 {
@@ -15,6 +16,7 @@ fn probes(ppm: f64, every_ns: i64, count: u64, seed: u64) -> Vec<Probe> {
         SharedTime(Flicks::from_nanos(ns.round() as i64).0)
     };
     let delay = |n: u64| (10e6 + 20e6 * uniform(seed.wrapping_mul(7919) + n)) as i64;
+
     (0..count)
         .map(|n| {
             let sent_ns = 1_000_000_000 + n as i64 * every_ns;
@@ -35,8 +37,11 @@ fn jitter_of_20_ms_leaves_a_submillisecond_error() {
         let ppm = 200.0 * uniform(seed + 77) - 100.0;
         let taken = probes(ppm, 60_000_000, 1000, seed);
         let mut envelope = Envelope::default();
-        taken.chunks(8).for_each(|burst| envelope.observe(burst));
+        for burst in taken.chunks(8) {
+            envelope.observe(burst);
+        }
         envelope.refit();
+
         let fit = envelope.fit().expect("there is enough");
         let raw_ns = taken[999].back_ns;
         let truth = 7_000_000_000.0 + raw_ns as f64 * (1.0 + ppm * 1e-6);
@@ -46,6 +51,7 @@ fn jitter_of_20_ms_leaves_a_submillisecond_error() {
         assert!((fit.floor_ns - 20e6).abs() < 1e6, "{fit:?}");
         assert!((fit.map.drift * 1e6 - ppm).abs() < 10.0, "{ppm}: {fit:?}");
     }
+
     eprintln!("within 2 sigma: {within} of 200; worst {worst} ns");
     assert!(within >= 190 && worst < 300e3, "{within} of 200, worst {worst} ns");
 }
@@ -59,6 +65,7 @@ fn error_after(count: u64, ppm: f64) -> (f64, f64) {
         let mut envelope = Envelope::default();
         envelope.observe(&probes(ppm, 45_000_000, count, seed));
         envelope.refit();
+
         let fit = envelope.fit().expect("there is enough");
         let truth = 7_000_000_000.0 + fit.map.raw_ns as f64 * (1.0 + ppm * 1e-6);
         let error = fit.map.shared.as_nanos() as f64 - truth;
@@ -80,7 +87,7 @@ fn early_fits_are_accurate_and_sigma_covers_an_unusual_crystal() {
 }
 
 #[test]
-fn slow_wake_ups_blur_the_floor_and_the_line_is_still_good() {
+fn the_fit_stays_accurate_when_slow_wake_ups_blur_the_floor() {
     let wake_up_ns = |n: u64| (-125e3 * (uniform(2 * n) * uniform(2 * n + 1)).ln()) as i64;
     let mut squares = 0.0;
     for seed in 0..200 {
@@ -89,26 +96,32 @@ fn slow_wake_ups_blur_the_floor_and_the_line_is_still_good() {
             probe.sent_ns -= wake_up_ns(2 * n);
             probe.back_ns += wake_up_ns(2 * n + 1);
         }
+
         let mut envelope = Envelope::default();
         envelope.observe(&taken);
         envelope.refit();
         let map = envelope.fit().expect("there is enough").map;
         squares += ((map.shared.as_nanos() - 7_000_000_000 - map.raw_ns) as f64).powi(2) / 200.0;
     }
+
     // Using only the fastest exchanges gives 63 µs.
     assert!(squares.sqrt() < 58e3, "{} ns", squares.sqrt());
 }
 
 #[test]
-fn an_envelope_touches_the_hull_and_nothing_else() {
+fn the_hulls_give_the_same_levels_as_all_points() {
     let mut envelope = Envelope::default();
     envelope.observe(&probes(80.0, 60_000_000, 500, 3));
     let hulls = Hulls::of(&envelope.points);
     assert!(hulls.out.len() < 50 && hulls.back.len() < 50, "{}", hulls.out.len());
+
     for slope in [-200e3, -3.0, 0.0, 80e3, 80_001.0, 200e3] {
-        let out = envelope.points.iter().map(|point| point.out_ns - slope * point.out_s);
-        let back = envelope.points.iter().map(|point| point.back_ns - slope * point.back_s);
-        let all = (out.fold(f64::INFINITY, f64::min), back.fold(f64::NEG_INFINITY, f64::max));
+        let out = envelope.points.iter().map(|point| point.out.ns - slope * point.out.secs);
+        let back = envelope.points.iter().map(|point| point.back.ns - slope * point.back.secs);
+        let all = Levels {
+            out: out.fold(f64::INFINITY, f64::min),
+            back: back.fold(f64::NEG_INFINITY, f64::max),
+        };
         assert_eq!(hulls.levels(slope), all);
     }
 }

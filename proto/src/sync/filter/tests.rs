@@ -67,13 +67,13 @@ fn error_ns(estimate: &Estimate, truth: &SharedMap, raw_ns: i64) -> i64 {
 }
 
 #[test]
-fn a_lan_is_known_to_some_microseconds() {
+fn the_error_on_a_lan_is_a_few_microseconds() {
     let errors = Path::new(100_000, 50_000.0, 37e-6).errors_ns(15);
     assert!(errors[errors.len() - 1] < 20_000, "{errors:?}");
 }
 
 #[test]
-fn a_jittery_path_is_known_within_a_millisecond() {
+fn the_error_on_a_jittery_path_is_below_a_millisecond() {
     let errors = Path::new(10_000_000, 5_000_000.0, 37e-6).errors_ns(30);
     assert!(errors[errors.len() - 1] < 1_000_000, "{errors:?}");
     assert!(errors[errors.len() / 2] < 300_000, "{errors:?}");
@@ -87,6 +87,7 @@ fn the_bound_covers_sample_error_plus_slew() {
     for step in 0..5 {
         filter.observe(&path.burst(step * 1_000_000_000));
     }
+
     let at_ns = 4_100_000_000;
     let known = filter.estimate(at_ns).expect("observed").sigma_ns * 3;
     filter.loosen(300_000);
@@ -104,10 +105,12 @@ fn the_bound_covers_a_rate_change_after_loosen() {
     for step in 0..5 {
         filter.observe(&path.burst(step * 2_000_000_000));
     }
+
     let change_ns = 10_000_000_000;
     path.truth = SharedMap { drift: 0.0, ..path.truth.anchored(change_ns) };
     let mut loosened = filter.clone();
     loosened.loosen(90_000);
+
     let mut errors = Vec::new();
     for filter in [&mut filter, &mut loosened] {
         let mut path = Path { truth: path.truth, ..Path::new(100_000, 10_000.0, 0.0) };
@@ -119,6 +122,7 @@ fn the_bound_covers_a_rate_change_after_loosen() {
             errors.push((error_ns(&estimate, &path.truth, ask_ns), estimate.bound_ns()));
         }
     }
+
     let (unchanged, loosened) = errors.split_at(10);
     assert!(loosened.iter().all(|(error, bound)| error <= bound), "{loosened:?}");
     assert!(loosened[9].0 < 20_000, "{loosened:?}");
@@ -134,6 +138,7 @@ fn repeated_loosening_keeps_the_bound_small() {
         filter.loosen(300_000);
         filter.observe(&path.burst(step * 100_000_000));
     }
+
     let now_ns = 2000 * 100_000_000;
     let estimate = filter.estimate(now_ns).expect("observed");
     let error_ns = error_ns(&estimate, &path.truth, now_ns);
@@ -147,27 +152,31 @@ fn the_filter_recovers_from_a_clock_step() {
     for step in 0..20 {
         filter.observe(&path.burst(step * 1_000_000_000));
     }
+
     path.truth.shared = path.truth.shared + Flicks::from_secs(5);
     for step in 20..40 {
         filter.observe(&path.burst(step * 1_000_000_000));
     }
+
     let now_ns = 40_000_000_000;
     let estimate = filter.estimate(now_ns).expect("observed");
     assert!(error_ns(&estimate, &path.truth, now_ns) < 100_000, "{estimate:?}");
 }
 
 #[test]
-fn one_slow_exchange_moves_little() {
+fn one_slow_exchange_barely_moves_the_estimate() {
     let mut path = Path::new(100_000, 5_000.0, 0.0);
     let mut filter = ClockFilter::default();
     for step in 0..30 {
         filter.observe(&path.burst(step * 1_000_000_000));
     }
+
     let sent_ns = 30_000_000_000;
     let there_ns = sent_ns + 80_000_000;
     let back_ns = sent_ns + 80_100_000;
     let received = path.truth.at(there_ns);
     filter.observe(&[Probe { sent_ns, received, replied: received, back_ns }]);
+
     let estimate = filter.estimate(back_ns).expect("observed");
     assert!(error_ns(&estimate, &path.truth, back_ns) < 20_000, "{estimate:?}");
 }
@@ -199,6 +208,7 @@ fn a_path_that_turns_slow_one_way_stays_within_the_bound() {
                     probe.replied = probe.replied + Flicks::from_nanos(extra_out_ns);
                     probe.back_ns += extra_out_ns + extra_back_ns;
                 }
+
                 filter.observe(&burst);
                 let estimate = filter.estimate(raw_ns + 500_000_000).expect("observed");
                 let error = error_ns(&estimate, &path.truth, raw_ns + 500_000_000);

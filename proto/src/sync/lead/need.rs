@@ -16,6 +16,7 @@ pub struct Need {
 /// spread over a minute.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Reported {
+    /// The current need, or `None` if the listener has never reported one.
     need_ns: Option<i64>,
     /// How much the need falls per second until it reaches the reported value.
     fall_ns: i64,
@@ -26,6 +27,7 @@ pub struct Reported {
     late_changes: u64,
 }
 
+/// A decrease of the need is spread over this long.
 const FALLS_OVER_SECS: i64 = 60;
 const SECOND_NS: i64 = 1_000_000_000;
 /// The lead time never exceeds this: see [`super::Audience::lead`].
@@ -34,6 +36,7 @@ const NEED_NS_MAX: i64 = 3 * SECOND_NS;
 const LATE_NS: i64 = super::MARGIN_NS;
 /// A listener with fewer late changes than this is never considered unsteady.
 const LATE_CHANGES_MIN: u64 = 3;
+/// A listener is unsteady if it is late for more than one in this many changes.
 const LATE_ONE_IN: u64 = 20;
 /// Both counts are halved when the number of changes exceeds this.
 const CHANGES_KEPT: u64 = 100;
@@ -41,8 +44,10 @@ const CHANGES_KEPT: u64 = 100;
 impl Reported {
     /// Adds a report that arrived `since_ns` after the previous one.
     pub fn take(&mut self, report: &ListenerReport, since_ns: i64) {
+        // A count that has gone down was restarted, so all of its changes are new.
         let changes = report.changes.checked_sub(self.counted).unwrap_or(report.changes);
         self.counted = report.changes;
+
         // A listener without audio at the moment reports no need. That says nothing about its
         // future need.
         let Some(latest_ns) = report.need_ns.map(|ns| ns.clamp(0, NEED_NS_MAX)) else { return };
@@ -50,12 +55,14 @@ impl Reported {
             self.need_ns = Some(latest_ns);
             return;
         };
+
         let fallen_ns =
             i128::from(self.fall_ns) * i128::from(since_ns.max(0)) / i128::from(SECOND_NS);
         let held_ns = before_ns - i64::try_from(fallen_ns).unwrap_or(i64::MAX).min(before_ns);
         if changes > 0 {
             self.count(changes, latest_ns > held_ns + LATE_NS);
         }
+
         if latest_ns >= held_ns {
             self.need_ns = Some(latest_ns);
             self.fall_ns = 0;
@@ -73,9 +80,13 @@ impl Reported {
         self.need_ns.map(|ns| Need { ns, is_unsteady })
     }
 
+    /// Counts the changes of one report. If the listener was late, one of them counts as late.
     fn count(&mut self, changes: u64, is_late: bool) {
         self.changes = self.changes.saturating_add(changes);
-        self.late_changes += u64::from(is_late);
+        if is_late {
+            self.late_changes += 1;
+        }
+
         if self.changes > CHANGES_KEPT {
             self.changes = (self.changes / 2).min(CHANGES_KEPT);
             self.late_changes /= 2;

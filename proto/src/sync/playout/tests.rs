@@ -14,11 +14,13 @@ struct Card {
 }
 
 impl Card {
-    fn sounds(&self, frame: u64) -> f64 {
+    /// The true time at which a frame is heard, ns.
+    fn heard_at_ns(&self, frame: u64) -> f64 {
         1e9 + frame as f64 * 1e9 / (48_000.0 * (1.0 + self.ppm * 1e-6))
     }
+
     fn stamp(&self, frame: u64) -> i64 {
-        (self.sounds(frame) + self.jitter_ns * noise(frame / 1024)).round() as i64
+        (self.heard_at_ns(frame) + self.jitter_ns * noise(frame / 1024)).round() as i64
     }
 }
 
@@ -28,12 +30,14 @@ fn worst_error(card: &Card, start_error_ns: f64, settled_s: f64, secs: f64) -> f
     let mut controller = Controller::default();
     let mut worst: f64 = 0.0;
     let mut due = None;
+
     for buffer in 0..(secs * 48_000.0 / 1024.0) as u64 {
         let frame = buffer * 1024;
         assert!(clock.observe(frame, card.stamp(frame)));
         if !clock.ready() {
             continue;
         }
+
         // Rendering runs 200 ms ahead of the stamped frame.
         let ahead = frame + 9_600;
         let at = clock.raw_at(ahead);
@@ -42,7 +46,8 @@ fn worst_error(card: &Card, start_error_ns: f64, settled_s: f64, secs: f64) -> f
             Steering::Rate(ppm) => *playhead += 1024.0 / 48_000.0 * 1e9 * (1.0 + ppm * 1e-6),
             Steering::Jump => *playhead = clock.raw_at(ahead + 1024) as f64,
         }
-        let error = card.sounds(ahead + 1024) - *playhead;
+
+        let error = card.heard_at_ns(ahead + 1024) - *playhead;
         if frame as f64 > settled_s * 48_000.0 {
             worst = worst.max(error.abs());
         }
@@ -85,7 +90,7 @@ fn steering_is_bounded_and_slewed() {
 }
 
 #[test]
-fn only_a_lasting_error_jumps() {
+fn only_a_lasting_error_causes_a_jump() {
     let mut controller = Controller::default();
     for round in 0..1000 {
         let error = if round % 90 == 0 { 0.0 } else { 3e6 };
@@ -99,21 +104,22 @@ fn only_a_lasting_error_jumps() {
 fn a_discontinuity_is_detected_and_the_drift_is_kept() {
     let card = Card { ppm: 80.0, jitter_ns: 5e3 };
     let mut clock = DeviceClock::new(48_000, 2);
-    let mut moved = 0;
+    let mut restarts = 0;
     for buffer in 0..2000 {
         let frame = buffer * 1024;
         let hole = if buffer < 1000 { 0 } else { 21_000_000 };
-        moved += u32::from(!clock.observe(frame, card.stamp(frame) + hole));
+        restarts += u32::from(!clock.observe(frame, card.stamp(frame) + hole));
     }
-    assert_eq!(moved, 1);
+
+    assert_eq!(restarts, 1);
     assert!((clock.fast_ppm() - 80.0).abs() < 1.0, "{}", clock.fast_ppm());
-    let error = clock.raw_at(2_048_000) - (card.sounds(2_048_000) as i64 + 21_000_000);
+    let error = clock.raw_at(2_048_000) - (card.heard_at_ns(2_048_000) as i64 + 21_000_000);
     assert!(error.abs() < 5_000, "{error} ns");
     assert_eq!(clock.frame_at(clock.raw_at(2_048_000) + 1000), 2_048_000);
 }
 
 #[test]
-fn late_callbacks_on_a_card_that_steps_hardly_matter() {
+fn late_callbacks_on_a_card_with_a_stepping_pointer_barely_move_the_line() {
     let card = Card { ppm: -60.0, jitter_ns: 20e3 };
     let mut clock = DeviceClock::new(48_000, 4);
     let mut worst: f64 = 0.0;
@@ -123,8 +129,8 @@ fn late_callbacks_on_a_card_that_steps_hardly_matter() {
         let late = if buffer % 3 == 1 { 2.5e6 * (1.0 + noise(buffer * 7)) } else { 0.0 };
         assert!(clock.observe(frame, card.stamp(frame) + late as i64), "{buffer}");
         if buffer > 1000 {
-            worst =
-                worst.max((clock.raw_at(frame + 9_600) as f64 - card.sounds(frame + 9_600)).abs());
+            worst = worst
+                .max((clock.raw_at(frame + 9_600) as f64 - card.heard_at_ns(frame + 9_600)).abs());
         }
     }
     assert!(worst < 50e3, "{worst} ns");
@@ -138,31 +144,40 @@ fn one_late_stamp_is_not_a_discontinuity() {
         let late = if buffer % 50 == 7 { 40_000_000 } else { 0 };
         assert!(clock.observe(buffer * 480, card.stamp(buffer * 480) + late));
     }
-    assert!((clock.raw_at(240_000) as f64 - card.sounds(240_000)).abs() < 100.0);
+    assert!((clock.raw_at(240_000) as f64 - card.heard_at_ns(240_000)).abs() < 100.0);
 }
 
 /// One period of the card, which is the step by which its pointer moves.
 const PERIOD_NS: f64 = 1024.0 / 48_000.0 * 1e9;
 
-/// Runs for 90 s. Returns how often late stamps were mistaken for a discontinuity, and the minimum
-/// and maximum error of the line after the first 30 s, ns.
-fn with_late_stamps(ppm: f64, late: impl Fn(u64) -> f64) -> (u32, f64, f64) {
+/// The result of a run with late stamps.
+struct LateRun {
+    /// How often late stamps were mistaken for a discontinuity.
+    restarts: u32,
+    /// The minimum and the maximum error of the line after the first 30 s, ns.
+    least: f64,
+    most: f64,
+}
+
+/// Runs for 90 s. `late` gives the lateness of each buffer's stamp, in periods.
+fn with_late_stamps(ppm: f64, late: impl Fn(u64) -> f64) -> LateRun {
     let card = Card { ppm, jitter_ns: 12e3 };
     let mut clock = DeviceClock::new(48_000, 4);
-    let mut moved = 0;
+    let mut restarts = 0;
     let mut least = f64::INFINITY;
     let mut most = f64::NEG_INFINITY;
+
     for buffer in 0..90 * 48_000 / 1024 {
         let frame = buffer * 1024;
         let stamp = card.stamp(frame) + (PERIOD_NS * late(buffer)) as i64;
-        moved += u32::from(!clock.observe(frame, stamp));
+        restarts += u32::from(!clock.observe(frame, stamp));
         if buffer > 30 * 48_000 / 1024 {
-            let error = clock.raw_at(frame + 9_600) as f64 - card.sounds(frame + 9_600);
+            let error = clock.raw_at(frame + 9_600) as f64 - card.heard_at_ns(frame + 9_600);
             least = least.min(error);
             most = most.max(error);
         }
     }
-    (moved, least, most)
+    LateRun { restarts, least, most }
 }
 
 #[test]
@@ -173,20 +188,26 @@ fn stamps_that_jump_by_a_period_are_not_discontinuities() {
         let mixed = (mixed ^ mixed >> 31).wrapping_mul(0x94D0_49BB_1331_11EB);
         (mixed >> 40) as f64 / f64::from(1 << 24)
     }
+
     for ppm in [-100.0, 0.0, 30.0, 100.0] {
         for share in [0.1, 0.2, 0.3, 0.5, 0.7] {
             let late = |n| if uniform(n) < share { 1.0 } else { 0.0 };
-            let (moved, least, most) = with_late_stamps(ppm, late);
-            assert!(moved <= 3, "{ppm} ppm, {share}: taken for {moved} moves");
+            let LateRun { restarts, least, most } = with_late_stamps(ppm, late);
+            assert!(restarts <= 3, "{ppm} ppm, {share}: taken for {restarts} moves");
             assert!(least > -100e3 && most < 100e3, "{ppm} ppm, {share}: {least}..{most} ns");
         }
-        let (moved, least, most) = with_late_stamps(ppm, |n| (n % 2) as f64);
+
+        let LateRun { restarts, least, most } = with_late_stamps(ppm, |n| (n % 2) as f64);
         assert!(
-            moved == 0 && least > -100e3 && most < 100e3,
-            "{ppm} ppm: {moved}, {least}..{most}"
+            restarts == 0 && least > -100e3 && most < 100e3,
+            "{ppm} ppm: {restarts}, {least}..{most}"
         );
-        let (moved, least, most) = with_late_stamps(ppm, uniform);
-        assert!(moved <= 3 && least > -2e6 && most < 3e6, "{ppm} ppm: {moved}, {least}..{most}");
+
+        let LateRun { restarts, least, most } = with_late_stamps(ppm, uniform);
+        assert!(
+            restarts <= 3 && least > -2e6 && most < 3e6,
+            "{ppm} ppm: {restarts}, {least}..{most}"
+        );
     }
 }
 
@@ -200,6 +221,9 @@ fn the_clock_is_ready_as_soon_as_stamps_agree() {
             clock.ready()
         });
         assert_eq!(ready_after.map(|(number, _)| number), Some(stamps), "{wrong_ms:?}");
-        assert!((clock.raw_at(10_000) as f64 - card.sounds(10_000)).abs() < 30e3, "{wrong_ms:?}");
+        assert!(
+            (clock.raw_at(10_000) as f64 - card.heard_at_ns(10_000)).abs() < 30e3,
+            "{wrong_ms:?}"
+        );
     }
 }

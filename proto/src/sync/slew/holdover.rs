@@ -51,10 +51,10 @@ impl Holdover {
 }
 
 fn slew_towards(published: &SharedMap, raw_now_ns: i64, estimate: &SharedMap) -> Steered {
-    let here = published.anchored(raw_now_ns);
-    let left_ns = estimate.shared.since(here.shared).as_nanos();
+    let current = published.anchored(raw_now_ns);
+    let left_ns = estimate.shared.since(current.shared).as_nanos();
     let rate = (left_ns as f64 * 1e-9 / FADE_SECS).clamp(-SLEW_MAX, SLEW_MAX);
-    Steered { map: SharedMap { drift: estimate.drift + rate, ..here }, left_ns }
+    Steered { map: SharedMap { drift: estimate.drift + rate, ..current }, left_ns }
 }
 
 #[cfg(test)]
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_estimate_is_taken_as_it_is() {
+    fn the_first_estimate_is_published_unchanged() {
         let mut holdover = Holdover::default();
         let steered = holdover.steer(5 * TICK_NS, &map(0, 20e-6), false);
         assert_eq!(steered, Steered { map: map(0, 20e-6).anchored(5 * TICK_NS), left_ns: 0 });
@@ -90,6 +90,7 @@ mod tests {
                 );
             }
         }
+
         assert!(last.left_ns.abs() < 1_000, "{last:?}");
         assert!((last.map.drift - 10e-6).abs() < 1e-6);
     }
@@ -106,11 +107,12 @@ mod tests {
         /// However the estimates change within an epoch, the map never steps and never exceeds the
         /// maximum slew rate.
         #[test]
-        fn never_steps(moves in prop::collection::vec((-2_000_000i64..2_000_000, -50e-6..50e-6f64, 1i64..20), 1..60)) {
+        fn the_map_never_steps_within_an_epoch(moves in prop::collection::vec((-2_000_000i64..2_000_000, -50e-6..50e-6f64, 1i64..20), 1..60)) {
             let mut holdover = Holdover::default();
             let mut raw_ns = 0;
             let mut offset_ns = 0;
             let mut before: Option<SharedMap> = None;
+
             for (by_ns, drift, ticks) in moves {
                 offset_ns = (offset_ns + by_ns).clamp(-40_000_000, 40_000_000);
                 raw_ns += ticks * TICK_NS;

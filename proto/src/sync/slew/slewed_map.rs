@@ -49,25 +49,26 @@ impl SlewedMap {
         })
     }
 
-    /// As [`Self::towards`], but the map runs at half or at one and a half times its rate until it
-    /// arrives. It never runs backwards, yet anything that measures it must start over.
+    /// Like [`Self::towards`], but the map runs at half or at one and a half times its rate until
+    /// it arrives. It never runs backwards, yet anything that measures it must start over.
     #[doc(hidden)]
     pub fn quickly_towards(&self, target: &SharedMap, raw_ns: i64) -> Self {
         self.slew(target, raw_ns, |distance_ns| distance_ns.saturating_mul(2))
     }
 
-    /// `duration_ns` says how long it takes to remove an offset of a given size.
+    /// Starts a slew towards `target`. `duration_ns` says how long it takes to remove an offset of
+    /// a given size.
     fn slew(&self, target: &SharedMap, raw_ns: i64, duration_ns: fn(i64) -> i64) -> Self {
-        let here = self.at(raw_ns);
-        let off_ns = target.at(raw_ns).since(here).as_nanos();
+        let current = self.at(raw_ns);
+        let off_ns = target.at(raw_ns).since(current).as_nanos();
         if off_ns == 0 {
-            return Self::settled(SharedMap { raw_ns, shared: here, drift: target.drift });
+            return Self::settled(SharedMap { raw_ns, shared: current, drift: target.drift });
         }
 
         let slew_ns = duration_ns(off_ns.saturating_abs());
         let slew_end_raw_ns = raw_ns.saturating_add(slew_ns);
         let extra = off_ns as f64 / slew_ns as f64;
-        let slewing = SharedMap { raw_ns, shared: here, drift: target.drift + extra };
+        let slewing = SharedMap { raw_ns, shared: current, drift: target.drift + extra };
         // Anchor the second line at the end of the slew, so that rounding cannot cause a step
         // there.
         let settled = SharedMap {
@@ -91,12 +92,13 @@ mod tests {
     }
 
     #[test]
-    fn arrives_without_a_step() {
+    fn a_slew_reaches_its_target_without_a_step() {
         for off_ns in [-400_000, -90, 0, 3, 250_000, 90_000_000] {
             let start = SlewedMap::settled(map(0, 0, 10e-6));
             let target = map(0, off_ns, 12e-6);
             let slewed = start.towards(&target, 5 * SECOND);
             assert_eq!(slewed.at(5 * SECOND), start.at(5 * SECOND));
+
             let mut before = slewed.at(5 * SECOND).as_nanos();
             for tenth in 1..4000 {
                 let raw = 5 * SECOND + tenth * SECOND / 10;
@@ -105,6 +107,7 @@ mod tests {
                 assert!((rate - 12e-6).abs() < 301e-6, "{rate} at {tenth} for {off_ns}");
                 before = now;
             }
+
             let late = 5 * SECOND + 400 * SECOND;
             assert!(
                 (slewed.at(late).as_nanos() - target.at(late).as_nanos()).abs() <= 5,
