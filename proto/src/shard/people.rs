@@ -367,8 +367,9 @@ impl Shard {
             let Some(Person { author, rooms, .. }) = self.core.people.get(id).cloned() else {
                 continue;
             };
-            for (code, _) in rooms.into_iter().filter(|(_, membership)| membership.role == Role::Dj)
-            {
+
+            let dj_rooms = rooms.into_iter().filter(|(_, membership)| membership.role == Role::Dj);
+            for (code, _) in dj_rooms {
                 let is_still_dj = self
                     .room(&code)
                     .is_some_and(|room| room.member_role(&author) == Some(Role::Dj));
