@@ -66,7 +66,7 @@ pub struct Sources {
     changes: Changes,
     blobs: Arc<Blobs>,
     pub regrouper: Arc<Regrouper>,
-    /// This node's own.
+    /// This node's own folders.
     folders: Vec<Folder>,
     channels: ChannelPool,
     copies: copy::Running,
@@ -99,7 +99,7 @@ impl Sources {
         })
     }
 
-    /// Keeps the catalog true to this node's folders, for as long as it is polled.
+    /// Keeps the catalog in sync with this node's folders, for as long as it is polled.
     pub async fn run(self: Arc<Self>) {
         let folders = join_all(self.folders.iter().map(|folder| self.run_folder(folder)));
         tokio::join!(folders, self.watch_unconfigured());
@@ -109,6 +109,7 @@ impl Sources {
         if let Some(server) = &folder.server {
             return Box::pin(self.run_remote(folder, server)).await;
         }
+
         tokio::join!(
             self.monitor(folder),
             scan::run(self, folder),

@@ -16,7 +16,7 @@ use super::identity::{Candidates, Keys};
 use super::root::Lane;
 use super::{Sources, stamp};
 
-/// A folder that takes longer to look up a file is not known to have lost any.
+/// If a folder takes longer than this to look up a file, none of its files counts as gone.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The items of other sources that a scan may find.
@@ -33,9 +33,9 @@ pub(super) struct Arrivals {
 }
 
 impl Arrivals {
-    /// Those are the items of absent sources, and of this node's offline ones. Its restricted items
-    /// count too, so that a move never shows them until the other folder is scanned. `library` is
-    /// as the scan began.
+    /// Finds the items that may have moved to the source `to`: those of absent sources, and of this
+    /// node's offline ones. This node's restricted items count too, so that a move does not expose
+    /// them before their old folder is scanned. `library` is the state at the start of the scan.
     pub async fn find(
         sources: &Sources,
         state: &Shard,
@@ -45,10 +45,13 @@ impl Arrivals {
         if state.level() < FeatureLevel::HOUSEHOLD {
             return Ok(Self::default());
         }
+
         let absent = sources.absent_sources(state);
         let nearby: BTreeSet<_> = library
             .sources()
-            .filter(|(_, it)| sources.reader_of(it).is_some_and(|it| it.server.is_none()))
+            .filter(|(_, source)| {
+                sources.reader_of(source).is_some_and(|folder| folder.server.is_none())
+            })
             .map(|(id, _)| id)
             .collect();
         sources.changes.compute(move || Self::among(&library, to, &absent, &nearby)).await
@@ -61,30 +64,40 @@ impl Arrivals {
         nearby: &BTreeSet<SourceId>,
     ) -> Self {
         let own = library.source(to).cloned().unwrap_or_default();
-        let (mut found, mut keys) = (Self::default(), BTreeMap::new());
+        let mut found = Self::default();
+        let mut keys = BTreeMap::new();
+
         for item in library.items() {
             let Some((from, source)) = item.source.zip(library.source_of(item)) else { continue };
             if from == to {
                 found.suspects_all |= !item.restricted_by().is_empty();
                 continue;
             }
+
             for id in item.restricted_by().iter().filter(|id| **id != to) {
                 found.kept.entry(item.details().fingerprint()).or_default().insert(*id);
             }
-            let (is_absent, is_limited) = (absent.contains(&from), library.is_limited(item));
-            if !(is_absent || nearby.contains(&from) && (is_limited || !source.is_online)) {
+
+            let is_absent = absent.contains(&from);
+            let is_limited = library.is_limited(item);
+            let may_have_moved =
+                is_absent || nearby.contains(&from) && (is_limited || !source.is_online);
+            if !may_have_moved {
                 continue;
             }
+
             if is_limited && !found.restricted_names.contains(&source.name) {
                 found.restricted_names.insert(source.name.clone());
                 found.suspects_all |= own.batches > 0;
             }
+
             if !item.is_missing {
                 let all = Keys::new(to, &item.details());
                 let is_renamed = is_absent && own.predecessor == Some(from);
                 keys.insert(item.id, if is_renamed { all } else { all.by_sound() });
             }
         }
+
         Self { candidates: Candidates::new(keys), ..found }
     }
 
@@ -108,14 +121,17 @@ impl Arrivals {
     pub async fn exclude_present(&mut self, sources: &Sources, library: &Library, files: &[Keys]) {
         let ids: BTreeSet<ItemId> =
             files.iter().flat_map(|file| self.candidates.all_matching(file)).collect();
+
         let mut hung = BTreeSet::new();
         for item in ids.into_iter().filter_map(|id| library.item(id)) {
             let Some(folder) = library.source_of(item).and_then(|it| sources.reader_of(it)) else {
                 continue;
             };
+
             let path = item.details().file.unwrap_or_default().path;
             let is_gone = folder.root.clone().run(Lane::Scan, move |root| {
-                root.open(stamp::path(&path)).is_err_and(|it| it.kind() == ErrorKind::NotFound)
+                root.open(stamp::path(&path))
+                    .is_err_and(|error| error.kind() == ErrorKind::NotFound)
             });
             if !hung.contains(&item.source) {
                 match timeout(LOOKUP_TIMEOUT, is_gone).await {
@@ -124,6 +140,7 @@ impl Arrivals {
                     _ => hung.extend([item.source]),
                 }
             }
+
             self.candidates.remove(item.id);
         }
     }
@@ -142,6 +159,7 @@ impl Subfolders {
         if items().all(|item| item.restricted_by().is_empty()) {
             return all;
         }
+
         for item in items() {
             for folder in folders_of(&item.details()) {
                 let by = item.restricted_by();
@@ -157,7 +175,7 @@ impl Subfolders {
     }
 }
 
-/// From the innermost, without the top of the source.
+/// The folders above a song's file, innermost first, without the root of the source.
 fn folders_of(song: &ItemDetails) -> impl Iterator<Item = &Path> {
     let folders = song.file.iter().flat_map(|file| stamp::path(&file.path).ancestors().skip(1));
     folders.filter(|folder| !folder.as_os_str().is_empty())

@@ -25,7 +25,7 @@ use super::peers::answer;
 use super::root::{Lane, not_responding};
 use crate::library::details::credits::plain_name;
 
-/// For each source. A disk that spins up answers within this.
+/// The time limit for each source. A disk that spins up answers within it.
 const TIMEOUT: Duration = Duration::from_secs(8);
 /// A server may not credit the artist on each of their songs, and each try is a request.
 const REMOTE_SONGS_MAX: usize = 3;
@@ -44,6 +44,7 @@ impl Sources {
             Ok::<_, Rejection>((survey, followers as u32))
         };
         let (survey, followers) = self.changes.compute(work).await??;
+
         let mut profile =
             ArtistProfile { genres: survey.genres, followers, ..ArtistProfile::default() };
         for sample in survey.samples {
@@ -51,6 +52,7 @@ impl Sources {
                 tracing::debug!(%artist, %error, "leaving out a source of an artist's profile");
                 ArtistFiles::default()
             });
+
             if files.has_picture {
                 profile.picture = artist.to_string();
             }
@@ -61,6 +63,7 @@ impl Sources {
                 break;
             }
         }
+
         Ok(profile)
     }
 
@@ -72,6 +75,7 @@ impl Sources {
         size: u32,
     ) -> Result<CoverReply, ApiError> {
         let survey = self.changes.compute(move || Survey::of(&state, &viewer, artist)).await??;
+
         let message = "this artist has no picture that can be read";
         let mut failure = ApiError::from(Rejection::other(ErrorCode::ItemUnknown, message));
         for sample in survey.samples {
@@ -94,6 +98,7 @@ impl Sources {
             let read = Box::pin(self.artist_files_here(asked));
             return timeout(TIMEOUT, read).await.map_err(|_| not_responding())?;
         }
+
         let (mut client, request) = self.call(sample.node, asked)?;
         answer(sample.node, TIMEOUT, client.read_artist(request)).await
     }
@@ -115,6 +120,7 @@ impl Sources {
         let Some(artist) = credit_among(&songs, asked.artist) else {
             return Ok(ArtistFiles::default());
         };
+
         let found = match &folder.server {
             Some(server) => {
                 let found =
@@ -129,6 +135,7 @@ impl Sources {
                     .await?
             }
         };
+
         let has_picture = found.picture.is_some();
         Ok(match found.picture.zip(asked.picture_size) {
             Some((file, size)) => {
@@ -145,6 +152,8 @@ fn credit_among(songs: &[ItemDetails], key: u64) -> Option<Credit> {
     credits.find(|credit| credit.key == key).cloned()
 }
 
+/// Asks a Subsonic server for an artist's picture and biography.
+///
 /// Servers also give addresses of pictures at other services. Those are never fetched.
 async fn at_server(
     server: &Client,
@@ -156,9 +165,11 @@ async fn at_server(
     for song in songs.iter().take(REMOTE_SONGS_MAX) {
         let Some(file) = &song.file else { continue };
         let credited = server.artists_of_song(&file.remote_id).await?;
-        let Some(artist) = credited.into_iter().find(|it| plain_name(&it.name) == name) else {
+        let Some(artist) = credited.into_iter().find(|credit| plain_name(&credit.name) == name)
+        else {
             continue;
         };
+
         let cover = server.artist_cover(&artist.id).await?;
         let picture =
             cover.map(|id| ItemFile { cover_path: id.into_bytes(), ..ItemFile::default() });

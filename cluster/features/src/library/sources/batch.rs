@@ -18,14 +18,23 @@ use crate::changes::{Changes, operation};
 use crate::library::details::albums;
 
 const BYTES_MAX: usize = OPERATION_BYTES_MAX - 1024;
+/// The tag and the length prefix of a file in the encoded operation.
+const FILE_FRAMING_BYTES: usize = 4;
 /// Marking or merging an item takes few bytes but as long to apply as a file, so it counts as much
 /// as a small one.
 const ID_BYTES: usize = 128;
 /// On a slow disk, a batch is committed after this time although it is not full.
 const AGE_MAX: Duration = Duration::from_secs(1);
 
-/// The next operation of a scan. After an error the scan must start over from the state, which may
-/// or may not have it.
+/// A song that a scan has read.
+pub(super) struct ScannedSong {
+    /// `None`: the song is new.
+    pub item: Option<ItemId>,
+    pub details: ItemDetails,
+}
+
+/// The next operation of a scan. After an error the scan must start over from the replicated state,
+/// since the operation may or may not have been applied.
 pub(super) struct Batch {
     changes: Changes,
     open: IndexFiles,
@@ -44,26 +53,27 @@ impl Batch {
         self.open.batches
     }
 
-    /// Adds songs that go together. Without an id, a song is new.
+    /// Adds the songs of one file.
     ///
     /// The tracks of a cue sheet share one file and its stamp. If they need several batches, the
     /// first track gets its stamp last, so the file is read again after an interruption.
-    pub async fn index(
-        &mut self,
-        songs: Vec<(Option<ItemId>, ItemDetails)>,
-    ) -> Result<(), ApiError> {
-        let file = |(id, details): (Option<ItemId>, _)| IndexedFile {
-            item: id.map_or(0, |id| id.0),
-            details: Some(self.changes.group.read(|state| albums::for_log(state, id, details))),
+    pub async fn index(&mut self, songs: Vec<ScannedSong>) -> Result<(), ApiError> {
+        let to_wire = |song: ScannedSong| IndexedFile {
+            item: song.item.map_or(0, |id| id.0),
+            details: Some(
+                self.changes.group.read(|state| albums::for_log(state, song.item, song.details)),
+            ),
         };
-        let mut files: Vec<_> = songs.into_iter().map(file).collect();
-        let size = |file: &IndexedFile| file.encoded_len() + 4;
+        let mut files: Vec<_> = songs.into_iter().map(to_wire).collect();
+
+        let size = |file: &IndexedFile| file.encoded_len() + FILE_FRAMING_BYTES;
         let bytes = files.iter().map(size).sum();
         if bytes <= BYTES_MAX {
             self.reserve(bytes).await?;
             self.open.files.append(&mut files);
             return Ok(());
         }
+
         self.commit().await?;
         let mut first = files.remove(0);
         let mut unstamped = first.clone();
@@ -75,6 +85,7 @@ impl Batch {
         if first.item == 0 {
             first.item = new_id;
         }
+
         files.push(first);
         for file in files {
             self.reserve(size(&file)).await?;
@@ -134,11 +145,15 @@ impl Batch {
     /// Returns the id of the first new item.
     async fn propose(&mut self) -> Result<u32, ApiError> {
         let mut batch = std::mem::take(&mut self.open);
-        (self.open.source, self.open.batches) = (batch.source, batch.batches + 1);
+        self.open.source = batch.source;
+        self.open.batches = batch.batches + 1;
         self.open.restricted_by.clone_from(&batch.restricted_by);
+
         batch.now_unix = self.changes.world.clock.unix_secs();
         let answer = self.changes.propose(operation(None, Kind::IndexFiles(batch))).await?;
-        (self.bytes, self.committed_at) = (0, Some(Instant::now()));
+        self.bytes = 0;
+        self.committed_at = Some(Instant::now());
+
         let Id(first_item) = answer.decode();
         Ok(first_item as u32)
     }

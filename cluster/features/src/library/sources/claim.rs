@@ -24,8 +24,9 @@ use super::overlap::{Overlap, measure, predecessor};
 use super::root::Lane;
 use crate::changes::operation;
 
-/// A mirror may lag a little.
+/// The overlap from which two folders count as the same. A mirror may lag a little.
 const SAME_PERCENT: usize = 90;
+/// The overlap from which a folder counts as one of this node's dropped sources at a new path.
 const MOVED_PERCENT: usize = 51;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -37,6 +38,7 @@ pub(super) enum Role {
     Undecided,
 }
 
+/// The result of comparing a folder with a source of the same name.
 enum Verdict {
     Same,
     /// The source is offline and has no files, so any folder may take it.
@@ -56,25 +58,31 @@ pub(super) struct Claim {
 }
 
 impl Claim {
-    /// Proposes only what has changed.
+    /// Decides this node's role for a folder, and claims its source if needed. Proposes only
+    /// changes.
     pub async fn update(
         &mut self,
         sources: &Sources,
         folder: &Folder,
         is_readable: bool,
     ) -> Result<Role, ApiError> {
-        let (changes, node) = (&sources.changes, sources.changes.group.place());
-        let settled = |state: &Shard, found: (SourceId, &Source)| {
-            let is_claimed = found.1.node != node
+        let changes = &sources.changes;
+        let node = changes.group.place();
+        let settled_role = |state: &Shard, id: SourceId, source: &Source| {
+            let is_claimed = source.node != node
                 || state.level() < FeatureLevel::HOUSEHOLD
-                || found.1.location == folder.location && !found.1.is_dropped;
-            settled(found, node, is_readable).filter(|_| is_claimed)
+                || source.location == folder.location && !source.is_dropped;
+            if is_claimed { settled(id, source, node, is_readable) } else { None }
         };
-        let role =
-            changes.group.read(|state| settled(state, self.known(state.library(), folder, node)?));
+
+        let role = changes.group.read(|state| {
+            let (id, source) = self.known(state.library(), folder, node)?;
+            settled_role(state, id, source)
+        });
         if let Some(role) = role {
             return Ok(role);
         }
+
         changes.current().await?;
         sources.drop_unconfigured().await?;
         let state = changes.group.read(Shard::clone);
@@ -84,22 +92,27 @@ impl Claim {
             // Nothing is known of its contents, so it takes no name from a folder that has some.
             return Ok(Role::Standby);
         }
+
         let namesakes: Vec<_> =
-            library.sources().filter(|(_, it)| folder.is_named(&it.name)).collect();
+            library.sources().filter(|(_, source)| folder.is_named(&source.name)).collect();
         for (id, source) in namesakes {
             if found.is_some() || self.different.contains(&id) {
                 continue;
             }
-            match self.compare(sources, folder, &library, (id, source)).await? {
-                Verdict::Same => (self.same, found) = (Some(id), Some((id, source))),
+            match self.compare(sources, folder, &library, id, source).await? {
+                Verdict::Same => {
+                    self.same = Some(id);
+                    found = Some((id, source));
+                }
                 Verdict::Vacant => found = Some((id, source)),
                 Verdict::Different => self.different.extend([id]),
                 Verdict::Wait(role) => return Ok(role),
             }
         }
-        if let Some(role) = found.and_then(|found| settled(&state, found)) {
+        if let Some(role) = found.and_then(|(id, source)| settled_role(&state, id, source)) {
             return Ok(role);
         }
+
         let (name, reader) = match found {
             Some((_, source)) => (source.name.clone(), source.node),
             None => (free_name(&library, &folder.settings.name), 0),
@@ -114,22 +127,27 @@ impl Claim {
             let source = ClaimSource { set, location: folder.location, predecessor };
             claim = folder_change(None, folder_change::Kind::Claim(source));
         }
+
         let answer = changes.propose(claim).await?;
         Ok(Role::Reader(answer.decode()))
     }
 
+    /// The source that the folder is known to be without a comparison.
     fn known<'a>(
         &self,
         library: &'a Library,
         folder: &Folder,
         node: u64,
     ) -> Option<(SourceId, &'a Source)> {
-        let own = library.sources().find(|(_, it)| it.node == node && folder.reads(it));
-        let named =
-            library.source_named(&folder.settings.name).filter(|_| folder.settings.has_chosen_name);
+        let own = library.sources().find(|(_, source)| source.node == node && folder.reads(source));
+        let named = if folder.settings.has_chosen_name {
+            library.source_named(&folder.settings.name)
+        } else {
+            None
+        };
         own.or(named)
             .or_else(|| self.same.zip(library.source(self.same?)))
-            .filter(|(_, it)| !it.is_forgotten)
+            .filter(|(_, source)| !source.is_forgotten)
     }
 
     async fn compare(
@@ -137,24 +155,31 @@ impl Claim {
         sources: &Sources,
         folder: &Folder,
         library: &Library,
-        (id, source): (SourceId, &Source),
+        id: SourceId,
+        source: &Source,
     ) -> Result<Verdict, ApiError> {
         if folder.server.is_some() {
             // Only servers on loopback get here, and each machine has its own.
             return Ok(Verdict::Different);
         }
+
         let mut is_scanning = false;
         if source.is_online {
             let reports = sources.reports_of(source.node, ScanReportRequest::default()).await?;
-            is_scanning = !reports.iter().any(|it| it.name == source.name && !it.scanning);
+            is_scanning =
+                !reports.iter().any(|report| report.name == source.name && !report.scanning);
         }
-        is_scanning |= sources.changes.current().await?.library().source(id) != Some(source);
+        let current = sources.changes.current().await?;
+        is_scanning |= current.library().source(id) != Some(source);
+        drop(current);
         if is_scanning && (source.batches == 0 || self.mismatches.contains_key(&id)) {
             return Ok(Verdict::Wait(Role::Undecided));
         }
+
         let library = library.clone();
         let overlap = folder.root.clone().run(Lane::Scan, move |root| measure(root, &library, id));
         let Ok(Some(overlap)) = overlap.await? else { return Ok(Verdict::Wait(Role::Standby)) };
+
         // An offline source can't know of the songs that were added since.
         let has_no_more = !source.is_online || overlap.folder_percent >= SAME_PERCENT;
         match overlap.source_percent {
@@ -172,6 +197,7 @@ impl Claim {
             _ if self.mismatches.get(&id) == Some(&overlap) => return Ok(Verdict::Different),
             _ => {}
         }
+
         if source.is_online {
             let scan = ScanReportRequest { scan: vec![source.name.clone()], skipped_files: false };
             sources.reports_of(source.node, scan).await?;
@@ -187,10 +213,12 @@ async fn find_predecessor(
     folder: &Folder,
     state: &Shard,
 ) -> Result<Option<SourceId>, ApiError> {
-    let (library, absent) = (state.library().clone(), sources.absent_sources(state));
+    let library = state.library().clone();
+    let absent = sources.absent_sources(state);
     if absent.is_empty() || folder.server.is_some() {
         return Ok(None);
     }
+
     let found =
         folder.root.clone().run(Lane::Scan, move |root| predecessor(root, &library, &absent));
     found
@@ -199,23 +227,25 @@ async fn find_predecessor(
 }
 
 /// This node's role, unless the source must be changed.
-fn settled((id, source): (SourceId, &Source), node: u64, is_readable: bool) -> Option<Role> {
+fn settled(id: SourceId, source: &Source, node: u64, is_readable: bool) -> Option<Role> {
     match source.node == node {
         true => (source.is_online == is_readable).then_some(Role::Reader(id)),
         false => (source.is_online || !is_readable).then_some(Role::Standby),
     }
 }
 
-/// Applied only while `reader` reads the source; 0: while there is none of this name.
+/// The operation applies only while the node `reader` reads the source. With a `reader` of 0, it
+/// applies only while no source has this name.
 pub(super) fn set_source(name: &str, reader: u64, node: u64, online: bool) -> Op {
     let set = SetSource { name: name.to_owned(), node, online, if_node: Some(reader) };
     operation(None, Kind::SetSource(set))
 }
 
-/// Two nodes that need one at once pick the same, so one of them is refused and compares its folder
-/// with the other's.
+/// The first unused name among `NAME`, `NAME@2` and so on. Two nodes that need one at once pick the
+/// same, so one of them is refused and compares its folder with the other's.
 fn free_name(library: &Library, name: &str) -> String {
-    let (mut free, mut number) = (name.to_owned(), 1);
+    let mut free = name.to_owned();
+    let mut number = 1;
     while library.source_named(&free).is_some_and(|(_, source)| !source.is_forgotten) {
         number += 1;
         free = format!("{name}@{number}");

@@ -1,5 +1,5 @@
-//! Copies a song from its folder into the cluster, the way that an upload goes, and checks that it
-//! could be copied again.
+//! Copies a song from its folder into the cluster, by the same path as an upload, and checks that
+//! it could be copied again.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
@@ -31,7 +31,7 @@ use super::batch::folder_change;
 use super::folder::Folder;
 use super::monitor::INTERVAL;
 use super::obstacle::{Obstacle, may_be_arriving};
-use super::peers::answer;
+use super::peers::{REPLY_MARGIN, answer};
 use super::prepare::{Failure, Prepared, prepare};
 use super::root::{Lane, not_responding};
 use super::{Sources, lock, stamp, walk};
@@ -40,10 +40,10 @@ use crate::library::details::path_of;
 
 /// A caller waits this long. The copy goes on, and the next call joins it.
 const WAIT: Duration = Duration::from_secs(20);
-/// The largest song over a slow uplink.
+/// Long enough for the largest song over a slow uplink.
 const COPY_TIMEOUT: Duration = Duration::from_secs(3600);
 const VERIFY_TIMEOUT: Duration = Duration::from_secs(15);
-/// A file that can't be read is tried for this long before orders pass over it. A room may be
+/// A file that can't be read is retried for this long before play orders skip it. A room may be
 /// silent meanwhile.
 const READ_RETRY_TIME: Duration = Duration::from_secs(4);
 const RUNNING_MAX: usize = 64;
@@ -52,29 +52,40 @@ const RUNNING_MAX: usize = 64;
 pub(super) type Running =
     Mutex<BTreeMap<ItemId, Shared<BoxFuture<'static, Result<TrackId, ApiError>>>>>;
 
+/// Where an item's file can be read.
+pub(super) struct Location {
+    pub source: SourceId,
+    /// The node that reads the source.
+    pub node: u64,
+    pub song: ItemDetails,
+}
+
 impl Sources {
-    /// Returns when an item has a copy on a majority. [`ApiError::Unavailable`] may pass; after any
-    /// other error the file can't be played.
+    /// Returns when an item has a copy on a majority. [`ApiError::Unavailable`] may be temporary;
+    /// after any other error the file can't be played.
     pub async fn copy(self: &Arc<Self>, item: ItemId) -> Result<TrackId, ApiError> {
         let state = self.changes.current().await.map_err(unavailable)?;
         if let Some(track) = state.library().item(item).and_then(|item| state.copy_of(item)) {
             return Ok(track);
         }
+
         let known = state.library().item(item).and_then(|item| item.current_track());
         if let Some(track) =
             known.filter(|track| state.deferred_tracks().is_deferred(state.core(), track))
         {
-            match timeout(WAIT, self.blobs.confirm(track)).await.map_err(|_| spreading())? {
+            match timeout(WAIT, self.blobs.confirm(track)).await.map_err(|_| still_replicating())? {
                 Ok(()) => return Ok(track),
                 Err(error) => tracing::debug!(song = %item, %error, "asking the song's source"),
             }
         }
-        let (_, node, _) = locate(&state, item)?;
+
+        let node = locate(&state, item)?.node;
         if node == self.changes.group.place() {
             return self.copy_here(item).await;
         }
+
         let (mut client, request) = self.call(node, SourceItem { item: item.0, size: 0 })?;
-        let copied = answer(node, WAIT + Duration::from_secs(2), client.copy_item(request)).await?;
+        let copied = answer(node, WAIT + REPLY_MARGIN, client.copy_item(request)).await?;
         self.changes.current().await.map_err(unavailable)?;
         Ok(TrackId::from_wire(&copied.track)?)
     }
@@ -82,7 +93,8 @@ impl Sources {
     pub(super) async fn copy_here(self: &Arc<Self>, item: ItemId) -> Result<TrackId, ApiError> {
         // This may join a copy that was begun ahead, and ends as a deferred one.
         let track = self.copy_for(item, Purpose::Wanted).await?;
-        let confirmed = timeout(WAIT, self.blobs.confirm(track)).await.map_err(|_| spreading())?;
+        let confirmed =
+            timeout(WAIT, self.blobs.confirm(track)).await.map_err(|_| still_replicating())?;
         confirmed.map(|()| track).map_err(unavailable)
     }
 
@@ -98,6 +110,7 @@ impl Sources {
             if running.len() >= RUNNING_MAX && !running.contains_key(&item) {
                 return Err(unavailable("too many songs are being copied; try again in a moment"));
             }
+
             let this = self.clone();
             let work = async move {
                 let copied = timeout(COPY_TIMEOUT, this.make_copy(item, purpose)).await;
@@ -108,6 +121,7 @@ impl Sources {
                 || tokio::spawn(work).map(|ended| ended.map_err(unavailable)?).boxed().shared();
             running.entry(item).or_insert_with(start).clone()
         };
+
         let slow = "the song is still being copied from its folder; try again in a moment";
         timeout(WAIT, copy).await.map_err(|_| unavailable(slow))?
     }
@@ -123,12 +137,11 @@ impl Sources {
                     "can't be read now, or is being written; `jam library status` may say why";
                 return Err(unavailable(format!("the file of '{}' {why}", song.title)));
             }
+
             let is_versioned = state.level() >= FeatureLevel::HOUSEHOLD;
-            let known =
-                state.library().item(item).filter(|it| is_versioned && it.needs_comparison());
-            let known = known.and_then(|item| item.track).filter(|track| !state.is_lost(track));
-            let known = known.filter(|track| !self.blobs.unobtainable().contains(&(*track).into()));
+            let known = if is_versioned { self.copy_to_compare(&state, item) } else { None };
             drop(state);
+
             let copied = tokio::select! {
                 biased;
                 copied = self.ingest_retrying(purpose, folder, known, &song, &progress) => copied,
@@ -136,23 +149,7 @@ impl Sources {
             };
             match copied {
                 Ok(track) => {
-                    let copy = SetCopy {
-                        item: item.0,
-                        track: track.to_wire(),
-                        fingerprint: song.fingerprint(),
-                    };
-                    let copy = if is_versioned {
-                        let copy =
-                            VerifiedCopy { copy: Some(copy), file_version: song.file_version() };
-                        folder_change(None, folder_change::Kind::VerifyCopy(copy))
-                    } else {
-                        operation(None, Kind::SetCopy(copy))
-                    };
-                    self.changes.propose(copy).await.map_err(unavailable)?;
-                    // Lyrics must not cost the song. The next request for them copies them.
-                    if let Err(error) = self.lyrics_here(item).await {
-                        tracing::debug!(song = %item, %error, "could not read a song's lyrics");
-                    }
+                    self.record_copy(item, &song, track, is_versioned).await?;
                     return Ok(track);
                 }
                 Err(Failure::Changed) => folder.rescan().await,
@@ -170,7 +167,40 @@ impl Sources {
         Err(unavailable("the song's file is being changed; try again in a moment"))
     }
 
-    /// Has orders pass over a song whose file can't be read, and returns the error for its caller.
+    /// An item's existing copy, if it must be compared with the file and can still be read.
+    fn copy_to_compare(&self, state: &Shard, item: ItemId) -> Option<TrackId> {
+        let track = state.library().item(item).filter(|item| item.needs_comparison())?.track?;
+        let is_readable =
+            !state.is_lost(&track) && !self.blobs.unobtainable().contains(&track.into());
+        is_readable.then_some(track)
+    }
+
+    /// Commits `track` as the item's copy, and copies the song's lyrics.
+    async fn record_copy(
+        &self,
+        item: ItemId,
+        song: &ItemDetails,
+        track: TrackId,
+        is_versioned: bool,
+    ) -> Result<(), ApiError> {
+        let copy =
+            SetCopy { item: item.0, track: track.to_wire(), fingerprint: song.fingerprint() };
+        let change = if is_versioned {
+            let copy = VerifiedCopy { copy: Some(copy), file_version: song.file_version() };
+            folder_change(None, folder_change::Kind::VerifyCopy(copy))
+        } else {
+            operation(None, Kind::SetCopy(copy))
+        };
+        self.changes.propose(change).await.map_err(unavailable)?;
+
+        // Unreadable lyrics must not fail the copy. The next request for them copies them.
+        if let Err(error) = self.lyrics_here(item).await {
+            tracing::debug!(song = %item, %error, "could not read a song's lyrics");
+        }
+        Ok(())
+    }
+
+    /// Makes play orders skip a song whose file can't be read, and returns the error to report.
     async fn unreadable(
         &self,
         folder: &Folder,
@@ -178,10 +208,11 @@ impl Sources {
         song: &ItemDetails,
         error: io::Error,
     ) -> ApiError {
-        // Without a mark, a file that is denied for good would hold up its list for good.
+        // Without a mark, a file that is permanently denied would block its list forever.
         if !self.marks_unreachable() && error.kind() == ErrorKind::PermissionDenied {
             return unplayable(song, &format!("its file can't be read: {error}"));
         }
+
         tracing::warn!(song = %item, %error, "could not read a song's file");
         match self.pass_over(folder, item, path_of(song), Obstacle::Reading).await {
             Ok(()) => unavailable(format!("the file of '{}' can't be read: {error}", song.title)),
@@ -189,7 +220,7 @@ impl Sources {
         }
     }
 
-    /// Has orders keep a song that is cut off, if its transfer may only have stalled.
+    /// Makes play orders keep a truncated song, if its transfer may only have stalled.
     async fn wait_if_arriving(
         &self,
         folder: &Folder,
@@ -197,7 +228,9 @@ impl Sources {
         song: &ItemDetails,
     ) -> Result<(), ApiError> {
         let path = path_of(song).to_owned();
-        if folder.root.clone().run(Lane::Serve, move |root| may_be_arriving(root, &path)).await? {
+        let is_arriving =
+            folder.root.clone().run(Lane::Serve, move |root| may_be_arriving(root, &path));
+        if is_arriving.await? {
             self.pass_over(folder, item, path_of(song), Obstacle::CutOff).await?;
         }
         Ok(())
@@ -232,6 +265,7 @@ impl Sources {
             prepared.cover = self.remote_cover(server, &song.file.unwrap_or_default()).await;
             return Ok(prepared);
         }
+
         let blobs = self.blobs.clone();
         let prepared = folder
             .root
@@ -240,7 +274,8 @@ impl Sources {
         prepared.await.map_err(|error| Failure::Temporary(error.to_string()))?
     }
 
-    /// A `known` copy stays if it has the sound of the file.
+    /// Prepares and uploads the song. If the `known` copy has the sound of the file, it is kept
+    /// instead.
     async fn ingest(
         &self,
         purpose: Purpose,
@@ -257,10 +292,12 @@ impl Sources {
         {
             return Ok(copy);
         }
+
         let Prepared { file, bytes, id, cover, scratch: _scratch } = prepared;
         self.blobs.preparations().insert(id, progress);
         let file = progress.watch(Stage::COPY, file);
         let root = folder.root.clone();
+
         let chunks = stream::iter((0..bytes).step_by(CHUNK_BYTES_MAX)).then(move |at| {
             let file = file.clone();
             let read = root.clone().run(Lane::Serve, move |_| {
@@ -269,6 +306,7 @@ impl Sources {
             });
             async move { Ok::<_, Status>(read.await?.map_err(unavailable)?) }
         });
+
         let start = Received { id, bytes, offset: 0, file_name, origin: None };
         match self.blobs.upload_for(purpose, start, chunks.boxed(), cover).await {
             Ok(_) => Ok(id),
@@ -284,10 +322,11 @@ impl Sources {
         let state = self.changes.group.read(Shard::clone);
         let mut by_source = BTreeMap::<_, SourceItems>::new();
         for item in items {
-            if let Ok((source, node, _)) = locate(&state, *item) {
+            if let Ok(Location { source, node, .. }) = locate(&state, *item) {
                 by_source.entry((source, node)).or_default().items.push(item.0);
             }
         }
+
         let mut present = Vec::new();
         for ((_, node), items) in by_source {
             match self.verify_at(node, items).await {
@@ -295,6 +334,7 @@ impl Sources {
                 Err(error) => tracing::debug!(node, %error, "could not verify the files of copies"),
             }
         }
+
         present.sort_unstable();
         items.iter().copied().filter(|item| present.binary_search(&item.0).is_ok()).collect()
     }
@@ -310,20 +350,25 @@ impl Sources {
     }
 
     pub(super) async fn verify_here(&self, asked: SourceItems) -> Result<SourceItems, ApiError> {
-        let (state, mut items) = (self.changes.current().await?, Vec::new());
+        let state = self.changes.current().await?;
+        let mut items = Vec::new();
         for item in asked.items {
             let Ok((folder, song)) = self.locate_here(&state, ItemId(item)) else { continue };
             if let Some(server) = &folder.server {
-                let is_present = Self::open_remote(server, &song).await.is_ok();
-                items.extend(is_present.then_some(item));
+                if Self::open_remote(server, &song).await.is_ok() {
+                    items.push(item);
+                }
                 continue;
             }
+
             let file = song.file.unwrap_or_default();
             let is_current = folder.root.clone().run(Lane::Serve, move |root| {
                 root.open(stamp::path(&file.path))
                     .is_ok_and(|(_, stat)| stamp::is_current(&file, &stat))
             });
-            items.extend(is_current.await?.then_some(item));
+            if is_current.await? {
+                items.push(item);
+            }
         }
         Ok(SourceItems { items })
     }
@@ -333,18 +378,22 @@ impl Sources {
         state: &Shard,
         item: ItemId,
     ) -> Result<(&Folder, ItemDetails), ApiError> {
-        let (source, _, song) = locate(state, item)?;
+        let Location { source, song, .. } = locate(state, item)?;
         Ok((self.folder_of(source).ok_or_else(not_responding)?, song))
     }
 }
 
 /// An item's source and the node that reads it, if its file can be read now.
-pub(super) fn locate(state: &Shard, id: ItemId) -> Result<(SourceId, u64, ItemDetails), ApiError> {
+pub(super) fn locate(state: &Shard, id: ItemId) -> Result<Location, ApiError> {
     let item = state.library().item(id).filter(|item| !item.is_hidden);
     let item = item.ok_or_else(|| Rejection::item_unknown(&id))?;
-    let (song, source) = (item.details(), item.source.filter(|_| !item.is_missing));
+    let song = item.details();
+
+    let source = if item.is_missing { None } else { item.source };
     match source.and_then(|id| Some((id, state.library().source(id)?))) {
-        Some((id, source)) if source.is_online => Ok((id, source.node, song)),
+        Some((id, source)) if source.is_online => {
+            Ok(Location { source: id, node: source.node, song })
+        }
         Some((_, source)) if source.is_dropped => Err(unavailable(format!(
             "'{}' has no copy, and is in the dropped folder '{}'; start with that folder again",
             song.title, source.name
@@ -361,7 +410,7 @@ fn unavailable(reason: impl ToString) -> ApiError {
     ApiError::Unavailable(reason.to_string())
 }
 
-fn spreading() -> ApiError {
+fn still_replicating() -> ApiError {
     unavailable("the song is still being copied to the nodes; try again in a moment")
 }
 

@@ -18,7 +18,7 @@ use lru::LruCache;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-use super::copy::locate;
+use super::copy::{Location, locate};
 use super::folder::Folder;
 use super::peers::answer;
 use super::prepare::read_cover;
@@ -38,17 +38,25 @@ const TIMEOUT: Duration = Duration::from_secs(15);
 type Key = (u64, u32);
 
 pub(super) struct Thumbnails {
-    /// With the sum of their sizes.
-    cache: Mutex<(LruCache<Key, CoverReply>, usize)>,
+    cache: Mutex<Cache>,
     from_folders: Arc<Semaphore>,
     /// Separate, so that a hung folder blocks no cover of a copy.
     from_copies: Arc<Semaphore>,
 }
 
+struct Cache {
+    covers: LruCache<Key, CoverReply>,
+    /// The sum of the covers' sizes.
+    bytes: usize,
+}
+
 impl Default for Thumbnails {
     fn default() -> Self {
-        let [from_folders, from_copies] = [(); 2].map(|()| Arc::new(Semaphore::new(MADE_AT_ONCE)));
-        Self { cache: Mutex::new((LruCache::unbounded(), 0)), from_folders, from_copies }
+        Self {
+            cache: Mutex::new(Cache { covers: LruCache::unbounded(), bytes: 0 }),
+            from_folders: Arc::new(Semaphore::new(MADE_AT_ONCE)),
+            from_copies: Arc::new(Semaphore::new(MADE_AT_ONCE)),
+        }
     }
 }
 
@@ -58,15 +66,16 @@ impl Thumbnails {
         key: Key,
         make: impl Future<Output = Result<CoverReply, ApiError>>,
     ) -> Result<CoverReply, ApiError> {
-        if let Some(cover) = lock(&self.cache).0.get(&key) {
+        if let Some(cover) = lock(&self.cache).covers.get(&key) {
             return Ok(cover.clone());
         }
         let cover = timeout(TIMEOUT, make).await.map_err(|_| not_responding())??;
-        let (cache, bytes) = &mut *lock(&self.cache);
+
+        let Cache { covers, bytes } = &mut *lock(&self.cache);
         *bytes += cover.data.len();
-        *bytes -= cache.put(key, cover.clone()).map_or(0, |old| old.data.len());
+        *bytes -= covers.put(key, cover.clone()).map_or(0, |old| old.data.len());
         while *bytes > CACHE_BYTES
-            && let Some((_, old)) = cache.pop_lru()
+            && let Some((_, old)) = covers.pop_lru()
         {
             *bytes -= old.data.len();
         }
@@ -85,6 +94,7 @@ impl Sources {
         if !item.details().has_cover {
             return Err(no_cover());
         }
+
         match (self.cover_from_source(state, item.id, side(size)).await, item.track) {
             (Err(_), Some(track)) => self.cover_of_track(state, track, size).await,
             (Err(_), None) if item.is_missing => Err(no_cover()),
@@ -98,9 +108,13 @@ impl Sources {
         track: TrackId,
         size: u32,
     ) -> Result<CoverReply, ApiError> {
-        let blob =
-            state.track(&track).and_then(|it| Blobs::derived(it, "cover")).ok_or_else(no_cover)?;
-        let (key, side) = ((hash(&[&blob.0]), side(size)), side(size));
+        let blob = state
+            .track(&track)
+            .and_then(|stored| Blobs::derived(stored, "cover"))
+            .ok_or_else(no_cover)?;
+        let side = side(size);
+        let key = (hash(&[&blob.0]), side);
+
         let not_here =
             || ApiError::Unavailable("this node does not have the cover yet; try again".to_owned());
         let make = async {
@@ -123,10 +137,11 @@ impl Sources {
         item: ItemId,
         side: u32,
     ) -> Result<CoverReply, ApiError> {
-        let (source, node, song) = locate(state, item)?;
+        let Location { source, node, song } = locate(state, item)?;
         if node == self.changes.group.place() {
             return self.cover_here(item, side).await;
         }
+
         let fetch = async {
             let (mut client, request) = self.call(node, SourceItem { item: item.0, size: side })?;
             answer(node, TIMEOUT, client.read_cover(request)).await
@@ -135,12 +150,12 @@ impl Sources {
     }
 
     pub(super) async fn cover_here(&self, item: ItemId, side: u32) -> Result<CoverReply, ApiError> {
-        let (source, _, song) = self.changes.group.read(|state| locate(state, item))?;
+        let Location { source, song, .. } = self.changes.group.read(|state| locate(state, item))?;
         self.picture_here(source, song.file.unwrap_or_default(), side).await
     }
 
-    /// The picture at a file's `cover_path`, or else that in its tags. The high half of its stamp
-    /// tells versions of the first apart.
+    /// The picture at a file's `cover_path`, or else the one in its tags. The high half of the
+    /// file's stamp distinguishes versions of the picture at `cover_path`.
     pub(super) async fn picture_here(
         &self,
         source: SourceId,
@@ -150,6 +165,7 @@ impl Sources {
         let folder = self.folder_of(source).ok_or_else(not_responding)?;
         let side = side(size);
         let key = key(source, &file, side);
+
         let make = async {
             let _permit = self.thumbnails.from_folders.acquire().await;
             let read = self.read_scaled(folder, file, side);
@@ -171,6 +187,7 @@ impl Sources {
                 .run(Lane::Serve, move |root| scaled(read_cover(root, &file).ok()??.bytes, side))
                 .await;
         };
+
         let cover = Box::pin(self.remote_cover(server, &file)).await;
         root.run(Lane::Serve, move |_| scaled(cover?.bytes, side)).await
     }
@@ -184,6 +201,7 @@ fn key(source: SourceId, song: &ItemFile, side: u32) -> Key {
     (hash(&[&source.0.to_le_bytes(), path, &stamp.to_le_bytes()]), side)
 }
 
+/// The side of the thumbnail for a requested size. 0 means the original picture.
 fn side(size: u32) -> u32 {
     SIDES.into_iter().find(|side| (1..=*side).contains(&size)).unwrap_or(0)
 }

@@ -16,11 +16,12 @@ use super::folder::Folder;
 use super::identity::{Candidates, Keys};
 
 impl Sources {
-    /// Merges the doubles whose file is in `folder`, and forgets the sources that have nothing
+    /// Merges the duplicates whose file is in `folder`, and forgets the sources that have nothing
     /// left.
     pub(super) async fn merge_doubles(
         &self,
-        (folder, source): (&Folder, SourceId),
+        folder: &Folder,
+        source: SourceId,
         absent: &BTreeSet<SourceId>,
         batch: &mut Batch,
     ) -> Result<(), ApiError> {
@@ -35,6 +36,7 @@ impl Sources {
                 }
             }
             batch.commit().await?;
+
             let library = self.changes.group.read(|state| state.library().clone());
             if self.changes.compute(move || library.is_vacated(from)).await? {
                 self.changes.propose(folder_change(None, Kind::Retire(from.0))).await?;
@@ -45,21 +47,24 @@ impl Sources {
 
     /// Whether merging the two loses no sound. Otherwise they stay two songs.
     async fn has_sound_of(&self, state: &Shard, folder: &Folder, new: &Item, old: &Item) -> bool {
-        let Some(copy) = old.track.filter(|it| !state.is_lost(it) && old.track != new.track) else {
+        let Some(copy) = old.track.filter(|track| !state.is_lost(track) && old.track != new.track)
+        else {
             return true;
         };
+
         match self.prepare_copy(folder, new.details(), Default::default()).await {
             Ok(file) => self.sounds_like(&file, copy).await,
+            // A file that can't be read now can't be shown to have the same sound.
             Err(_) => false,
         }
     }
 }
 
-/// Each item of `from` with its double in an online source.
+/// Each item of `from` with its duplicate in an online source.
 ///
 /// Unrelated folders share some songs, and merging those would pass one's restriction to the other.
-/// So a pair must be the very same file, or most of `from` must be doubled. Removed songs are left
-/// out: removing a double must not hide the song.
+/// So a pair must be the very same file, or most of `from` must be duplicated. Removed songs are
+/// left out: removing a duplicate must not hide the song.
 fn find(library: &Library, from: SourceId) -> Vec<(Arc<Item>, Arc<Item>)> {
     let items = || library.items().filter(|item| !item.is_hidden && !item.is_set_aside());
     let keys = |item: &Item| Keys::of_double(&item.details());
@@ -68,13 +73,17 @@ fn find(library: &Library, from: SourceId) -> Vec<(Arc<Item>, Arc<Item>)> {
     if candidates.is_empty() {
         return Vec::new();
     }
+
+    let present = items().filter(|item| {
+        !item.is_missing && library.source_of(item).is_some_and(|source| source.is_online)
+    });
     let present =
-        items().filter(|it| !it.is_missing && library.source_of(it).is_some_and(|it| it.is_online));
-    let present = present.map(|item| (item, keys(item))).filter(|it| candidates.may_match(&it.1));
+        present.map(|item| (item, keys(item))).filter(|(_, keys)| candidates.may_match(keys));
     let (present, files): (Vec<_>, Vec<_>) = present.unzip();
     let pairs = candidates.assign(&files).into_iter().zip(present);
     let mut pairs: Vec<_> =
         pairs.filter_map(|(old, new)| Some((library.item(old?)?.clone(), new.clone()))).collect();
+
     let single = candidates.remaining().filter_map(|id| library.item(id));
     let is_doubled = pairs.len() > single.filter(|item| !item.is_missing).count();
     pairs.retain(|(old, new)| {

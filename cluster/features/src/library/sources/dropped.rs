@@ -1,4 +1,4 @@
-//! Sources that no folder stands behind any more.
+//! Sources whose folder is no longer configured on any node.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -24,7 +24,8 @@ use super::monitor::{INTERVAL, RETRY_FIRST};
 const UPGRADE_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Sources {
-    /// Also scans again when a source becomes absent, since its songs may be in another folder.
+    /// Keeps dropping the sources that are not configured. Also scans again when a source becomes
+    /// absent, since its songs may be in another folder.
     pub(super) async fn watch_unconfigured(&self) {
         let mut known = BTreeSet::new();
         loop {
@@ -32,9 +33,12 @@ impl Sources {
             if let Err(error) = self.drop_unconfigured().await {
                 tracing::debug!(%error, "could not mark a source as dropped");
             }
+
             let absent = self.absent_sources(&self.changes.group.read(Shard::clone));
             if !absent.is_subset(&known) {
-                self.folders.iter().filter(|it| it.server.is_none()).for_each(Folder::request_scan);
+                for folder in self.folders.iter().filter(|folder| folder.server.is_none()) {
+                    folder.request_scan();
+                }
             }
             known = absent;
         }
@@ -46,21 +50,24 @@ impl Sources {
         if self.drops(&self.changes.group.read(Shard::clone)).is_empty() {
             return Ok(());
         }
+
         for drop in self.drops(&self.changes.current().await?) {
             self.changes.propose(drop).await?;
         }
         Ok(())
     }
 
-    /// At the old level, a folder that was renamed during the upgrade would be indexed without its
-    /// restriction.
+    /// Waits briefly for the feature level to rise. At the old level, a folder that was renamed
+    /// during the upgrade would be indexed without its restriction.
     async fn await_upgrade(&self) -> Result<(), ApiError> {
         let group = &self.changes.group;
-        let is_unread = |it: &Source| it.node == group.place() && self.reader_of(it).is_none();
+        let is_unread =
+            |source: &Source| source.node == group.place() && self.reader_of(source).is_none();
         let is_early = |state: &Shard| {
             state.level() < FeatureLevel::HOUSEHOLD
                 && state.library().sources().any(|(_, source)| is_unread(source))
         };
+
         while group.read(is_early)
             && self.upgrade_deadline.get().is_none_or(|at| Instant::now() < *at)
         {
@@ -71,16 +78,21 @@ impl Sources {
         Ok(())
     }
 
+    /// The operations that drop this node's unconfigured sources, and release the orphaned ones.
     fn drops(&self, state: &Shard) -> Vec<Op> {
         let node = self.changes.group.place();
         let sources = || state.library().sources().map(|(_, source)| source);
+
         // A cluster that was recovered on a friend's machine gives it the founder's node id. Nobody
         // has dropped the founder's folders.
         let had_other_id = self.folders.iter().any(|folder| {
-            let mut same = sources().filter(|it| it.is_restored && folder.reads(it));
-            same.next().is_some_and(|it| it.node != node && it.location == folder.location)
+            let mut same = sources().filter(|source| source.is_restored && folder.reads(source));
+            same.next()
+                .is_some_and(|source| source.node != node && source.location == folder.location)
         });
-        let unread = sources().filter(|it| it.node == node && self.reader_of(it).is_none());
+
+        let unread =
+            sources().filter(|source| source.node == node && self.reader_of(source).is_none());
         let drop = |source: &Source| {
             let name = source.name.clone();
             if state.level() < FeatureLevel::HOUSEHOLD {
@@ -94,10 +106,14 @@ impl Sources {
                 Some(folder_change(None, Kind::Drop(set)))
             }
         };
-        let places = Vec::from_iter(self.changes.group.status().members.iter().map(|it| it.place));
-        let is_read_here = |source: &Source| self.folders.iter().any(|it| it.reads(source));
-        let orphans = sources().filter(|it| is_orphan(it, &places) && !is_read_here(it));
+
+        let node_ids =
+            Vec::from_iter(self.changes.group.status().members.iter().map(|it| it.place));
+        let is_read_here = |source: &Source| self.folders.iter().any(|folder| folder.reads(source));
+        let orphans =
+            sources().filter(|source| is_orphan(source, &node_ids) && !is_read_here(source));
         let release = |source: &Source| set_source(&source.name, source.node, 0, false);
+
         unread.filter_map(drop).chain(orphans.map(release)).collect()
     }
 
@@ -113,22 +129,25 @@ impl Sources {
         if state.level() < FeatureLevel::HOUSEHOLD {
             return BTreeSet::new();
         }
+
         let members = self.changes.group.status().members;
         let has_left = |node| !members.is_empty() && members.iter().all(|it| it.place != node);
-        let absent = state.library().all_sources().filter(|(_, it)| {
-            !it.is_online && self.reader_of(it).is_none() && (it.is_dropped || has_left(it.node))
+        let absent = state.library().all_sources().filter(|(_, source)| {
+            !source.is_online
+                && self.reader_of(source).is_none()
+                && (source.is_dropped || has_left(source.node))
         });
         absent.map(|(id, _)| id).collect()
     }
 
     /// Whether a running scan of this node may still find songs of a dropped source. With
-    /// `only_renamed`, it must be of a folder that was recognized as one.
+    /// `only_renamed`, only scans of folders that were recognized as a dropped source count.
     pub fn may_find_dropped(&self, state: &Shard, only_renamed: bool) -> bool {
         let source = |id: Option<SourceId>| state.library().source(id?);
         self.folders.iter().any(|folder| {
             let scan = folder.state.borrow();
-            let earlier = source(scan.active).and_then(|it| source(it.predecessor));
-            let is_renamed = earlier.is_some_and(|it| it.is_dropped && !it.is_forgotten);
+            let predecessor = source(scan.active).and_then(|active| source(active.predecessor));
+            let is_renamed = predecessor.is_some_and(|old| old.is_dropped && !old.is_forgotten);
             scan.answered == 0 && (is_renamed || !only_renamed)
         })
     }
@@ -136,8 +155,11 @@ impl Sources {
 
 /// Whether a source comes from a backup, and names a node id that no member has. The next machine
 /// to join gets such an id, and must not inherit the source with it.
-fn is_orphan(source: &Source, places: &[u64]) -> bool {
-    source.is_restored && source.node != 0 && !places.is_empty() && !places.contains(&source.node)
+fn is_orphan(source: &Source, node_ids: &[u64]) -> bool {
+    source.is_restored
+        && source.node != 0
+        && !node_ids.is_empty()
+        && !node_ids.contains(&source.node)
 }
 
 #[cfg(test)]
@@ -146,7 +168,7 @@ mod tests {
 
     #[test]
     fn only_a_restored_source_of_a_missing_node_is_released() {
-        for (is_restored, node, places, wanted) in [
+        for (is_restored, node, node_ids, wanted) in [
             (true, 3, &[1][..], true),
             (true, 3, &[1, 2, 3], false),
             (true, 3, &[], false),
@@ -156,7 +178,7 @@ mod tests {
             let mut source = Source::default();
             source.is_restored = is_restored;
             source.node = node;
-            assert_eq!(is_orphan(&source, places), wanted, "{is_restored} {node} {places:?}");
+            assert_eq!(is_orphan(&source, node_ids), wanted, "{is_restored} {node} {node_ids:?}");
         }
     }
 }

@@ -32,7 +32,7 @@ pub struct MusicFolder {
     pub path: PathBuf,
     pub server: Option<Account>,
     pub scan_every: Duration,
-    /// Of the whole library.
+    /// The limit on the songs of the whole library.
     pub items_max: usize,
 }
 
@@ -41,7 +41,7 @@ pub(super) struct Folder {
     /// As [`Source::location`].
     pub location: u64,
     pub root: Arc<Root>,
-    /// With one, `root` has no files.
+    /// Set for a Subsonic source, whose `root` has no files.
     pub server: Option<Client>,
     pub notifications: Arc<Notifications>,
     pub state: watch::Sender<State>,
@@ -55,7 +55,7 @@ pub(super) struct State {
     /// Requests for scans are numbered, and a scan answers all that came before it began.
     pub requested: u64,
     pub answered: u64,
-    /// Of the requests that no scan has begun to answer.
+    /// What the requests cover that no scan has begun to answer.
     pub scope: Scope,
     pub offline_reason: String,
     pub scan_problem: String,
@@ -68,7 +68,7 @@ pub(super) struct State {
     pub obstacles: BTreeMap<PathBuf, Obstacle>,
     /// The songs that could not be copied, with their files. A scan reads too little to tell, so it
     /// leaves them unreachable.
-    pub held: BTreeMap<ItemId, (PathBuf, Obstacle)>,
+    pub held: BTreeMap<ItemId, HeldFile>,
     /// When a scan last found that files were gone.
     pub missing_since: Option<Instant>,
     /// The last scan met files that were being written.
@@ -82,6 +82,12 @@ impl State {
         self.requested += 1;
         self.scope.add(scope);
     }
+}
+
+/// The file of a song that could not be copied.
+pub(super) struct HeldFile {
+    pub path: PathBuf,
+    pub obstacle: Obstacle,
 }
 
 /// A file or folder that gave no item.
@@ -168,12 +174,13 @@ impl Folder {
     pub fn report(&self, with_files: bool) -> SourceStatus {
         let state = self.state.borrow();
         let skipped =
-            state.unindexed.iter().filter_map(|(path, it)| Some((path, it.reason.as_ref()?)));
+            state.unindexed.iter().filter_map(|(path, file)| Some((path, file.reason.as_ref()?)));
         let listed = skipped.clone().take(if with_files { SKIPPED_LISTED_MAX } else { 0 });
         let listed = listed.map(|(path, reason)| SkippedFile {
             path: names::display(path.as_os_str()),
             reason: reason.clone(),
         });
+
         SourceStatus {
             name: self.settings.name.clone(),
             scanning: state.answered < state.requested,

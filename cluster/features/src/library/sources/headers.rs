@@ -39,10 +39,13 @@ impl Sources {
                 folder.state.borrow().scan_level.is_some_and(|level| stamp::salt(level) < salt)
             };
             if salt > known {
-                self.folders.iter().filter(is_outdated).for_each(Folder::request_scan);
+                for folder in self.folders.iter().filter(is_outdated) {
+                    folder.request_scan();
+                }
             }
             known = salt;
         }
+
         // A node stops when one of its tasks ends.
         std::future::pending().await
     }
@@ -67,18 +70,20 @@ pub(super) enum Skip {
     Unfinished,
 }
 
-/// `source` is the source's name. Blocks.
+/// Reads the songs of a file. `source` is the source's name. Blocks.
 pub(super) fn read(root: &Root, source: &str, file: &Changed) -> Result<Entries, Skip> {
-    let settled = |reason| Skip::Refused(Unindexed { stamp: Some(file.stamp), reason });
+    let refused = |reason| Skip::Refused(Unindexed { stamp: Some(file.stamp), reason });
     let failed = |path: &Path, reason| Skip::Unreadable { path: path.to_owned(), reason };
+
     if names::is_cue_sheet(name(&file.path)) {
         return Err(match read_sheet(root, &file.path) {
-            Err(error) if may_pass(&error) => {
+            Err(error) if may_be_temporary(&error) => {
                 failed(&file.path, format!("it can't be read: {error}"))
             }
-            sheet => settled(sheet.err().map(|error| error.to_string())),
+            sheet => refused(sheet.err().map(|error| error.to_string())),
         });
     }
+
     let images = file.siblings.images.get_or_init(|| images(root, &file.siblings));
     let tracks = images.tracks.get(name(&file.path));
     if tracks.is_none() {
@@ -87,31 +92,33 @@ pub(super) fn read(root: &Root, source: &str, file: &Changed) -> Result<Entries,
         }
         if file.stat.len > SONG_BYTES_MAX {
             let limit = SONG_BYTES_MAX >> 30;
-            return Err(settled(Some(format!("a song may have {limit} GiB; {SPLIT_ADVICE}"))));
+            return Err(refused(Some(format!("a song may have {limit} GiB; {SPLIT_ADVICE}"))));
         }
     }
+
     let mut songs = entries(root, source, file, tracks).map_err(|refusal| match refusal {
         Refusal::Unreadable(_) => failed(&file.path, refusal.to_string()),
-        Refusal::TooLong { .. } => settled(Some(format!("{refusal}; {SPLIT_ADVICE}"))),
+        Refusal::TooLong { .. } => refused(Some(format!("{refusal}; {SPLIT_ADVICE}"))),
         // ffmpeg may be installed by the next scan of this folder.
         _ if convert::Convertible::of(&refusal).is_some() => {
             Skip::Refused(Unindexed { stamp: None, reason: Some(convert::explain(&refusal)) })
         }
-        _ => settled(Some(refusal.to_string())),
+        _ => refused(Some(refusal.to_string())),
     })?;
     if songs.iter().any(|song| song.encoded_len() > DETAILS_BYTES_MAX) {
-        return Err(settled(Some("its path and tags are too long; shorten them".to_owned())));
+        return Err(refused(Some("its path and tags are too long; shorten them".to_owned())));
     }
+
     let is_too_long = |song: &ItemDetails| u64::from(song.length_ms) > SONG_SECS_MAX * 1000;
     let left_out = songs.iter().find(|song| is_too_long(song)).map(|song| {
         let number = song.number;
         format!("track {number} is longer than {SONG_SECS_MAX} seconds, the limit; split it in the cue sheet")
     });
     songs.retain(|song| !is_too_long(song));
-    if songs.is_empty() { Err(settled(left_out)) } else { Ok(Entries { songs, left_out }) }
+    if songs.is_empty() { Err(refused(left_out)) } else { Ok(Entries { songs, left_out }) }
 }
 
-/// Without limits, since the file may be an image. Blocks.
+/// Reads a header without the limits of a song, since the file may be a cue image. Blocks.
 pub(super) fn header(root: &Root, path: &Path) -> Result<Header, Refusal> {
     header_and_more(root, path, IMAGE_LIMITS).map(|(header, _)| header)
 }
@@ -138,13 +145,19 @@ fn entries(
 ) -> Result<Vec<ItemDetails>, Refusal> {
     let limits = if tracks.is_some() { IMAGE_LIMITS } else { LIMITS };
     let (whole, more) = header_and_more(root, &file.path, limits)?;
+
     let bytes = |path: &Path| path.as_os_str().as_encoded_bytes().to_vec();
     let entry = |header: Header, cue_start, cue_end| {
         let fingerprint = header.fingerprint;
         let tags = details::of_tags(header, more.clone());
-        let is_disc = || file.path.parent().is_some_and(|it| paths::is_within_album(&tags, it));
-        let above = || file.siblings.cover_above.as_deref().filter(|_| is_disc());
-        let cover = if tags.has_cover { None } else { file.cover.as_deref().or_else(above) };
+        let is_disc =
+            || file.path.parent().is_some_and(|folder| paths::is_within_album(&tags, folder));
+        let cover_above = || match file.siblings.cover_above.as_deref() {
+            Some(cover) if is_disc() => Some(cover),
+            _ => None,
+        };
+        let cover = if tags.has_cover { None } else { file.cover.as_deref().or_else(cover_above) };
+
         let tagged = ItemDetails {
             has_cover: tags.has_cover || cover.is_some(),
             file: Some(ItemFile {
@@ -161,26 +174,31 @@ fn entries(
         };
         details::in_source(tagged, source)
     };
+
     match tracks {
-        Some(tracks) => {
-            tracks.iter().map(|it| Ok(entry(it.header(&whole)?, it.start, it.end))).collect()
-        }
+        Some(tracks) => tracks
+            .iter()
+            .map(|track| Ok(entry(track.header(&whole)?, track.start, track.end)))
+            .collect(),
         None => {
-            let (song, open) = (entry(whole, 0, 0), || root.media(&file.path).ok());
+            let song = entry(whole, 0, 0);
+            let open = || root.media(&file.path).ok();
             let read = root.guarded(&file.path, || Ok(details::spoken::with_chapters(song, open)));
             Ok(vec![read.map_err(unreadable)?])
         }
     }
 }
 
-/// A sheet that fails here is reported when the scan reaches the sheet itself.
+/// Reads the cue sheets of a folder. A sheet that fails here is reported when the scan reaches the
+/// sheet itself.
 fn images(root: &Root, siblings: &Siblings) -> Images {
     let mut images = Images::default();
     for path in &siblings.sheets {
         let sheet = read_sheet(root, path);
-        if sheet.as_ref().is_err_and(may_pass) {
+        if sheet.as_ref().is_err_and(may_be_temporary) {
             images.unreadable.push(path.clone());
         }
+
         for file in sheet.unwrap_or_default().files.into_iter().filter(cue::File::is_image) {
             if let Some(image) = file.find(name(path), &siblings.names).cloned() {
                 images.tracks.entry(image).or_insert(file.tracks);
@@ -201,13 +219,13 @@ fn may_describe(sheet: &Path, file: &Changed) -> bool {
         || stem == file.path.with_extension("")
 }
 
-/// `InvalidData`: it is no cue sheet.
+/// Fails with `InvalidData` if the file is not a cue sheet.
 fn read_sheet(root: &Root, path: &Path) -> io::Result<cue::Sheet> {
     let text = root.guarded(path, || lists::read_text(Cursor::new(root.open(path)?.0)))?;
     cue::parse(&text).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error.to_string()))
 }
 
-/// For an error of [`read_sheet`].
-fn may_pass(error: &io::Error) -> bool {
+/// Whether an error of [`read_sheet`] may be temporary.
+fn may_be_temporary(error: &io::Error) -> bool {
     error.kind() != io::ErrorKind::InvalidData
 }

@@ -42,7 +42,9 @@ impl Keys {
         let none = ItemFile::default();
         let file = song.file.as_ref().unwrap_or(&none);
         let path = stamp::path(&file.path);
-        let (source, sound) = (source.0.to_le_bytes(), file.fingerprint.to_le_bytes());
+
+        let source = source.0.to_le_bytes();
+        let sound = file.fingerprint.to_le_bytes();
         let owner = if song.album.is_empty() { &song.artist } else { &song.album };
         let tags = format!(
             "{}\0{}\0{}\0{}",
@@ -51,8 +53,10 @@ impl Keys {
             song.number,
             fold(&song.title)
         );
-        let (tags, mbid, stem) =
-            (tags.as_bytes(), song.release_track_mbid.as_bytes(), path.with_extension(""));
+        let tags = tags.as_bytes();
+        let mbid = song.release_track_mbid.as_bytes();
+        let stem = path.with_extension("");
+
         let by_rule = [
             hash(&[b"path", &sound, &source, &file.path]),
             hash(&[b"tags", &sound, tags]),
@@ -65,17 +69,19 @@ impl Keys {
             hash(&[b"stem", &source, stem.as_os_str().as_encoded_bytes()]),
             hash(&[b"completed", &source, &file.path]),
         ];
+
         let may_be_untagged = fold(&name(&stem).to_string_lossy()).contains(&fold(&song.title));
         Self { by_rule, length_ms: song.length_ms, bytes: file.bytes, may_be_untagged }
     }
 
-    /// For a song whose file may still exist, so that another encoding is no replacement.
+    /// Keeps only the rules that need the same sound. This is for a song whose file may still
+    /// exist, so that another encoding does not replace it.
     pub fn by_sound(self) -> Self {
         let key = |rule| if SOUND_RULES.contains(&rule) { self.by_rule[rule] } else { 0 };
         Self { by_rule: std::array::from_fn(key), ..self }
     }
 
-    /// By sound, and first by being the very same file.
+    /// Keys that match by sound, and that prefer the very same file.
     pub fn of_double(song: &ItemDetails) -> Self {
         let mut keys = Self::new(SourceId(0), song).by_sound();
         let [sound, version] = [song.fingerprint(), song.file_version()].map(u64::to_le_bytes);
@@ -131,7 +137,7 @@ impl Candidates {
         self.all_matching(file).next().is_some()
     }
 
-    /// By any rule. Some come twice.
+    /// The candidates that match by any rule. One that matches by several is repeated.
     pub fn all_matching(&self, file: &Keys) -> impl Iterator<Item = ItemId> {
         (0..RULES).flat_map(move |rule| self.matching(file, rule))
     }
@@ -143,6 +149,7 @@ impl Candidates {
             let mut claims = BTreeMap::<ItemId, Vec<usize>>::new();
             for (index, file) in files.iter().enumerate().filter(|(at, _)| assigned[*at].is_none())
             {
+                // Two matches are enough to know that the rule leaves a choice.
                 let found: Vec<_> = self.matching(file, rule).take(2).collect();
                 match found[..] {
                     [id, ..] if rule < EXACT_RULES => self.remove(id),
@@ -151,6 +158,7 @@ impl Candidates {
                 }
                 claims.entry(found[0]).or_default().push(index);
             }
+
             for (id, claimants) in claims {
                 if let [index] = claimants[..] {
                     assigned[index] = Some(id);
@@ -158,6 +166,7 @@ impl Candidates {
                 }
             }
         }
+
         assigned
     }
 
@@ -183,8 +192,9 @@ pub(super) fn merges_since(library: &Library, earlier: &Library) -> Vec<MergeIte
         return Vec::new();
     }
 
-    let dropped =
-        |library: &Library| Vec::from_iter(library.all_sources().map(|(_, it)| it.is_dropped));
+    let dropped = |library: &Library| {
+        Vec::from_iter(library.all_sources().map(|(_, source)| source.is_dropped))
+    };
     let may_match = |item: &Item| Keys::of(item).is_some_and(|keys| missing.may_match(&keys));
     let mut changed = library.changed_since(earlier).flat_map(|(old, new)| [old, new]).flatten();
     let may_merge = dropped(library) != dropped(earlier)
@@ -198,11 +208,13 @@ pub(super) fn merges_since(library: &Library, earlier: &Library) -> Vec<MergeIte
 pub(super) fn merges(library: &Library) -> Vec<MergeItems> {
     let mut missing = Candidates::among(library, |item| item.is_missing && !item.is_hidden);
     let Some(oldest) = missing.remaining().next() else { return Vec::new() };
-    let newer = library
-        .items()
-        .filter(|it| it.id > oldest && !it.is_missing && !it.is_hidden && !library.is_dropped(it));
+
+    let newer = library.items().filter(|item| {
+        item.id > oldest && !item.is_missing && !item.is_hidden && !library.is_dropped(item)
+    });
     let newer = newer.filter_map(|item| Some((item.id, Keys::of(item)?)));
     let (ids, keys): (Vec<_>, Vec<_>) = newer.filter(|(_, keys)| missing.may_match(keys)).unzip();
+
     let pairs = missing.assign(&keys).into_iter().zip(ids);
     let merges = pairs.filter_map(|(keep, drop)| Some(MergeItems { keep: keep?.0, drop: drop.0 }));
     merges.filter(|merge| merge.keep < merge.drop).collect()

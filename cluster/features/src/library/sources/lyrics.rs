@@ -34,7 +34,7 @@ use crate::library::encodings;
 
 /// A disk that spins up answers within this.
 const SOURCE_TIMEOUT: Duration = Duration::from_secs(8);
-/// For a song whose copy can answer instead.
+/// The shorter limit for a song whose copy can answer instead.
 const COPIED_TIMEOUT: Duration = Duration::from_secs(2);
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -65,16 +65,19 @@ impl Sources {
         let track = item.track.and_then(|id| state.track(&id));
         let within = if track.is_some() { COPIED_TIMEOUT } else { SOURCE_TIMEOUT };
         let song = item.details();
-        let is_converted = track.is_some_and(|it| it.codec != song.codec);
+        let is_converted = track.is_some_and(|track| track.codec != song.codec);
         let is_remote = song.file.is_some_and(|file| !file.remote_id.is_empty());
+
         match (self.lyrics_from_source(state, item.id, within).await, track) {
             // Not every server reports the lyrics in a song's tags, and only ffmpeg reads those of
             // some formats.
             (Ok(lyrics), Some(track)) if (is_remote || is_converted) && !lyrics.synced => {
-                Ok(better(lyrics, self.lyrics_of_copy(track).await?))
+                let of_copy = self.lyrics_of_copy(track).await?;
+                Ok(better(lyrics, of_copy))
             }
             (Ok(lyrics), Some(track)) if !lyrics.synced => {
-                Ok(better(lyrics, self.stored_lyrics(track, ATTACHED_LYRICS).await?))
+                let attached = self.stored_lyrics(track, ATTACHED_LYRICS).await?;
+                Ok(better(lyrics, attached))
             }
             (Err(_), Some(track)) => self.lyrics_of_copy(track).await,
             (Err(_), None) if item.is_missing || item.source.is_none() => Ok(SongLyrics::default()),
@@ -88,8 +91,9 @@ impl Sources {
         state: &Shard,
         id: TrackId,
     ) -> Result<SongLyrics, ApiError> {
-        // Of identical files, the one that was queued last.
-        let item = state.library().items_of(id).max_by_key(|it| (it.source.is_some(), it.used));
+        // Among identical files, prefer the one that was queued last.
+        let item =
+            state.library().items_of(id).max_by_key(|item| (item.source.is_some(), item.used));
         match item {
             Some(item) => self.lyrics_of_item(state, item).await,
             None => self.lyrics_of_copy(state.track(&id).ok_or(Denial::TrackGone)?).await,
@@ -111,6 +115,7 @@ impl Sources {
         if hash == named && hash.is_none_or(|hash| !self.blobs.missing().contains(&hash)) {
             return Ok(());
         }
+
         let set = SetLyrics {
             track: track.to_wire(),
             name: name.to_owned(),
@@ -120,6 +125,7 @@ impl Sources {
         if hash.is_some() {
             self.blobs.keep_on_majority(name, bytes).await.map_err(unavailable)?;
         }
+
         let set = operation(None, Kind::SetLyrics(set));
         match self.changes.forwarder.propose(set, STORE_TIMEOUT).await? {
             Outcome::Track(_) => Ok(()),
@@ -134,6 +140,7 @@ impl Sources {
         let file = song.file.unwrap_or_default();
         let read = timeout(SOURCE_TIMEOUT, read_source(folder, file)).await;
         let lyrics = to_wire(read.map_err(|_| not_responding())??);
+
         if let Some(track) = state.library().item(item).and_then(|item| item.track)
             && let Err(error) = self.store_lyrics(track, SOURCE_LYRICS, &lyrics).await
         {
@@ -148,22 +155,25 @@ impl Sources {
         item: ItemId,
         within: Duration,
     ) -> Result<SongLyrics, ApiError> {
-        let (_, node, _) = locate(state, item)?;
+        let node = locate(state, item)?.node;
         if node == self.changes.group.place() {
             let this = self.clone();
             let read = in_own_task(async move { this.lyrics_here(item).await });
             return timeout(within, read).await.map_err(|_| not_responding())?;
         }
+
         let (mut client, request) = self.call(node, SourceItem { item: item.0, size: 0 })?;
         answer(node, within, client.read_lyrics(request)).await
     }
 
     async fn lyrics_of_copy(&self, track: &Track) -> Result<SongLyrics, ApiError> {
         let of_source = self.stored_lyrics(track, SOURCE_LYRICS).await?;
-        let stored = better(of_source, self.stored_lyrics(track, ATTACHED_LYRICS).await?);
+        let attached = self.stored_lyrics(track, ATTACHED_LYRICS).await?;
+        let stored = better(of_source, attached);
         if stored.synced {
             return Ok(stored);
         }
+
         let file = self.blobs.file(&ContentHash::from_wire(&track.id)?).await;
         let file = file.ok_or_else(|| unavailable("this node does not have the song yet"))?;
         let song = jam_media::source(Cursor::new(file), track.bytes);
@@ -175,6 +185,7 @@ impl Sources {
         let Some(blob) = track.derived.iter().find(|made| made.name == name) else {
             return Ok(SongLyrics::default());
         };
+
         let hash = ContentHash::from_wire(&blob.id)?;
         let request = FetchRequest { id: blob.id.clone(), ..FetchRequest::default() };
         let mut chunks =
@@ -183,6 +194,7 @@ impl Sources {
         while let Some(chunk) = chunks.next().await {
             bytes.extend_from_slice(&chunk.map_err(|status| unavailable(status.message()))?.data);
         }
+
         if blake3::hash(&bytes) != hash.0 {
             self.blobs.doubt(&hash);
             return Err(unavailable("their copy is damaged"));
@@ -197,7 +209,7 @@ pub fn to_wire(lyrics: Lyrics) -> SongLyrics {
     SongLyrics { synced: lyrics.is_synced, lines: lines.collect() }
 }
 
-/// As [`Lyrics::or`].
+/// Prefers `first`, unless it is empty or only `second` is synced, as [`Lyrics::or`] does.
 fn better(first: SongLyrics, second: SongLyrics) -> SongLyrics {
     if first.lines.is_empty() || second.synced && !first.synced { second } else { first }
 }
@@ -205,6 +217,7 @@ fn better(first: SongLyrics, second: SongLyrics) -> SongLyrics {
 async fn read_source(folder: &Folder, file: ItemFile) -> Result<Lyrics, ApiError> {
     if let Some(server) = &folder.server {
         let text = Box::pin(server.lyrics(&file.remote_id)).await.map_err(unavailable)?;
+        // Lyrics that can't be parsed count as none.
         return Ok(Lyrics::parse(&text).unwrap_or_default());
     }
     folder.root.clone().run(Lane::Serve, move |root| read(root, &file)).await?.map_err(unavailable)
@@ -215,6 +228,7 @@ async fn read_source(folder: &Folder, file: ItemFile) -> Result<Lyrics, ApiError
 fn read(root: &Root, file: &ItemFile) -> io::Result<Lyrics> {
     let path = stamp::path(&file.path);
     let mut lyrics = Lyrics::default();
+
     let listed = root.world.disk.entries(&root.path.join(path.parent().unwrap_or(path)))?;
     let names: Vec<_> = listed.into_iter().map(|(name, _)| name).collect();
     for sidecar in sidecars_among(path, &names) {
@@ -225,10 +239,12 @@ fn read(root: &Root, file: &ItemFile) -> io::Result<Lyrics> {
             Err(error) => return Err(error),
         }
     }
+
     let song = root.media(path)?;
     if !lyrics.is_synced {
         lyrics = lyrics.or(of_tags(song)?);
     }
+
     let ms = |sectors: u32| (u64::from(sectors) * 1000 / u64::from(SECTORS_PER_SEC)) as u32;
     Ok(match (file.cue_start, file.cue_end) {
         (0, 0) => lyrics,
@@ -242,6 +258,7 @@ fn read_sidecar(root: &Root, path: &Path) -> io::Result<Result<Lyrics, LyricsErr
     if stat.len > BYTES_MAX as u64 {
         return Ok(Err(LyricsError::TooLong));
     }
+
     let mut bytes = vec![0; stat.len as usize];
     file.read_exact_at(&mut bytes, 0)?;
     Ok(Lyrics::parse(&jam_files::decode_text(&bytes)))
@@ -258,6 +275,7 @@ fn is_absent(error: &io::Error) -> bool {
 fn of_tags(song: jam_media::Source) -> io::Result<Lyrics> {
     match Lyrics::of_tags(song) {
         Err(Refusal::Unreadable(reason)) => Err(io::Error::other(reason)),
+        // A file with unusable tags has no lyrics.
         read => Ok(read.unwrap_or_default()),
     }
 }

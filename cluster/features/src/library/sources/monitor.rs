@@ -1,5 +1,5 @@
-//! Keeps each source's replicated `online` true: its node probes the folder, and the leader watches
-//! that node.
+//! Keeps each source's replicated `online` flag accurate: its node probes the folder, and the
+//! leader watches that node.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -28,15 +28,21 @@ const SILENT_ROUNDS: u32 = 3;
 
 impl Sources {
     pub(super) async fn monitor(&self, folder: &Folder) {
-        let (mut claim, mut witness, mut pause) = (Claim::default(), None, RETRY_FIRST);
+        let mut claim = Claim::default();
+        // An entry that the last probe found in the folder.
+        let mut witness = None;
+        let mut pause = RETRY_FIRST;
         // A probe that hangs is awaited again, so there is never a second one.
         let mut hanging = None;
         let mut mounts: Option<Mounts> = None;
+
         loop {
             let request = folder.state.borrow().requested;
-            let (root, before) = (folder.root.clone(), witness.clone());
+            let root = folder.root.clone();
+            let before = witness.clone();
             let probe = self.changes.compute(move || (root.probe(before), root.mounts()));
             let mut probe = hanging.take().unwrap_or(probe.boxed());
+
             let mut has_remounted = false;
             let probed = match timeout(PROBE_TIMEOUT, &mut probe).await {
                 Ok(Ok((probed, found))) => {
@@ -52,40 +58,52 @@ impl Sources {
                     Err("the folder does not respond; check its disk or mount".to_owned())
                 }
             };
+
             let before = std::mem::replace(&mut witness, probed.clone().ok());
             // A mount raises no notification. Where mounts are unknown, another witness may mean
             // one.
             if has_remounted || before.is_some() && before != witness {
                 folder.state.send_modify(|state| state.request_scan(Scope::Everything));
             }
+
             match claim.update(self, folder, probed.is_ok()).await {
                 Ok(role) => publish(folder, role, probed.err(), request),
-                Err(error) => folder.state.send_modify(|it| it.offline_reason = error.to_string()),
+                Err(error) => {
+                    folder.state.send_modify(|state| state.offline_reason = error.to_string())
+                }
             }
+
             let due = if pause < INTERVAL { sleep(pause) } else { poll::pause(INTERVAL) };
+            // A timeout and a request both lead to the next probe.
             let _ = timeout_at(due.deadline(), folder.probe_now.notified()).await;
             pause = (pause * 5 / 4).min(INTERVAL);
         }
     }
 }
 
-/// `request` is the last request for a scan before the probe.
+/// Records the result of a probe in the folder's state. `request` is the last request for a scan
+/// before the probe.
 pub(super) fn publish(folder: &Folder, role: Role, problem: Option<String>, request: u64) {
-    let active =
-        if let (Role::Reader(source), None) = (role, &problem) { Some(source) } else { None };
+    let active = match role {
+        Role::Reader(source) if problem.is_none() => Some(source),
+        _ => None,
+    };
+
     folder.state.send_modify(|state| {
-        if let Some(problem) = problem.as_ref().filter(|it| **it != state.offline_reason) {
+if let Some(problem) = problem.as_ref().filter(|problem| **problem != state.offline_reason) {
             match folder.server {
                 Some(_) => tracing::warn!(source = folder.settings.name, "a source is offline: {problem}"),
                 None => tracing::warn!(path = %folder.settings.path.display(), "a music folder is offline: {problem}"),
             }
         }
+
         if active.is_some() && active != state.active {
             state.request_scan(Scope::Everything);
         } else if active.is_none() && role != Role::Undecided {
             state.answered = state.answered.max(request);
         }
-        (state.active, state.offline_reason) = (active, problem.unwrap_or_default());
+state.active = active;
+state.offline_reason = problem.unwrap_or_default();
     });
 }
 
@@ -104,11 +122,16 @@ impl Job for MarkSourcesOffline {
     }
 
     async fn run(&mut self, Leader { group, .. }: &Leader) {
-        let (members, before) = (group.status().members, std::mem::take(&mut self.silent_rounds));
+        let members = group.status().members;
+        let before = std::mem::take(&mut self.silent_rounds);
         for source in online(group) {
-            if members.iter().any(|it| it.place == source.node && it.alive != Some(false)) {
+            if members
+                .iter()
+                .any(|member| member.place == source.node && member.alive != Some(false))
+            {
                 continue;
             }
+
             let rounds = before.get(&source.name).map_or(1, |rounds| rounds + 1);
             if rounds >= SILENT_ROUNDS {
                 match group.propose(set_offline(&source), INTERVAL).await {
@@ -127,7 +150,13 @@ impl Job for MarkSourcesOffline {
 
 fn online(group: &Group) -> Vec<Source> {
     group.read(|state| {
-        state.library().sources().map(|(_, it)| it).filter(|it| it.is_online).cloned().collect()
+        state
+            .library()
+            .sources()
+            .map(|(_, source)| source)
+            .filter(|source| source.is_online)
+            .cloned()
+            .collect()
     })
 }
 

@@ -98,7 +98,9 @@ impl Notifications {
             let has_changed = reported.is_some();
             scope.add(reported.unwrap_or_default());
 
-            first = first.or(has_changed.then(Instant::now));
+            if has_changed && first.is_none() {
+                first = Some(Instant::now());
+            }
             if first.is_some_and(|first| !has_changed || first.elapsed() >= DELAY_MAX) {
                 return scope;
             }
@@ -128,7 +130,7 @@ impl Notifications {
         (!paths.is_empty()).then_some(Scope::Paths(paths))
     }
 
-    /// For a scan that is about to list, and so to watch, every folder.
+    /// Forgets the paths of all watches, before a scan that lists and watches every folder again.
     pub fn forget_folders(&self) {
         lock(&self.folders).clear();
     }
@@ -172,6 +174,7 @@ impl Notifications {
 
 fn watch_tree(root: &Path, has_changed: Arc<AtomicBool>) -> notify::Result<RecommendedWatcher> {
     let mut watcher = notify::recommended_watcher(move |event: notify::Result<Event>| {
+        // A lost report waits for the next scan of everything.
         let Ok(event) = event else { return };
         let mut changed = event.paths.iter().filter_map(|path| path.file_name());
         if event.need_rescan() || !event.kind.is_access() && changed.any(matters) {
@@ -182,7 +185,8 @@ fn watch_tree(root: &Path, has_changed: Arc<AtomicBool>) -> notify::Result<Recom
     Ok(watcher)
 }
 
-/// A log file that grows beside the songs must not cause one scan after another.
+/// Whether a change of this file calls for a scan. A log file that grows beside the songs must not
+/// cause one scan after another.
 fn matters(name: &OsStr) -> bool {
     let is_used = names::is_cue_sheet(name) || names::is_picture(name);
     !names::is_litter(name) && (is_used || !names::is_companion(name))

@@ -1,4 +1,4 @@
-//! Why a path in a music folder can't be used now, and when to look at it again.
+//! Why a path in a music folder can't be used now, and when to retry it.
 
 use std::io::{self, ErrorKind};
 use std::path::Path;
@@ -15,7 +15,7 @@ const STALL_MAX: Duration = Duration::from_secs(60);
 /// Reading a bad file keeps its disk awake, so after this time only scans try it. Listing a bad
 /// folder reads nothing.
 const READ_RETRY_TIME: Duration = Duration::from_secs(600);
-/// The pause between two looks is this part of the time that the obstacle has lasted.
+/// The pause between two retries is the time that the obstacle has lasted, divided by this.
 const BACKOFF_DIVISOR: u32 = 8;
 const PAUSE_MAX: Duration = Duration::from_secs(15);
 
@@ -35,6 +35,7 @@ impl Obstacle {
         if root.hung().iter().any(|hung| hung == path) {
             return false;
         }
+
         let tried = match self {
             Self::Listing => root.world.disk.entries(&root.path.join(path)).map(drop),
             Self::Reading => root
@@ -43,18 +44,18 @@ impl Obstacle {
                 .map(drop),
             Self::CutOff => return !may_be_arriving(root, path),
         };
-        tried
-            .err()
-            .is_none_or(|it| matches!(it.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory))
+        tried.err().is_none_or(|error| {
+            matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory)
+        })
     }
 }
 
-/// Blocks.
+/// Whether a file was written to so recently that its transfer may only have stalled. Blocks.
 pub(super) fn may_be_arriving(root: &Root, path: &Path) -> bool {
     root.open(path).is_ok_and(|(_, stat)| writing::age(root, &stat) < STALL_MAX)
 }
 
-/// The schedule of the looks at one path.
+/// The retry schedule of one path.
 pub(super) struct Retry {
     since: Instant,
     due: Instant,
@@ -71,7 +72,7 @@ impl Retry {
         obstacle != Obstacle::Listing && now - self.since > READ_RETRY_TIME
     }
 
-    /// Whether to look now. If so, the next look is scheduled.
+    /// Whether to retry now. If so, the next retry is scheduled.
     pub fn take_turn(&mut self, obstacle: Obstacle, now: Instant) -> bool {
         let is_due = now >= self.due && !self.has_expired(obstacle, now);
         if is_due {
@@ -85,19 +86,20 @@ impl Retry {
 mod tests {
     use super::*;
 
-    /// The seconds of the first hour at which a path is looked at.
-    fn looks(obstacle: Obstacle) -> Vec<u64> {
+    /// The seconds of the first hour at which a path is retried.
+    fn retry_times(obstacle: Obstacle) -> Vec<u64> {
         let start = Instant::now();
         let mut retry = Retry::new(start);
         (0..3600).filter(|at| retry.take_turn(obstacle, start + Duration::from_secs(*at))).collect()
     }
 
     #[test]
-    fn a_bad_file_is_soon_left_alone_and_a_bad_folder_never() {
-        let of_file = looks(Obstacle::Reading);
+    fn retries_stop_for_an_unreadable_file_but_not_for_a_folder() {
+        let of_file = retry_times(Obstacle::Reading);
         assert!(of_file.starts_with(&[0, 1, 2, 3]));
         assert!(of_file.iter().all(|at| *at <= 600));
-        let of_folder = looks(Obstacle::Listing);
+
+        let of_folder = retry_times(Obstacle::Listing);
         assert!(of_folder.windows(2).all(|pair| pair[1] - pair[0] <= 15));
         assert!(of_folder.iter().any(|at| *at >= 3585));
     }

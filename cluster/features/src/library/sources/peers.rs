@@ -24,8 +24,10 @@ use tonic::{Request, Response, Status};
 use super::Sources;
 
 const KEEP_ALIVE: KeepAlive = KeepAlive::millis(1000, 2000);
+/// A caller waits this much longer than the node that answers, so that it gets that node's error.
+pub(super) const REPLY_MARGIN: Duration = Duration::from_secs(2);
 
-/// Connections of their own, so that no command waits behind a cover.
+/// Separate connections, so that no command waits behind a cover.
 pub(super) fn channels(world: &World) -> ChannelPool {
     ChannelPool::new(world, peers::options(KEEP_ALIVE))
 }
@@ -42,31 +44,32 @@ impl Sources {
         message: T,
     ) -> Result<(SourceFilesClient<Channel>, Request<T>), ApiError> {
         let members = self.changes.group.status().members.into_iter();
-        let member = members.filter(|it| it.place == node).max_by_key(|it| it.id);
-        let member = member.ok_or_else(|| silent(node))?;
+        let member = members.filter(|member| member.place == node).max_by_key(|member| member.id);
+        let member = member.ok_or_else(|| no_answer(node))?;
+
         let mut request = self.changes.forwarder.links().request(message);
-        self.changes.group.sign(member.id, request.metadata_mut()).map_err(|_| silent(node))?;
+        self.changes.group.sign(member.id, request.metadata_mut()).map_err(|_| no_answer(node))?;
         let channel = self.channels.to(&peers::parse(&member.addresses.peers)?, ());
         Ok((SourceFilesClient::new(channel), request))
     }
 }
 
-/// Waits for the answer to a call. Only a verdict about the song is final; any other failure may
-/// pass.
+/// Waits for the answer to a call. Only an error about the song itself is final; any other failure
+/// may be temporary.
 pub(super) async fn answer<T>(
     node: u64,
     within: Duration,
     call: impl Future<Output = Result<Response<T>, Status>>,
 ) -> Result<T, ApiError> {
-    let answer = timeout(within, call).await.map_err(|_| silent(node))?;
+    let answer = timeout(within, call).await.map_err(|_| no_answer(node))?;
     answer.map(Response::into_inner).map_err(|status| match ErrorCode::of(&status) {
         Some(ErrorCode::UnsupportedSong | ErrorCode::ItemUnknown) => peers::classify(&status),
         Some(_) => ApiError::Unavailable(status.message().to_owned()),
-        None => silent(node),
+        None => no_answer(node),
     })
 }
 
-fn silent(node: u64) -> ApiError {
+fn no_answer(node: u64) -> ApiError {
     ApiError::Unavailable(format!(
         "node {node}, which has the music folder, does not answer; try again when it is back"
     ))
@@ -87,7 +90,8 @@ impl SourceFiles for Service {
         &self,
         request: Request<SourceItem>,
     ) -> Result<Response<CopiedItem>, Status> {
-        let track = self.0.copy_here(ItemId(self.admit(request)?.item)).await?;
+        let item = ItemId(self.admit(request)?.item);
+        let track = self.0.copy_here(item).await?;
         Ok(Response::new(CopiedItem { track: track.to_wire().into() }))
     }
 
@@ -103,14 +107,18 @@ impl SourceFiles for Service {
         &self,
         request: Request<SoundRequest>,
     ) -> Result<Response<SoundChunk>, Status> {
-        Ok(Response::new(self.0.read_sound_here(self.admit(request)?).await?))
+        let request = self.admit(request)?;
+        let chunk = self.0.read_sound_here(request).await?;
+        Ok(Response::new(chunk))
     }
 
     async fn verify_items(
         &self,
         request: Request<SourceItems>,
     ) -> Result<Response<SourceItems>, Status> {
-        Ok(Response::new(self.0.verify_here(self.admit(request)?).await?))
+        let asked = self.admit(request)?;
+        let present = self.0.verify_here(asked).await?;
+        Ok(Response::new(present))
     }
 
     async fn read_cover(
@@ -118,27 +126,33 @@ impl SourceFiles for Service {
         request: Request<SourceItem>,
     ) -> Result<Response<CoverReply>, Status> {
         let SourceItem { item, size } = self.admit(request)?;
-        Ok(Response::new(self.0.cover_here(ItemId(item), size).await?))
+        let cover = self.0.cover_here(ItemId(item), size).await?;
+        Ok(Response::new(cover))
     }
 
     async fn read_lyrics(
         &self,
         request: Request<SourceItem>,
     ) -> Result<Response<SongLyrics>, Status> {
-        Ok(Response::new(self.0.lyrics_here(ItemId(self.admit(request)?.item)).await?))
+        let item = ItemId(self.admit(request)?.item);
+        let lyrics = self.0.lyrics_here(item).await?;
+        Ok(Response::new(lyrics))
     }
 
     async fn read_artist(
         &self,
         request: Request<ArtistFilesRequest>,
     ) -> Result<Response<ArtistFiles>, Status> {
-        Ok(Response::new(self.0.artist_files_here(self.admit(request)?).await?))
+        let asked = self.admit(request)?;
+        let files = self.0.artist_files_here(asked).await?;
+        Ok(Response::new(files))
     }
 
     async fn report_scans(
         &self,
         request: Request<ScanReportRequest>,
     ) -> Result<Response<ScanReports>, Status> {
-        Ok(Response::new(ScanReports { sources: self.0.reports_here(&self.admit(request)?) }))
+        let request = self.admit(request)?;
+        Ok(Response::new(ScanReports { sources: self.0.reports_here(&request) }))
     }
 }

@@ -24,12 +24,14 @@ const SEEK_ABOVE_BYTES: u64 = 1 << 30;
 const SEEK_ABOVE_SECS: u32 = 2 * 3600;
 /// ffmpeg converts this much past the second in which a track ends, since it goes by timestamps.
 const MARGIN_SECS: u32 = 3;
+const WRITE_BUFFER_BYTES: usize = 256 << 10;
 
+/// A song that is ready to be uploaded.
 pub(super) struct Prepared {
     pub file: Arc<dyn File>,
     pub bytes: u64,
     pub id: TrackId,
-    /// One that `file` does not contain.
+    /// A cover that `file` does not contain.
     pub cover: Option<Cover>,
     /// Must outlive `file`.
     pub scratch: Option<TempFile>,
@@ -40,7 +42,7 @@ pub(super) enum Failure {
     Changed,
     /// The file can't be read now.
     Unreadable(io::Error),
-    /// The problem is not the file's.
+    /// The failure is not caused by the file.
     Temporary(String),
     /// The file ends before its song does.
     CutOff(String),
@@ -48,7 +50,7 @@ pub(super) enum Failure {
 }
 
 impl Failure {
-    /// For an error in a music folder.
+    /// Classifies an I/O error in a music folder.
     fn of_file(error: io::Error) -> Self {
         use io::ErrorKind::{InvalidInput, NotADirectory, NotFound};
         match error.kind() {
@@ -57,7 +59,7 @@ impl Failure {
         }
     }
 
-    /// For a refusal of a file in a music folder.
+    /// Classifies the refusal of a file in a music folder.
     fn of_song(refusal: Refusal) -> Self {
         match refusal {
             Refusal::Unreadable(why) => Self::Unreadable(io::Error::other(why)),
@@ -104,7 +106,9 @@ pub(super) fn extract(
     let is_track = (indexed.cue_start, indexed.cue_end) != (0, 0);
     let limits = if is_track { IMAGE_LIMITS } else { LIMITS };
     let mut sectors = indexed.cue_start..indexed.cue_end;
-    let (mut file, mut scratch) = (open_current(root, indexed)?, None);
+
+    let mut file = open_current(root, indexed)?;
+    let mut scratch = None;
     if let Err(refusal) = jam_media::read_header(media(&file)?, limits) {
         let (from_secs, secs) = part_to_convert(indexed);
         let flac = root.with_ffmpeg(path, refusal, |ffmpeg, path, format| {
@@ -114,10 +118,11 @@ pub(super) fn extract(
         let skipped = from_secs * SECTORS_PER_SEC;
         sectors = sectors.start - skipped..sectors.end.saturating_sub(skipped);
     }
+
     if is_track {
         let excerpt = scratch.insert(blobs.temp_file()?);
         let appender = Appender { file: excerpt, failure: None };
-        let mut out = BufWriter::with_capacity(256 << 10, appender);
+        let mut out = BufWriter::with_capacity(WRITE_BUFFER_BYTES, appender);
         let written = jam_media::write_excerpt(
             media(&file)?,
             sectors.start,
@@ -125,6 +130,7 @@ pub(super) fn extract(
             &tags(song),
             &mut out,
         );
+
         // The node's own disk may be full, which the refusal would blame on the file.
         if let Some(kind) = out.get_ref().failure {
             return Err(io::Error::from(kind).into());
@@ -133,6 +139,7 @@ pub(super) fn extract(
         out.flush()?;
         file = root.world.disk.open(out.get_ref().file.path(), Open::Read)?;
     }
+
     Ok((file, scratch))
 }
 
@@ -153,18 +160,21 @@ pub(super) fn prepare(
     progress: &Arc<Progress>,
 ) -> Result<Prepared, Failure> {
     let indexed = song.file.as_ref().ok_or(Failure::Changed)?;
+
     let mut hasher = blake3::Hasher::new();
     let hashed = extract(root, blobs, song).and_then(|(file, scratch)| {
         let watched = progress.watch(Stage::HASH, file.clone());
         hasher.update_reader(Cursor::new(watched)).map_err(Failure::of_file)?;
         Ok((file, scratch))
     });
+
     // A file that was replaced meanwhile may have looked damaged.
     open_current(root, indexed)?;
     let (file, scratch) = hashed?;
+
     let needs_cover = song.has_cover && (scratch.is_some() || !indexed.cover_path.is_empty());
-    // A bad picture must not cost the song.
-    let cover = needs_cover.then(|| read_cover(root, indexed).ok().flatten()).flatten();
+    // A bad picture must not fail the copy.
+    let cover = if needs_cover { read_cover(root, indexed).unwrap_or_default() } else { None };
     Ok(Prepared {
         file,
         bytes: hasher.count(),
@@ -174,7 +184,7 @@ pub(super) fn prepare(
     })
 }
 
-/// From the song's tags, or from the picture beside it.
+/// Reads a cover from the song's tags, or from the picture beside it.
 pub(super) fn read_cover(root: &Root, song: &ItemFile) -> Result<Option<Cover>, Refusal> {
     if song.cover_path.is_empty() {
         let path = stamp::path(&song.path);
@@ -182,10 +192,12 @@ pub(super) fn read_cover(root: &Root, song: &ItemFile) -> Result<Option<Cover>, 
             root.with_ffmpeg(path, refusal, |ffmpeg, path, format| ffmpeg.cover(path, format))
         });
     }
+
     let (file, stat) = root.open(stamp::path(&song.cover_path)).map_err(unreadable)?;
     if stat.len > names::PICTURE_BYTES_MAX {
         return Ok(None);
     }
+
     let mut picture = vec![0; stat.len as usize];
     file.read_exact_at(&mut picture, 0).map_err(unreadable)?;
     Ok(Cover::from_picture(&picture))
@@ -196,6 +208,7 @@ fn tags(song: &ItemDetails) -> Details {
     Details { title, artist, album, album_artist, disc, number, ..Details::default() }
 }
 
+/// Appends to a temporary file, and remembers the first write error.
 struct Appender<'a> {
     file: &'a mut TempFile,
     failure: Option<io::ErrorKind>,

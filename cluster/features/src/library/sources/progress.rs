@@ -1,4 +1,4 @@
-//! How far the copy of an item is, at the node that reads its source.
+//! The progress of an item's copy, at the node that reads its source.
 
 use std::time::Duration;
 
@@ -17,10 +17,11 @@ impl Sources {
     /// `None`: no copy is being made, or its node does not say.
     pub async fn copied_percent(&self, item: ItemId) -> Option<u32> {
         let state = self.changes.group.read(Shard::clone);
-        let (_, node, _) = locate(&state, item).ok()?;
+        let node = locate(&state, item).ok()?.node;
         if node == self.changes.group.place() {
             return self.copied_percent_here(item);
         }
+
         let (mut client, request) = self.call(node, SourceItem { item: item.0, size: 0 }).ok()?;
         answer(node, REPORT_TIMEOUT, client.report_copy(request)).await.ok()?.percent
     }

@@ -10,7 +10,6 @@ mod serve;
 
 use std::ops::Range;
 use std::sync::Arc;
-use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
@@ -23,8 +22,8 @@ use jam_proto::wire::peer::v1::{SoundChunk, SoundRequest};
 
 pub(super) use self::serve::OpenSounds;
 use super::Sources;
-use super::copy::locate;
-use super::peers::answer;
+use super::copy::{Location, locate};
+use super::peers::{REPLY_MARGIN, answer};
 
 /// One form of an item's sound, at the node that has it.
 pub struct Sound {
@@ -43,23 +42,27 @@ impl Sources {
         state: &Shard,
         item: &Item,
     ) -> Result<Sound, ApiError> {
-        let mut places = Vec::new();
+        let own_node = self.changes.group.place();
+        let mut attempts = Vec::new();
         if let Some(track) = state.copy_of(item) {
             let request = SoundRequest { track: track.to_wire().into(), ..SoundRequest::default() };
             let mut members = self.changes.group.status().members;
-            members.retain(|it| !it.is_edge() || it.place == self.changes.group.place());
-            members.sort_by_key(|it| (it.place != self.changes.group.place(), !it.voter));
-            places.extend(members.iter().map(|it| (it.place, request.clone())));
+            members.retain(|member| !member.is_edge() || member.place == own_node);
+            // This node comes first, and then the voters.
+            members.sort_by_key(|member| (member.place != own_node, !member.voter));
+            attempts.extend(members.iter().map(|member| (member.place, request.clone())));
         }
+
         let mut failure = ApiError::Unavailable("no node can read this song; try again".to_owned());
         match locate(state, item.id) {
-            Ok((_, node, _)) => {
-                let at = if is_retagged(state, item) { 0 } else { places.len() };
-                places.insert(at, (node, SoundRequest { item: item.id.0, ..Default::default() }));
+            Ok(Location { node, .. }) => {
+                let at = if is_retagged(state, item) { 0 } else { attempts.len() };
+                attempts.insert(at, (node, SoundRequest { item: item.id.0, ..Default::default() }));
             }
             Err(error) => failure = error,
         }
-        for (node, request) in places {
+
+        for (node, request) in attempts {
             match self.read_sound_at(node, request.clone()).await {
                 Ok(info) => return Ok(Sound { sources: self.clone(), node, request, info }),
                 Err(error) => failure = error,
@@ -77,7 +80,7 @@ impl Sources {
             return self.read_sound_here(request).await;
         }
         let (mut client, request) = self.call(node, request)?;
-        answer(node, serve::WAIT + Duration::from_secs(2), client.read_sound(request)).await
+        answer(node, serve::WAIT + REPLY_MARGIN, client.read_sound(request)).await
     }
 }
 
@@ -110,6 +113,7 @@ impl Sound {
 
     async fn encoded(&self, request: SoundRequest) -> Result<Self, ApiError> {
         let info = self.sources.read_sound_at(self.node, request.clone()).await?;
+        // A node that does not know the requested form answers with the original.
         if info.tag == self.info.tag {
             let old = format!("node {} can't encode this format; upgrade it", self.node);
             return Err(ApiError::Unavailable(old));
@@ -123,12 +127,14 @@ impl Sound {
             if range.is_empty() {
                 return Ok(None);
             }
+
             let length = (range.end - range.start).min(CHUNK_BYTES_MAX as u64) as u32;
             let request = SoundRequest { offset: range.start, length, ..sound.request.clone() };
             let chunk = sound.sources.read_sound_at(sound.node, request).await?;
             if chunk.tag != sound.info.tag || chunk.data.is_empty() {
                 return Err(serve::changing());
             }
+
             let rest = range.start + chunk.data.len() as u64..range.end;
             Ok(Some((chunk.data, (sound, rest))))
         })

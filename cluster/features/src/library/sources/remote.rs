@@ -28,7 +28,8 @@ impl Sources {
     }
 
     async fn monitor_remote(&self, folder: &Folder, server: &Client) {
-        let (mut claim, mut pause) = (Claim::default(), RETRY_FIRST);
+        let mut claim = Claim::default();
+        let mut pause = RETRY_FIRST;
         let mut source = None;
         loop {
             let request = folder.state.borrow().requested;
@@ -38,7 +39,8 @@ impl Sources {
                 pinged => pinged.err(),
             };
             let interval = if error == Some(Error::Login) { LOGIN_INTERVAL } else { PING_INTERVAL };
-            let mut problem = error.map(|it| it.to_string());
+
+            let mut problem = error.map(|error| error.to_string());
             source = folder.state.borrow().active.or(source);
             if problem.is_none()
                 && server.last_file_failed()
@@ -46,14 +48,16 @@ impl Sources {
             {
                 problem = Some(outage::PROBLEM.to_owned());
             }
+
             let due = Instant::now() + interval;
             while Instant::now() < due {
                 match claim.update(self, folder, problem.is_none()).await {
                     Ok(role) => publish(folder, role, problem.clone(), request),
                     Err(error) => {
-                        folder.state.send_modify(|it| it.offline_reason = error.to_string())
+                        folder.state.send_modify(|state| state.offline_reason = error.to_string())
                     }
                 }
+
                 pause = (pause * 5 / 4).min(INTERVAL);
                 if timeout(pause, folder.probe_now.notified()).await.is_ok() {
                     break;

@@ -75,6 +75,7 @@ impl Root {
         };
         let permit = timeout(HUNG_AFTER, threads.clone().acquire_owned());
         let Ok(Ok(permit)) = permit.await else { return Err(not_responding()) };
+
         let world = self.world.clone();
         let work = move || {
             let _permit = permit;
@@ -94,6 +95,7 @@ impl Root {
         if let Some(name) = witness.filter(|name| disk.look(&self.path.join(name)).is_ok()) {
             return Ok(name);
         }
+
         let entries = disk.entries(&self.path).map_err(|error| {
             format!("the folder can't be read: {error}; check its path, permissions and mount")
         })?;
@@ -110,7 +112,11 @@ impl Root {
     /// changed. `None`: that is unknown.
     pub fn mounts(&self) -> Option<Mounts> {
         let disk = &self.world.disk;
-        let folder = disk.is_native().then(|| disk.resolve(&self.path).ok()).flatten()?;
+        if !disk.is_native() {
+            return None;
+        }
+
+        let folder = disk.resolve(&self.path).ok()?;
         Some(Mounts { table: system::mounts_around(&folder).ok()?, folder })
     }
 
@@ -121,6 +127,7 @@ impl Root {
         if self.is_overdue(since) {
             return Err(io::Error::new(io::ErrorKind::TimedOut, "it does not respond"));
         }
+
         let read = read();
         lock(&self.reading).remove(path);
         read
@@ -148,18 +155,20 @@ impl Root {
         self.open(path).map(|(file, stat)| jam_media::source(Cursor::new(file), stat.len))
     }
 
-    /// Has ffmpeg do what Jam refused, if it is installed and knows the format.
+    /// Runs `work` with ffmpeg on a file that Jam refused, if ffmpeg is installed and knows the
+    /// format.
     pub fn with_ffmpeg<T>(
         &self,
         path: &Path,
         refusal: Refusal,
         work: impl FnOnce(&Ffmpeg, &Path, Convertible) -> Result<T, Refusal>,
     ) -> Result<T, Refusal> {
-        let format = Convertible::of(&refusal).filter(|_| self.world.disk.is_native());
+        let format = if self.world.disk.is_native() { Convertible::of(&refusal) } else { None };
         let scratch = self.data.join("uploads");
         let found = format.and_then(|format| Some((format, Ffmpeg::find(&scratch)?)));
         let (format, ffmpeg) = found.ok_or(refusal)?;
         self.world.disk.make_folder(&scratch).map_err(unreadable)?;
+
         // ffmpeg opens the path itself and follows links, so the path is validated before and
         // after.
         let stat = || self.open(path).map(|(_, stat)| stat).map_err(unreadable);
@@ -170,6 +179,7 @@ impl Root {
             let (file, _) = self.open(path).map_err(unreadable)?;
             io::copy(&mut Cursor::new(file), &mut io::sink()).map_err(unreadable)?;
         }
+
         if stat()? != before {
             return Err(Refusal::Unreadable("it changed while it was converted".to_owned()));
         }

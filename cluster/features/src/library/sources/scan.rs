@@ -18,7 +18,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesOrdered;
 use jam_engine::error::api_error::ApiError;
-use jam_proto::library::{ITEMS_MAX, Item, ItemId, Library, SourceId};
+use jam_proto::library::{ITEMS_MAX, Item, Library, SourceId};
 use jam_proto::shard::Shard;
 use jam_proto::wire::log::v1::ItemDetails;
 use tokio::time::{Instant, sleep, timeout};
@@ -27,7 +27,7 @@ use self::cache::Cache;
 use self::deferred::Deferred;
 use super::Sources;
 use super::arrivals::Arrivals;
-use super::batch::Batch;
+use super::batch::{Batch, ScannedSong};
 use super::folder::{Folder, Unindexed};
 use super::headers::{self, Entries, Skip};
 use super::identity::{Candidates, Keys};
@@ -44,14 +44,14 @@ const ENTRIES_PER_STEP_MAX: usize = 4096;
 const FILES_PER_STEP_MAX: usize = 128;
 const READERS: usize = 4;
 const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// After a scan that met files which were being written. No notification may tell when they are
-/// complete.
+/// The pause after a scan that met files which were being written. There may be no notification
+/// when they are complete.
 const FOLLOW_UP_AFTER: Duration = Duration::from_secs(10);
 
 /// Scans a folder whenever that is requested while this node reads its source.
 pub(super) async fn run(sources: &Sources, folder: &Folder) {
     let mut cache = Cache::default();
-    // Only a scan that ends well leaves one.
+    // Only a successful scan leaves a layout.
     let mut last_layout = Layout::default();
     loop {
         until_due(folder).await;
@@ -89,7 +89,8 @@ pub(super) async fn run(sources: &Sources, folder: &Folder) {
 }
 
 async fn until_due(folder: &Folder) {
-    let requested = || folder.until(|it| it.active.is_some() && it.answered < it.requested);
+    let requested =
+        || folder.until(|state| state.active.is_some() && state.answered < state.requested);
     let has_unfinished = folder.state.borrow().has_unfinished;
     if has_unfinished && timeout(FOLLOW_UP_AFTER, requested()).await.is_err() {
         // The layout lacks the folders of those files.
@@ -134,11 +135,11 @@ async fn scan(
     sources.unmark_others(folder, source, &scan.walk.unreachable).await?;
     if scan.has_arrivals {
         // Another folder may have a duplicate, and have matched it to the same item.
-        let others = sources
-            .folders
-            .iter()
-            .filter(|it| it.server.is_none() && it.location != folder.location);
-        others.for_each(Folder::request_scan);
+        for other in &sources.folders {
+            if other.server.is_none() && other.location != folder.location {
+                other.request_scan();
+            }
+        }
     }
 
     scan.merge(&mut cache.merge_search).await?;
@@ -153,14 +154,15 @@ struct Scan<'a> {
     changes: &'a Changes,
     folder: &'a Folder,
     source: SourceId,
-    /// As it was at the start.
+    /// The library at the start of the scan.
     library: Library,
     walk: Walk,
     batch: Batch,
     candidates: Candidates,
     arrivals: Arrivals,
     has_arrivals: bool,
-    /// The songs of files that may belong to a candidate, which only all files together can tell.
+    /// The songs of each file that may belong to a candidate. They are matched when all files are
+    /// known.
     deferred: Vec<Vec<Deferred>>,
     entries_per_step: usize,
     files_read: usize,
@@ -243,29 +245,35 @@ impl<'a> Scan<'a> {
     }
 
     async fn list(&mut self) -> Result<(), ApiError> {
-        let (mut walk, entries) = (take(&mut self.walk), self.entries_per_step);
+        let mut walk = take(&mut self.walk);
+        let entries = self.entries_per_step;
         let advance = move |root: &Root| walk.advance(root, entries).map(|()| walk);
         self.walk = self.folder.root.clone().run(Lane::Scan, advance).await?.map_err(unlistable)?;
+
         self.entries_per_step = (entries * 4).min(ENTRIES_PER_STEP_MAX);
         self.folder.state.send_modify(|state| state.files_seen = self.walk.files);
         Ok(())
     }
 
-    /// An item at a changed path is one too: another song may have taken its place.
+    /// Finds the items that may have lost their file. An item at a changed path is a candidate too:
+    /// another song may have replaced its file.
     async fn find_candidates(&mut self) -> Result<(), ApiError> {
         let displaced = self.walk.changed.iter().flat_map(|file| &file.items).copied();
         let ids: BTreeSet<_> = self.walk.unseen().chain(displaced).collect();
         let library = self.library.clone();
-        let find = move || Candidates::among(&library, |it| it.is_missing || ids.contains(&it.id));
+        let find =
+            move || Candidates::among(&library, |item| item.is_missing || ids.contains(&item.id));
         self.candidates = self.changes.compute(find).await?;
+
         // Forgetting a source frees its share of the limit, although some of its entries stay.
         let missing = self.candidates.remaining().filter_map(|id| self.library.item(id));
         let is_forgotten =
-            |item: &Item| self.library.source_of(item).is_some_and(|it| it.is_forgotten);
-        let (all, forgotten) =
-            (self.library.item_count(), missing.filter(|it| is_forgotten(it)).count());
+            |item: &Item| self.library.source_of(item).is_some_and(|source| source.is_forgotten);
+        let all = self.library.item_count();
+        let forgotten = missing.filter(|item| is_forgotten(item)).count();
         self.space =
             (self.folder.settings.items_max + forgotten).min(ITEMS_MAX).saturating_sub(all);
+
         if !self.walk.is_done() || !self.walk.changed.is_empty() {
             let state = self.changes.group.read(Shard::clone);
             self.arrivals =
@@ -274,9 +282,12 @@ impl<'a> Scan<'a> {
         Ok(())
     }
 
+    /// Reads the headers of the changed files on several threads, and indexes their songs in order.
     async fn read_changed(&mut self) -> Result<(), ApiError> {
         let stats = self.walk.changed.iter().map(|file| file.stat).collect();
-        let writers = Arc::new(Writers::after_quiet(&self.folder.root, stats, self.quiet).await?);
+        let writers = Writers::after_quiet(&self.folder.root, stats, self.quiet).await?;
+        let writers = Arc::new(writers);
+
         let mut files = take(&mut self.walk.changed).into_iter();
         let mut readers = FuturesOrdered::new();
         loop {
@@ -285,9 +296,13 @@ impl<'a> Scan<'a> {
             while is_useful && readers.len() < READERS && files.len() > 0 {
                 let count = self.files_read.clamp(STEP_MIN, FILES_PER_STEP_MAX);
                 let step: Vec<_> = files.by_ref().take(count).collect();
-                let name =
-                    self.library.source(self.source).map(|it| it.name.clone()).unwrap_or_default();
+                let name = self
+                    .library
+                    .source(self.source)
+                    .map(|source| source.name.clone())
+                    .unwrap_or_default();
                 self.files_read += step.len();
+
                 let lane = if count < FILES_PER_STEP_MAX { Lane::Scan } else { Lane::BulkScan };
                 let writers = writers.clone();
                 readers.push_back(self.folder.root.clone().run(lane, move |root| {
@@ -298,6 +313,7 @@ impl<'a> Scan<'a> {
                     step.into_iter().map(|file| (read(&file), file)).collect::<Vec<_>>()
                 }));
             }
+
             let Some(step) = readers.next().await else { return Ok(()) };
             for (read, file) in step? {
                 match read {
@@ -319,16 +335,23 @@ impl<'a> Scan<'a> {
         !self.candidates.is_empty() || !self.arrivals.candidates.is_empty()
     }
 
+    /// Indexes the songs of one file now, or defers them if they may belong to a known item or be
+    /// restricted.
     async fn identify(&mut self, songs: Vec<ItemDetails>) -> Result<(), ApiError> {
         let mut item = None;
         let must_wait = songs.iter().any(|song| self.arrivals.may_be_restricted(song));
         if must_wait || self.has_candidates() {
-            let (own, arrivals) = (&mut self.candidates, &mut self.arrivals.candidates);
+            let own = &mut self.candidates;
+            let arrivals = &mut self.arrivals.candidates;
             let keys: Vec<_> = songs.iter().map(|song| Keys::new(self.source, song)).collect();
             if let [only] = &keys[..] {
-                let arrived = || arrivals.take_unmoved(only).inspect(|_| self.has_arrivals = true);
-                item = own.take_unmoved(only).or_else(arrived);
+                item = own.take_unmoved(only);
+                if item.is_none() {
+                    item = arrivals.take_unmoved(only);
+                    self.has_arrivals |= item.is_some();
+                }
             }
+
             let may_match = |keys: &Keys| own.may_match(keys) || arrivals.may_match(keys);
             if item.is_none() && (must_wait || keys.iter().any(may_match)) {
                 let songs = keys.into_iter().zip(&songs);
@@ -336,11 +359,12 @@ impl<'a> Scan<'a> {
                 return Ok(());
             }
         }
-        self.index(songs.into_iter().map(|song| (item, song)).collect()).await
+
+        self.index(songs.into_iter().map(|details| ScannedSong { item, details }).collect()).await
     }
 
-    async fn index(&mut self, songs: Vec<(Option<ItemId>, ItemDetails)>) -> Result<(), ApiError> {
-        let new = songs.iter().filter(|(id, _)| id.is_none()).count();
+    async fn index(&mut self, songs: Vec<ScannedSong>) -> Result<(), ApiError> {
+        let new = songs.iter().filter(|song| song.item.is_none()).count();
         if new > self.space {
             self.is_full = true;
             return Ok(());
@@ -349,18 +373,23 @@ impl<'a> Scan<'a> {
         self.batch.index(songs).await
     }
 
-    /// No report says when a file can be read or the library has space, so every scan looks.
+    /// The folders that the next scan may skip. No notification says when a file becomes readable
+    /// or the library has space, so every scan checks those cases again.
     fn take_layout(&mut self) -> Layout {
         if self.is_full {
             return Layout::default();
         }
+
         let mut layout = take(&mut self.walk.layout);
-        self.walk.obstacles.keys().chain(&self.unfinished).for_each(|path| layout.forget(path));
+        for path in self.walk.obstacles.keys().chain(&self.unfinished) {
+            layout.forget(path);
+        }
         layout
     }
 
     fn publish(self, took: Duration) {
-        let (source, limit) = (&self.folder.settings.name, self.folder.settings.items_max);
+        let source = &self.folder.settings.name;
+        let limit = self.folder.settings.items_max;
         let mut problem = String::new();
         if self.is_full {
             problem = format!(
@@ -368,9 +397,13 @@ impl<'a> Scan<'a> {
             );
             tracing::warn!(source, "{problem}");
         }
-        let (files, read, took_ms) = (self.walk.files, self.files_read, took.as_millis() as u64);
+
+        let files = self.walk.files;
+        let read = self.files_read;
+        let took_ms = took.as_millis() as u64;
         let listed = self.walk.folders_listed;
         tracing::info!(source, files, listed, read, took_ms, "scanned a music folder");
+
         self.folder.state.send_modify(|state| {
             state.scan_problem = problem;
             state.scanned_unix = self.changes.world.clock.unix_secs();

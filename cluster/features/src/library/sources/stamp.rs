@@ -18,7 +18,13 @@ pub(super) fn of(stat: &Stat, companions: u32) -> u64 {
 /// Rises with each feature level that stores more of a header. It goes into the high half, so files
 /// are read again, and their copies stay valid.
 pub(super) fn salt(level: FeatureLevel) -> u32 {
-    u32::from(level >= FeatureLevel::HOUSEHOLD) + u32::from(level >= FeatureLevel::COLLECTION)
+    if level >= FeatureLevel::COLLECTION {
+        2
+    } else if level >= FeatureLevel::HOUSEHOLD {
+        1
+    } else {
+        0
+    }
 }
 
 pub(super) fn with_path(path: &Path, stat: &Stat) -> u64 {

@@ -24,9 +24,10 @@ impl Sources {
     /// Asks every node, since one may have a folder that is not in the catalog yet.
     pub async fn reports(&self, request: ScanReportRequest) -> Reports {
         let mut nodes: BTreeSet<_> =
-            self.changes.group.status().members.iter().map(|it| it.place).collect();
+            self.changes.group.status().members.iter().map(|member| member.place).collect();
         // A node that has just started knows no members yet.
         nodes.insert(self.changes.group.place());
+
         let asked: Vec<_> =
             nodes.iter().map(|node| self.reports_of(*node, request.clone())).collect();
         nodes.into_iter().zip(join_all(asked).await).collect()
@@ -34,12 +35,16 @@ impl Sources {
 
     /// Whether a node with an online source reports a running scan.
     pub(crate) async fn has_running_scan(&self, state: &Shard) -> bool {
-        let nodes: BTreeSet<u64> =
-            state.library().sources().filter(|it| it.1.is_online).map(|it| it.1.node).collect();
+        let online = state.library().sources().filter(|(_, source)| source.is_online);
+        let nodes: BTreeSet<u64> = online.map(|(_, source)| source.node).collect();
+
         let asked: Vec<_> =
             nodes.iter().map(|node| self.reports_of(*node, ScanReportRequest::default())).collect();
         let reports = join_all(asked).await;
-        reports.iter().flatten().flatten().any(|it| it.scanning)
+
+        // A node that does not answer counts as not scanning.
+        let answers = reports.iter().filter_map(|answer| answer.as_ref().ok());
+        answers.flatten().any(|report| report.scanning)
     }
 
     pub(super) async fn reports_of(
@@ -55,17 +60,20 @@ impl Sources {
     }
 
     pub(super) fn reports_here(&self, request: &ScanReportRequest) -> Vec<SourceStatus> {
-        let (library, node) =
-            (self.changes.group.read(|it| it.library().clone()), self.changes.group.place());
-        let reports = self.folders.iter().map(|folder| {
+        let library = self.changes.group.read(|state| state.library().clone());
+        let node = self.changes.group.place();
+
+        let mut reports = Vec::new();
+        for folder in &self.folders {
             if request.scan.iter().any(|name| name.is_empty() || folder.is_named(name)) {
                 folder.request_scan();
             }
-            let own = library.sources().find(|(_, it)| it.node == node && folder.reads(it));
+            let own =
+                library.sources().find(|(_, source)| source.node == node && folder.reads(source));
             let name = own.map_or(&folder.settings.name, |(_, source)| &source.name).clone();
-            SourceStatus { name, node, ..folder.report(request.skipped_files) }
-        });
-        reports.collect()
+            reports.push(SourceStatus { name, node, ..folder.report(request.skipped_files) });
+        }
+        reports
     }
 }
 
@@ -82,28 +90,40 @@ pub fn summarize(
     let library = state.library();
     let seen = library.sources().filter(|(id, _)| viewer.sees_source(Some(*id)));
     let mut sources: BTreeMap<_, _> =
-        seen.map(|(id, it)| (id, describe(state, it, operates, reports))).collect();
-    let (mut uploads, mut copies) = (SourceStatus::default(), BTreeSet::new());
+        seen.map(|(id, source)| (id, describe(state, source, operates, reports))).collect();
+
+    let mut uploads = SourceStatus::default();
+    let mut copies = BTreeSet::new();
     for item in library.items().filter(|item| viewer.sees(item)) {
         let counts = item.source.and_then(|id| sources.get_mut(&id)).unwrap_or(&mut uploads);
-        let copy = state.copy_of(item);
-        counts.items += u32::from(!item.is_missing);
-        counts.missing += u32::from(item.is_missing);
-        counts.copied += u32::from(copy.is_some());
-        copies.extend(copy.filter(|_| item.source.is_some()));
+        if item.is_missing {
+            counts.missing += 1;
+        } else {
+            counts.items += 1;
+        }
+        if let Some(copy) = state.copy_of(item) {
+            counts.copied += 1;
+            if item.source.is_some() {
+                copies.insert(copy);
+            }
+        }
     }
     if operates && state.level() >= FeatureLevel::HOUSEHOLD {
         count_moved(state, &mut sources);
         count_uses(state, &mut sources);
     }
-    // Folders that are about to become a source, or can't.
-    let pending = reports.values().flatten().flatten().filter(|report| {
+
+    // Add the folders that are about to become a source, or can't. `describe` has reported the
+    // nodes that do not answer.
+    let answers = reports.values().filter_map(|answer| answer.as_ref().ok());
+    let pending = answers.flatten().filter(|report| {
         let is_source = library
             .source_named(&report.name)
-            .is_some_and(|(_, it)| it.node == report.node && !it.is_dropped);
+            .is_some_and(|(_, source)| source.node == report.node && !source.is_dropped);
         operates && !is_source && (report.scanning || !report.problem.is_empty())
     });
     let sources: Vec<_> = sources.into_values().chain(pending.cloned()).collect();
+
     let sum = |count: fn(&SourceStatus) -> u32| sources.iter().chain([&uploads]).map(count).sum();
     LibraryStatus {
         items: sum(|it| it.items),
@@ -122,10 +142,12 @@ pub fn summarize(
 /// Adds what songs have kept from their earlier sources.
 fn count_moved(state: &Shard, sources: &mut BTreeMap<SourceId, SourceStatus>) {
     let library = state.library();
-    for item in library.items().filter(|it| it.is_hidden || !it.restricted_by().is_empty()) {
+    for item in library.items().filter(|item| item.is_hidden || !item.restricted_by().is_empty()) {
         let Some(status) = item.source.and_then(|id| sources.get_mut(&id)) else { continue };
-        status.set_aside +=
-            u32::from(item.is_hidden && item.is_set_aside() && item.track.is_some());
+        if item.is_hidden && item.is_set_aside() && item.track.is_some() {
+            status.set_aside += 1;
+        }
+
         let earlier = item.restricted_by().iter().filter_map(|id| library.source(*id));
         for source in earlier.filter(|source| source.is_limited() && !item.is_hidden) {
             match status.moved.iter_mut().find(|moved| moved.source == source.name) {
@@ -144,36 +166,58 @@ fn count_uses(state: &Shard, sources: &mut BTreeMap<SourceId, SourceStatus>) {
     if uses.is_empty() {
         return;
     }
+
     for list in state.playlists().iter() {
         let mut seen = BTreeSet::new();
-        for id in list.entries.iter().filter_map(|it| state.library().item(it.item)?.source) {
+        for id in list.entries.iter().filter_map(|entry| state.library().item(entry.item)?.source) {
             let Some(used) = uses.get_mut(&id) else { continue };
             if list.is_likes {
                 used.likes += 1;
             } else {
                 used.entries += 1;
-                used.playlists += u32::from(seen.insert(id));
+                if seen.insert(id) {
+                    used.playlists += 1;
+                }
             }
         }
     }
 }
 
+/// The report of the node that reads a source, or the reason why there is none.
+fn find_report(source: &Source, reports: &Reports) -> Result<SourceStatus, String> {
+    let node = source.node;
+    let all = match reports.get(&node) {
+        Some(Ok(all)) => all,
+        Some(Err(error)) => return Err(error.to_string()),
+        None if node == 0 => {
+            let problem = "its machine has not joined since the restore or recovery; `jam cluster invite` makes a token for it";
+            return Err(problem.to_owned());
+        }
+        None => return Err(format!("node {node} is not a member of the cluster")),
+    };
+
+    match all.iter().find(|report| report.name == source.name) {
+        Some(report) if !source.is_dropped => Ok(report.clone()),
+        _ if source.is_restored && !source.is_dropped => {
+            let problem = "no machine has named its folder or server since the restore or recovery, so only copied songs play";
+            Err(problem.to_owned())
+        }
+        _ => Err(format!(
+            "node {node} runs without its --music flag or --subsonic URL; its songs keep their places in playlists, and return with the folder under any name"
+        )),
+    }
+}
+
 fn describe(state: &Shard, source: &Source, operates: bool, reports: &Reports) -> SourceStatus {
     let node = source.node;
-    let report = match reports.get(&node) {
-        Some(Ok(all)) => all.iter().find(|it| it.name == source.name && !source.is_dropped).cloned().ok_or_else(|| {
-            if source.is_restored && !source.is_dropped {
-                return "no machine has named its folder or server since the restore or recovery, so only copied songs play".to_owned();
-            }
-            format!("node {node} runs without its --music flag or --subsonic URL; its songs keep their places in playlists, and return with the folder under any name")
-        }),
-        Some(Err(error)) => Err(error.to_string()),
-        None if node == 0 => Err("its machine has not joined since the restore or recovery; `jam cluster invite` makes a token for it".to_owned()),
-        None => Err(format!("node {node} is not a member of the cluster")),
-    };
-    let accounts = source.accounts.iter().flatten().filter(|_| operates);
-    let accounts =
-        accounts.filter_map(|id| Some(state.people().get(*id)?.author.name().to_owned()));
+    let report = find_report(source, reports);
+
+    let shown_accounts = if operates { source.accounts.as_ref() } else { None };
+    let accounts = shown_accounts
+        .into_iter()
+        .flatten()
+        .filter_map(|id| Some(state.people().get(*id)?.author.name().to_owned()));
+
     SourceStatus {
         name: source.name.clone(),
         node,

@@ -1,7 +1,7 @@
 //! Marks the songs whose files can't be read now, and notices when they can.
 //!
-//! An error does not say whether it will pass, so none drops a song. The song is marked as
-//! unreachable instead: orders pass over it and keep its place, as if its source were offline.
+//! An error does not say whether it is temporary, so no error drops a song. The song is marked as
+//! unreachable instead: play orders skip it and keep its position, as if its source were offline.
 //! Scans and failed copies set the marks, and only scans remove them.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +18,7 @@ use tokio::time::Instant;
 
 use super::Sources;
 use super::batch::folder_change;
-use super::folder::Folder;
+use super::folder::{Folder, HeldFile};
 use super::monitor::INTERVAL;
 use super::obstacle::{Obstacle, Retry};
 use super::root::Lane;
@@ -31,19 +31,19 @@ const MISSING_TIME: Duration = Duration::from_secs(1800);
 const ITEMS_PER_OPERATION: usize = 4096;
 /// More than an album has, and few enough to try at once.
 const NEIGHBOURS_MAX: usize = 200;
-/// Of the paths that a scan could not read, so many are looked at again. An outage that covers more
-/// ends for all at once.
+/// At most this many of the paths that a scan could not read are retried. An outage that covers
+/// more ends for all at once.
 const RETRIED_MAX: usize = 256;
 /// An obstacle that is back within this time had not passed, and keeps its backoff.
 const RELAPSE_TIME: Duration = Duration::from_secs(30);
 
 impl Sources {
-    /// Whether orders pass over an item until its file is back.
+    /// Whether play orders skip an item until its file is back.
     pub fn is_passed_over(&self, id: ItemId) -> bool {
         self.changes.group.read(|state| {
             let is_marked = |item: &Item| state.library().is_unreachable(item.id);
             let item = state.library().item(id);
-            item.is_some_and(|it| is_marked(it) && state.state_of(it) != ItemState::Indexed)
+            item.is_some_and(|item| is_marked(item) && state.state_of(item) != ItemState::Indexed)
         })
     }
 
@@ -62,7 +62,11 @@ impl Sources {
         obstacle: Obstacle,
     ) -> Result<(), ApiError> {
         let active = folder.state.borrow().active;
-        let Some(source) = active.filter(|_| self.marks_unreachable()) else { return Ok(()) };
+        let Some(source) = active else { return Ok(()) };
+        if !self.marks_unreachable() {
+            return Ok(());
+        }
+
         let state = self.changes.group.read(Shard::clone);
         let failed = path.to_owned();
         let failing = folder.root.clone().run(Lane::Serve, move |root| {
@@ -73,12 +77,16 @@ impl Sources {
             others
         });
         let failing = failing.await?;
-        let mut held: BTreeMap<_, _> =
-            failing.into_iter().map(|(id, path)| (id, (path, Obstacle::Reading))).collect();
-        held.insert(item, (path.to_owned(), obstacle));
+
+        let mut held: BTreeMap<_, _> = failing
+            .into_iter()
+            .map(|(id, path)| (id, HeldFile { path, obstacle: Obstacle::Reading }))
+            .collect();
+        held.insert(item, HeldFile { path: path.to_owned(), obstacle });
         let items: Vec<_> = held.keys().copied().collect();
         folder.state.send_modify(|state| state.held.extend(held));
         self.set_unreachable(source, items, true).await?;
+
         // Whole folders may have the same problem.
         folder.request_scan();
         Ok(())
@@ -94,6 +102,7 @@ impl Sources {
         if !self.marks_unreachable() {
             return Ok(());
         }
+
         let library = self.changes.group.read(|state| state.library().clone());
         items.retain(|id| library.is_unreachable(*id) != unreachable);
         for chunk in items.chunks(ITEMS_PER_OPERATION) {
@@ -116,12 +125,13 @@ impl Sources {
         let library = self.changes.group.read(|state| state.library().clone());
         let mut items = Vec::new();
         folder.state.send_modify(|state| {
-            // After a restart, the time begins anew.
+            // After a restart, the timer starts again.
             let since = *state.missing_since.get_or_insert_with(Instant::now);
             let keeps_mark = |item: &Item| match item.is_missing {
                 true => since.elapsed() < MISSING_TIME,
                 false => still_fail.contains(&item.id) || state.held.contains_key(&item.id),
             };
+
             let marked = library.unreachable_items().filter_map(|id| library.item(id));
             let others = marked.filter(|item| item.source == Some(source) && !keeps_mark(item));
             items.extend(others.map(|item| item.id));
@@ -130,12 +140,13 @@ impl Sources {
     }
 }
 
-/// Looks at the paths that failed, and requests a scan when one works. The end of an outage raises
+/// Retries the paths that failed, and requests a scan when one works. The end of an outage raises
 /// no notification.
 pub(super) async fn retry(folder: &Folder) {
     let mut retries = BTreeMap::<PathBuf, Retry>::new();
     loop {
         poll::pause(INTERVAL).await;
+
         let now = Instant::now();
         let mut due = Vec::new();
         for (path, obstacle) in obstacles(folder) {
@@ -146,7 +157,7 @@ pub(super) async fn retry(folder: &Folder) {
             } else if retry.has_expired(obstacle, now) {
                 // Nothing waits for this change.
                 folder.state.send_if_modified(|state| {
-                    state.held.retain(|_, held| held.0 != path);
+                    state.held.retain(|_, held| held.path != path);
                     false
                 });
             }
@@ -155,9 +166,11 @@ pub(super) async fn retry(folder: &Folder) {
         if due.is_empty() {
             continue;
         }
+
         let has_passed = folder.root.clone().run(Lane::Scan, move |root| {
             due.iter().any(|(path, obstacle)| obstacle.has_passed(root, path))
         });
+        // If the folder does not respond, a later round tries again.
         if has_passed.await.unwrap_or(false) {
             folder.state.send_modify(|state| state.held.clear());
             folder.rescan().await;
@@ -165,11 +178,18 @@ pub(super) async fn retry(folder: &Folder) {
     }
 }
 
-/// None while the folder is offline, since it is scanned when it returns.
+/// The paths to retry. There are none while the folder is offline, since it is scanned when it
+/// returns.
 fn obstacles(folder: &Folder) -> BTreeMap<PathBuf, Obstacle> {
     let state = folder.state.borrow();
-    let of_scan = state.obstacles.iter().take(RETRIED_MAX).map(|(path, it)| (path.clone(), *it));
-    state.held.values().cloned().chain(of_scan).filter(|_| state.active.is_some()).collect()
+    if state.active.is_none() {
+        return BTreeMap::new();
+    }
+
+    let of_copies = state.held.values().map(|held| (held.path.clone(), held.obstacle));
+    let of_scan =
+        state.obstacles.iter().take(RETRIED_MAX).map(|(path, obstacle)| (path.clone(), *obstacle));
+    of_copies.chain(of_scan).collect()
 }
 
 /// The songs without a copy in the folder of `path`, and their files. Looks at every item.

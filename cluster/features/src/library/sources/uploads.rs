@@ -29,7 +29,7 @@ use crate::library::rows;
 
 /// A scan takes the length from a header, which may only estimate it.
 const LENGTH_TOLERANCE_MS: u64 = 2000;
-/// Files that are read for one upload. Songs of one length may all have one size.
+/// The most files that are read for one upload. Songs of one length may all have one size.
 const CANDIDATES_MAX: usize = 4;
 /// A search looks at every item, so the next one waits this many times as long.
 const REST_FACTOR: u32 = 20;
@@ -52,7 +52,13 @@ struct Upload {
     /// 0 without a track.
     bytes: u64,
     /// The likeliest first.
-    candidates: Vec<(Fit, Arc<Item>)>,
+    candidates: Vec<Candidate>,
+}
+
+/// A song that an upload may duplicate.
+struct Candidate {
+    fit: Fit,
+    song: Arc<Item>,
 }
 
 /// What a song has in common with an upload, the strongest evidence first.
@@ -79,21 +85,25 @@ impl Sources {
                 continue;
             }
             searched_at = Some(state.last_stamp());
+
             if catalog.is_some_and(|(known, _)| known != source) {
                 examined.clear();
             }
-            let version = state.library().source(source).map(|it| (source, it.batches));
+            let version = state.library().source(source).map(|stored| (source, stored.batches));
             if catalog != version {
                 catalog = version;
                 let earlier = std::mem::replace(&mut earlier, state.library().clone());
                 let state = state.clone();
                 let keep = move || unaffected(&state, &earlier, examined);
+                // After a failure, all uploads are examined again.
                 examined = self.changes.compute(keep).await.unwrap_or_default();
             }
+
             let began = Instant::now();
             let known = examined.clone();
             let found = self.changes.compute(move || find(&state, source, &known)).await;
             let rest = began.elapsed() * REST_FACTOR;
+            // After a failed search, the uploads wait for the next one.
             for upload in found.unwrap_or_default() {
                 let merged = self.merge_upload(folder, &upload).await;
                 if let Err(error) = &merged {
@@ -110,6 +120,7 @@ impl Sources {
     async fn merge_upload(&self, folder: &Folder, upload: &Upload) -> Result<(), ApiError> {
         let Some(song) = self.original_of(folder, upload).await else { return Ok(()) };
         let file_version = song.details().file_version();
+
         let lacks_copy =
             |state: &Shard| state.library().item(song.id).is_some_and(|item| item.track.is_none());
         if let Some(track) = upload.id.track
@@ -120,6 +131,7 @@ impl Sources {
             let verified = Kind::VerifyCopy(VerifiedCopy { copy, file_version });
             self.changes.commit(folder_change(None, verified)).await?;
         }
+
         if let Some(item) = upload.id.item {
             let merge = MergeUpload { upload: item.0, song: song.id.0, file_version };
             self.changes.commit(folder_change(None, Kind::MergeUpload(merge))).await?;
@@ -130,10 +142,13 @@ impl Sources {
     async fn original_of<'a>(&self, folder: &Folder, upload: &'a Upload) -> Option<&'a Item> {
         let Some(track) = upload.id.track else {
             // No sound is left to compare or to lose, so tags that name one song are enough.
-            let mut named = upload.candidates.iter().filter(|it| it.0.has_artist_and_album);
-            return named.next().filter(|_| named.next().is_none()).map(|it| &*it.1);
+            let mut named =
+                upload.candidates.iter().filter(|candidate| candidate.fit.has_artist_and_album);
+            let first = named.next()?;
+            return if named.next().is_none() { Some(&*first.song) } else { None };
         };
-        for (fit, song) in &upload.candidates {
+
+        for Candidate { fit, song } in &upload.candidates {
             if fit.has_track {
                 return Some(&**song);
             }
@@ -184,7 +199,7 @@ impl Upload {
 /// The folder's source, unless it is offline or a scan is due.
 fn scanned_source(folder: &Folder) -> Option<SourceId> {
     let state = folder.state.borrow();
-    state.active.filter(|_| state.answered >= state.requested)
+    if state.answered >= state.requested { state.active } else { None }
 }
 
 /// The uploads that are not `known`, each with the songs of a source that it may duplicate.
@@ -193,9 +208,10 @@ fn find(state: &Shard, source: SourceId, known: &BTreeSet<UploadId>) -> Vec<Uplo
     let mut uploads: Vec<Upload> = new.filter_map(|id| Upload::new(state, id)).collect();
     let songs = state.library().items().filter(|item| item.source == Some(source));
     add_candidates(&mut uploads, songs);
+
     for upload in &mut uploads {
         let Some(track) = upload.id.track else { continue };
-        upload.candidates.retain(|(_, song)| is_seen_by_uploaders(state, track, song));
+        upload.candidates.retain(|candidate| is_seen_by_uploaders(state, track, &candidate.song));
     }
     uploads
 }
@@ -213,12 +229,14 @@ fn add_candidates<'a>(uploads: &mut [Upload], songs: impl Iterator<Item = &'a Ar
     if uploads.is_empty() {
         return;
     }
+
     let mut by_title = BTreeMap::<String, Vec<usize>>::new();
     let mut by_size = BTreeMap::<u64, Vec<usize>>::new();
     for (index, upload) in uploads.iter().enumerate() {
         by_title.entry(upload.title.clone()).or_default().push(index);
         by_size.entry(upload.bytes).or_default().push(index);
     }
+
     for song in songs.filter(|item| !item.is_hidden && !item.is_missing) {
         let details = song.details();
         let Some(file) = &details.file else { continue };
@@ -227,25 +245,29 @@ fn add_candidates<'a>(uploads: &mut [Upload], songs: impl Iterator<Item = &'a Ar
         let lists = titles.iter().filter_map(|title| by_title.get(title));
         let similar: BTreeSet<usize> =
             lists.chain(by_size.get(&file.bytes)).flatten().copied().collect();
+
         for index in similar {
             let upload = &mut uploads[index];
             let Some(fit) = upload.fit(song, &details, &titles) else { continue };
-            upload.candidates.push((fit, song.clone()));
-            upload.candidates.sort_by_key(|(fit, _)| Reverse(*fit));
+            upload.candidates.push(Candidate { fit, song: song.clone() });
+            upload.candidates.sort_by_key(|candidate| Reverse(candidate.fit));
             upload.candidates.truncate(CANDIDATES_MAX);
         }
     }
 }
 
-/// Leaves out tracks that no search finds any more, and those that are also shared or an episode.
+/// The uploads that may be merged. Leaves out tracks that no search finds any more, and those that
+/// are also shared or an episode.
 fn unshared(state: &Shard) -> Vec<UploadId> {
     let library = state.library();
     let is_plain =
         |item: &Item| item.source.is_none() && item.is_hidden && !library.is_spoken(item.id);
-    let is_unshared =
-        |track: TrackId| library.items_of(track).all(|it| it.source.is_some() || is_plain(it));
-    let items = library.items().filter(|it| is_plain(it) && it.track.is_none_or(is_unshared));
+    let is_unshared = |track: TrackId| {
+        library.items_of(track).all(|item| item.source.is_some() || is_plain(item))
+    };
+    let items = library.items().filter(|item| is_plain(item) && item.track.is_none_or(is_unshared));
     let items = items.map(|item| UploadId { item: Some(item.id), track: item.track });
+
     let unused: BTreeSet<TrackId> = state.unused_before(SharedTime(i64::MAX)).collect();
     let tracks = state.tracks().map(|(id, _)| *id);
     let tracks = tracks.filter(|id| library.items_of(*id).next().is_none());

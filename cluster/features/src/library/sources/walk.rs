@@ -66,7 +66,7 @@ pub(super) struct Images {
 #[derive(Default)]
 struct Pending {
     path: PathBuf,
-    /// The cover of the folder above, or else of an earlier folder in that.
+    /// The cover of the parent folder, or else of an earlier sibling folder.
     cover: Option<File>,
 }
 
@@ -86,7 +86,7 @@ pub(super) struct Walk {
     pub obstacles: BTreeMap<PathBuf, Obstacle>,
     /// The items at and below those paths.
     pub unreachable: BTreeSet<ItemId>,
-    /// Also those of the folders that were skipped.
+    /// The number of files seen, including those of the folders that were skipped.
     pub files: u32,
     pub folders_listed: u32,
     pub has_skipped_folders: bool,
@@ -97,7 +97,7 @@ pub(super) struct Walk {
 }
 
 impl Walk {
-    /// To it, every file is new. Blocks.
+    /// Starts a walk that treats every file as new. Blocks.
     pub fn new(root: &Root) -> io::Result<Self> {
         let real_root = root.world.disk.resolve(&root.path)?;
         let data = root.world.disk.resolve(&root.data)?;
@@ -142,7 +142,8 @@ impl Walk {
         self.unseen.ids()
     }
 
-    /// Lists folders until it has seen about so many entries. Fails only if the root does. Blocks.
+    /// Lists folders until it has seen about `entries` entries. Fails only if the root can't be
+    /// listed. Blocks.
     pub fn advance(&mut self, root: &Root, mut entries: usize) -> io::Result<()> {
         while entries > 0
             && let Some(folder) = self.pending.pop()
@@ -159,6 +160,7 @@ impl Walk {
                 root.world.disk.entries(&root.path.join(&folder.path))
             });
             self.folders_listed += 1;
+
             entries = entries.saturating_sub(1 + listed.as_ref().map_or(0, Vec::len));
             match listed {
                 Ok(listed) => self.visit(root, folder, listed, is_watched),
@@ -186,7 +188,7 @@ impl Walk {
 
     fn visit(&mut self, root: &Root, folder: Pending, mut listed: Entries, is_watched: bool) {
         listed.retain(|(name, _)| !names::is_litter(name));
-        listed.sort_by(|one, other| names::natural_order(&one.0, &other.0));
+        listed.sort_by(|(one, _), (other, _)| names::natural_order(one, other));
         let is_link = |stat: &Stat| stat.kind == FileKind::Link;
         let has_links = listed.iter().any(|(_, stat)| stat.as_ref().is_ok_and(is_link));
 
@@ -216,18 +218,20 @@ impl Walk {
         folder: &Pending,
         listed: Entries,
     ) -> (Vec<File>, Vec<PathBuf>) {
-        let (mut files, mut folders) = (Vec::new(), Vec::new());
+        let mut files = Vec::new();
+        let mut folders = Vec::new();
+
         for (name, stat) in listed {
             let path = child(&folder.path, &name);
             match stat.map(|stat| (stat.kind, stat)) {
-                Ok((FileKind::File, stat)) => files.push((path, stat)),
+                Ok((FileKind::File, stat)) => files.push(File { path, stat }),
                 Ok((FileKind::Folder, _)) if self.data.as_ref() == Some(&path) => {}
                 Ok((FileKind::Folder, _)) if path.iter().count() > DEPTH_MAX => {
                     self.skip(path, format!("it is more than {DEPTH_MAX} folders deep"));
                 }
                 Ok((FileKind::Folder, _)) => folders.push(path),
                 Ok((FileKind::Link, _)) => match root.guarded(&path, || self.follow(root, &path)) {
-                    Ok(target) => files.extend(target.map(|stat| (path, stat))),
+                    Ok(target) => files.extend(target.map(|stat| File { path, stat })),
                     Err(error) if self.is_outage(&path, &error) => {
                         self.failed(path, &error, Obstacle::Reading);
                     }
@@ -237,6 +241,7 @@ impl Walk {
                 Err(error) => self.failed(path, &error, Obstacle::Listing),
             }
         }
+
         (files, folders)
     }
 
@@ -246,13 +251,14 @@ impl Walk {
         let target = root.world.disk.resolve(&root.path.join(link))?;
         let within = target.strip_prefix(&self.real_root).ok();
         let within =
-            within.filter(|it| !self.data.as_ref().is_some_and(|data| it.starts_with(data)));
+            within.filter(|path| !self.data.as_ref().is_some_and(|data| path.starts_with(data)));
         let target = within.ok_or_else(|| {
             io::Error::new(
                 io::ErrorKind::InvalidInput,
                 "it leads out of the source; name its target as another music folder, with `jam host --add DIR` or `jamd --music DIR`",
             )
         })?;
+
         if !names::is_companion(name(link)) && !target.iter().any(names::is_litter) {
             return Ok(None);
         }
@@ -265,45 +271,52 @@ impl Walk {
             && self.unseen.has_file(link)
     }
 
+    /// Adds the files of one folder that differ from the catalog to `changed`. `above` is the cover
+    /// that the folder inherits.
     fn compare(&mut self, mut files: Vec<File>, pictures: &Pictures, above: Option<&File>) {
-        files.retain(|(path, _)| {
-            names::is_cue_sheet(name(path)) || !names::is_companion(name(path))
+        files.retain(|file| {
+            names::is_cue_sheet(name(&file.path)) || !names::is_companion(name(&file.path))
         });
-        let sheets = files.iter().filter(|(path, _)| names::is_cue_sheet(name(path)));
-        let mix = |all: u32, (path, stat): &File| all ^ stamp::with_path(path, stat) as u32;
+
+        let sheets = files.iter().filter(|file| names::is_cue_sheet(name(&file.path)));
+        let mix = |all: u32, file: &File| all ^ stamp::with_path(&file.path, &file.stat) as u32;
         let companions =
             sheets.clone().chain(pictures.cover.as_ref().or(above)).fold(self.salt, mix);
         let siblings = Arc::new(Siblings {
-            cover_above: above.map(|(path, _)| path.clone()),
-            sheets: sheets.map(|(path, _)| path.clone()).collect(),
-            names: files.iter().map(|(path, _)| name(path).to_owned()).collect(),
+            cover_above: above.map(|cover| cover.path.clone()),
+            sheets: sheets.map(|sheet| sheet.path.clone()).collect(),
+            names: files.iter().map(|file| name(&file.path).to_owned()).collect(),
             images: OnceLock::new(),
         });
-        for (path, stat) in files {
+
+        for File { path, stat } in files {
             self.files += 1;
             let own = pictures.of_song(&path);
             let stamp = stamp::of(&stat, own.into_iter().fold(companions, mix));
             let known = self.unseen.take_file(&path);
-            let verdict = self.unindexed_before.get(&path).filter(|it| it.stamp == Some(stamp));
+            let unindexed =
+                self.unindexed_before.get(&path).filter(|earlier| earlier.stamp == Some(stamp));
             let has_changed = known.iter().any(|item| item.stamp != stamp)
                 || self.incomplete.contains(path.as_os_str().as_encoded_bytes());
-            if let Some(verdict) = verdict.filter(|_| !has_changed) {
-                self.unindexed.insert(path, verdict.clone());
+
+            if !has_changed && let Some(unindexed) = unindexed {
+                self.unindexed.insert(path, unindexed.clone());
             } else if known.is_empty() || has_changed {
                 let items = known.iter().map(|item| item.id).collect();
                 let siblings = siblings.clone();
-                let cover = own.or(pictures.cover.as_ref()).map(|(path, _)| path.clone());
+                let cover = own.or(pictures.cover.as_ref()).map(|cover| cover.path.clone());
                 self.changed.push(Changed { cover, path, stat, stamp, items, siblings });
             }
         }
     }
 
-    /// What can't be read is not known to be gone, so the items at and below it stay, and wait for
-    /// it.
+    /// Records a path that can't be read. It is not known to be gone, so the items at and below it
+    /// stay in the catalog as unreachable.
     fn failed(&mut self, path: PathBuf, error: &io::Error, obstacle: Obstacle) {
         if error.kind() == io::ErrorKind::NotFound {
             return;
         }
+
         let items = self.unseen.take_file(&path).into_iter().chain(self.unseen.take_folder(&path));
         self.unreachable.extend(items.map(|item| item.id));
         self.obstacles.insert(path.clone(), obstacle);
@@ -326,8 +339,8 @@ fn pass_cover_on(pending: &mut [Pending], folder: &Pending, own: Option<&File>) 
     }
 }
 
-/// `tracks` are the first and last sectors of an image's items. The last track of a sheet ends at
-/// 0.
+/// Whether an image's items leave a gap for a track that was too long to index. `tracks` are their
+/// first and last sectors. The last track of a sheet ends at 0.
 fn lacks_long_track(tracks: &BTreeSet<(u32, u32)>) -> bool {
     let mut previous_end = 0;
     for &(start, end) in tracks {

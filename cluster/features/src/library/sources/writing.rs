@@ -15,7 +15,7 @@ use super::root::{Lane, Root};
 /// A file must stay the same this long before it is read, if somebody waits for the scan. FAT's
 /// times have this resolution.
 pub(super) const QUIET_SHORT: Duration = Duration::from_secs(2);
-/// Otherwise. This outlasts most stalls of a transfer.
+/// The same if nobody waits for the scan. This outlasts most stalls of a transfer.
 pub(super) const QUIET_LONG: Duration = Duration::from_secs(5);
 /// An older file is complete even if it is open, as in a program that goes on sharing a download.
 const OPEN_MAX: Duration = Duration::from_secs(300);
@@ -39,11 +39,17 @@ impl Writers {
         let Some(newest) = newest.filter(|age| *age < OPEN_MAX) else {
             return Ok(Self { open: BTreeSet::new() });
         };
+
         sleep(quiet.saturating_sub(newest)).await;
         let open = root.clone().run(Lane::Scan, |root| {
             let disk = &root.world.disk;
-            let folder = disk.is_native().then(|| disk.resolve(&root.path).ok()).flatten();
-            folder.map(|folder| system::files_open_for_writing(&folder)).unwrap_or_default()
+            if !disk.is_native() {
+                return BTreeSet::new();
+            }
+            // If the folder can't be resolved, only changes of size and time reveal a writer.
+            disk.resolve(&root.path)
+                .map(|folder| system::files_open_for_writing(&folder))
+                .unwrap_or_default()
         });
         Ok(Self { open: open.await? })
     }
@@ -51,7 +57,8 @@ impl Writers {
     /// Whether a file is being written. `listed` is from before the wait. Blocks.
     pub fn has(&self, root: &Root, path: &Path, listed: &Stat) -> bool {
         let differs = |now: Stat| now.len != listed.len || now.modified_ns != listed.modified_ns;
-        let has_changed = || root.guarded(path, || root.open(path)).is_ok_and(|it| differs(it.1));
+        let has_changed =
+            || root.guarded(path, || root.open(path)).is_ok_and(|(_, stat)| differs(stat));
         age(root, listed) < OPEN_MAX && (self.open.contains(path) || has_changed())
     }
 }

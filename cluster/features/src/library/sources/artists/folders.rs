@@ -16,10 +16,10 @@ use crate::library::details::credits::plain_name;
 use crate::library::sources::root::Root;
 use crate::library::sources::stamp;
 
-/// `Artist/Album/Disc 1`.
+/// How many folders above a song are searched, as in `Artist/Album/Disc 1`.
 const LEVELS_MAX: usize = 3;
 
-/// What one source has.
+/// The picture and the biography that one source has of an artist.
 #[derive(Default)]
 pub(super) struct Found {
     /// Only its `cover_path` and its `stamp` are set.
@@ -27,12 +27,13 @@ pub(super) struct Found {
     pub biography: String,
 }
 
-/// Passes over what can't be read. Blocks.
+/// Skips the files and folders that can't be read. Blocks.
 pub(super) fn find(root: &Root, artist: &Credit, songs: &[ItemDetails]) -> Found {
     let mut found = Found::default();
     for ((_, folder), is_named) in candidates(&root.path, artist, songs) {
         let entries = root.world.disk.entries(&root.path.join(folder)).unwrap_or_default();
         let names: BTreeSet<OsString> = entries.into_iter().map(|(name, _)| name).collect();
+
         let nfo = names.iter().find(|name| is_nfo(name)).and_then(|name| {
             let path = folder.join(name);
             read_nfo(root, &path)
@@ -43,6 +44,7 @@ pub(super) fn find(root: &Root, artist: &Credit, songs: &[ItemDetails]) -> Found
         if !is_named && !is_name_of(artist, &nfo.name) {
             continue;
         }
+
         if found.biography.is_empty() {
             found.biography = nfo.biography;
         }
@@ -54,11 +56,12 @@ pub(super) fn find(root: &Root, artist: &Credit, songs: &[ItemDetails]) -> Found
             break;
         }
     }
+
     found
 }
 
-/// Folders with their depth, so that an artist's comes before those of albums. The value says
-/// whether it is named after them or after an album of theirs.
+/// The folders to search, keyed with their depth so that an artist's folder comes before those of
+/// albums. The value says whether the folder is named after the artist or one of their albums.
 fn candidates<'a>(
     top: &Path,
     artist: &Credit,
@@ -81,6 +84,7 @@ fn candidates<'a>(
             *all.entry((folder.components().count(), folder)).or_insert(false) |= is_named;
         }
     }
+
     all
 }
 
@@ -104,6 +108,7 @@ fn read_nfo(root: &Root, path: &Path) -> io::Result<Nfo> {
     if stat.len > NFO_BYTES_MAX {
         return Err(io::Error::other(format!("it is larger than {} MiB", NFO_BYTES_MAX >> 20)));
     }
+
     let mut bytes = vec![0; stat.len as usize];
     file.read_exact_at(&mut bytes, 0)?;
     Ok(Nfo::parse(&jam_files::decode_text(&bytes)))

@@ -1,4 +1,4 @@
-//! What the catalog tells about an artist: their genres, and where to look for their files.
+//! What the catalog knows about an artist: their genres, and where to look for their files.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ use crate::library::details::credits::without_guests;
 use crate::library::rows::links;
 use crate::library::sources::stamp;
 
-/// Of one source. Each may cost the listing of a few folders.
+/// The most songs that are sampled from one source. Each may cost the listing of a few folders.
 pub(super) const SONGS_MAX: usize = 16;
 const GENRES_MAX: usize = 5;
 
@@ -33,15 +33,17 @@ pub(super) struct Sample {
 }
 
 impl Survey {
-    /// From the songs that a viewer sees. Decodes each of them.
+    /// Surveys the artist's songs that a viewer sees. Decodes each of them.
     pub fn of(state: &Shard, viewer: &Viewer, artist: Group) -> Result<Self, Rejection> {
         let library = state.library();
         let artist = library.resolve(artist);
-        let items =
-            Vec::from_iter(library.items_in(artist).filter(|it| viewer.sees(it) && is_listed(it)));
+        let items = Vec::from_iter(
+            library.items_in(artist).filter(|item| viewer.sees(item) && is_listed(item)),
+        );
         if items.is_empty() || artist.kind != GroupKind::Artist {
             return Err(Rejection::item_unknown(&"such artist"));
         }
+
         let mut genres = BTreeMap::<u64, (usize, Credit)>::new();
         let mut folders = BTreeMap::<SourceId, BTreeMap<PathBuf, u32>>::new();
         for item in items {
@@ -54,14 +56,17 @@ impl Survey {
                 folders.entry(source).or_default().insert(folder.to_owned(), item.id.0);
             }
             for genre in song.genres {
-                genres.entry(genre.key).or_insert((0, genre)).0 += 1;
+                let (songs, _) = genres.entry(genre.key).or_insert((0, genre));
+                *songs += 1;
             }
         }
+
         let mut genres = Vec::from_iter(genres.into_values());
         genres.sort_by_cached_key(|(songs, genre)| (Reverse(*songs), genre.name.clone()));
         let genres = genres.into_iter().take(GENRES_MAX).map(|(_, genre)| genre).collect();
+
         let samples = folders.into_iter().filter_map(|(source, songs)| {
-            let node = library.source(source).filter(|it| it.is_online)?.node;
+            let node = library.source(source).filter(|source| source.is_online)?.node;
             // Spread over the folders, so that albums in a second place are looked at too.
             let step = songs.len().div_ceil(SONGS_MAX);
             let items = songs.into_values().step_by(step).collect();
@@ -73,12 +78,13 @@ impl Survey {
             };
             Some(Sample { node, request })
         });
+
         Ok(Self { genres: links(GroupKind::Genre, genres), samples: samples.collect() })
     }
 }
 
-/// A song on which they are a guest lies in somebody else's folder. A server knows its guest
-/// artists too.
+/// Whether the artist is a main artist of the song. A guest appearance is stored in another
+/// artist's folder. This matters only for folders, since a server knows guest artists too.
 fn is_own(song: &ItemDetails, artist: u64) -> bool {
     let main = match song.album_artists.is_empty() {
         true => without_guests(&song.artist, &song.artists).artists,

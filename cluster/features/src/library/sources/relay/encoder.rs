@@ -39,7 +39,7 @@ impl Form {
             }
             Self::Mp3 { kbps, start_secs } => {
                 let missing = "MP3 needs ffmpeg; install it on the node that has this song";
-                // It writes no file for this.
+                // MP3 encoding writes no file, so any scratch folder will do.
                 let ffmpeg = Ffmpeg::find(&std::env::temp_dir());
                 let ffmpeg = ffmpeg.ok_or_else(|| Failure::Temporary(missing.to_owned()))?;
                 Encoder::Mp3(Mp3::open(song, LIMITS, kbps, start_secs)?.into(), ffmpeg)
@@ -65,6 +65,7 @@ impl Encoder {
             }
             Self::Wav(wav) => ("audio/wav", wav.bytes(), wav.read_at(offset)?),
         };
+
         let data = Bytes::copy_from_slice(&block[..length.min(block.len())]);
         Ok(SoundChunk { data, total, media_type: media_type.to_owned(), tag: 0 })
     }

@@ -18,7 +18,7 @@ pub(super) struct Opened {
     file: Arc<dyn File>,
     bytes: u64,
     media_type: &'static str,
-    /// The last used is at the back.
+    /// The most recently used encoder is at the back.
     encoders: VecDeque<(Form, Encoder)>,
     /// Must outlive `file`.
     _scratch: Option<TempFile>,
@@ -27,12 +27,14 @@ pub(super) struct Opened {
 impl Opened {
     /// `codec` is that of the song before any conversion.
     pub fn new(
-        (file, scratch): (Arc<dyn File>, Option<TempFile>),
+        file: Arc<dyn File>,
+        scratch: Option<TempFile>,
         codec: &str,
     ) -> Result<Self, Failure> {
         let bytes = file.len()?;
         let mut head = vec![0; bytes.min(HEAD_BYTES as u64) as usize];
         file.read_exact_at(&mut head, 0)?;
+
         let media_type = song_type(&head, if head.starts_with(b"fLaC") { "flac" } else { codec });
         // Apps compare the whole value with the types that they know.
         let media_type = media_type.split(';').next().unwrap_or(media_type);
@@ -45,6 +47,7 @@ impl Opened {
         if let Some(form) = Form::of(request) {
             return self.encode(form, request.offset, length);
         }
+
         let left = self.bytes.saturating_sub(request.offset);
         let mut data = vec![0; left.min(length as u64) as usize];
         self.file.read_exact_at(&mut data, request.offset)?;
@@ -53,12 +56,13 @@ impl Opened {
     }
 
     fn encode(&mut self, form: Form, offset: u64, length: usize) -> Result<SoundChunk, Failure> {
-        let known = self.encoders.iter().position(|it| it.0 == form);
+        let known = self.encoders.iter().position(|(open_form, _)| *open_form == form);
         let mut encoder = match known.and_then(|at| self.encoders.remove(at)) {
             Some((_, encoder)) => encoder,
             None => form.open(jam_media::source(Cursor::new(self.file.clone()), self.bytes))?,
         };
         let chunk = encoder.read(offset, length)?;
+
         if self.encoders.len() >= ENCODERS_MAX {
             self.encoders.pop_front();
         }

@@ -40,10 +40,15 @@ type Slot = Arc<tokio::sync::Mutex<Option<Opened>>>;
 
 #[derive(Default)]
 pub(crate) struct OpenSounds {
-    /// By [`Origin::key`], with the time at which each is closed.
-    slots: Mutex<BTreeMap<u64, (Instant, Slot)>>,
-    /// For each source and for copies, so that a hung mount delays only its own songs.
+    /// By [`Origin::key`].
+    slots: Mutex<BTreeMap<u64, KeptSlot>>,
+    /// Separate for each source and for copies, so that a hung mount delays only its own songs.
     limits: Mutex<BTreeMap<Option<SourceId>, Arc<Limits>>>,
+}
+
+struct KeptSlot {
+    closes_at: Instant,
+    slot: Slot,
 }
 
 struct Limits {
@@ -60,8 +65,11 @@ enum Origin<'a> {
 
 impl Default for Limits {
     fn default() -> Self {
-        let [reads, opening, encoding] = [READS_MAX, OPENING_MAX, ENCODING_MAX].map(Semaphore::new);
-        Self { reads, opening, encoding }
+        Self {
+            reads: Semaphore::new(READS_MAX),
+            opening: Semaphore::new(OPENING_MAX),
+            encoding: Semaphore::new(ENCODING_MAX),
+        }
     }
 }
 
@@ -78,23 +86,28 @@ impl Origin<'_> {
 }
 
 impl OpenSounds {
+    /// Returns a song's slot, and keeps it for `time` from now.
     fn keep(&self, key: u64, time: Duration) -> Slot {
-        let (mut slots, until) = (lock(&self.slots), Instant::now() + time);
-        let entry = slots.entry(key).or_insert_with(|| (until, Slot::default()));
-        entry.0 = until;
-        entry.1.clone()
+        let mut slots = lock(&self.slots);
+        let closes_at = Instant::now() + time;
+        let kept =
+            slots.entry(key).or_insert_with(|| KeptSlot { closes_at, slot: Slot::default() });
+        kept.closes_at = closes_at;
+        kept.slot.clone()
     }
 
     /// Removes songs that nobody is reading, if they have expired or are too many.
-    fn take_unused(&self) -> Vec<(Instant, Slot)> {
+    fn take_unused(&self) -> Vec<KeptSlot> {
         let mut slots = lock(&self.slots);
-        let idle = slots.iter().filter(|(_, entry)| Arc::strong_count(&entry.1) == 1);
-        let mut idle: Vec<(Instant, u64)> = idle.map(|(key, entry)| (entry.0, *key)).collect();
+        let idle = slots.iter().filter(|(_, kept)| Arc::strong_count(&kept.slot) == 1);
+        let mut idle: Vec<(Instant, u64)> =
+            idle.map(|(key, kept)| (kept.closes_at, *key)).collect();
         idle.sort_unstable();
+
         let now = Instant::now();
-        let expired = idle.partition_point(|it| it.0 <= now);
+        let expired = idle.partition_point(|(closes_at, _)| *closes_at <= now);
         idle.truncate(expired.max(slots.len().saturating_sub(OPEN_MAX)));
-        idle.iter().filter_map(|it| slots.remove(&it.1)).collect()
+        idle.iter().filter_map(|(_, key)| slots.remove(key)).collect()
     }
 }
 
@@ -108,7 +121,8 @@ impl Sources {
     }
 
     fn close_unused(&self) {
-        let (unused, world) = (self.sounds.take_unused(), self.changes.world.clone());
+        let unused = self.sounds.take_unused();
+        let world = self.changes.world.clone();
         if !unused.is_empty() {
             tokio::spawn(async move { world.blocking(move || drop(unused)).await });
         }
@@ -121,6 +135,7 @@ impl Sources {
         let this = self.clone();
         // The task holds its permits until its thread is done, also if the caller has given up.
         let read = tokio::spawn(async move { this.locate_and_read(request).await });
+
         let slow = "the song is still being read from its source; try again in a moment";
         let ended =
             timeout(WAIT, read).await.map_err(|_| ApiError::Unavailable(slow.to_owned()))?;
@@ -134,10 +149,12 @@ impl Sources {
         let busy = "too many songs are being streamed; try again in a moment";
         let _read =
             limits.reads.try_acquire().map_err(|_| ApiError::Unavailable(busy.to_owned()))?;
+
         if !request.track.is_empty() {
             let copy = Origin::Copy(TrackId::from_wire(&request.track)?);
             return self.read_chunk(copy, &limits, &request).await.map_err(explain);
         }
+
         // A file that was retagged or moved since the last scan is found by another scan.
         for _ in 0..2 {
             let (folder, song) = self.locate_here(&self.changes.group.read(Shard::clone), item)?;
@@ -165,10 +182,12 @@ impl Sources {
                 self.open_file(origin).await?
             }
         };
+
         let _encoding =
             if Form::of(request).is_none() { None } else { limits.encoding.acquire().await.ok() };
         let (opened, chunk) = self.read_opened(origin, opened, request.clone()).await?;
         *slot = Some(opened);
+
         let is_at_end = chunk.total.saturating_sub(request.offset) <= chunk.data.len() as u64;
         self.sounds.keep(key, if is_at_end { KEPT_OPEN_AFTER_END } else { KEPT_OPEN });
         Ok(SoundChunk { tag: self.sound_tag(key, request), ..chunk })
@@ -177,26 +196,34 @@ impl Sources {
     async fn open_file(&self, origin: Origin<'_>) -> Result<Opened, Failure> {
         let opened = match origin {
             Origin::Copy(track) => {
-                let codec = self.changes.group.read(|it| Some(it.track(&track)?.codec.clone()));
+                let codec =
+                    self.changes.group.read(|state| Some(state.track(&track)?.codec.clone()));
                 let blob: ContentHash = track.into();
                 let Some((file, codec)) = self.blobs.file(&blob).await.zip(codec) else {
                     return Err(temporary("the song's copy has not arrived yet; try again"));
                 };
-                self.changes.compute(move || Opened::new((file, None), &codec)).await
+                self.changes.compute(move || Opened::new(file, None, &codec)).await
             }
+
             Origin::Source(folder @ Folder { server: Some(server), .. }, song) => {
                 let download = Box::pin(self.download(folder, server, song)).await?;
-                let (files, codec) = ((download.file, download.scratch), song.codec.clone());
-                self.changes.compute(move || Opened::new(files, &codec)).await
+                let file = download.file;
+                let scratch = download.scratch;
+                let codec = song.codec.clone();
+                self.changes.compute(move || Opened::new(file, scratch, &codec)).await
             }
+
             Origin::Source(folder, song) => {
-                let (blobs, song) = (self.blobs.clone(), song.clone());
+                let blobs = self.blobs.clone();
+                let song = song.clone();
                 let open = folder.root.clone().run(Lane::Serve, move |root| {
-                    Opened::new(extract(root, &blobs, &song)?, &song.codec)
+                    let (file, scratch) = extract(root, &blobs, &song)?;
+                    Opened::new(file, scratch, &song.codec)
                 });
                 open.await
             }
         };
+
         opened.map_err(temporary)?
     }
 
@@ -210,6 +237,7 @@ impl Sources {
         let Origin::Source(folder, song) = origin else {
             return self.changes.compute(read).await.map_err(temporary)?;
         };
+
         let indexed = song.file.clone().unwrap_or_default();
         let checked = folder.root.clone().run(Lane::Serve, move |root| {
             let result = read();
@@ -222,10 +250,12 @@ impl Sources {
         checked.await.map_err(temporary)?
     }
 
-    /// Another processor or release may encode the same song to other bytes.
+    /// Identifies the bytes of a response. It includes the node and the version, since another
+    /// processor or release may encode the same song to other bytes.
     fn sound_tag(&self, key: u64, request: &SoundRequest) -> u64 {
         let Some(form) = Form::of(request) else { return key };
-        let (node, version) = (self.changes.group.place(), env!("CARGO_PKG_VERSION"));
+        let node = self.changes.group.place();
+        let version = env!("CARGO_PKG_VERSION");
         let form = format!("{key} {form:?} {node} {version}");
         hash(&[form.as_bytes()])
     }

@@ -29,6 +29,7 @@ pub(super) fn of(source: SourceId, song: Song) -> ItemDetails {
         recording_mbid: song.mbid,
         ..Details::default()
     };
+
     let header = Header {
         details,
         length_ms: song.secs.saturating_mul(1000),
@@ -36,15 +37,18 @@ pub(super) fn of(source: SourceId, song: Song) -> ItemDetails {
         has_cover: !song.cover.is_empty(),
         ..Header::default()
     };
+
     let mut entry = of_header(header, Path::new(&song.path));
     // An album that comes from the path is not the one that the server has for untagged songs.
     if entry.album_key != 0 && !song.album_id.is_empty() && song.album.starts_with(&entry.album) {
         let key = hash(&[b"remote", &source.0.to_le_bytes(), song.album_id.as_bytes()]);
         set_album_key(&mut entry, key);
     }
+
     entry.bpm = song.bpm;
     entry.composer = cut_tag(song.composer);
     entry.replay_gain = replay_gain::parse(&song.replay_gain);
+
     // The protocol has no checksum. The id is left out, so that a song is recognised after the
     // server rebuilds its database.
     let fingerprint =
@@ -61,8 +65,8 @@ pub(super) fn of(source: SourceId, song: Song) -> ItemDetails {
     entry
 }
 
-/// For a song with the entry's remote id. Servers that number their songs give old ids to other
-/// songs after a rebuild.
+/// Whether a song that has the entry's remote id is still the same song. Servers that number their
+/// songs give old ids to other songs after a rebuild.
 pub(super) fn is_same(entry: &ItemDetails, song: &Song) -> bool {
     let is_at_path = entry.file.as_ref().is_some_and(|file| file.path == song.path.as_bytes());
     let same = [
@@ -73,7 +77,7 @@ pub(super) fn is_same(entry: &ItemDetails, song: &Song) -> bool {
     is_at_path || same.into_iter().filter(|is_same| *is_same).count() >= 2
 }
 
-/// A guess, until the file is copied.
+/// Guesses the codec from the file extension. The guess is used until the file is copied.
 fn codec(suffix: &str) -> &str {
     match suffix {
         "ogg" | "oga" => "vorbis",

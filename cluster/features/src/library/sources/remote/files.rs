@@ -22,16 +22,15 @@ use crate::library::sources::prepare::{Failure, Prepared};
 use crate::library::sources::root::{Lane, Root};
 
 const WRITE_BYTES: usize = 256 << 10;
-/// A song waits no longer for its cover.
+/// A song waits at most this long for its cover.
 const COVER_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
-        match error {
-            Error::NotFound | Error::Refused { code: 50, .. } => {
-                Self::Unplayable(error.to_string())
-            }
-            _ => temporary(error),
+        if matches!(error, Error::NotFound) || outage::is_forbidden(&error) {
+            Self::Unplayable(error.to_string())
+        } else {
+            temporary(error)
         }
     }
 }
@@ -56,13 +55,10 @@ impl Sources {
             }
             body => body?,
         };
+
         let blobs = self.blobs.clone();
-        let mut file = self
-            .changes
-            .compute(move || blobs.temp_file())
-            .await
-            .map_err(temporary)?
-            .map_err(temporary)?;
+        let created = self.changes.compute(move || blobs.temp_file()).await;
+        let mut file = created.map_err(temporary)?.map_err(temporary)?;
         while let Some(bytes) = body.read(WRITE_BYTES).await? {
             if body.length().unwrap_or(file.bytes() + bytes.len() as u64) > SONG_BYTES_MAX {
                 return Err(Failure::Unplayable(format!(
@@ -73,39 +69,39 @@ impl Sources {
             let write = self.changes.compute(move || file.write(&bytes).map(|()| file));
             file = write.await.map_err(temporary)?.map_err(temporary)?;
         }
-        if !body.is_delimited() && song.file.as_ref().is_some_and(|it| file.bytes() < it.bytes) {
+        if !body.is_delimited()
+            && song.file.as_ref().is_some_and(|listed| file.bytes() < listed.bytes)
+        {
             return Err(temporary("the Subsonic server sent only a part of the song; try again"));
         }
-        folder
-            .root
-            .clone()
-            .run(Lane::Serve, move |root| playable(root, file))
-            .await
-            .map_err(temporary)?
+
+        let prepared = folder.root.clone().run(Lane::Serve, move |root| playable(root, file));
+        prepared.await.map_err(temporary)?
     }
 
-    /// Starts a download, unless the id is gone or names another song by now.
+    /// Starts a download, unless the id is gone or has been given to another song.
     pub(in crate::library::sources) async fn open_remote(
         server: &Client,
         song: &ItemDetails,
     ) -> Result<Body, Failure> {
         let id = &song.file.as_ref().ok_or(Failure::Changed)?.remote_id;
-        let now = match server.song(id).await {
-            Ok(now) if !entry::is_same(song, &now) => return Err(Failure::Changed),
+        let current = match server.song(id).await {
+            Ok(current) if !entry::is_same(song, &current) => return Err(Failure::Changed),
             Err(error) if !error.is_refusal() => return Err(error.into()),
-            now => now,
+            current => current,
         };
+
         match server.file(id).await {
-            Err(Error::NotFound) if now == Err(Error::NotFound) => Err(Failure::Changed),
+            Err(Error::NotFound) if current == Err(Error::NotFound) => Err(Failure::Changed),
             // The server works, and can't read this file. A retry would hold up the songs after it.
-            Err(error) if now.is_ok() && outage::is_unreadable(&error) => {
+            Err(error) if current.is_ok() && outage::is_unreadable(&error) => {
                 Err(Failure::Unplayable(error.to_string()))
             }
             body => Ok(body?),
         }
     }
 
-    /// `None`: it has none that can be read.
+    /// `None`: the song has no cover that can be read.
     pub(in crate::library::sources) async fn remote_cover(
         &self,
         server: &Client,
@@ -118,10 +114,12 @@ impl Sources {
     }
 }
 
-/// Blocks.
+/// Converts a download to FLAC, unless Jam plays its format. Blocks.
 fn playable(root: &Root, download: TempFile) -> Result<Prepared, Failure> {
     let mut file: Arc<dyn File> = root.world.disk.open(download.path(), Open::Read)?;
-    let (mut bytes, mut id) = (download.bytes(), TrackId(download.hash().0));
+    let mut bytes = download.bytes();
+    let mut id = TrackId(download.hash().0);
+
     let media = jam_media::source(Cursor::new(file.clone()), bytes);
     if let Err(refusal) = jam_media::read_header(media, LIMITS) {
         let path = std::path::absolute(download.path())?;
@@ -130,10 +128,13 @@ fn playable(root: &Root, download: TempFile) -> Result<Prepared, Failure> {
         let flac = scratch
             .with_ffmpeg(name, refusal, |ffmpeg, path, format| ffmpeg.convert(path, format))?;
         file = Arc::new(flac.into_file());
+
         let mut hasher = blake3::Hasher::new();
         hasher.update_reader(Cursor::new(file.clone()))?;
-        (bytes, id) = (hasher.count(), TrackId(hasher.finalize().into()));
+        bytes = hasher.count();
+        id = TrackId(hasher.finalize().into());
     }
+
     Ok(Prepared { file, bytes, id, cover: None, scratch: Some(download) })
 }
 

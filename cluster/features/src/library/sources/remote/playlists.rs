@@ -16,6 +16,14 @@ use jam_subsonic::client::{self, Client, Error};
 use crate::changes::Changes;
 use crate::library::details::hash;
 
+/// A playlist of the server, and its mirror in the replicated state.
+struct Mirrored {
+    id: u64,
+    /// `None`: the playlist is new.
+    known: Option<Arc<Playlist>>,
+    list: client::Playlist,
+}
+
 /// Returns a problem, or an empty text. A playlist that can't be read stays as it was, and does not
 /// hold up the others.
 pub(super) async fn mirror(
@@ -32,24 +40,27 @@ pub(super) async fn mirror(
         }
         Err(error) => return unreadable("the playlists", &error),
     };
+
     let state = changes.current().await?;
     let mirrors = state.playlists().iter().filter(|list| list.source == Some(source));
     let mut unseen: BTreeMap<u64, Arc<Playlist>> =
-        mirrors.map(|it| (it.id.0, it.clone())).collect();
+        mirrors.map(|mirror| (mirror.id.0, mirror.clone())).collect();
     let with_mirror = |list: client::Playlist| {
         let id = hash(&[b"mirror", &source.0.to_le_bytes(), list.id.as_bytes()]);
-        (id, unseen.remove(&id), list)
+        Mirrored { id, known: unseen.remove(&id), list }
     };
     let lists: Vec<_> = lists.into_iter().map(with_mirror).collect();
-    // First, so that no later failure leaves a private playlist visible.
+
+    // Deletions come first, so that no later failure leaves a private playlist visible.
     for id in unseen.into_keys() {
         propose(changes, id, MirrorPlaylist { source: source.0, ..MirrorPlaylist::default() })
             .await?;
     }
+
     let library = state.library().clone();
     let items = changes.compute(move || by_remote_id(&library, source)).await?;
     let mut problem = String::new();
-    for (id, known, list) in lists {
+    for Mirrored { id, known, list } in lists {
         match server.playlist_songs(&list.id).await {
             Ok(songs) => {
                 let songs: Vec<u32> = songs
@@ -90,12 +101,16 @@ fn updates(
     songs: &[u32],
 ) -> Vec<MirrorPlaylist> {
     let name = if list.name.is_empty() { "Untitled".to_owned() } else { list.name };
-    let (name, description) = (cut(name, NAME_BYTES_MAX), cut(list.comment, DESCRIPTION_BYTES_MAX));
+    let name = cut(name, NAME_BYTES_MAX);
+    let description = cut(list.comment, DESCRIPTION_BYTES_MAX);
     let before: Vec<u32> =
-        known.iter().flat_map(|it| it.entries.iter()).map(|it| it.item.0).collect();
-    if before == songs && known.is_some_and(|it| it.name == name && it.description == description) {
+        known.iter().flat_map(|mirror| mirror.entries.iter()).map(|entry| entry.item.0).collect();
+    if before == songs
+        && known.is_some_and(|mirror| mirror.name == name && mirror.description == description)
+    {
         return Vec::new();
     }
+
     let same = before.iter().zip(songs).take_while(|(old, new)| old == new).count();
     let settings =
         PlaylistSettings { name: Some(name), description: Some(description), ..Default::default() };
@@ -109,7 +124,8 @@ fn updates(
 }
 
 async fn propose(changes: &Changes, playlist: u64, mirror: MirrorPlaylist) -> Result<(), ApiError> {
-    let (now_unix, kind) = (changes.world.clock.unix_secs(), Some(Kind::Mirror(mirror)));
+    let now_unix = changes.world.clock.unix_secs();
+    let kind = Some(Kind::Mirror(mirror));
     let change = PlaylistChange { caller: None, playlist, now_unix, kind };
     changes.propose(Op::Playlists(Box::new(change))).await.map(drop)
 }

@@ -12,7 +12,6 @@ use std::time::Duration;
 use jam_engine::error::api_error::ApiError;
 use jam_proto::level::FeatureLevel;
 use jam_proto::library::{DETAILS_BYTES_MAX, Item, ItemId, Library, SourceId};
-use jam_proto::wire::log::v1::ItemDetails;
 use jam_subsonic::client::{Client, Error, Listing, Song};
 use prost::Message;
 use tokio::time::{sleep, timeout};
@@ -20,13 +19,13 @@ use tokio::time::{sleep, timeout};
 use super::{entry, playlists};
 use crate::changes::Changes;
 use crate::library::details::albums::{self, Regrouper};
-use crate::library::sources::batch::Batch;
+use crate::library::sources::batch::{Batch, ScannedSong};
 use crate::library::sources::folder::{Folder, Unindexed};
 use crate::library::sources::identity;
 
-/// Before each repeat of a failed request.
+/// The pause before each retry of a failed request.
 const REQUEST_PAUSES_MS: [u64; 2] = [50, 500];
-/// Before the repeat of a failed scan. It doubles.
+/// The first pause before a failed scan is retried. It doubles with each failure.
 const RETRY_MIN: Duration = Duration::from_secs(2);
 const RETRY_MAX: Duration = Duration::from_secs(900);
 
@@ -45,11 +44,13 @@ pub(super) async fn run(
             (state.active, state.requested)
         };
         let Some(source) = active else { continue };
+
         let scanned = tokio::select! {
             biased;
             () = folder.until(|state| state.active != active) => continue,
             scanned = scan(changes, regrouper, folder, server, source) => scanned,
         };
+
         let has_failed = scanned.is_err();
         let problem = scanned.unwrap_or_else(|error| {
             format!("the scan was interrupted, and will be repeated: {error}")
@@ -58,10 +59,15 @@ pub(super) async fn run(
             tracing::warn!(source = folder.settings.name, "{problem}");
         }
         folder.state.send_modify(|state| {
-            (state.answered, state.scan_problem) = (state.answered.max(request), problem);
+            state.answered = state.answered.max(request);
+            state.scan_problem = problem;
         });
-        if has_failed && timeout(retry, folder.until(|it| it.requested > request)).await.is_err() {
-            folder.request_scan();
+
+        if has_failed {
+            let requested = folder.until(|state| state.requested > request);
+            if timeout(retry, requested).await.is_err() {
+                folder.request_scan();
+            }
         }
         retry = if has_failed { RETRY_MAX.min(retry * 2) } else { RETRY_MIN };
     }
@@ -77,12 +83,17 @@ async fn scan(
 ) -> Result<String, ApiError> {
     let library = changes.current().await?.library().clone();
     regrouper.resume().await?;
-    let mut batch = Batch::new(changes, source, library.source(source).map_or(0, |it| it.batches));
-    let (limit, earlier) = (folder.settings.items_max, library.clone());
+
+    let mut batch =
+        Batch::new(changes, source, library.source(source).map_or(0, |source| source.batches));
+    let limit = folder.settings.items_max;
+    let earlier = library.clone();
     let mut diff = changes.compute(move || Diff::new(&library, source, limit)).await?;
     let level = changes.group.read(|state| state.level());
     folder.state.send_modify(|state| state.scan_level = Some(level));
     diff.stores_bpm = level >= FeatureLevel::COLLECTION;
+
+    // If songs seem to be gone, a second listing must confirm that.
     for _ in 0..2 {
         let listed = index(changes, folder, server, &mut diff, &mut batch).await?;
         batch.commit().await?;
@@ -95,6 +106,7 @@ async fn scan(
         batch.mark_missing(id).await?;
     }
     batch.commit().await?;
+
     let library = changes.group.read(|state| state.library().clone());
     for merge in changes.compute(move || identity::merges(&library)).await? {
         batch.merge(merge).await?;
@@ -102,6 +114,7 @@ async fn scan(
     batch.commit().await?;
     regrouper.after_scan(earlier).await?;
     let problem = playlists::mirror(changes, server, source).await?;
+
     tracing::info!(
         source = folder.settings.name,
         songs = diff.seen.len(),
@@ -109,7 +122,8 @@ async fn scan(
     );
     let unindexed = Arc::new(diff.unindexed);
     folder.state.send_modify(|state| {
-        (state.scanned_unix, state.unindexed) = (changes.world.clock.unix_secs(), unindexed);
+        state.scanned_unix = changes.world.clock.unix_secs();
+        state.unindexed = unindexed;
     });
     Ok(match diff.is_full {
         true => format!(
@@ -119,7 +133,8 @@ async fn scan(
     })
 }
 
-/// One listing. The inner error is the server's, after which the batch is still valid.
+/// Indexes one complete listing. The inner error is the server's, after which the batch is still
+/// valid.
 async fn index(
     changes: &Changes,
     folder: &Folder,
@@ -127,7 +142,8 @@ async fn index(
     diff: &mut Diff,
     batch: &mut Batch,
 ) -> Result<Result<(), String>, ApiError> {
-    let (mut listing, mut count) = (Listing::default(), 0_u32);
+    let mut listing = Listing::default();
+    let mut count = 0_u32;
     loop {
         let songs = match advance(&mut listing, server).await {
             Ok(Some(songs)) => songs,
@@ -136,6 +152,7 @@ async fn index(
             Err(error) => return Ok(Err(error.to_string())),
         };
         count += songs.len() as u32;
+
         let mut owned = take(diff);
         let compare = move || {
             let changed: Vec<_> =
@@ -144,6 +161,7 @@ async fn index(
         };
         let (changed, owned) = changes.compute(compare).await?;
         *diff = owned;
+
         for song in changed {
             batch.index(vec![song]).await?;
         }
@@ -173,7 +191,8 @@ struct Diff {
     /// How many more items the library may get.
     space: usize,
     is_full: bool,
-    /// Otherwise a song with a tempo would differ from its entry in each scan.
+    /// Whether the feature level stores tempos. If not, they are left out, or a song with a tempo
+    /// would differ from its entry in each scan.
     stores_bpm: bool,
 }
 
@@ -190,7 +209,7 @@ impl Diff {
     }
 
     /// What to index for a song, if anything.
-    fn compare(&mut self, song: Song) -> Option<(Option<ItemId>, ItemDetails)> {
+    fn compare(&mut self, song: Song) -> Option<ScannedSong> {
         if !self.seen.insert(song.id.clone()) {
             return None;
         }
@@ -198,6 +217,7 @@ impl Diff {
             let at = items.iter().position(|item| entry::is_same(&item.details(), &song))?;
             Some(items.remove(at))
         });
+
         let path = PathBuf::from(&song.path);
         let mut details = entry::of(SourceId(self.source), song);
         if !self.stores_bpm {
@@ -208,13 +228,14 @@ impl Diff {
             self.unindexed.insert(path, Unindexed { stamp: None, reason });
             return None;
         }
+
         if let Some(item) = item {
             let has_changed = item.is_missing || !albums::is_current(item.details(), &details);
-            return has_changed.then_some((Some(item.id), details));
+            return has_changed.then_some(ScannedSong { item: Some(item.id), details });
         }
         self.is_full |= self.space == 0;
         self.space = self.space.checked_sub(1)?;
-        Some((None, details))
+        Some(ScannedSong { item: None, details })
     }
 
     fn gone(&self) -> Vec<ItemId> {

@@ -27,8 +27,12 @@ impl Scan<'_> {
                 Unindexed { stamp: None, reason: Some(reason.to_owned()) }
             }
         };
+
+        // The next scan tries the file again, so its items must not be marked as missing.
         if unindexed.stamp.is_none() {
-            file.items.iter().for_each(|id| self.candidates.remove(*id));
+            for id in &file.items {
+                self.candidates.remove(*id);
+            }
         }
         self.walk.unindexed.insert(file.path, unindexed);
     }
@@ -42,7 +46,9 @@ impl Scan<'_> {
             probe.await?.map_err(ApiError::Unavailable)?;
             self.folder.state.send_modify(|state| state.missing_since = Some(Instant::now()));
         }
-        // The marks come first, since an order drops a missing song that has none.
+
+        // The songs are marked as unreachable first, since a play order drops a missing song
+        // without that mark.
         let expected = self.walk.unreachable.iter().chain(&gone).copied().collect();
         self.sources.set_unreachable(self.source, expected, true).await?;
         for id in gone {

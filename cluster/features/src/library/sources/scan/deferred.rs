@@ -1,5 +1,5 @@
-//! The files that may belong to a known song. They are indexed last, since only all files together
-//! can tell.
+//! The files that may belong to a known song. They are indexed last, since matching needs all files
+//! at once.
 
 use std::collections::BTreeSet;
 use std::mem::take;
@@ -11,6 +11,7 @@ use prost::Message;
 
 use super::Scan;
 use crate::library::sources::arrivals::Subfolders;
+use crate::library::sources::batch::ScannedSong;
 use crate::library::sources::identity::Keys;
 
 /// A song of a deferred file. A whole library may have moved, so its details are kept encoded.
@@ -30,45 +31,63 @@ impl Deferred {
 }
 
 impl Scan<'_> {
+    /// Matches the deferred songs with this source's candidates first, and then with those of other
+    /// sources. The rest are new.
     pub(super) async fn match_deferred(&mut self) -> Result<(), ApiError> {
         let keys: Vec<_> = self.deferred.iter().flatten().map(|song| song.keys).collect();
-        let (mut own, files) = (take(&mut self.candidates), keys.clone());
+        let mut own = take(&mut self.candidates);
+        let files = keys.clone();
         let (items, own) = self.changes.compute(move || (own.assign(&files), own)).await?;
         self.candidates = own;
+
         let unmatched = keys.into_iter().zip(&items).filter(|(_, item)| item.is_none());
         let files: Vec<_> = unmatched.map(|(keys, _)| keys).collect();
         self.arrivals.exclude_present(self.sources, &self.library, &files).await;
         let mut others = take(&mut self.arrivals.candidates);
         let arrived = self.changes.compute(move || others.assign(&files)).await?;
         self.has_arrivals |= arrived.iter().any(Option::is_some);
-        let (mut items, mut arrived, mut new) =
-            (items.into_iter(), arrived.into_iter(), Vec::new());
+
+        // `items` has one entry for each song, and `arrived` one for each song without an item.
+        let mut items = items.into_iter();
+        let mut arrived = arrived.into_iter();
+        let mut new = Vec::new();
         for file in take(&mut self.deferred) {
             let mut next = || items.next()?.or_else(|| arrived.next()?);
             let ids: Vec<Option<ItemId>> = file.iter().map(|_| next()).collect();
             if ids.iter().any(Option::is_some) {
-                let songs = ids.into_iter().zip(file.iter().map(Deferred::details)).collect();
+                let songs = ids
+                    .into_iter()
+                    .zip(&file)
+                    .map(|(item, song)| ScannedSong { item, details: song.details() })
+                    .collect();
                 self.index(songs).await?;
             } else {
                 new.push(file);
             }
         }
+
         self.index_new(new).await
     }
 
-    /// Comes after the moved songs, which may have made a subfolder a restricted one.
+    /// Indexes the new songs. This runs after the moved ones, which may have made a subfolder
+    /// restricted.
     async fn index_new(&mut self, files: Vec<Vec<Deferred>>) -> Result<(), ApiError> {
         if files.is_empty() {
             return Ok(());
         }
+
         self.batch.commit().await?;
-        let (library, source) = (self.changes.group.read(|it| it.library().clone()), self.source);
+        let library = self.changes.group.read(|state| state.library().clone());
+        let source = self.source;
         let subfolders = self.changes.compute(move || Subfolders::of(&library, source)).await?;
+
         for file in files {
-            let songs = Vec::from_iter(file.iter().map(|song| (None, song.details())));
-            let Some((_, first)) = songs.first() else { continue };
-            let mut earlier: BTreeSet<_> = self.arrivals.restricting(first).collect();
-            earlier.extend(subfolders.restricting(first).iter().copied());
+            let songs = Vec::from_iter(
+                file.iter().map(|song| ScannedSong { item: None, details: song.details() }),
+            );
+            let Some(first) = songs.first() else { continue };
+            let mut earlier: BTreeSet<_> = self.arrivals.restricting(&first.details).collect();
+            earlier.extend(subfolders.restricting(&first.details).iter().copied());
             self.batch.restrict_by(&Vec::from_iter(earlier)).await?;
             self.index(songs).await?;
         }

@@ -12,7 +12,7 @@ use crate::library::sources::identity;
 /// What the last search for merges has seen.
 pub(super) struct MergeSearch {
     library: Library,
-    /// Of the scanned source.
+    /// The number of batches that the scanned source had.
     batches: u64,
     absent_sources: BTreeSet<SourceId>,
 }
@@ -36,8 +36,9 @@ impl Scan<'_> {
         }
         self.batch.commit().await?;
 
-        let scanned = (self.folder, self.source);
-        self.sources.merge_doubles(scanned, &absent_sources, &mut self.batch).await?;
+        self.sources
+            .merge_doubles(self.folder, self.source, &absent_sources, &mut self.batch)
+            .await?;
         *last = Some(MergeSearch { library, batches: self.batch.number(), absent_sources });
         Ok(())
     }

@@ -29,6 +29,7 @@ pub struct KnownFiles {
 }
 
 impl KnownFiles {
+    /// Applies the library's changes since the last call.
     pub fn follow(&mut self, library: &Library, source: SourceId) {
         if self.source != Some(source) {
             *self = Self { source: Some(source), ..Self::default() };
@@ -79,11 +80,11 @@ impl KnownFiles {
 /// The items whose files a walk has not met yet.
 #[derive(Default)]
 pub(super) struct Unseen {
-    /// Of the folders that it has not entered.
+    /// The items in folders that the walk has not entered.
     by_folder: BTreeMap<PathBuf, Vec<Known>>,
-    /// Of the current folder, by the hash of their path.
+    /// The items in the current folder, by the hash of their path.
     by_file: BTreeMap<u64, Vec<Known>>,
-    /// Of the folders that it has left.
+    /// The items that were not found in the folders that the walk has left.
     gone: Vec<Known>,
 }
 
@@ -101,24 +102,24 @@ impl Unseen {
         }
     }
 
-    /// For a file of the current folder.
+    /// Whether a file of the current folder has items.
     pub fn has_file(&self, path: &Path) -> bool {
         self.by_file.contains_key(&hash_path(path))
     }
 
-    /// For a file of the current folder.
+    /// Removes and returns the items of a file in the current folder.
     pub fn take_file(&mut self, path: &Path) -> Vec<Known> {
         self.by_file.remove(&hash_path(path)).unwrap_or_default()
     }
 
-    /// For a folder that was not entered, with its subfolders.
+    /// Removes and returns the items of a folder that was not entered, and of its subfolders.
     pub fn take_folder(&mut self, folder: &Path) -> Vec<Known> {
         let paths = Vec::from_iter(subtree(&self.by_folder, folder).map(|(path, _)| path.clone()));
         paths.iter().filter_map(|path| self.by_folder.remove(path)).flatten().collect()
     }
 }
 
-/// Also returns the folder of the item's file.
+/// The folder of an item's file, and the item's entry there.
 fn locate(item: &Item) -> (PathBuf, Known) {
     let file = item.details().file.unwrap_or_default();
     let path = stamp::path(&file.path);

@@ -20,7 +20,7 @@ pub(super) struct Listed {
     /// The stamp of the cover that the folder got from above, or from an earlier folder.
     inherited: Option<u64>,
     pub cover: Option<File>,
-    /// Without those of its subfolders.
+    /// The number of files, without those of its subfolders.
     files: u32,
 }
 
@@ -28,12 +28,16 @@ impl Layout {
     pub fn without(mut self, scope: &Scope) -> Self {
         match scope {
             Scope::Everything => self.0.clear(),
-            Scope::Paths(paths) => paths.iter().for_each(|path| self.forget(path)),
+            Scope::Paths(paths) => {
+                for path in paths {
+                    self.forget(path);
+                }
+            }
         }
         self
     }
 
-    /// Has the next scan list a path, all below it, and the folders that lead to it.
+    /// Makes the next scan list a path, all below it, and the folders that lead to it.
     pub fn forget(&mut self, path: &Path) {
         let subtree = Vec::from_iter(subtree(&self.0, path).map(|(folder, _)| folder.clone()));
         for folder in subtree {
@@ -42,7 +46,7 @@ impl Layout {
         self.forget_ancestors(path);
     }
 
-    /// Has the next scan list a folder, and those that lead to it.
+    /// Makes the next scan list a folder, and those that lead to it.
     pub(super) fn forget_ancestors(&mut self, folder: &Path) {
         for ancestor in folder.ancestors() {
             self.0.remove(ancestor);
@@ -64,15 +68,15 @@ impl Layout {
         self.0.insert(folder.to_owned(), listed);
     }
 
-    /// `None`: the folder must be listed. That of a disc always must, since its cover may be in the
-    /// folder of its album or of another disc.
+    /// `None`: the folder must be listed. A disc's folder always must, since its cover may be in
+    /// the folder of its album or of another disc.
     pub(super) fn unchanged(&self, folder: &Path, inherited: Option<&File>) -> Option<&Listed> {
         let listed = self.0.get(folder)?;
         let is_disc = folder.file_name().and_then(names::disc_number).is_some();
         (!is_disc && listed.inherited == inherited.map(stamp_of)).then_some(listed)
     }
 
-    /// Counts those of its subfolders too.
+    /// The number of files in a folder and its subfolders.
     pub(super) fn files_in(&self, folder: &Path) -> u32 {
         subtree(&self.0, folder).map(|(_, listed)| listed.files).sum()
     }
@@ -87,8 +91,8 @@ pub(super) fn subtree<'a, T>(
     rest.take_while(move |(path, _)| path.starts_with(top))
 }
 
-fn stamp_of((path, stat): &File) -> u64 {
-    stamp::with_path(path, stat)
+fn stamp_of(file: &File) -> u64 {
+    stamp::with_path(&file.path, &file.stat)
 }
 
 #[cfg(test)]

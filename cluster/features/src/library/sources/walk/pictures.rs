@@ -8,10 +8,14 @@ use jam_world::{FileKind, Stat};
 
 use crate::library::sources::root::Root;
 
-pub(super) type File = (PathBuf, Stat);
+#[derive(Clone)]
+pub(super) struct File {
+    pub path: PathBuf,
+    pub stat: Stat,
+}
 
 pub(super) struct Pictures {
-    /// Of the songs that have no picture of their own.
+    /// The cover of the songs that have no picture of their own.
     pub cover: Option<File>,
     /// The other pictures, by [`names::stem_key`].
     by_stem: BTreeMap<String, File>,
@@ -21,56 +25,71 @@ impl Pictures {
     /// Lists further folders only for songs without a cover beside them. Blocks.
     pub fn find(root: &Root, folder: &Path, files: &[File], folders: &[PathBuf]) -> Self {
         let name = |path: &PathBuf| path.file_name().unwrap_or_default().to_owned();
-        let (mut pictures, has_songs) =
-            (BTreeMap::new(), files.iter().any(|it| !names::is_companion(it.0.as_os_str())));
+        let has_songs = files.iter().any(|file| !names::is_companion(file.path.as_os_str()));
+
+        // Listing a folder also collects its usable pictures.
+        let mut pictures = BTreeMap::new();
         let mut list = |path: &Path| -> covers::Listing {
             let other = (path != folder).then(|| entries(root, path));
-            let (files, folders) =
-                other.as_ref().map_or((files, folders), |it| (&it.0[..], &it.1[..]));
+            let (files, folders) = match &other {
+                Some((files, folders)) => (&files[..], &folders[..]),
+                None => (files, folders),
+            };
             let mut usable = Vec::new();
             for file in files {
-                let name = name(&file.0);
+                let name = name(&file.path);
                 if !names::is_picture(&name) {
                     usable.push(name);
-                } else if (1..=names::PICTURE_BYTES_MAX).contains(&file.1.len) {
-                    pictures.insert(file.0.clone(), file.clone());
+                } else if (1..=names::PICTURE_BYTES_MAX).contains(&file.stat.len) {
+                    pictures.insert(file.path.clone(), file.clone());
                     usable.push(name);
                 }
             }
             (usable, folders.iter().map(name).collect())
         };
+
         let is_disc = folder.file_name().and_then(names::disc_number).is_some();
         let found = match has_songs {
             true => covers::of_folder(folder, is_disc, &mut list),
-            false => covers::among(folder, &list(folder).0),
+            false => {
+                let (file_names, _) = list(folder);
+                covers::among(folder, &file_names)
+            }
         };
+
         let cover = found.first().and_then(|path| pictures.remove(path));
-        let own = pictures.into_values().rev().filter(|file| file.0.parent() == Some(folder));
+        let own = pictures.into_values().rev().filter(|file| file.path.parent() == Some(folder));
         Self {
             cover,
-            by_stem: own.map(|file| (names::stem_key(file.0.as_os_str()), file)).collect(),
+            by_stem: own.map(|file| (names::stem_key(file.path.as_os_str()), file)).collect(),
         }
     }
 
     /// The picture that has a song's name.
     pub fn of_song(&self, song: &Path) -> Option<&File> {
-        self.by_stem
-            .first_key_value()
-            .and_then(|_| self.by_stem.get(&names::stem_key(song.as_os_str())))
+        if self.by_stem.is_empty() {
+            return None;
+        }
+        self.by_stem.get(&names::stem_key(song.as_os_str()))
     }
 }
 
-/// The walk reports a folder that can't be read when it gets there.
+/// The files and subfolders of a folder. Errors are ignored, since the walk reports a folder that
+/// can't be read when it gets there.
 fn entries(root: &Root, folder: &Path) -> (Vec<File>, Vec<PathBuf>) {
     let mut listed = root
         .guarded(folder, || root.world.disk.entries(&root.path.join(folder)))
         .unwrap_or_default();
     listed.retain(|(name, _)| !names::is_litter(name));
-    listed.sort_by(|one, other| names::natural_order(&one.0, &other.0));
-    let (mut files, mut folders) = (Vec::new(), Vec::new());
+    listed.sort_by(|(one, _), (other, _)| names::natural_order(one, other));
+
+    let mut files = Vec::new();
+    let mut folders = Vec::new();
     for (name, stat) in listed {
         match stat.map(|stat| (stat.kind, stat)) {
-            Ok((FileKind::File, stat)) => files.push((super::child(folder, &name), stat)),
+            Ok((FileKind::File, stat)) => {
+                files.push(File { path: super::child(folder, &name), stat })
+            }
             Ok((FileKind::Folder, _)) => folders.push(super::child(folder, &name)),
             _ => {}
         }
