@@ -17,8 +17,8 @@ pub(crate) struct Dictionary {
     nodes: Vec<Node>,
     /// The first list is empty, for nodes at which no word ends.
     lists: Vec<Vec<Posting>>,
-    /// The postings of all words of several letters, by their first, in any order. One letter has
-    /// thousands of completions.
+    /// The postings of all words of several letters, by their first letter, in any order. One
+    /// letter has thousands of completions.
     by_initial: BTreeMap<char, Vec<Posting>>,
 }
 
@@ -36,7 +36,7 @@ pub(crate) struct Similar<'a> {
     pub word: Vec<u8>,
     pub postings: &'a [Posting],
     pub edits: u8,
-    /// The edits lead to its beginning only.
+    /// Only a prefix of the word is within that many edits.
     pub is_prefix: bool,
 }
 
@@ -48,9 +48,11 @@ impl Default for Dictionary {
 
 impl Dictionary {
     pub fn add(&mut self, word: &str, posting: Posting) {
-        if let Some(initial) = word.chars().next().filter(|it| it.len_utf8() < word.len()) {
+        if let Some(initial) = word.chars().next().filter(|initial| initial.len_utf8() < word.len())
+        {
             self.by_initial.entry(initial).or_default().push(posting);
         }
+
         let postings = self.list_mut(word.as_bytes());
         if postings.last() < Some(&posting) {
             postings.push(posting);
@@ -63,7 +65,10 @@ impl Dictionary {
     pub fn retain(&mut self, keep: impl Fn(&Posting) -> bool) {
         let mut old = std::mem::take(self);
         self.by_initial = std::mem::take(&mut old.by_initial);
-        self.by_initial.values_mut().for_each(|postings| postings.retain(&keep));
+        for postings in self.by_initial.values_mut() {
+            postings.retain(&keep);
+        }
+
         old.walk(
             &[],
             (),
@@ -95,6 +100,7 @@ impl Dictionary {
     /// whose beginning it accepts.
     pub fn similar(&self, automaton: &DFA, start: &[u8], by_prefix: bool) -> Vec<Similar<'_>> {
         const REJECTED: u8 = u8::MAX;
+
         let edits_at = |state| match automaton.distance(state) {
             Distance::Exact(edits) => edits,
             Distance::AtLeast(_) => REJECTED,
@@ -104,10 +110,14 @@ impl Dictionary {
             let state = automaton.transition(state, byte);
             (state != SINK_STATE || prefix_edits != REJECTED).then_some((state, prefix_edits))
         };
-        let (initial, mut found) = ((automaton.initial_state(), REJECTED), Vec::new());
+
+        let mut found = Vec::new();
+        let initial = (automaton.initial_state(), REJECTED);
         let Some(state) = start.iter().copied().try_fold(initial, step) else { return found };
         self.walk(start, state, step, |(state, prefix_edits), word, postings| {
-            let (edits, is_prefix) = (edits_at(state), false).min((prefix_edits, true));
+            let word_edits = edits_at(state);
+            let is_prefix = prefix_edits < word_edits;
+            let edits = word_edits.min(prefix_edits);
             if edits != REJECTED {
                 found.push(Similar { word: word.to_vec(), postings, edits, is_prefix });
             }
@@ -124,8 +134,12 @@ impl Dictionary {
         step: impl Fn(State, u8) -> Option<State>,
         mut visit: impl FnMut(State, &[u8], &'a [Posting]),
     ) {
-        let (nodes, mut word, mut above) = (&self.nodes[..], start.to_vec(), Vec::new());
+        let nodes = &self.nodes[..];
+        let mut word = start.to_vec();
+        // For each level above the current node: the sibling and the state to resume with.
+        let mut above = Vec::new();
         let mut next = self.find(start).map_or(ROOT, |node| node.child);
+
         loop {
             while next != ROOT {
                 let node = nodes[next as usize];
@@ -133,11 +147,13 @@ impl Dictionary {
                 let Some(deeper) = step(state, node.byte) else { continue };
                 above.push((next, state));
                 word.push(node.byte);
-                (next, state) = (node.child, deeper);
+                next = node.child;
+                state = deeper;
                 if node.list != 0 {
                     visit(state, &word, &self.lists[node.list as usize]);
                 }
             }
+
             let Some(resumed) = above.pop() else { return };
             (next, state) = resumed;
             word.pop();
@@ -147,7 +163,8 @@ impl Dictionary {
     fn find(&self, word: &[u8]) -> Option<Node> {
         let linked = |link: u32| (link != ROOT).then(|| self.nodes[link as usize]);
         word.iter().try_fold(self.nodes[ROOT as usize], |parent, byte| {
-            successors(linked(parent.child), |it| linked(it.sibling)).find(|it| it.byte == *byte)
+            successors(linked(parent.child), |node| linked(node.sibling))
+                .find(|node| node.byte == *byte)
         })
     }
 
@@ -163,13 +180,16 @@ impl Dictionary {
 
     fn child_or_insert(&mut self, parent: u32, byte: u8) -> u32 {
         let nodes = &mut self.nodes[..];
-        let (mut before, mut next) = (None, nodes[parent as usize].child);
+        let mut before = None;
+        let mut next = nodes[parent as usize].child;
         while next != ROOT && nodes[next as usize].byte < byte {
-            (before, next) = (Some(next), nodes[next as usize].sibling);
+            before = Some(next);
+            next = nodes[next as usize].sibling;
         }
         if next != ROOT && nodes[next as usize].byte == byte {
             return next;
         }
+
         let new = nodes.len() as u32;
         match before {
             Some(before) => nodes[before as usize].sibling = new,

@@ -4,6 +4,9 @@ use caseless::Caseless;
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 
+/// The distance in Unicode from a hiragana to the katakana of the same syllable.
+const KATAKANA_OFFSET: u32 = 0x60;
+
 /// A name in lower case and without accents, as words with one space between them.
 ///
 /// Apostrophes are dropped, and other punctuation separates words. A name without any letter or
@@ -38,13 +41,15 @@ pub(crate) fn is_letter(c: char) -> bool {
 
 /// Folds case and accents, and drops apostrophes. Other punctuation stays.
 pub(crate) fn plain(text: &str) -> String {
-    // Before decomposition too, which turns ´ into a space and an accent, and ™ into letters.
+    // Characters are also dropped before decomposition, which turns ´ into a space and an accent,
+    // and ™ into letters.
     let kept = text.chars().filter(|c| !is_dropped(*c));
     let mut plain = String::with_capacity(text.len());
     if text.is_ascii() {
         plain.extend(kept.map(|c| c.to_ascii_lowercase()));
         return plain;
     }
+
     for c in kept.nfkd().default_case_fold().nfkd().filter(|c| !is_dropped(*c)).nfc() {
         match c {
             'æ' => plain.push_str("ae"),
@@ -58,7 +63,7 @@ pub(crate) fn plain(text: &str) -> String {
             'ŋ' => plain.push('n'),
             'ə' => plain.push('e'),
             // Katakana as hiragana, which is what a keyboard produces first.
-            'ァ'..='ヶ' => plain.extend(char::from_u32(c as u32 - 0x60)),
+            'ァ'..='ヶ' => plain.extend(char::from_u32(c as u32 - KATAKANA_OFFSET)),
             _ => plain.push(c),
         }
     }

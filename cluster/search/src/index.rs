@@ -27,14 +27,14 @@ pub struct Id {
     pub key: u64,
 }
 
-/// What can be found. The index does not keep the texts.
+/// Something that a search can find. The index does not keep the texts.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Document<'a> {
     /// Its own name, which counts most.
     pub title: &'a str,
-    /// Who made it.
+    /// Its artist or author.
     pub artist: &'a str,
-    /// What it belongs to, which counts least.
+    /// The album or collection that it belongs to, which counts least.
     pub album: &'a str,
     /// A small number by which a search includes it or leaves it out.
     pub class: u32,
@@ -81,11 +81,11 @@ pub struct Index {
     slots: BTreeMap<u8, BTreeMap<u64, u32>>,
     /// Slots of removed documents that still have postings.
     removed: Vec<u32>,
-    /// Those that have none, the lowest last.
+    /// Slots without a document or postings, the lowest last.
     free: Vec<u32>,
 }
 
-/// The parts of its id are apart, which saves the padding.
+/// A document in its slot. The parts of its id are separate fields, which saves the padding.
 #[derive(Default)]
 struct Entry {
     key: u64,
@@ -113,16 +113,20 @@ impl Index {
     pub fn put_with_keywords(&mut self, id: Id, document: &Document, keywords: &str) {
         self.remove(id);
         let Some(slot) = self.free_slot() else { return };
+
         let keywords = plain(keywords);
         let Words { words, joined, .. } = Words::of(&keywords);
-        for word in words.into_iter().chain(joined.iter().map(|it| &*it.0)).take(FIELD_WORDS_MAX) {
+        let joined = joined.iter().map(|word| word.text.as_str());
+        for word in words.into_iter().chain(joined).take(FIELD_WORDS_MAX) {
             self.keywords.add(word, Field::KEYWORDS.posting(slot, 0..1));
         }
+
         // An empty title counts as one word that nobody types.
         let names = 1
             | self.add_field(slot, Field::TITLE, document.title)
             | self.add_field(slot, Field::ARTIST, document.artist);
         self.add_field(slot, Field::ALBUM, document.album);
+
         let title_bytes = document.title.len().try_into().unwrap_or(u16::MAX);
         let Id { kind, key } = id;
         self.entries[slot as usize] =
@@ -132,11 +136,13 @@ impl Index {
 
     /// Removes a document, if it is there.
     pub fn remove(&mut self, id: Id) {
-        let Some(slot) = self.slots.get_mut(&id.kind).and_then(|it| it.remove(&id.key)) else {
+        let Some(slot) = self.slots.get_mut(&id.kind).and_then(|by_key| by_key.remove(&id.key))
+        else {
             return;
         };
         self.entries[slot as usize].class = REMOVED;
         self.removed.push(slot);
+
         // A sweep visits all postings, so it waits until it frees a quarter of them.
         if self.removed.len() * 4 > self.entries.len() {
             for dictionary in [&mut self.dictionary, &mut self.keywords] {
@@ -167,10 +173,11 @@ impl Index {
         self.free.pop()
     }
 
-    /// Returns the positions that somebody has to type to give the whole name.
+    /// Indexes one field. Returns the positions that a query must match to give the whole name.
     fn add_field(&mut self, slot: u32, field: Field, text: &str) -> u32 {
         let plain = plain(text);
         let Words { words, joined, suffix, .. } = Words::of(&plain);
+
         let mut name = 0;
         for (at, word) in words.into_iter().enumerate().take(FIELD_WORDS_MAX) {
             let posting = field.posting(slot, at..at + 1);
@@ -179,8 +186,9 @@ impl Index {
                 name |= posting.mask();
             }
         }
-        for (word, parts) in joined.into_iter().take(FIELD_WORDS_MAX) {
-            self.dictionary.add(&word, field.posting(slot, parts));
+
+        for word in joined.into_iter().take(FIELD_WORDS_MAX) {
+            self.dictionary.add(&word.text, field.posting(slot, word.parts));
         }
         name
     }

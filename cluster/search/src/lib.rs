@@ -9,7 +9,8 @@
 //! ```
 //! use jam_search::{Document, Id, Index, Query};
 //!
-//! let (mut index, id) = (Index::default(), Id { kind: 0, key: 7 });
+//! let mut index = Index::default();
+//! let id = Id { kind: 0, key: 7 };
 //! index.put(id, &Document { title: "Jóga", artist: "Björk", album: "Homogenic", class: 0 });
 //! let found = index.search(&Query::new("bjrok jo"), &[Some(0)], 10);
 //! assert_eq!(found.hits[0].id, id);

@@ -15,10 +15,12 @@ const SCALES: [(u32, &str); 3] = [(1_000_000, "million"), (1_000, "thousand"), (
 /// Titles write these words as digits.
 const HOMOPHONES: [(u32, &str); 3] = [(2, "to"), (2, "too"), (4, "for")];
 
-/// By spelling, without spaces.
+/// The values of numbers by their spelling, without spaces.
 static VALUES: LazyLock<BTreeMap<String, u32>> = LazyLock::new(|| {
     let round = SCALES.iter().flat_map(|(scale, _)| (1..=20).map(move |times| times * scale));
-    let spelled = |value| spellings(value).into_iter().map(move |it| (it.replace(' ', ""), value));
+    let spelled = |value| {
+        spellings(value).into_iter().map(move |spelling| (spelling.replace(' ', ""), value))
+    };
     (0..100).chain(1900..2100).chain(round).flat_map(spelled).collect()
 });
 
@@ -27,22 +29,24 @@ pub fn number(word: &str) -> Option<u32> {
     word.parse().ok().or_else(|| VALUES.get(word).copied())
 }
 
-/// What else a word may be written as, if it is a number or sounds like one. Each has one or more
-/// words.
+/// The other spellings of a word that is a number or sounds like one. Each has one or more words.
 pub(crate) fn alternatives(word: &str) -> Vec<String> {
-    if let Some((value, _)) = HOMOPHONES.iter().find(|it| it.1 == word) {
+    if let Some((value, _)) = HOMOPHONES.iter().find(|(_, homophone)| *homophone == word) {
         return vec![value.to_string()];
     }
+
     let Some(value) = number(word) else { return Vec::new() };
     let mut all = spellings(value);
-    all.extend(HOMOPHONES.iter().filter(|it| word.parse() == Ok(it.0)).map(|it| it.1.to_owned()));
+    let homophones = HOMOPHONES.iter().filter(|(digits, _)| word.parse() == Ok(*digits));
+    all.extend(homophones.map(|(_, homophone)| (*homophone).to_owned()));
     all.retain(|spelling| spelling != word);
     all
 }
 
 /// What people call the decade of a year: `1980s 80s eighties`.
 pub fn decade(year: u32) -> String {
-    let (first, tens) = (year / 10 * 10, year % 100 / 10 * 10);
+    let first = year / 10 * 10;
+    let tens = year % 100 / 10 * 10;
     let word =
         if tens >= 20 { in_words(tens, CARDINALS).replace('y', "ies") } else { String::new() };
     format!("{first}s {tens:02}s {word}")
@@ -55,6 +59,7 @@ fn spellings(value: u32) -> Vec<String> {
         (_, 2) => "nd",
         (_, 3) => "rd",
     };
+
     let mut all = vec![value.to_string(), format!("{value}{ending}")];
     if value < 100 {
         all.extend([CARDINALS, ORDINALS].map(|names| in_words(value, names)));
@@ -62,20 +67,24 @@ fn spellings(value: u32) -> Vec<String> {
         // As years are spoken.
         all.push([value / 100, value % 100].map(|half| in_words(half, CARDINALS)).join(" "));
     }
+
     // "I" is nearly always the pronoun.
     if (2..=ROMAN_MAX).contains(&value) {
         all.push("x".repeat(value as usize / 10) + ROMAN_UNITS[value as usize % 10]);
     }
+
     for (scale, name) in SCALES {
         if let (times @ 1..100, 0) = (value / scale, value % scale) {
             all.push(format!("{} {name}", in_words(times, CARDINALS)));
-            all.extend((times == 1).then(|| name.to_owned()));
+            if times == 1 {
+                all.push(name.to_owned());
+            }
         }
     }
     all
 }
 
-/// For a value below 100.
+/// Spells a value below 100. `names` has the words for 0 to 20, and then for the further tens.
 fn in_words(value: u32, names: &str) -> String {
     let name = |at: u32| names.split(' ').nth(at as usize).unwrap_or_default().to_owned();
     match (value / 10, value % 10) {

@@ -2,8 +2,9 @@
 
 use std::ops::Range;
 
-/// Documents in an index.
+/// The most documents that an index holds.
 pub(crate) const SLOTS_MAX: usize = 1 << 24;
+/// The most positions that one posting covers.
 const SPAN_MAX: u32 = 8;
 
 /// A part of the 32 word positions of a document. Words beyond its end share its last position.
@@ -30,7 +31,7 @@ impl Field {
         ((2 << (self.last - self.first)) - 1) << self.first
     }
 
-    /// The positions from the first of these to the end of its field.
+    /// The positions from the first one in `at` to the end of its field.
     #[inline]
     pub fn rest_from(at: u32) -> u32 {
         let field = match at {
@@ -66,11 +67,16 @@ impl Posting {
         ((2 << (self.0 & 7)) - 1) << (self.0 >> 3 & 31)
     }
 
-    /// Both as one word, if one of the sorted postings comes right after this one.
+    /// This posting extended by one position, if one of the sorted `others` comes right after it.
     pub fn followed_by(self, others: &[Self]) -> Option<Self> {
         let span = (self.0 & 7) + 1;
         let has_next = span < SPAN_MAX && self.mask() & Field::SHARED == 0;
-        (has_next && others.binary_search(&Self((self.0 & !7) + 8 * span)).is_ok())
-            .then(|| Self(self.0 + 1))
+        if !has_next {
+            return None;
+        }
+
+        // The posting of a single word, `span` positions later in the same document.
+        let next = Self((self.0 & !7) + 8 * span);
+        others.binary_search(&next).is_ok().then(|| Self(self.0 + 1))
     }
 }

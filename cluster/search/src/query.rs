@@ -9,19 +9,19 @@ use crate::dictionary::Dictionary;
 use crate::fold::{is_letter, plain};
 use crate::numbers::alternatives;
 use crate::posting::{Field, Posting};
-use crate::rank::{Reading, cost};
+use crate::rank::{Reading, cost, cost_if};
 use crate::words::{Words, is_unspaced};
 
 /// Further words are ignored.
 const WORDS_MAX: usize = 24;
 /// Longer words must be spelled right: an automaton grows with its word.
 const TYPO_LETTERS_MAX: usize = 24;
-/// So many typed words may be one in the index, as `y m c a`.
+/// Up to this many typed words may be one word in the index, as `y m c a`.
 const JOINED_MAX: usize = 4;
 /// People add these to names that lack them.
 const FILLERS: [&str; 6] = ["and", "by", "feat", "featuring", "ft", "the"];
 
-/// Of a word in a close match, by its bytes.
+/// The weight of a word in a close match, by its length in bytes.
 const WEIGHTS: [u16; 6] = [100, 115, 140, 170, 190, 210];
 
 /// For one edit and for two. Swapping two neighbours is one.
@@ -37,7 +37,7 @@ pub(crate) struct Word {
     text: String,
     /// A document matches without it too.
     pub is_optional: bool,
-    /// If it does not follow the word before it.
+    /// Its cost if it does not follow the word before it.
     pub order_cost: u16,
     /// What its absence costs a close match.
     pub weight: u16,
@@ -66,6 +66,7 @@ impl Query {
         let plain = plain(text);
         let Words { mut words, suffix, asides, .. } = Words::of(&plain);
         words.truncate(WORDS_MAX);
+
         let is_filler = |word: &&str| FILLERS.contains(word) || !word.starts_with(is_letter);
         let has_others = !words.iter().all(is_filler);
         let word = |(at, text): (usize, &&str)| {
@@ -75,11 +76,19 @@ impl Query {
                 (fits && text.contains(char::is_alphabetic) && !is_numeral(text))
                     .then(|| AUTOMATA[edits - 1].build_dfa(text))
             };
-            let is_run = at > 0 && words[at - 1..=at].iter().all(|it| it.starts_with(is_unspaced));
+
+            let is_run =
+                at > 0 && words[at - 1..=at].iter().all(|word| word.starts_with(is_unspaced));
             let is_in_suffix = asides.iter().any(|aside| aside.contains(&at));
-            // A dash may be followed by a suffix or by the title.
-            let sixths =
-                if is_in_suffix { 1 } else { suffix.filter(|it| at >= *it).map_or(6, |_| 4) };
+            let follows_suffix_start = suffix.is_some_and(|start| at >= start);
+            // The share of its weight that the word keeps. A dash may be followed by a suffix or by
+            // the title.
+            let sixths = match (is_in_suffix, follows_suffix_start) {
+                (true, _) => 1,
+                (false, true) => 4,
+                (false, false) => 6,
+            };
+
             Word {
                 weight: WEIGHTS[text.len().min(WEIGHTS.len()) - 1] * sixths / 6,
                 is_in_suffix,
@@ -91,6 +100,7 @@ impl Query {
                 is_fuzzy_prefix: at + 1 == words.len() && letters > letters_min,
             }
         };
+
         Self { words: words.iter().enumerate().map(word).collect() }
     }
 
@@ -104,6 +114,7 @@ impl Query {
         let words = self.words.iter().enumerate();
         let mut all: Vec<_> =
             words.map(|(at, word)| word.readings(dictionary, at + 1 == count)).collect();
+
         for first in 0..count {
             let mut joined = self.words[first].text.clone();
             all[first].push(Reading::new(keywords.exact(&joined), cost::KEYWORD));
@@ -123,7 +134,7 @@ impl Query {
     /// outrank its misspelled title song.
     pub(crate) fn add_possessives(&self, dictionary: &Dictionary, all: &mut [Vec<Reading>]) {
         for (word, readings) in self.words.iter().zip(all).rev().skip(1) {
-            readings.extend(word.owner(dictionary));
+            readings.extend(word.possessive(dictionary));
         }
     }
 
@@ -136,7 +147,7 @@ impl Query {
                 joined.push_str(&word.text);
                 let spellings = alternatives(&joined);
                 let postings: Vec<_> =
-                    spellings.iter().flat_map(|it| phrase(dictionary, it)).collect();
+                    spellings.iter().flat_map(|spelling| phrase(dictionary, spelling)).collect();
                 has_any |= !postings.is_empty();
                 for (nth, readings) in all[first..=last].iter_mut().enumerate() {
                     let postings = Cow::Owned(postings.clone());
@@ -148,7 +159,7 @@ impl Query {
     }
 }
 
-/// Such as `5th` and `80s`, which a typo would turn into another number.
+/// Whether a word is like `5th` or `80s`, which a typo would turn into another number.
 fn is_numeral(word: &str) -> bool {
     let ending = word.trim_start_matches(|it: char| it.is_ascii_digit());
     matches!(ending, "s" | "st" | "nd" | "rd" | "th")
@@ -158,7 +169,9 @@ fn is_numeral(word: &str) -> bool {
 fn phrase(dictionary: &Dictionary, words: &str) -> Vec<Posting> {
     let mut lists = words.split(' ').map(|word| dictionary.exact(word));
     let first = lists.next().unwrap_or_default().to_vec();
-    lists.fold(first, |left, right| left.iter().filter_map(|it| it.followed_by(right)).collect())
+    lists.fold(first, |left, right| {
+        left.iter().filter_map(|posting| posting.followed_by(right)).collect()
+    })
 }
 
 impl Word {
@@ -167,8 +180,14 @@ impl Word {
         let mut all = vec![Reading::new(dictionary.exact(text), 0)];
         if is_last || text.chars().count() >= 3 {
             let cost = if is_last { cost::PREFIX } else { cost::ABBREVIATION };
-            all.extend(dictionary.completions(text).into_iter().map(|it| Reading::new(it, cost)));
+            all.extend(
+                dictionary
+                    .completions(text)
+                    .into_iter()
+                    .map(|postings| Reading::new(postings, cost)),
+            );
         }
+
         let initial = &text.as_bytes()[..text.chars().next().map_or(0, char::len_utf8)];
         // With two edits and any first letter, little of the dictionary could be skipped.
         for (edits, automaton, start) in
@@ -176,13 +195,14 @@ impl Word {
         {
             let Some(automaton) = automaton else { continue };
             let similar = dictionary.similar(automaton, start, self.is_fuzzy_prefix);
-            all.extend(similar.into_iter().filter(|it| it.edits == edits).map(|it| {
+            for found in similar.into_iter().filter(|found| found.edits == edits) {
                 let cost = cost::EDIT * u16::from(edits)
-                    + cost::PREFIX * u16::from(it.is_prefix)
-                    + cost::FIRST_LETTER * u16::from(!it.word.starts_with(initial));
-                Reading::new(it.postings, cost)
-            }));
+                    + cost_if(found.is_prefix, cost::PREFIX)
+                    + cost_if(!found.word.starts_with(initial), cost::FIRST_LETTER);
+                all.push(Reading::new(found.postings, cost));
+            }
         }
+
         if self.one_edit.is_some() {
             all.extend(
                 text.char_indices().skip(1).filter_map(|(at, _)| self.split(dictionary, at)),
@@ -191,21 +211,31 @@ impl Word {
         all
     }
 
-    /// As the possessive of an artist or a composer. In a title, the "s" remains a typo.
-    fn owner<'a>(&self, dictionary: &Dictionary) -> Option<Reading<'a>> {
-        let name = self.text.strip_suffix('s').filter(|_| self.one_edit.is_some())?;
+    /// Reads the word as the possessive of an artist or a composer. In a title, the "s" remains a
+    /// typo.
+    fn possessive<'a>(&self, dictionary: &Dictionary) -> Option<Reading<'a>> {
+        let allows_typo = self.one_edit.is_some();
+        if !allows_typo {
+            return None;
+        }
+
+        let name = self.text.strip_suffix('s')?;
         let postings = dictionary.exact(name);
         // A single's album repeats its title, which comes first among a document's postings.
         let documents = postings.chunk_by(|one, other| one.slot() == other.slot());
-        let owners = documents.filter(|it| it[0].mask() & Field::TITLE.mask() == 0);
+        let owners = documents.filter(|document| document[0].mask() & Field::TITLE.mask() == 0);
         let postings = Cow::Owned(owners.flatten().copied().collect());
         Some(Reading { postings, cost: cost::POSSESSIVE, continues: false })
     }
 
-    /// As two adjacent words whose space was left out.
+    /// Reads the word as two adjacent words whose space was left out.
     fn split<'a>(&self, dictionary: &Dictionary, at: usize) -> Option<Reading<'a>> {
         let (left, right) = self.text.split_at(at);
-        let right = Some(dictionary.exact(right)).filter(|postings| !postings.is_empty())?;
+        let right = dictionary.exact(right);
+        if right.is_empty() {
+            return None;
+        }
+
         let pairs = dictionary.exact(left).iter().filter_map(|left| left.followed_by(right));
         Some(Reading {
             postings: Cow::Owned(pairs.collect()),

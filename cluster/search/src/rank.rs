@@ -9,7 +9,7 @@ use crate::posting::{Field, Posting};
 pub(crate) mod cost {
     /// Each typo.
     pub const EDIT: u16 = 100;
-    /// On top of that: typos are rarer there.
+    /// Added for a typo in the first letter, where typos are rarer.
     pub const FIRST_LETTER: u16 = 10;
     /// A word that is typed twice and occurs once.
     pub const REPEATED: u16 = 110;
@@ -23,7 +23,7 @@ pub(crate) mod cost {
     pub const NUMBER: u16 = 15;
     /// A name that was typed with an added "s", in a close match.
     pub const POSSESSIVE: u16 = 5;
-    /// On top of [`IN_ALBUM`].
+    /// A keyword, on top of [`IN_ALBUM`].
     pub const KEYWORD: u16 = 1;
     /// The beginning of a word that is still being typed.
     pub const PREFIX: u16 = 22;
@@ -41,6 +41,12 @@ pub(crate) mod cost {
     pub const NOT_IN_TITLE: u16 = 10;
     /// Some words of the artist were typed, but not all.
     pub const PARTIAL_ARTIST: u16 = 8;
+}
+
+/// A cost that counts only if its condition holds.
+#[inline]
+pub(crate) fn cost_if(condition: bool, cost: u16) -> u16 {
+    if condition { cost } else { 0 }
 }
 
 /// One way in which a typed word occurs.
@@ -73,7 +79,7 @@ pub(crate) struct Score {
     pub best_cost: u16,
     /// The positions after the previous word, in its field.
     onward: u32,
-    /// Words that are not at one of those, and words with a typo.
+    /// The number of words that are not at one of those positions, and of words with a typo.
     jumps: u8,
     typos: u8,
 }
@@ -81,13 +87,12 @@ pub(crate) struct Score {
 impl Score {
     #[inline]
     pub fn new(slot: u32, names: u32, bias: u8) -> Self {
-        let (total, previous) = (bias.into(), u32::MAX);
         Self {
             slot,
             names,
-            total,
+            total: bias.into(),
             used: 0,
-            previous,
+            previous: u32::MAX,
             current: 0,
             best: 0,
             best_cost: u16::MAX,
@@ -114,11 +119,17 @@ impl Score {
             false if at & self.previous.rotate_left(1) == 0 => order_cost,
             false => 0,
         };
+
         self.current |= at;
-        (self.best_cost, self.best) =
-            (self.best_cost, self.best).min((reading.cost + field + order, at));
+        // At equal cost, the earlier position wins.
+        let cost = reading.cost + field + order;
+        if (cost, at) < (self.best_cost, self.best) {
+            self.best_cost = cost;
+            self.best = at;
+        }
     }
 
+    /// Adds the cost of the current word's cheapest occurrence, and moves on to the next word.
     #[inline]
     pub fn end_word(&mut self, is_optional: bool) {
         if is_optional && self.best_cost > cost::ABSENT {
@@ -126,19 +137,26 @@ impl Score {
         } else {
             self.total += self.best_cost;
             self.used |= self.best;
-            self.typos += u8::from(self.best_cost >= cost::EDIT);
-            self.jumps += u8::from(self.current & self.onward == 0);
+            if self.best_cost >= cost::EDIT {
+                self.typos += 1;
+            }
+            if self.current & self.onward == 0 {
+                self.jumps += 1;
+            }
             self.onward = Field::rest_from(self.best);
             self.previous = self.current;
         }
-        (self.current, self.best_cost) = (0, u16::MAX);
+
+        self.current = 0;
+        self.best_cost = u16::MAX;
     }
 
     /// Ends a word that does not occur. It was typed in addition to the next word of the name, or
     /// in its place.
     pub fn skip_word(&mut self) {
         self.previous |= self.previous << 1;
-        (self.current, self.best_cost) = (0, u16::MAX);
+        self.current = 0;
+        self.best_cost = u16::MAX;
     }
 
     /// Whether it has the words only by chance: scattered over its names, and some of them
@@ -148,20 +166,23 @@ impl Score {
         self.jumps >= 2 && self.typos > 0 && (self.typos > 1 || self.untyped_words() > 0)
     }
 
-    /// Of the title.
+    /// The number of words in the title that were not typed.
     pub fn untyped_words(&self) -> u8 {
         (self.names & Field::TITLE.mask() & !self.used).count_ones() as u8
     }
 
-    /// After the last word.
+    /// The cost after the last word.
     #[inline]
     pub fn total(&self) -> u16 {
-        let (title, artist) = (self.names & Field::TITLE.mask(), self.names & Field::ARTIST.mask());
+        let title = self.names & Field::TITLE.mask();
+        let artist = self.names & Field::ARTIST.mask();
         let untyped = title & !self.used;
+        let is_partial_artist = artist & self.used != 0 && artist & !self.used != 0;
+
         self.total
-            + cost::PARTIAL_TITLE * u16::from(untyped != 0)
-            + cost::LATE_IN_TITLE * u16::from(untyped & 1 != 0)
-            + cost::NOT_IN_TITLE * u16::from(title & self.used == 0)
-            + cost::PARTIAL_ARTIST * u16::from(artist & self.used != 0 && artist & !self.used != 0)
+            + cost_if(untyped != 0, cost::PARTIAL_TITLE)
+            + cost_if(untyped & 1 != 0, cost::LATE_IN_TITLE)
+            + cost_if(title & self.used == 0, cost::NOT_IN_TITLE)
+            + cost_if(is_partial_artist, cost::PARTIAL_ARTIST)
     }
 }

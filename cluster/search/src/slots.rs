@@ -6,7 +6,7 @@ use crate::posting::Posting;
 pub(crate) struct Slots(Vec<u64>);
 
 impl Slots {
-    /// An empty set for so many slots.
+    /// An empty set with room for `slots` slots.
     pub fn new(slots: usize) -> Self {
         Self(vec![0; slots.div_ceil(64)])
     }
@@ -36,25 +36,33 @@ impl Slots {
     }
 
     pub fn union(mut self, other: &Self) -> Self {
-        self.0.iter_mut().zip(&other.0).for_each(|(own, other)| *own |= other);
+        for (own, other) in self.0.iter_mut().zip(&other.0) {
+            *own |= other;
+        }
         self
     }
 
     pub fn without(mut self, other: &Self) -> Self {
-        self.0.iter_mut().zip(&other.0).for_each(|(own, other)| *own &= !other);
+        for (own, other) in self.0.iter_mut().zip(&other.0) {
+            *own &= !other;
+        }
         self
     }
 
     pub fn intersect(mut self, other: Self) -> Self {
-        self.0.iter_mut().zip(other.0).for_each(|(own, other)| *own &= other);
+        for (own, other) in self.0.iter_mut().zip(other.0) {
+            *own &= other;
+        }
         self
     }
 
     /// Visits the slots in order, and numbers those that `keep` accepts from 0 on.
     pub fn number(&self, mut keep: impl FnMut(usize) -> bool) -> Numbered {
         let mut count = 0;
-        let blocks = self.0.iter().copied().enumerate().map(|(block, mut bits)| {
-            let (mut kept, before) = (0, count);
+        let mut blocks = Vec::with_capacity(self.0.len());
+        for (block, mut bits) in self.0.iter().copied().enumerate() {
+            let before = count;
+            let mut kept = 0;
             while bits != 0 {
                 let bit = bits.trailing_zeros() as usize;
                 if keep(block * 64 + bit) {
@@ -63,23 +71,33 @@ impl Slots {
                 }
                 bits &= bits - 1;
             }
-            (kept, before)
-        });
-        Numbered(blocks.collect())
+            blocks.push(Block { bits: kept, before });
+        }
+        Numbered(blocks)
     }
 }
 
-/// For each 64 slots: which are in the set, and how many come before them.
-pub(crate) struct Numbered(Vec<(u64, usize)>);
+/// A set of slots that are numbered in order, from 0 on.
+pub(crate) struct Numbered(Vec<Block>);
+
+/// 64 adjacent slots.
+#[derive(Clone, Copy)]
+struct Block {
+    /// Which of them are in the set.
+    bits: u64,
+    /// How many slots of the set are in earlier blocks.
+    before: usize,
+}
 
 impl Numbered {
     pub fn count(&self) -> usize {
-        self.0.last().map_or(0, |(bits, before)| before + bits.count_ones() as usize)
+        self.0.last().map_or(0, |block| block.before + block.bits.count_ones() as usize)
     }
 
     #[inline]
     pub fn number_of(&self, slot: usize) -> Option<usize> {
-        let ((bits, before), bit) = (self.0[slot / 64], 1 << (slot % 64));
+        let Block { bits, before } = self.0[slot / 64];
+        let bit = 1 << (slot % 64);
         (bits & bit != 0).then(|| before + (bits & (bit - 1)).count_ones() as usize)
     }
 }

@@ -37,6 +37,7 @@ fn titles(query: &Query) -> Vec<&'static str> {
     for (key, [title, artist, album]) in (0..).zip(SONGS) {
         index.put(id(key), &Document { title, artist, album, class: 0 });
     }
+
     let found = index.search(query, &[Some(0)], 10);
     found.hits.iter().map(|hit| SONGS[hit.id.key as usize][0]).collect()
 }
@@ -61,6 +62,7 @@ fn the_song_that_was_meant_comes_first() {
         ("Ёлка", &["елка", "зиам"]),
         ("1999", &["199", "x.y.z."]),
     ];
+
     for (title, queries) in cases {
         for query in *queries {
             assert_eq!(titles(&Query::new(query)).first(), Some(title), "{query}");
@@ -82,6 +84,7 @@ fn classes_filter_before_the_limit_and_the_count() {
     for class in 0..4 {
         index.put(id(class.into()), &Document { title: "Tide", class, ..Document::default() });
     }
+
     let found = index.search(&Query::new("tide"), &[None, Some(5), Some(0)], 1);
     assert_eq!((found.total, found.hits.len(), found.hits[0].id), (2, 1, id(2)));
 }
@@ -102,13 +105,19 @@ proptest! {
         changes in vec((0..12_u64, proptest::option::of("[ab /]{1,12}")), 0..80),
         query in "[ab ]{1,8}",
     ) {
-        let (mut changed, mut fresh) = (Index::default(), Index::default());
+        let mut changed = Index::default();
+        let mut fresh = Index::default();
         let apply = |index: &mut Index, key: u64, title: &Option<String>| match title {
             Some(title) => index.put(id(key), &Document { title, ..Document::default() }),
             None => index.remove(id(key)),
         };
-        changes.iter().for_each(|(key, title)| apply(&mut changed, *key, title));
-        BTreeMap::from_iter(changes).iter().for_each(|(key, title)| apply(&mut fresh, *key, title));
+        for (key, title) in &changes {
+            apply(&mut changed, *key, title);
+        }
+        for (key, title) in BTreeMap::from_iter(changes) {
+            apply(&mut fresh, key, &title);
+        }
+
         let query = Query::new(&query);
         prop_assert_eq!(changed.search(&query, &[Some(0)], 5), fresh.search(&query, &[Some(0)], 5));
     }
@@ -123,6 +132,7 @@ proptest! {
             dictionary.add(word, Field::TITLE.posting(slot, 0..1));
         }
         dictionary.retain(|posting| posting.slot() % 3 != 0);
+
         let is_longer = |word: &String| word.starts_with(&prefix) && *word != prefix;
         let expected = (0..words.len()).filter(|slot| slot % 3 != 0 && is_longer(&words[*slot]));
         let postings = dictionary.completions(&prefix).concat();
@@ -138,7 +148,10 @@ proptest! {
         by_prefix: bool,
     ) {
         let mut dictionary = Dictionary::default();
-        words.iter().for_each(|word| dictionary.add(word, Field::TITLE.posting(0, 0..1)));
+        for word in &words {
+            dictionary.add(word, Field::TITLE.posting(0, 0..1));
+        }
+
         let automaton = LevenshteinAutomatonBuilder::new(1, true).build_dfa(&typed);
         let accepts = |text: &str| matches!(automaton.eval(text), Distance::Exact(_));
         let expected = words.iter().filter(|word| {

@@ -12,7 +12,7 @@ const SEPARATORS: [&str; 8] = ["-", "–", "—", "&", "/", "|", ":", ","];
 pub(crate) struct Words<'a> {
     pub words: Vec<&'a str>,
     /// Words with only punctuation between them, also as one: `acdc` for `ac/dc`.
-    pub joined: Vec<(String, Range<usize>)>,
+    pub joined: Vec<Joined>,
     /// Where an addition such as `(Live)` or `- Remastered` begins.
     pub suffix: Option<usize>,
     /// The words in brackets or after `feat`. A dash ends them, since in a query the title may
@@ -20,10 +20,18 @@ pub(crate) struct Words<'a> {
     pub asides: Vec<Range<usize>>,
 }
 
+/// Several adjacent words, written as one.
+pub(crate) struct Joined {
+    pub text: String,
+    /// Their indexes in [`Words::words`].
+    pub parts: Range<usize>,
+}
+
 impl<'a> Words<'a> {
     /// `plain` comes from [`crate::fold::plain`].
     pub fn of(plain: &'a str) -> Self {
-        let (mut all, mut is_aside) = (Self::default(), false);
+        let mut all = Self::default();
+        let mut is_aside = false;
         for chunk in plain.split_whitespace() {
             let first = all.words.len();
             let begins_suffix =
@@ -31,33 +39,46 @@ impl<'a> Words<'a> {
             if first > 0 && begins_suffix {
                 all.suffix.get_or_insert(first);
             }
-            parts(chunk).for_each(|part| all.push(part));
+
+            for part in parts(chunk) {
+                all.push(part);
+            }
             let count = all.words.len() - first;
+
             is_aside |=
                 first > 0 && (begins_suffix || matches!(chunk, "feat" | "ft" | "featuring"));
-            all.asides.extend(is_aside.then_some(first..first + count));
+            if is_aside {
+                all.asides.push(first..first + count);
+            }
             is_aside &= !chunk.ends_with([')', ']', '-', '–']);
+
             if count == 0 && !SEPARATORS.contains(&chunk) {
                 all.words.push(chunk);
             } else if (count > 1 || count == 1 && chunk.contains('$'))
                 && !chunk.contains(is_unspaced)
             {
-                all.joined.push((join(chunk), first..first + count));
+                all.joined.push(Joined { text: join(chunk), parts: first..first + count });
             }
         }
+
         if all.words.is_empty() {
             all.words.extend(plain.split_whitespace());
         }
         all
     }
 
+    /// Adds a run of letters. Each character of a script without spaces becomes a word.
     fn push(&mut self, mut part: &'a str) {
         while let Some((at, character)) = part.match_indices(is_unspaced).next() {
-            self.words.extend((at > 0).then(|| &part[..at]));
+            if at > 0 {
+                self.words.push(&part[..at]);
+            }
             self.words.push(character);
             part = &part[at + character.len()..];
         }
-        self.words.extend((!part.is_empty()).then_some(part));
+        if !part.is_empty() {
+            self.words.push(part);
+        }
     }
 }
 

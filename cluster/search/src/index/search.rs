@@ -59,8 +59,16 @@ pub(super) struct Search<'a> {
     /// By word.
     readings: Vec<Vec<Reading<'a>>>,
     best: BinaryHeap<Hit>,
-    /// They have all the words, but rank as close matches.
+    /// The documents that have all the words, but rank as close matches.
     coincidences: Slots,
+}
+
+/// The documents that a close match is looked for in.
+struct CloseCandidates {
+    /// Those that have two required words, or the only one.
+    several: Slots,
+    /// All that may be close.
+    any: Slots,
 }
 
 impl<'a> Search<'a> {
@@ -69,6 +77,7 @@ impl<'a> Search<'a> {
         let coincidences = Slots::new(index.entries.len());
         let mut search =
             Self { index, query, options, readings, coincidences, best: BinaryHeap::new() };
+
         let Some(full) = search.by_required_word().reduce(Slots::intersect) else {
             return Found::default();
         };
@@ -76,44 +85,57 @@ impl<'a> Search<'a> {
         Found { hits: search.best.into_sorted_vec(), total }
     }
 
-    /// The documents that have each word.
+    /// For each required word, the documents that have it.
     fn by_required_word(&self) -> impl Iterator<Item = Slots> {
         let words = self.query.words.iter().zip(&self.readings);
         words.filter(|(word, _)| !word.is_optional).map(|(_, readings)| {
             let mut slots = Slots::new(self.index.entries.len());
-            readings.iter().for_each(|reading| slots.add(&reading.postings));
+            for reading in readings {
+                slots.add(&reading.postings);
+            }
             slots
         })
     }
 
-    /// Returns how many match. A first letter matches much of an index, but the titles that begin
-    /// with it usually fill the page.
+    /// Adds the full matches, and returns their number. A first letter matches much of an index,
+    /// but the titles that begin with it usually fill the page, so the rest is then only counted.
     fn add_full(&mut self, full: &Slots) -> usize {
         let [readings] = &self.readings[..] else { return self.score_full(full) };
+
         let entries = &self.index.entries[..];
         let mut leading = Slots::new(entries.len());
-        readings.iter().for_each(|reading| leading.add_leading(&reading.postings));
-        let (count, rest) = (self.score_full(&leading), full.clone().without(&leading));
-        count
-            + match self.may_take(false, cost::PARTIAL_TITLE + cost::LATE_IN_TITLE) {
-                true => self.score_full(&rest),
-                false => rest.number(|slot| self.options.rule(&entries[slot]).is_some()).count(),
-            }
+        for reading in readings {
+            leading.add_leading(&reading.postings);
+        }
+        let leading_count = self.score_full(&leading);
+
+        let rest = full.clone().without(&leading);
+        let rest_count = if self.may_take(false, cost::PARTIAL_TITLE + cost::LATE_IN_TITLE) {
+            self.score_full(&rest)
+        } else {
+            rest.number(|slot| self.options.rule(&entries[slot]).is_some()).count()
+        };
+        leading_count + rest_count
     }
 
     fn score_full(&mut self, slots: &Slots) -> usize {
-        let (entries, mut scores) = (&self.index.entries[..], Vec::new());
+        let entries = &self.index.entries[..];
+        let mut scores = Vec::new();
         let candidates = slots.number(|slot| {
             let Some(rule) = self.options.rule(&entries[slot]) else { return false };
             scores.push(Score::new(slot as u32, entries[slot].names, rule.bias));
             true
         });
+
         for (word, readings) in self.query.words.iter().zip(&self.readings) {
             each_occurrence(readings, &candidates, |number, reading, at| {
                 scores[number].offer(reading, at, word.order_cost);
             });
-            scores.iter_mut().for_each(|score| score.end_word(word.is_optional));
+            for score in &mut scores {
+                score.end_word(word.is_optional);
+            }
         }
+
         let mut count = 0;
         for score in &scores {
             if score.is_coincidence() && self.options.closeness != Closeness::Full {
@@ -126,10 +148,12 @@ impl<'a> Search<'a> {
         count
     }
 
-    /// Returns how many match.
+    /// Adds the close matches, and returns their number.
     fn add_close(&mut self, full: &Slots) -> usize {
-        let Some((several, any)) = self.close_candidates() else { return 0 };
-        let (entries, mut scores) = (&self.index.entries[..], Vec::new());
+        let Some(CloseCandidates { several, any }) = self.close_candidates() else { return 0 };
+
+        let entries = &self.index.entries[..];
+        let mut scores = Vec::new();
         let is_pair = self.query.words.iter().filter(|word| !word.is_optional).count() == 2;
         let candidates = any.without(full).union(&self.coincidences).number(|slot| {
             let entry = &entries[slot];
@@ -138,16 +162,26 @@ impl<'a> Search<'a> {
             let is_enough = several.contains(slot)
                 || words(Field::TITLE) <= 3
                 || is_pair && (2..=3).contains(&words(Field::ARTIST));
-            let bias = is_enough.then(|| self.options.rule(entry)?.close_bias).flatten();
-            scores.extend(bias.map(|bias| CloseScore::new(slot as u32, entry.names, bias)));
-            bias.is_some()
+            if !is_enough {
+                return false;
+            }
+
+            let Some(bias) = self.options.rule(entry).and_then(|rule| rule.close_bias) else {
+                return false;
+            };
+            scores.push(CloseScore::new(slot as u32, entry.names, bias));
+            true
         });
+
         for (nth, (word, readings)) in self.query.words.iter().zip(&self.readings).enumerate() {
             each_occurrence(readings, &candidates, |number, reading, at| {
                 scores[number].score.offer(reading, at, word.order_cost);
             });
-            scores.iter_mut().for_each(|score| score.end_word(word, nth == 0));
+            for score in &mut scores {
+                score.end_word(word, nth == 0);
+            }
         }
+
         let mut count = 0;
         for close in &scores {
             let is_coincidence = self.coincidences.contains(close.score.slot as usize);
@@ -159,24 +193,33 @@ impl<'a> Search<'a> {
         count
     }
 
-    /// The documents that have two words, or the only one; and all that may be close. Adds the
-    /// readings of close matches.
-    fn close_candidates(&mut self) -> Option<(Slots, Slots)> {
-        let closeness = Some(self.options.closeness).filter(|it| *it != Closeness::Full)?;
+    /// Also adds the readings that only close matches use. `None`: there can be no close match.
+    fn close_candidates(&mut self) -> Option<CloseCandidates> {
+        let closeness = self.options.closeness;
+        if closeness == Closeness::Full {
+            return None;
+        }
+
         let has_numbers = self.query.add_numbers(&self.index.dictionary, &mut self.readings);
         self.query.add_possessives(&self.index.dictionary, &mut self.readings);
         let required = self.query.words.iter().filter(|word| !word.is_optional).count();
         if self.query.words.len() == 1 && !has_numbers {
             return None;
         }
-        let none = Slots::new(self.index.entries.len());
-        let (two, one) = self.by_required_word().fold((none.clone(), none), |(two, one), slots| {
-            (two.union(&slots.clone().intersect(one.clone())), one.union(&slots))
-        });
-        let several = if required == 1 { one.clone() } else { two };
-        Some((several.clone(), if closeness == Closeness::Loose { one } else { several }))
+
+        let mut with_one = Slots::new(self.index.entries.len());
+        let mut with_two = with_one.clone();
+        for slots in self.by_required_word() {
+            with_two = with_two.union(&slots.clone().intersect(with_one.clone()));
+            with_one = with_one.union(&slots);
+        }
+
+        let several = if required == 1 { with_one.clone() } else { with_two };
+        let any = if closeness == Closeness::Loose { with_one } else { several.clone() };
+        Some(CloseCandidates { several, any })
     }
 
+    /// Whether a hit of this cost could be among the best.
     #[inline]
     fn may_take(&self, is_close: bool, cost: u16) -> bool {
         self.best.len() < self.options.limit
@@ -191,10 +234,14 @@ impl<'a> Search<'a> {
         if !self.may_take(is_close, cost) {
             return;
         }
+
         let entry = &self.index.entries[score.slot as usize];
-        let (id, untyped, title_bytes) = (entry.id(), score.untyped_words(), entry.title_bytes);
+        let id = entry.id();
+        let untyped = score.untyped_words();
+        let title_bytes = entry.title_bytes;
         let preference = Reverse((self.options.preference)(id));
         let hit = Hit { is_close, cost, preference, untyped, title_bytes, id };
+
         if self.best.len() < self.options.limit {
             self.best.push(hit);
         } else if let Some(mut worst) = self.best.peek_mut().filter(|worst| hit < **worst) {

@@ -44,6 +44,7 @@ fn found(words: &str, options: Options) -> Vec<String> {
             &keywords,
         );
     }
+
     let found = index.search_with(&Query::new(words), options);
     assert_eq!(found.total, found.hits.len());
     let title = |hit: &Hit| "~".repeat(hit.is_close().into()) + SONGS[hit.id.key as usize][0];
@@ -51,7 +52,7 @@ fn found(words: &str, options: Options) -> Vec<String> {
 }
 
 #[test]
-fn a_further_or_differing_word_gives_a_close_match() {
+fn an_extra_or_different_word_gives_a_close_match() {
     let cases: &[(usize, &[&str])] = &[
         (0, &["salt of the morning", "salt in the mornign", "night ferry salt evening"]),
         (2, &["last crossing part 3", "last crossing part three", "last crossing iii"]),
@@ -72,6 +73,7 @@ fn a_further_or_differing_word_gives_a_close_match() {
         (15, &["voyage 6"]),
         (16, &["nineteen eighty seven"]),
     ];
+
     for (song, queries) in cases {
         for query in *queries {
             let found = found(query, options(Closeness::Loose));
@@ -102,6 +104,7 @@ fn a_possessive_names_the_composer() {
     for (key, [title, album]) in (0..).zip(songs) {
         index.put(id(key), &Document { title, artist: "Tern", album, class: 0 });
     }
+
     for (words, key) in [("beethoven's 9th", 3), ("beethovens fifth", 2), ("Mahler’s ninth", 4)] {
         let found = index.search_with(&Query::new(words), options(Closeness::Loose));
         assert_eq!(found.hits[0].id, id(key), "{words}");
@@ -145,19 +148,22 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
-    fn a_page_is_the_start_of_all_hits_and_full_ones_lead(
+    fn a_page_is_a_prefix_of_all_hits_and_full_matches_come_first(
         names in vec(("([ab2 (-]|two ){0,40}", "[ab ]{0,6}"), 0..40),
         query in "[ab2]{1,2}|([ab2 (-]|two ){1,60}",
         limit in 0..5_usize,
     ) {
-        let (mut index, query) = (Index::default(), Query::new(&query));
+        let mut index = Index::default();
+        let query = Query::new(&query);
         for (key, (title, artist)) in (0..).zip(&names) {
             index.put(id(key), &Document { title, artist, ..Document::default() });
         }
+
         let loose = Options { preference: &|it| it.key % 3, ..options(Closeness::Loose) };
         let all = index.search_with(&query, loose);
         let page = index.search_with(&query, Options { limit, ..loose });
         prop_assert_eq!((page.total, &page.hits[..]), (all.total, &all.hits[..limit.min(all.total)]));
+
         let full = index.search_with(&query, Options { closeness: Closeness::Full, ..loose });
         prop_assert!(full.hits.iter().all(|hit| all.hits.iter().any(|it| it.id == hit.id)));
         prop_assert!(all.hits.iter().all(|hit| hit.is_close() || full.hits.contains(hit)));
